@@ -11,7 +11,8 @@ backend:
 plugins:
   providers:
     - { name: lab, path: ./plugins/lab }
-    - { name: docker, path: ./plugins/docker }
+    # Starts the official provider. If it cannot be downloaded, plugins/docker steps in.
+    - { name: docker, path: ./plugins/docker-auto }
 # The defaults, for `npx pulumi config`. docs/reference.md describes the keys.
 config:
   nodeCount: 2

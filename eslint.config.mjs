@@ -2,7 +2,7 @@ import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
 export default tseslint.config(
-  { ignores: ["**/node_modules/", "**/dist/", ".pulumi-state/"] },
+  { ignores: ["**/node_modules/", "**/dist/", ".pulumi-state/", "program.d.ts"] },
   eslint.configs.recommended,
   {
     files: ["tools/live/page.js"],

@@ -6,8 +6,8 @@
 require("./tools/setup/checkNode.cjs");
 const { createHash } = require("node:crypto");
 const { mkdirSync, readFileSync, renameSync, writeFileSync } = require("node:fs");
-const { enableCompileCache, SourceMap } = require("node:module");
-const { join } = require("node:path");
+const { enableCompileCache } = require("node:module");
+const { join, sep } = require("node:path");
 const process = require("node:process");
 
 const cache = join(__dirname, "node_modules/.cache");
@@ -20,6 +20,8 @@ const options = {
   // A command loads only the packages that it uses.
   module: { type: "commonjs", lazy: true },
   swcrc: false,
+  sourceMaps: true,
+  inlineSourcesContent: false,
 };
 
 /** Writes a file that other processes can read at any time. The program also works if it cannot be written. */
@@ -46,30 +48,47 @@ function loadCompiler() {
   }
 }
 
-/** @param filename only for the message of a syntax error */
-function compile(source, filename) {
+/** The place of a file's JavaScript in the cache. Its source map is beside it. */
+function cachedFileOf(source) {
   const key = createHash("sha256").update(JSON.stringify(options)).update(source).digest("hex");
-  const file = join(cache, "typescript", `${key}.js`);
+  return join(cache, "typescript", `${key}.js`);
+}
+
+/** For each loaded file, a function that returns its source map. */
+const sourceMaps = new Map();
+
+function compile(filename) {
+  const source = readFileSync(filename, "utf8");
+  const file = cachedFileOf(source);
   try {
+    sourceMaps.set(filename, () => readFileSync(`${file}.map`, "utf8"));
     return readFileSync(file, "utf8");
   } catch {
-    const { code } = loadCompiler().transformSync(source, { ...options, filename });
+    const { code, map } = loadCompiler().transformSync(source, { ...options, filename });
+    sourceMaps.set(filename, () => map);
+    keep(`${file}.map`, map);
     keep(file, code);
     return code;
   }
 }
 
-/** The line of a TypeScript file from which a place in its JavaScript comes. */
-exports.findLine = (file, line, column) => {
-  const source = readFileSync(file, "utf8");
-  const { map } = loadCompiler().transformSync(source, { ...options, sourceMaps: true });
-  return new SourceMap(JSON.parse(map)).findEntry(line - 1, column - 1).originalLine + 1;
-};
+/** Makes stack traces name the lines of the TypeScript files. Pulumi's runner formats them with the same package. */
+const mapStackTraces = () =>
+  require("source-map-support").install({
+    handleUncaughtExceptions: false,
+    retrieveSourceMap(filename) {
+      const read = sourceMaps.get(filename);
+      // Checkouts share the cache, so the name in a map can be that of another one.
+      return read ? { url: filename, map: { ...JSON.parse(read()), sources: [filename] } } : null;
+    },
+  });
+
+if (/@pulumi.pulumi.cmd.run/.test(process.argv[1] ?? "")) mapStackTraces();
 
 // A program of the user can have a compiler of its own, such as ts-node.
 const others = require.extensions[".ts"];
 
 require.extensions[".ts"] = (module, filename) => {
-  if (others && !filename.startsWith(__dirname)) return others(module, filename);
-  module._compile(compile(readFileSync(filename, "utf8"), filename), filename);
+  if (others && !filename.startsWith(__dirname + sep)) return others(module, filename);
+  module._compile(compile(filename), filename);
 };

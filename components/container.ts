@@ -1,23 +1,28 @@
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
+import { GENERATION_LABEL } from "../lib/engine/labels";
 import { aliasesOf, describeSettings, KEY_FILE, SECRETS } from "../lib/plan/containerSettings";
 import { resourceName } from "../lib/settings/labConfig";
 import type { Runner } from "../plugins/lab/steps";
+import { removeUnrecordedContainer } from "./hooks";
 import type { Site } from "./site";
 
 /** Describes a container of the plan: the balancer, a web node or the log collector. */
 export function describeContainer(site: Site, plan: ContainerPlan, image: pulumi.Input<string>) {
-  const { gossipKey, labels, network, topology } = site;
+  const { found, gossipKey, labels, network, topology } = site;
   const { address, containerName, name, ports, role, stopSeconds } = plan;
   const settings = describeSettings(plan, "pulumi", topology.app);
   const secrets = Object.entries(role === "backend" ? topology.app.secrets : {});
+  // Docker replaces a container that somebody has removed, because this label changes.
+  const generation = found.generations[containerName];
+  const renewal = generation ? [{ label: GENERATION_LABEL, value: String(generation) }] : [];
   return {
     ...settings,
     name: containerName,
     hostname: name,
     image,
-    labels: [...labels, ...settings.labels],
+    labels: [...labels, ...settings.labels, ...renewal],
     networksAdvanced: [{ name: network.name, ipv4Address: address, aliases: aliasesOf(plan) }],
     ports,
     destroyGraceSeconds: stopSeconds,
@@ -46,6 +51,7 @@ export const createContainer = (
     // The application was in a compose file before.
     aliases: [{ type: "lab:index:ComposeNode" }],
     deleteBeforeReplace: true,
+    hooks: removeUnrecordedContainer,
     parent,
     ...opts,
   });

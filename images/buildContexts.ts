@@ -20,8 +20,14 @@ const program = join(__dirname, "..");
 /** Where the build contexts are. Git ignores this folder. */
 const contexts = join(__dirname, "dist");
 
-/** The build context of one of the lab's images, as Pulumi records it: relative to the project. */
-export const contextOf = (image: string) => relative(process.cwd(), join(contexts, image));
+/**
+ * The build context of one of the lab's images, as Pulumi records it: relative to the project. An inline program of the
+ * Automation API does not run in the folder of its providers, so it gets an absolute path.
+ */
+export function contextOf(image: string): string {
+  const isInline = process.env.PULUMI_NODEJS_MONITOR === undefined;
+  return isInline ? join(contexts, image) : relative(process.cwd(), join(contexts, image));
+}
 
 /** The sources of the bundled programs, and their files in the build contexts without `.js`. */
 const PROGRAMS = [

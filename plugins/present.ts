@@ -1,5 +1,4 @@
 /** What the engine has of the containers in Pulumi's state, and of those that it is about to create. */
-import { createHash } from "node:crypto";
 import type Docker from "dockerode";
 import { connectDocker } from "../lib/engine/connect";
 import { nameOf } from "../lib/engine/containerName";
@@ -20,20 +19,6 @@ export async function isGone(id?: string, name?: string): Promise<boolean> {
   const isIt = (it: Docker.ContainerInfo) =>
     it.Id === id || [name, `${name}${PREVIOUS}`].includes(nameOf(it));
   return !(await listed).some(isIt);
-}
-
-/**
- * Names the version of a node by everything that its container is made from. The gossip key is a part of that, so nobody
- * can guess the application's secrets from the digest.
- */
-export function digestOf(container: object): string {
-  // Pulumi does not keep the order of the keys.
-  const text = JSON.stringify(container, (_, value: unknown) =>
-    typeof value === "object" && value !== null && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
-      : value,
-  );
-  return createHash("sha256").update(text).digest("hex").slice(0, 12);
 }
 
 /** Adds the digest of its version to the description of a container that an update tries before Pulumi wants it. */

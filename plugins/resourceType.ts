@@ -1,11 +1,12 @@
 /** What the resource types of both plugins consist of. */
+import { SWITCH_TO_OFFICIAL } from "../lib/plan/dockerProvider";
 import type { Changes, SEVERITIES } from "./protocol";
 
 export type { Changes, DiffKind } from "./protocol";
 
-/** What helps if the program declares something that only the official Docker plugin has. */
-export const OFFICIAL_PLUGIN =
-  "to use the official Docker plugin, delete the line of docker below plugins.providers in Pulumi.yaml";
+/** The error for something that only the official Docker provider can do. */
+export const unsupported = (what: string): Error =>
+  new Error(`the fallback Docker provider does not support ${what}; ${SWITCH_TO_OFFICIAL}`);
 
 /** Pulumi's placeholder for a value that only the update will know. */
 export const UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9";
@@ -67,13 +68,13 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
     last?: Inputs & Outputs,
   ): Promise<(Outputs & { id?: string }) | void>;
   /**
-   * Returns what is different from the last inputs now, and `id` if another object has taken its place; by default, nothing is
+   * Returns what is different from the last inputs now, and as `outputs` what only the state has; by default, nothing is
    * different. If the resource is gone, it returns undefined or throws Docker's error 404.
    */
   read?(
     inputs: Inputs,
     context: Context,
-  ): Promise<(Partial<Inputs & Outputs> & { id?: string }) | undefined>;
+  ): Promise<Partial<Inputs & Outputs> | { outputs: object } | undefined>;
   /** Not needed if there is nothing to remove. */
   delete?(last: Inputs & Outputs, context: Context): Promise<void>;
 }

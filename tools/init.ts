@@ -14,6 +14,7 @@ import { ask, command, confirm, PROGRAM, UsageError, type Values } from "./cli/c
 import { readWhole } from "./cli/readWhole";
 import { describeSite } from "./init/compose";
 import { checkClone, continueLab } from "./init/continueLab";
+import { readProjectFile } from "../lib/settings/pulumiFiles";
 import {
   describeFiles,
   fold,
@@ -44,7 +45,7 @@ async function init({ from, port, yes }: Values<typeof OPTIONS>): Promise<void> 
         `make a package with npm pack, and install it there: npm install --save-dev PACKAGE`,
     );
   }
-  if (existsSync("Pulumi.yaml") && !isLabProject(readFileSync("Pulumi.yaml", "utf8"))) {
+  if (existsSync("Pulumi.yaml") && !isLabProject(readProjectFile(folder))) {
     const compose = findFileName(".");
     const app = compose ? `include: [../${compose}]` : "services: { web: { build: .. } }";
     const text = `name: ${basename(folder).toLowerCase()}\\n${app}\\n`;

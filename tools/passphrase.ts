@@ -2,8 +2,10 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { readProjectFile, readStackFile } from "../lib/settings/pulumiFiles";
 import { command } from "./cli/command";
 import { keepState, listLocks } from "./launcher/keepState";
+import { hasLogin, hasUserSetup } from "./launcher/userSetup";
 import { replaceFile } from "./stack/replaceFile";
 import { askPulumi } from "./stack/runPulumi";
 import { FIRST_STACK, hasOtherKey, hasPassphrase, project } from "./setup/places";
@@ -14,6 +16,16 @@ async function createPassphrase(): Promise<void> {
   if (hasPassphrase()) {
     console.log("There is a passphrase already.");
     return;
+  }
+  if (hasUserSetup()) {
+    // A local state would hide the stacks that the project has elsewhere.
+    if (hasOtherBackend()) {
+      throw new Error(
+        "Your own Pulumi CLI or login manages this project. To change how a stack encrypts its secrets, run: " +
+          "pulumi stack change-secrets-provider passphrase",
+      );
+    }
+    keepState();
   }
   // In a new clone, the file of this stack fits only the empty passphrase.
   if (listStacks().length === 0) await createStack(FIRST_STACK);
@@ -50,11 +62,16 @@ async function createPassphrase(): Promise<void> {
   console.log(`The passphrase is in ${file}. Keep a copy of it in a safe place.`);
 }
 
+/** Whether the project can have stacks outside of its folder. */
+const hasOtherBackend = () =>
+  hasLogin() || Boolean(process.env.PULUMI_BACKEND_URL || readProjectFile(project).backend?.url);
+
 /** Encrypts a stack with the passphrase, unless an interrupted run has done this. */
 async function encrypt(stack: string, passphrase: string, folder: string): Promise<void> {
   const [file, before] = [settingsOf(stack), settingsOf(stack, folder)];
-  const salt = readSalt(file);
-  if (existsSync(before) && salt !== readSalt(before)) {
+  // Pulumi writes a new salt to the file of the stack and to the state.
+  const salt = readStackFile(stack, project).encryptionsalt;
+  if (existsSync(before) && salt !== readStackFile(stack, folder).encryptionsalt) {
     // Pulumi first changes the file and then the state. If it stopped in between, the previous file still fits the state.
     if ((await askPulumi(["stack", "export", "--stack", stack])).includes(salt!)) return;
     replaceFile(file, readFileSync(before));
@@ -65,13 +82,6 @@ async function encrypt(stack: string, passphrase: string, folder: string): Promi
   // Pulumi reads the new passphrase here, and the old one from its variable.
   const change = ["stack", "change-secrets-provider", "passphrase", "--non-interactive"];
   await askPulumi([...change, "--stack", stack], { input: `${passphrase}\n` });
-}
-
-/** Each change of the passphrase makes a new salt. Pulumi writes it to the file of the stack and to the state. */
-function readSalt(file: string): string | undefined {
-  return existsSync(file)
-    ? /^encryptionsalt: *(\S+)/m.exec(readFileSync(file, "utf8"))?.[1]
-    : undefined;
 }
 
 export default command({

@@ -1,10 +1,11 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { styleText } from "node:util";
 import { Interruption } from "../lib/engine/runAside";
 import { findServer } from "../lib/engine/server";
 import { describeClosed } from "../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../lib/settings/labConfig";
+import { readProjectFile } from "../lib/settings/pulumiFiles";
 import { describeAccess, describeThisComputer } from "./site/access";
 import type { LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
@@ -59,7 +60,7 @@ const OPTIONS = {
 
 async function start({ stack: asked, verbose }: Values<typeof OPTIONS>): Promise<void> {
   const file = join(project, "Pulumi.yaml");
-  if (isPackage && existsSync(file) && !isLabProject(readFileSync(file, "utf8"))) {
+  if (isPackage && existsSync(file) && !isLabProject(readProjectFile(project))) {
     throw new Error(`${file} belongs to another program; first run: ${PROGRAM} init`);
   }
   await setUp(asked ?? FIRST_STACK);

@@ -138,6 +138,8 @@ export interface Findings {
   surplus: ContainerNames;
   /** Names of the declared nodes that serve, but are not in the state, because it is older than the site. */
   unrecorded: string[];
+  /** The generation of each container and image that is or was missing, by name; see generations.ts. */
+  generations: Record<string, number>;
   /** Names of the services of the compose file that have to be started again. */
   stopped: string[];
   /** Names of its services for which the engine has a newer image; undefined on a Swarm. */
@@ -148,6 +150,7 @@ export interface Findings {
 export const NOTHING: Findings = {
   ...{ problems: [], stopped: [], waiting: {}, surplus: {}, unrecorded: [] },
   backends: [],
+  generations: {},
 };
 
 export interface SparePlan {

@@ -4,10 +4,12 @@ import { listWarnings } from "../settings/readConfig";
 import { refuseIfAny } from "../settings/refuseIfAny";
 import { nameArguments } from "../settings/siteArguments";
 import { checkConflicts } from "./checkConflicts";
+import { checkDockerProvider } from "./checkDockerProvider";
 import { checkEngine } from "./checkEngine";
 import { checkHandMade } from "./checkHandMade";
 import { mentionAddress } from "./mentionAddress";
 import { checkTemplate } from "./checkTemplate";
+import { planImageGenerations } from "./generations";
 import { NOTHING, type Check, type DeclaredLab, type Findings, type Program } from "./host";
 import type { Recorded } from "../plan/recorded";
 import { inspectHost } from "./inspectHost";
@@ -24,6 +26,7 @@ export const isMocked = () => "mocks" in (pulumi.runtime.getMonitor() ?? {});
  * Finds conflicts that would make an update fail halfway. It runs before the program declares its first resource, also
  * in a preview. Changes of the host after this are not detected.
  *
+ * @param parent the site's component in a program of the user
  * @returns what runs
  * @throws pulumi.RunError with all problems, each with the key, the value and what is allowed
  */
@@ -31,6 +34,7 @@ export async function preflight(
   lab: DeclaredLab,
   recorded: Recorded,
   program: Program,
+  parent?: pulumi.Resource,
 ): Promise<Omit<Findings, "problems">> {
   const problems: string[] = [];
   const warnings = listWarnings(lab.config);
@@ -42,12 +46,17 @@ export async function preflight(
     if (isPretended || isMocked()) {
       problems.push(...(await checkTemplate(lab)));
     } else {
+      // The provider starts meanwhile. If the engine does not answer, that is the better message.
+      const providerProblems = checkDockerProvider(recorded.dockerProvider, parent).catch(
+        ({ message }: Error) => [message],
+      );
       const host = await inspectHost(lab, recorded, program.listWanted?.(lab.topology));
-      const [found, faults] = await Promise.all([
+      const [found, faults, images] = await Promise.all([
         program.inspect(lab, host),
         checkTemplate(lab, host),
+        planImageGenerations(lab.topology, recorded),
       ]);
-      findings = found;
+      findings = { ...found, generations: { ...found.generations, ...images } };
       warnings.push(...(findings.warnings ?? []));
       warnings.push(...listHiddenRoutes(lab.config.subnet, host));
       warnings.push(...mentionAddress(lab, host));
@@ -55,7 +64,7 @@ export async function preflight(
       const disk = (await host.cluster)?.disk;
       if (disk) warnings.push(`${disk} ${advice}`);
       problems.push(...findProblems(lab, host), ...findings.problems);
-      problems.push(...faults);
+      problems.push(...faults, ...(await providerProblems));
     }
   } catch (error) {
     // A fault of this program needs its stack trace.

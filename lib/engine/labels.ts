@@ -13,11 +13,12 @@ export const HAND_LABEL = "dynamic-scaling-lab.hand";
 export const SPARE_LABEL = "dynamic-scaling-lab.spare";
 /** Key of the label on a node with the name of the user's Compose project. The nodes themselves are in another one. */
 export const PROJECT_LABEL = "dynamic-scaling-lab.project";
-/**
- * Key of the label with a digest of what a container is made from. Containers that a program declares beside the lab, such as a
- * database, have it too.
- */
+/** Key of the label with a digest of what a node is made from, if an update has started it before Pulumi does. */
 export const VERSION_LABEL = "dynamic-scaling-lab.version";
+/** Key of the label that counts how often a container was missing; see lib/checks/generations.ts. */
+export const GENERATION_LABEL = "dynamic-scaling-lab.generation";
+/** Key of the label on the image for `docker run`, with the id of the same image without the gossip key. */
+export const IMAGE_LABEL = "dynamic-scaling-lab.image";
 /** Key of the label with the version of the container that several sites share; see haproxy/entrance.ts. */
 export const ENTRANCE_LABEL = "dynamic-scaling-lab.entrance";
 /** End of the name of a container that an update has stopped until the new one serves. */

@@ -11,11 +11,8 @@ const MEMBERS_ALIAS = "members";
 /** File in which images/base expects the gossip key. Only root can read it. */
 export const KEY_FILE = { path: "/etc/serf/key", permissions: "0600" };
 
-/**
- * Build argument with the gossip key. The Docker plugin gives it to one step of a build as a file, so neither the layers' history
- * nor the list of processes has it.
- */
-export const KEY_ARGUMENT = "GOSSIP_KEY";
+/** Id of the build secret with the gossip key in images/webapp/Dockerfile. */
+export const KEY_SECRET = "GOSSIP_KEY";
 
 /** Where an application finds its secrets, as with Compose and Swarm. Every user in the container can read them. */
 export const SECRETS = { folder: "/run/secrets", permissions: "0444" };

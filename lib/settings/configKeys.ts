@@ -1,7 +1,7 @@
 /** Which keys a stack sets. */
-import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { OF_SERVICE } from "./ofService";
+import { readStackFile } from "./pulumiFiles";
 
 /** In a clone, Pulumi.yaml has the defaults of all keys. */
 const isClone = () => process.cwd() === resolve(__dirname, "../..");
@@ -13,11 +13,10 @@ const isClone = () => process.cwd() === resolve(__dirname, "../..");
  * @param passed the keys that the program gets from Pulumi
  */
 export function listSet(passed: string[], stack: string, hasDefaults = isClone()): Set<string> {
-  const file = `Pulumi.${stack}.yaml`;
   if (!hasDefaults) return new Set(passed);
-  const text = existsSync(file) ? readFileSync(file, "utf8") : "";
-  const lines = text.matchAll(/^ +["']?[^\s#:]+:(\w+)["']?:/gm);
-  return new Set([...lines].map(([, key]) => key).filter((key) => passed.includes(key)));
+  const { config } = readStackFile(stack, process.cwd());
+  const keys = Object.keys(config ?? {}).map((key) => key.slice(key.indexOf(":") + 1));
+  return new Set(keys.filter((key) => passed.includes(key)));
 }
 
 /** Keys that a released version had, with what replaces them. They have no effect and are no error. */

@@ -2,62 +2,39 @@ import { readFileSync } from "node:fs";
 import type Docker from "dockerode";
 import { archiveOf } from "../../lib/engine/archive";
 import { connectDocker } from "../../lib/engine/connect";
-import { VERSION_LABEL } from "../../lib/engine/labels";
 import { readLastWords } from "../../lib/engine/logs";
 import { poll } from "../../lib/engine/poll";
-import { endContainer, removeContainer } from "../../lib/engine/remove";
+import { removeContainer } from "../../lib/engine/remove";
 import type { ResourceType } from "../resourceType";
-import { digestOf, findTried, isGone } from "../present";
+import { describeContainer } from "./outputs";
 import { compared, ENDPOINT, LIMITS, MEBIBYTE, PROPERTIES, type Inputs } from "./properties";
 import { pullMissing } from "./remoteImage";
 import { toApi } from "./resource";
 
-/** Defaults in the official plugin's state. Without them, that plugin would replace the containers. */
-const OFFICIAL_STATE = {
-  ...{ attach: false, logs: false, memoryReservation: 0, readOnly: false, rm: false },
-  ...{ stdinOpen: false, tty: false, wait: false },
-};
-
 export const container: ResourceType<Inputs> = {
   ...compared,
 
-  /** @param last has `__version` if a refresh has found another container in the place of the recorded one */
-  async diff(last: Inputs & { __version?: string }, news, id) {
-    const { __version, mustRun, name } = last;
-    if (__version === digestOf(news) && mustRun) return {};
-    const isOther = __version !== undefined || (await isGone(id, name));
-    return isOther ? { name: "update-replace" } : compared.diff(last, news);
-  },
-
-  async apply(inputs, context, last) {
-    const docker = connectDocker();
-    const tried = last ? context.id : await findTried(inputs.name, digestOf(inputs));
-    const existing = tried ? docker.getContainer(tried) : await create(inputs, context.signal);
+  async apply(inputs, { id, signal }, last) {
+    const existing = last ? connectDocker().getContainer(id) : await create(inputs, signal);
     if (last) {
       await existing.update(toApi(inputs, LIMITS).HostConfig as object);
       if (inputs.start && inputs.mustRun) await existing.start();
     }
-    const { Networks, Ports } = (await existing.inspect()).NetworkSettings;
-    const networkDatas = Object.entries(Networks).map(([networkName, it]) => {
-      return { networkName, ipAddress: it.IPAddress, gateway: it.Gateway };
-    });
-    const ports = inputs.ports?.map((port) => {
-      return { ...port, external: port.external ?? Number(Ports[keyOf(port)]?.[0].HostPort) };
-    });
-    return { ...OFFICIAL_STATE, ...inputs, networkDatas, ports, id: existing.id };
+    return { ...describeOutputs(inputs, await existing.inspect()), id: existing.id };
   },
 
   async read(inputs, { id }) {
     const { memory, memorySwap, mustRun } = inputs;
-    const found = await connectDocker().getContainer(id).inspect().catch(orTwin(inputs));
+    const found = await connectDocker().getContainer(id).inspect();
     const { HostConfig, State } = found;
     return {
-      ...(found.Id !== id && { id: found.Id, __version: found.Config.Labels[VERSION_LABEL] ?? "" }),
       restart: HostConfig.RestartPolicy?.Name,
       memory: readLimit(memory, HostConfig.Memory),
       memorySwap: readLimit(memorySwap, HostConfig.MemorySwap),
       // The next update starts a stopped container.
       mustRun: mustRun && State.Running,
+      // A stopped container has no addresses.
+      outputs: State.Running ? describeOutputs(inputs, found) : {},
     };
   },
 
@@ -69,18 +46,21 @@ export const container: ResourceType<Inputs> = {
   },
 };
 
+function describeOutputs(inputs: Inputs, found: Docker.ContainerInspectInfo): object {
+  const { Ports } = found.NetworkSettings;
+  const ports = inputs.ports?.map((port) => {
+    return { ...port, external: port.external ?? Number(Ports[keyOf(port)]?.[0].HostPort) };
+  });
+  return { ...describeContainer(found), ...inputs, ports };
+}
+
 /** @param signal ends its wait for an image or a health check */
 export async function create(inputs: Inputs, signal?: AbortSignal): Promise<Docker.Container> {
   const docker = connectDocker();
   const { image, name, platform, networksAdvanced = [], uploads = [] } = inputs;
   await pullMissing({ name: image, platform }, signal);
   const options = { _query: { name, platform }, _body: toCreateOptions(inputs) } as object;
-  const created = await docker.createContainer(options).catch(async (error: Error) => {
-    // An interrupted update has created the container, or the state is older than it.
-    const { Id } = await orTwin(inputs)(error);
-    await endContainer(docker.getContainer(Id));
-    return docker.createContainer(options);
-  });
+  const created = await docker.createContainer(options);
   try {
     // Older engines accept only one network at the creation.
     for (const network of networksAdvanced.slice(1)) {
@@ -111,16 +91,6 @@ async function waitUntilHealthy(created: Docker.Container, seconds: number, sign
   throw new Error(`waitTimeout: the container is ${status} after ${seconds} seconds. ${last}`);
 }
 
-/** Finds a container with the same name and labels after an error. @throws the error if there is none */
-const orTwin = (inputs: Inputs) => async (error: unknown) => {
-  const { name, labels = [] } = inputs;
-  const twin = name ? connectDocker().getContainer(name).inspect() : undefined;
-  const found = await twin?.catch(() => undefined);
-  const isOwn = labels.every(({ label, value }) => found?.Config.Labels[label] === value);
-  if (!found || !isOwn || labels.length === 0) throw error;
-  return found;
-};
-
 type Port = NonNullable<Inputs["ports"]>[number];
 const keyOf = ({ internal, protocol }: Port) => `${internal}/${protocol}`;
 
@@ -139,7 +109,6 @@ export function toCreateOptions(inputs: Inputs): Docker.ContainerCreateOptions {
   }
   return {
     ...options,
-    Labels: { ...options.Labels, [VERSION_LABEL]: digestOf(inputs) },
     ExposedPorts: toKeys(Object.keys(PortBindings)),
     // Docker creates a volume without a name for a path that is in no bind.
     Volumes: toKeys(volumes.flatMap(({ containerPath }) => containerPath ?? [])),

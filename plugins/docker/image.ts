@@ -1,12 +1,11 @@
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import type { ImageArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
-import { readId } from "../../lib/compose/outdated";
+import { buildImage, type BuildOptions } from "../../lib/engine/build";
 import { digestFiles } from "../../lib/engine/buildFiles";
 import { connectDocker } from "../../lib/engine/connect";
 import { followProgress } from "../../lib/engine/image";
-import { type ResourceType, secret } from "../resourceType";
-import { buildImage, isReplaced, type BuildOptions } from "./build";
+import { type ResourceType, secret, unsupported } from "../resourceType";
 import { compareInputs, named } from "./resource";
 
 interface Inputs extends Pick<Unwrap<ImageArgs>, "imageName" | "skipPush" | "buildOnPreview"> {
@@ -43,31 +42,27 @@ export const image: ResourceType<Inputs> = {
     const { build, ...inputs } = compared.check({ ...news, build: news.build ?? {} });
     const { imageName, registry, skipPush, buildOnPreview } = inputs;
     const { context, dockerfile = join(context, "Dockerfile") } = build;
-    if (buildOnPreview) throw new Error(`image ${imageName}: buildOnPreview is not supported`);
+    if (buildOnPreview) throw unsupported("buildOnPreview");
     if (!skipPush && !imageName.startsWith(`${registry?.server}/`)) {
-      throw new Error(
-        `image ${imageName}: set skipPush, or give a registry whose server is the start of the name`,
-      );
+      throw unsupported("a push without a registry whose server begins the image's name");
     }
     const contextDigest = digestFiles({ folder: context, dockerfile });
     return { ...inputs, build: { ...build, dockerfile, contextDigest } };
   },
 
-  /** Also builds what the engine does not have. It needs the base image of the site only for another build. */
-  async diff(last, news) {
-    const found = await readId(news.imageName.replace("lab-base:", "lab-ha:"));
-    return { ...compared.diff(last, news), ...(found ? {} : { imageName: "update" }) };
-  },
-
-  async apply(inputs, { log, signal }, last) {
-    const { imageName, registry, build } = inputs;
+  async apply(inputs, { log, signal }) {
+    const { imageName, registry, build, skipPush } = inputs;
     const files = { folder: build.context, dockerfile: build.dockerfile };
-    const warn = (message: string) => log("warning", message);
-    const options = { ...build, name: imageName, signal, warn, isFresh: isReplaced(last) };
+    const options = { ...build, name: imageName, signal };
     const id = await buildImage(files, options, (step) => log("info", step, true));
     return {
       id: imageName,
-      repoDigest: registry ? await push(imageName, registry, signal) : id,
+      baseImageName: imageName,
+      context: build.context,
+      dockerfile: relative(build.context, build.dockerfile),
+      platform: build.platform,
+      registryServer: registry?.server ?? "",
+      repoDigest: registry && !skipPush ? await push(imageName, registry, signal) : id,
       // The official plugin compares new inputs with these.
       __inputs: secret(inputs),
     };

@@ -1,10 +1,11 @@
 /**
- * The plugin for the Docker resources. It supports what this project's program declares, with the names, inputs and outputs of
- * the official plugin, so a stack can change from one plugin to the other.
+ * The fallback for machines that cannot download Pulumi's official Docker provider. It has a part of that provider's types and
+ * properties, with the same inputs and outputs, and refuses the others.
  */
 import { chooseEndpoint } from "../../lib/engine/endpoint";
+import { FALLBACK_REASON, IDENTIFY_FALLBACK } from "../../lib/plan/dockerProvider";
 import { runPlugin, type ServerOptions } from "../pluginServer";
-import { OFFICIAL_PLUGIN } from "../resourceType";
+import { unsupported } from "../resourceType";
 import { swarmService } from "../lab/swarmService";
 import { container } from "./container";
 import { image } from "./image";
@@ -14,20 +15,19 @@ import { network, secret, serviceConfig, volume } from "./stored";
 // eslint-disable-next-line @typescript-eslint/no-require-imports
 const { version } = require("@pulumi/docker/package.json") as { version: string };
 
-/** Several providers of a program can share this process, which has one engine. */
+/** This provider uses the engine and the logins of Docker's CLI. */
 function refuse(_version: string | undefined, _stack: string, settings: { host?: string }) {
   const addressOf = (env: NodeJS.ProcessEnv) => chooseEndpoint(env).address;
   const isSame = () => addressOf({ DOCKER_HOST: settings.host }) === addressOf(process.env);
   const isOther = (name: string) => name !== "version" && !(name === "host" && isSame());
   const names = Object.keys(settings).filter(isOther).join(", ");
-  if (names === "") return undefined;
-  const way = `set DOCKER_HOST and use docker login, or ${OFFICIAL_PLUGIN}`;
-  return `docker.Provider: this plugin does not support ${names}; ${way}`;
+  return names === "" ? undefined : unsupported(`${names} in docker.Provider`).message;
 }
 
 export const plugin: ServerOptions = {
   version,
   refuse,
+  functions: { [IDENTIFY_FALLBACK]: () => ({ reason: process.env[FALLBACK_REASON] }) },
   resources: {
     "docker:index/container:Container": container,
     "docker:index/image:Image": image,

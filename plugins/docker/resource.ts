@@ -1,7 +1,7 @@
 /** Checks, compares and translates the inputs of the Docker resources. Each type has a table of its properties. */
 import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { isUnknown, OFFICIAL_PLUGIN, type Changes, type ResourceType } from "../resourceType";
+import { isUnknown, unsupported, type Changes, type ResourceType } from "../resourceType";
 
 type Values = Record<string, unknown>;
 
@@ -84,8 +84,7 @@ export function compareInputs<Inputs extends object>(
       const inputs = complete(news, defaults);
       const refused: string[] = [];
       toApi(inputs, table, refused);
-      const problem = `this plugin does not support the properties ${refused.join(", ")}`;
-      if (refused.length > 0) throw new Error(`${problem}; ${OFFICIAL_PLUGIN}`);
+      if (refused.length > 0) throw unsupported(`the properties ${refused.join(", ")}`);
       // As the official plugin, which adds seven random digits to the resource's name.
       const random = { name: `${resource}-${randomBytes(4).toString("hex").slice(1)}` };
       const { name } = (olds ?? random) as { name?: string };

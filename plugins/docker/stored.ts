@@ -4,10 +4,10 @@ import type { NetworkArgs, SecretArgs, ServiceConfigArgs, VolumeArgs } from "@pu
 import type { Unwrap } from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker, isNotFound } from "../../lib/engine/connect";
-import { LAB_LABEL, type Label } from "../../lib/engine/labels";
+import type { Label } from "../../lib/engine/labels";
 import { poll } from "../../lib/engine/poll";
-import { endListed } from "../../lib/engine/remove";
 import type { ResourceType } from "../resourceType";
+import { describeNetwork, describeVolume } from "./outputs";
 import { compareInputs, LABELS, named, type Defaults, type Table, toApi } from "./resource";
 
 type Kind = "Network" | "Volume" | "Secret" | "Config";
@@ -20,6 +20,7 @@ type Found = Partial<
 function define<Inputs extends { name?: string; labels?: Label[] }>(
   kind: Kind,
   table: Table,
+  describe: (found: never) => object = () => ({}),
   defaults?: Defaults,
 ): ResourceType<Inputs> {
   const get = (id: string) => connectDocker()[`get${kind}`](id);
@@ -32,25 +33,17 @@ function define<Inputs extends { name?: string; labels?: Label[] }>(
       // Older engines accept a second network with the same name.
       const options = Object.assign(toApi(inputs, table) as Found, { CheckDuplicate: true });
       await docker[`create${kind}`](options).catch(async (error: Error) => {
-        // An interrupted update can have created it.
+        // An interrupted update can have created a secret or a config of a Swarm, whose name has a digest of its content.
         const found = await inspect(inputs.name!).catch((): Found => ({}));
-        const subnets = [found, options].map(({ IPAM }: Found) => IPAM?.Config?.[0].Subnet);
-        const isSame = isDeepStrictEqual((found.Spec ?? found).Labels, options.Labels);
-        if (!options.Labels || !isSame || subnets[0] !== subnets[1]) throw error;
+        if (!options.Labels || !isDeepStrictEqual(found.Spec?.Labels, options.Labels)) throw error;
       });
-      const { Id, ID = Id, Name, Driver, Mountpoint } = await inspect(inputs.name!);
-      return { id: ID ?? Name, driver: Driver, mountpoint: Mountpoint };
+      const found = await inspect(inputs.name!);
+      return { ...describe(found as never), id: found.ID ?? found.Id ?? found.Name };
     },
 
-    async read(_inputs, { id }) {
-      await inspect(id);
-      return {};
-    },
+    read: async (_inputs, { id }) => ({ outputs: describe((await inspect(id)) as never) }),
 
-    async delete({ labels }, { id }) {
-      const own = labels?.find(({ label }) => label === LAB_LABEL);
-      // Docker removes no network in use. Pulumi would replace the nodes from a compose file only after their network.
-      if (own) await endListed({ network: [id], label: [`${LAB_LABEL}=${own.value}`] });
+    async delete(_last, { id }) {
       await get(id).remove();
       // The engine keeps an overlay network until its last task has ended, and then accepts its name again.
       const isGone = () => inspect(id).then(() => false, isNotFound);
@@ -70,13 +63,18 @@ export const network = define<Unwrap<NetworkArgs>>(
     },
     labels: LABELS,
   },
+  describeNetwork,
   { "": { ipamDriver: "default" } },
 );
 
-export const volume = define<Unwrap<VolumeArgs>>("Volume", {
-  ...named("name driver driverOpts"),
-  labels: LABELS,
-});
+export const volume = define<Unwrap<VolumeArgs>>(
+  "Volume",
+  {
+    ...named("name driver driverOpts"),
+    labels: LABELS,
+  },
+  describeVolume,
+);
 
 // The data is in base64.
 const TEXT = { ...named("name data"), labels: LABELS };

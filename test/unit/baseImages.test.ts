@@ -3,7 +3,7 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { listBasesOf, nameContexts } from "../../lib/compose/bases";
 import { listBases } from "../../lib/engine/baseImages";
-import { buildImage, isReplaced } from "../../plugins/docker/build";
+import { buildImage, isReplaced } from "../../lib/engine/build";
 import { FakeEngine } from "../support/fakeEngine";
 
 test.each<[string, string, Record<string, string>, string[]]>([

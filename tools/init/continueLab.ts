@@ -1,9 +1,10 @@
 /** Continues the lab of a clone in a project of the user. */
 import { cpSync, existsSync, readdirSync } from "node:fs";
 import { isAbsolute, join, relative, resolve } from "node:path";
+import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { PROGRAM, UsageError } from "../cli/command";
 import { keepState, listLocks } from "../launcher/keepState";
-import { readProjectName, STATE } from "../setup/places";
+import { STATE } from "../setup/places";
 import { readConfig, writeConfig } from "../stack/stackConfig";
 
 /**
@@ -39,5 +40,5 @@ export function checkClone(clone: string): string {
       `${clone}: an update runs there, or was interrupted; finish it in that folder with: ${PROGRAM} repair`,
     );
   }
-  return readProjectName(clone);
+  return readProjectFile(clone).name;
 }

@@ -2,6 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
+import { PUBLIC_SALT } from "../../lib/settings/passphrase";
+import type { ProjectFile } from "../../lib/settings/pulumiFiles";
 import { STATE } from "../setup/places";
 
 /** Settings that differ from the defaults. */
@@ -26,9 +28,6 @@ export interface NewFile {
 const PLUGINS = ".scaling-lab";
 const PROGRAM = "scaling-lab.cjs";
 
-/** Belongs to the empty passphrase. Without it, the first command on each computer would change the committed file. */
-const SALT = "v1:iAESp8Dr5WE=:v1:N8OiXCJn3BDokXmS:HBEXMbTp9LYEb6N+1reN+F81KKM18Q==";
-
 export function describeFiles(packageName: string, { name, settings }: Project): NewFile[] {
   const pulumi = [
     `name: ${JSON.stringify(name)}`,
@@ -43,7 +42,7 @@ export function describeFiles(packageName: string, { name, settings }: Project):
   const config = Object.entries(settings ?? {}).map(([key, value]) => [`${name}:${key}`, value]);
   const firstStack = {
     path: "Pulumi.dev.yaml",
-    text: stringify({ config: Object.fromEntries(config) as object, encryptionsalt: SALT }),
+    text: stringify({ config: Object.fromEntries(config) as object, encryptionsalt: PUBLIC_SALT }),
     about: "the settings of `npx pulumi config`",
   };
   const startPlugin = (plugin: string): NewFile => ({
@@ -88,8 +87,10 @@ export const fold = (text: string): string =>
   text.replace(/^(?! *npx ).{81,}$/gm, (line) => line.match(/\S.{0,77}(?= |$)|\S+/g)!.join("\n  "));
 
 /** Whether a Pulumi.yaml starts the plugins of this program. The user's program can have any name. */
-export const isLabProject = (pulumiYaml: string) =>
-  /^(main:|plugins:| ).*scaling-lab/m.test(pulumiYaml);
+export function isLabProject({ main = "", plugins }: ProjectFile): boolean {
+  const paths = plugins?.providers?.map(({ path }) => path) ?? [];
+  return [main, ...paths].some((path) => path.includes("scaling-lab"));
+}
 
 /**
  * The TCP ports that the image of a Dockerfile exposes. Its last stage counts, and others only if that one exposes none. A

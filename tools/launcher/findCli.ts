@@ -4,7 +4,8 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { cache, pulumiHome } from "../setup/places";
+import { pulumiHome } from "../../lib/settings/pulumiFiles";
+import { cache } from "../setup/places";
 
 const modules = readFileSync(join(__dirname, "../setup/pulumi-cli/go.mod"), "utf8");
 export const [, CLI_VERSION] = /pulumi\/pkg\/v3 v(\S+)/.exec(modules)!;

@@ -3,9 +3,13 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
-import { parse, parseDocument } from "yaml";
+import {
+  formatDocument,
+  projectFileOf,
+  readDocument,
+  readStackFile,
+} from "../../lib/settings/pulumiFiles";
 import { FIRST_STACK, program, project, settingsOf } from "../setup/places";
-import { readSettings } from "../stack/stackConfig";
 
 export interface Version {
   /** The reference that the user gave, or `this checkout`. */
@@ -74,11 +78,11 @@ function usePlugins(cwd: string): boolean {
   const own = join(cwd, relative(project, program));
   const canPretend = existsSync(join(own, "lib/engine/pretend.ts"));
   const folder = join(canPretend ? own : program, "plugins");
-  const file = join(cwd, "Pulumi.yaml");
-  const description = parseDocument(readFileSync(file, "utf8"));
+  const file = projectFileOf(cwd);
+  const description = readDocument(file);
   const providers = ["lab", "docker"].map((name) => ({ name, path: join(folder, name) }));
   description.set("plugins", { providers });
-  writeFileSync(file, description.toString());
+  writeFileSync(file, formatDocument(description));
   return canPretend;
 }
 
@@ -87,7 +91,7 @@ function usePlugins(cwd: string): boolean {
  * its ciphertext.
  */
 export function takeSettings(cwd: string): string {
-  const { config = {} } = (parse(readSettings(FIRST_STACK, cwd)) ?? {}) as { config?: object };
+  const { config = {} } = readStackFile(FIRST_STACK, cwd);
   rmSync(settingsOf(FIRST_STACK, cwd), { force: true });
   const hide = (_: string, value: unknown) => {
     if (typeof value !== "object" || value === null || !("secure" in value)) return value;

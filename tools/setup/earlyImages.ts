@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { contextOf, prepareBuildContexts } from "../../images/buildContexts";
 import { imageNames } from "../../lib/plan/topology";
-import { buildImage } from "../../plugins/docker/build";
+import { buildImage } from "../../lib/engine/build";
 import { readConfig } from "../stack/stackConfig";
 import { progress } from "./progress";
 

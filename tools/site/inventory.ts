@@ -9,7 +9,7 @@ import { isByHand, toNodeName } from "../../lib/engine/handMade";
 import { readServices, type ServiceTasks } from "../../lib/engine/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
 import type { Origin } from "../../lib/plan/containerSettings";
-import { LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engine/labels";
+import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engine/labels";
 import { COLLECTOR_NAME } from "../../lib/plan/topology";
 import type { Role } from "../../lib/engine/containerPlan";
 import type { Recorded } from "../../lib/plan/recorded";
@@ -190,12 +190,19 @@ const listServices = (
       : [];
   });
 
-const describeContainer = ({ Id, ImageID, Names, State, Status }: Docker.ContainerInfo) => ({
+const describeContainer = ({
+  Id,
+  ImageID,
+  Labels,
+  Names,
+  State,
+  Status,
+}: Docker.ContainerInfo) => ({
   id: Id,
   containerName: nameOf({ Id, Names }),
   state: State,
   status: Status,
-  image: toShortId(ImageID),
+  image: toShortId(Labels[IMAGE_LABEL] ?? ImageID),
 });
 
 /** A service's tasks as containers of the lab. The name of a balancer ends with the name of its engine. */

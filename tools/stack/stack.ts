@@ -1,6 +1,8 @@
 /** Which stack a command works on. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import type { StackSummary } from "@pulumi/pulumi/automation";
+import { visit, type Document } from "yaml";
+import { formatDocument, readDocument } from "../../lib/settings/pulumiFiles";
 import { runCommand, UsageError } from "../cli/command";
 import { replaceFile } from "./replaceFile";
 import { askPulumi, readPulumi } from "./runPulumi";
@@ -16,16 +18,24 @@ export async function createStack(stack: string): Promise<void> {
   const create = () => askPulumi(["stack", "init", stack, "--non-interactive"]);
   await create().catch(async (error: Error) => {
     if (!error.message.includes("incorrect passphrase")) throw error;
-    const text = readFileSync(file, "utf8");
-    if (!hasPassphrase() || /^\s+secure:/m.test(text)) {
+    const document = readDocument(file);
+    if (!hasPassphrase() || hasSecrets(document)) {
       const way = `save a copy of it as ${STATE}/passphrase, then run the same command again`;
       throw new Error(`${file} needs the passphrase of the person who created it; ${way}`);
     }
     // The file has no secrets, so Pulumi can write a new salt that fits the passphrase.
-    replaceFile(file, text.replace(/^encryptionsalt:.*\n?/m, ""));
+    document.delete("encryptionsalt");
+    replaceFile(file, formatDocument(document));
     await create();
   });
   console.log(`Created stack ${stack}`);
+}
+
+/** Pulumi stores an encrypted value as `{ secure: CIPHERTEXT }`, at any depth. */
+function hasSecrets(stackFile: Document): boolean {
+  let isFound = false;
+  visit(stackFile, { Map: (_key, map) => void (isFound ||= map.has("secure")) });
+  return isFound;
 }
 
 /**

@@ -1,19 +1,15 @@
-import { existsSync, readFileSync } from "node:fs";
-import { parseDocument } from "yaml";
+import { formatDocument, readDocument, readProjectFile } from "../../lib/settings/pulumiFiles";
 import { replaceFile } from "./replaceFile";
-import { project, readProjectName, settingsOf } from "../setup/places";
+import { project, settingsOf } from "../setup/places";
 
-/** The text of the stack's file. */
-export function readSettings(stack: string, folder = project): string {
-  const file = settingsOf(stack, folder);
-  return existsSync(file) ? readFileSync(file, "utf8") : "";
-}
-
-const pathOf = (key: string, folder: string) => ["config", `${readProjectName(folder)}:${key}`];
+const pathOf = (key: string, folder: string) => [
+  "config",
+  `${readProjectFile(folder).name}:${key}`,
+];
 
 /** Reads a config key that is plain text from the stack's file. */
 export const readConfig = (stack: string, key: string, folder = project) =>
-  parseDocument(readSettings(stack, folder)).getIn(pathOf(key, folder));
+  readDocument(settingsOf(stack, folder)).getIn(pathOf(key, folder));
 
 /**
  * The text of the stack's file with another value for a config key. Comments and the other keys stay.
@@ -26,10 +22,10 @@ export function changeSettings(
   value: string | undefined,
   folder = project,
 ): string {
-  const settings = parseDocument(readSettings(stack, folder));
+  const settings = readDocument(settingsOf(stack, folder));
   if (value === undefined) settings.deleteIn(pathOf(key, folder));
   else settings.setIn(pathOf(key, folder), value);
-  return settings.toString({ lineWidth: 0 });
+  return formatDocument(settings);
 }
 
 /**

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type Docker from "dockerode";
 import type { Service } from "../../lib/compose/model";
 import { poll } from "../../lib/engine/poll";
-import { buildImage } from "../../plugins/docker/build";
+import { buildImage } from "../../lib/engine/build";
 
 const IMAGE = "dynamic-scaling-lab-machine";
 const folder = join(__dirname, "image");

@@ -2,6 +2,7 @@ import { connectDocker } from "../../engine/connect";
 import { hasImage } from "../../engine/image";
 import { backendsOf } from "../../plan/topology";
 import { commandToLeaveRollback } from "../../settings/labConfig";
+import { planContainerGenerations } from "../generations";
 import { NOTHING, type DeclaredLab, type Findings, type Host } from "../host";
 import { checkPorts } from "./checkPorts";
 import { listRunning, planSpares } from "./planSpares";
@@ -21,6 +22,7 @@ export async function inspectEngine(
     ...NOTHING,
     problems: [...checkPorts(lab, others), ...(await checkRollback(lab))],
     ...findWaiting(lab, host, await host.cluster),
+    generations: planContainerGenerations(lab.topology, host),
     backends: backendsOf(lab.topology).map((backend) => ({
       running: listRunning(backend, host),
       former: [],

@@ -1,16 +1,18 @@
 /** Builds images with `docker build`. */
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { listBases, pullAgain } from "../../lib/engine/baseImages";
-import { connectDocker } from "../../lib/engine/connect";
-import { runDocker } from "../../lib/engine/dockerCli";
-import type { BuildFiles } from "../../lib/engine/dockerignore";
-import { KEY_ARGUMENT } from "../../lib/plan/containerSettings";
+import { listBases, pullAgain } from "./baseImages";
+import { connectDocker } from "./connect";
+import { runDocker } from "./dockerCli";
+import type { BuildFiles } from "./dockerignore";
 
 export interface BuildOptions {
   /** The image's name. */
   name: string;
   args?: Record<string, string>;
+  /** Files that single steps can mount, by id. Neither the image nor its history has them. */
+  secrets?: Record<string, string>;
+  labels?: Record<string, string>;
   platform?: string;
   target?: string;
   network?: string;
@@ -22,21 +24,11 @@ export interface BuildOptions {
   warn?: (message: string) => void;
 }
 
-/**
- * Whether a new image is wanted although nothing has changed, for example for security updates. For `--replace`, Pulumi calls a
- * plugin in the same way as for the first creation, so the launcher passes it on; see tools/launcher/launch.ts.
- *
- * @param last state of the image's resource
- */
-export const isReplaced = (last?: object) =>
-  last === undefined && process.env.SCALING_LAB_REPLACE === "true";
-
 /** Docker's CLI would take these build arguments for its own settings if they were in its environment. None is secret. */
 const SETTINGS = ["DOCKER_CONFIG", "DOCKER_CONTEXT", "DOCKER_HOST", "HOME", "PATH"];
 
 /** The option that gives a build an argument. Docker reads the values of most from the environment, see below. */
 function toOption(name: string, value: string): string {
-  if (name === KEY_ARGUMENT) return `--secret=id=${name},env=${name}`;
   return `--build-arg=${name}${SETTINGS.includes(name) ? `=${value}` : ""}`;
 }
 
@@ -49,9 +41,11 @@ function toOption(name: string, value: string): string {
  */
 export async function buildImage(
   { folder, dockerfile }: BuildFiles,
-  { name, args = {}, platform, target, network, addHosts, signal, isFresh, warn }: BuildOptions,
+  options: BuildOptions,
   onStep: (step: string) => void = () => undefined,
 ): Promise<string> {
+  const { name, args = {}, secrets = {}, labels = {}, isFresh, signal, warn } = options;
+  const { platform, target, network, addHosts } = options;
   if (isFresh) {
     const bases = listBases(readFileSync(dockerfile, "utf8"), args);
     await pullAgain(bases, { platform, signal, warn });
@@ -67,11 +61,14 @@ export async function buildImage(
     ...(isFresh ? ["--no-cache"] : []),
     // Docker reads the other values from the environment, because all users can see the arguments of a process.
     ...Object.entries(args).map(([name, value]) => toOption(name, value)),
+    ...Object.keys(secrets).map((id) => `--secret=id=${id},env=${id}`),
+    ...Object.entries(labels).map(([label, value]) => `--label=${label}=${value}`),
     resolve(folder),
   ];
   const env = {
     ...process.env,
     ...Object.fromEntries(Object.entries(args).filter(([arg]) => !SETTINGS.includes(arg))),
+    ...secrets,
     DOCKER_BUILDKIT: "1",
     // They contain the time, so each build would give an image with another id.
     BUILDX_NO_DEFAULT_ATTESTATIONS: "1",
@@ -82,7 +79,7 @@ export async function buildImage(
   };
   try {
     // The names of the steps contain the values of the arguments.
-    await runDocker(words, { env, hidden: args, signal, onLine });
+    await runDocker(words, { env, hidden: { ...args, ...secrets }, signal, onLine });
   } catch (error) {
     signal?.throwIfAborted();
     const { message } = error as Error;

@@ -1,0 +1,50 @@
+/**
+ * Pulumi compares a resource with its state, not with the engine, so it would not notice that a container or an image was
+ * removed. Each of them therefore has a generation, in a label or a build argument, which rises when it is missing. The changed
+ * input makes every Docker provider create it again, and the preview shows that.
+ */
+import { connectDocker } from "../engine/connect";
+import { hasImage } from "../engine/image";
+import { GENERATION_LABEL, PREVIOUS } from "../engine/labels";
+import type { Recorded } from "../plan/recorded";
+import { containersOf, type Topology } from "../plan/topology";
+import type { Host } from "./host";
+
+/** By the name of the container or image. What was never missing has none. */
+export type Generations = Record<string, number>;
+
+export const GENERATION_ARGUMENT = "GENERATION";
+
+const toEntry = (name: string, recorded: string | undefined, isMissing: boolean) => {
+  const generation = Number(recorded ?? 0) + (isMissing ? 1 : 0);
+  return generation > 0 ? [[name, generation] as const] : [];
+};
+
+export function planContainerGenerations(
+  topology: Topology,
+  { containers, recorded }: Pick<Host, "containers" | "recorded">,
+): Generations {
+  const present = new Set(containers.map(({ name }) => name));
+  const entries = containersOf(topology).flatMap(({ containerName: name }) => {
+    const labels = recorded.labels.get(name);
+    const generation = labels?.find(({ label }) => label === GENERATION_LABEL)?.value;
+    // An interrupted update can have parked the container under another name.
+    const isMissing = labels !== undefined && !present.has(name) && !present.has(name + PREVIOUS);
+    return toEntry(name, generation, isMissing);
+  });
+  return Object.fromEntries(entries);
+}
+
+export async function planImageGenerations(
+  { images }: Topology,
+  { buildArgs }: Pick<Recorded, "buildArgs">,
+): Promise<Generations> {
+  const built = Object.values(images).filter((name) => buildArgs.has(name));
+  const entries = built.map(async (name) => {
+    // No container runs the base image, so `docker image prune --all` removes it. Only a build of another image needs it.
+    const needed = name === images.base ? images.ha : name;
+    const isMissing = !(await hasImage(connectDocker(), needed));
+    return toEntry(name, buildArgs.get(name)![GENERATION_ARGUMENT], isMissing);
+  });
+  return Object.fromEntries((await Promise.all(entries)).flat());
+}

@@ -1,0 +1,27 @@
+/** A new project has the empty passphrase, so that it starts without a question. That passphrase protects nothing. */
+import { chmodSync, existsSync } from "node:fs";
+import { join } from "node:path";
+import { STATE, type StackFile } from "./pulumiFiles";
+
+/** A salt for the empty passphrase. Without it, the first command on each computer would change the committed stack file. */
+export const PUBLIC_SALT = "v1:iAESp8Dr5WE=:v1:N8OiXCJn3BDokXmS:HBEXMbTp9LYEb6N+1reN+F81KKM18Q==";
+
+/** Whether everybody who has a stack's file can decrypt its secrets. */
+export function hasPublicPassphrase(
+  { encryptionsalt }: StackFile,
+  env: NodeJS.ProcessEnv,
+): boolean {
+  if (encryptionsalt === undefined) return false;
+  return encryptionsalt === PUBLIC_SALT || env.PULUMI_CONFIG_PASSPHRASE === "";
+}
+
+/** Pulumi writes a local state that all users can read. With the empty passphrase, they could decrypt the gossip key. */
+export function closeStateFolder(project: string): void {
+  const folder = join(project, STATE);
+  try {
+    if (existsSync(folder)) chmodSync(folder, 0o700);
+  } catch (error) {
+    // The folder belongs to another user, who has chosen to share it.
+    if (!["EPERM", "EROFS"].includes((error as NodeJS.ErrnoException).code!)) throw error;
+  }
+}

@@ -1,0 +1,97 @@
+/** The one reader of Pulumi's files: Pulumi.yaml, Pulumi.STACK.yaml and the selected stack. */
+import { createHash } from "node:crypto";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import { parseDocument, type Document } from "yaml";
+
+/** The folder of a project with its local state and passphrase, or with links to them: see tools/launcher/keepState.ts. */
+export const STATE = ".pulumi-state";
+
+/** The Pulumi CLI's own folder, which the user's other projects share. */
+export const pulumiHome = process.env.PULUMI_HOME || join(homedir(), ".pulumi");
+
+/** Logs and other files of this package that all projects of a user share. */
+export const cache = join(
+  process.env.XDG_CACHE_HOME || join(homedir(), ".cache"),
+  "dynamic-scaling-lab",
+);
+
+/** The parts of Pulumi.yaml that this package reads. */
+export interface ProjectFile {
+  name: string;
+  main?: string;
+  backend?: { url?: string };
+  plugins?: { providers?: { name: string; path: string }[] };
+}
+
+/** The parts of Pulumi.STACK.yaml that this package reads. */
+export interface StackFile {
+  /** The keys begin with the project's name and a colon. */
+  config?: Record<string, unknown>;
+  /** Present if a passphrase encrypts the secrets. Each change of the passphrase makes a new salt. */
+  encryptionsalt?: string;
+  /** `passphrase`, or the URL of a key service. */
+  secretsprovider?: string;
+}
+
+export const projectFileOf = (folder: string): string => join(folder, "Pulumi.yaml");
+
+/** @param stack its name, with or without organization and project */
+export const stackFileOf = (stack: string, folder: string): string =>
+  join(folder, `Pulumi.${stack.split("/").at(-1)}.yaml`);
+
+/** The nearest folder with a Pulumi.yaml, from this one upwards. */
+export function findProjectFolder(from: string): string | undefined {
+  if (existsSync(projectFileOf(from))) return from;
+  return from === dirname(from) ? undefined : findProjectFolder(dirname(from));
+}
+
+/**
+ * Parses a file for editing: the document keeps comments and the order of keys. A missing file is an empty document.
+ *
+ * @throws with the file and the position if it is not valid YAML
+ */
+export function readDocument(file: string): Document {
+  const text = existsSync(file) ? readFileSync(file, "utf8") : "";
+  const document = parseDocument(text, { merge: true });
+  const [error] = document.errors;
+  // The following lines of the message quote the file, which can contain a secret.
+  if (error) throw new Error(`${file}: ${error.message.split(":\n")[0]}`);
+  return document;
+}
+
+/** The text of an edited document. Long values, such as encrypted secrets, stay on one line. */
+export const formatDocument = (document: Document): string => document.toString({ lineWidth: 0 });
+
+export const readProjectFile = (folder: string) =>
+  (readDocument(projectFileOf(folder)).toJS() ?? {}) as ProjectFile;
+
+/** Pulumi Cloud can have a stack without a file. */
+export const readStackFile = (stack: string, folder: string) =>
+  (readDocument(stackFileOf(stack, folder)).toJS() ?? {}) as StackFile;
+
+/** The path that Pulumi.yaml gives for a provider plugin. */
+export const findPluginPath = ({ plugins }: ProjectFile, name: string): string | undefined =>
+  plugins?.providers?.find((provider) => provider.name === name)?.path;
+
+/**
+ * The stack that `pulumi stack select` has chosen.
+ *
+ * @param folder of the project, spelled as Pulumi saw it: the name of Pulumi's file contains a hash of this path
+ */
+export function readSelectedStack(folder: string): string | undefined {
+  const hash = createHash("sha1").update(projectFileOf(folder)).digest("hex");
+  const workspaces = join(pulumiHome, "workspaces");
+  const files = existsSync(workspaces) ? readdirSync(workspaces) : [];
+  const file = files.find((name) => name.endsWith(`-${hash}-workspace.json`));
+  return file && readJson<{ stack?: string }>(join(workspaces, file)).stack;
+}
+
+/** The backend that `pulumi login` has chosen. */
+export function readLogin(): string | undefined {
+  const file = join(process.env.PULUMI_CREDENTIALS_PATH || pulumiHome, "credentials.json");
+  return existsSync(file) ? readJson<{ current?: string }>(file).current : undefined;
+}
+
+const readJson = <T>(file: string) => JSON.parse(readFileSync(file, "utf8") || "{}") as T;

@@ -1,0 +1,51 @@
+import { buildImage } from "../../lib/engine/build";
+import { connectDocker, orGone } from "../../lib/engine/connect";
+import { IMAGE_LABEL } from "../../lib/engine/labels";
+import { isPretended } from "../../lib/engine/pretend";
+import { KEY_SECRET } from "../../lib/plan/containerSettings";
+import type { ResourceType } from "../resourceType";
+import { diffParts } from "./diff";
+
+/** Pulumi does not show properties that begin with two underscores. */
+export interface GossipImageInputs {
+  /** Such as `lab-webapp:dev`. */
+  name: string;
+  /** Id of the image without the key. */
+  image: string;
+  __build: { context: string; dockerfile: string; platform: string; args: Record<string, string> };
+  __labId: string;
+  __gossipKey: string;
+}
+
+/**
+ * The nodes' image once more, with the gossip key in it, so that a container from a plain `docker run` joins the site. The key
+ * has to be a build secret, or `docker history` would show it, and `docker.Image` has no build secrets.
+ */
+export const gossipImage: ResourceType<GossipImageInputs, { repoDigest: string }> = {
+  async diff(last, news) {
+    const changes = diffParts(["name", "image", "__gossipKey"], last, news);
+    if (Object.keys(changes).length > 0 || isPretended) return changes;
+    // Each build of the image without the key takes the name.
+    const named = await connectDocker().getImage(news.name).inspect().catch(orGone);
+    return named?.Config.Labels?.[IMAGE_LABEL] === news.image ? {} : { name: "update" };
+  },
+
+  async apply({ name, image, __build, __labId, __gossipKey }, { signal }) {
+    const { context, dockerfile, platform, args } = __build;
+    const repoDigest = await buildImage(
+      { folder: context, dockerfile },
+      {
+        name,
+        platform,
+        signal,
+        // BuildKit's cache ignores secrets, so no build without the key may have this value.
+        args: { ...args, SITE: `${__labId}-gossip` },
+        secrets: { [KEY_SECRET]: __gossipKey },
+        labels: { [IMAGE_LABEL]: image },
+      },
+    );
+    return { repoDigest };
+  },
+
+  // No `delete`: manually added nodes can use the image.
+};

@@ -1,0 +1,25 @@
+import { isMap } from "yaml";
+import { formatDocument, readDocument, readProjectFile } from "../../lib/settings/pulumiFiles";
+import { project, settingsOf } from "../setup/places";
+import { replaceFile } from "../stack/replaceFile";
+
+/**
+ * Prepares `pulumi config set` for a key that can have a value for each service, such as `appPort.api`. Pulumi would replace
+ * the values of all services by the new one. The web service has the empty name; see lib/settings/ofService.ts.
+ *
+ * @returns the arguments that stand for the key
+ */
+export function keepServiceValues(key: string, stack: string): string[] {
+  const [, name, service] = /^(appPort|nodeMemory|updateOrder|health\w+)(\W.*)?$/.exec(key) ?? [];
+  if (!name) return [key];
+  const file = settingsOf(stack);
+  const document = readDocument(file);
+  const path = ["config", `${readProjectFile(project).name}:${name}`];
+  const value = document.getIn(path, true);
+  if (isMap(value)) return service ? [key] : ["--path", `${key}[""]`];
+  if (service && value !== undefined) {
+    document.setIn(path, document.createNode({ "": value }));
+    replaceFile(file, formatDocument(document));
+  }
+  return [key];
+}
