@@ -15,7 +15,7 @@ export function createCollector(site: Site, image: pulumi.Input<string>) {
   return createContainer(site, { ...container, ...own });
 }
 
-/** Docker creates it with the container, and keeps it. So the lines stay when `centralLogs` is switched off. */
+/** It is created with the container, and Pulumi never removes it. So the lines stay when `centralLogs` is switched off. */
 export const describeLogVolume = ({ topology, labId, labels }: Site) => ({
   type: "volume",
   source: pulumi.interpolate`${topology.network.name}-logs-${labId}`,

@@ -5,7 +5,7 @@ import { GENERATION_LABEL } from "../lib/engine/labels";
 import { aliasesOf, describeSettings, KEY_FILE, SECRETS } from "../lib/plan/containerSettings";
 import { resourceName } from "../lib/settings/labConfig";
 import type { Runner } from "../plugins/lab/steps";
-import { removeUnrecordedContainer } from "./hooks";
+import { prepareContainer, type Mount } from "./hooks";
 import type { Site } from "./site";
 
 /** Describes a container of the plan: the balancer, a web node or the log collector. */
@@ -40,21 +40,34 @@ export function describeContainer(site: Site, plan: ContainerPlan, image: pulumi
 
 export type Described = ReturnType<typeof describeContainer>;
 /** A description that somebody can have changed. */
-export type Changed = docker.ContainerArgs & Pick<Described, "hostname">;
+export type Changed = docker.ContainerArgs &
+  Pick<Described, "hostname" | "name"> & { mounts?: Mount[] };
 
-export const createContainer = (
-  { config, parent }: Site,
+export function createContainer(
+  { config, parent, recordedMounts }: Site,
   container: Changed,
   opts?: pulumi.CustomResourceOptions,
-) =>
-  new docker.Container(resourceName(config, container.hostname), container, {
-    // The application was in a compose file before.
-    aliases: [{ type: "lab:index:ComposeNode" }],
-    deleteBeforeReplace: true,
-    hooks: removeUnrecordedContainer,
-    parent,
-    ...opts,
-  });
+) {
+  const mounts: Mount[] | undefined = container.mounts;
+  // The hook labels the volumes. A state that has `volumeOptions` keeps them until the container is replaced for another reason.
+  const ignoreChanges = (recordedMounts.get(container.name) ?? []).flatMap((recorded, i) =>
+    recorded.volumeOptions && mounts?.[i] ? [`mounts[${i}].volumeOptions`] : [],
+  );
+  const withoutOptions = mounts?.map((mount) => ({ ...mount, volumeOptions: undefined }));
+  return new docker.Container(
+    resourceName(config, container.hostname),
+    { ...container, mounts: withoutOptions },
+    {
+      // The application was in a compose file before.
+      aliases: [{ type: "lab:index:ComposeNode" }],
+      deleteBeforeReplace: true,
+      hooks: prepareContainer(mounts ?? []),
+      ignoreChanges,
+      parent,
+      ...opts,
+    },
+  );
+}
 
 /** Runs the nodes of the lab. */
 export const runInContainers = (site: Site, image: pulumi.Input<string>): Runner => ({

@@ -1,20 +1,32 @@
 /** What has to happen on the engine just before Pulumi creates a Docker resource. A preview runs no hooks. */
+import type { types } from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
+import { isMocked } from "../lib/checks/isMocked";
 import { buildImage } from "../lib/engine/build";
 import { connectDocker, orGone } from "../lib/engine/connect";
-import { LAB_LABEL, type Label } from "../lib/engine/labels";
+import { LAB_LABEL, toLabelMap, type Label } from "../lib/engine/labels";
 import { isPretended } from "../lib/engine/pretend";
 import { endContainer, endListed } from "../lib/engine/remove";
+
+export type Mount = types.input.ContainerMount;
 
 interface Labelled {
   name: string;
   labels?: Label[];
 }
 
-const beforeCreate = <Inputs>(hook: (inputs: Inputs) => Promise<void>) =>
-  isPretended
-    ? undefined
-    : { beforeCreate: [({ newInputs }: pulumi.ResourceHookArgs) => hook(newInputs as Inputs)] };
+/** Waits for all outputs in a value. A hook gets secret inputs as outputs. */
+const resolve = <T>(value: T) =>
+  new Promise<pulumi.Unwrap<T>>((done) => pulumi.output(value).apply(done));
+
+/** Makes the resource option `hooks`. */
+function beforeCreate<Inputs>(hook: (inputs: Inputs) => Promise<void>) {
+  // A review must change nothing on the engine, and with `setMocks` Pulumi would wait for a hook without end.
+  if (isPretended || isMocked()) return undefined;
+  const run = async ({ newInputs }: pulumi.ResourceHookArgs) =>
+    hook((await resolve(newInputs)) as Inputs);
+  return { beforeCreate: [run] };
+}
 
 /** Whether an object on the engine has the site's id, as the declared one does. */
 function belongsToSite(found: Record<string, string> | undefined, { labels = [] }: Labelled) {
@@ -22,21 +34,32 @@ function belongsToSite(found: Record<string, string> | undefined, { labels = [] 
   return id !== undefined && found?.[LAB_LABEL] === id;
 }
 
-/** After an interrupted update, or with an older state, the site has a container of this name that Pulumi does not know. */
-export const removeUnrecordedContainer = beforeCreate(async (inputs: Labelled) => {
-  const container = connectDocker().getContainer(inputs.name);
-  const found = await container.inspect().catch(orGone);
-  if (belongsToSite(found?.Config.Labels, inputs)) await endContainer(container);
-});
+/**
+ * Creates the volumes that have labels, because the official provider refuses `volumeOptions` on engines before Docker 26.
+ * Removes a container of this name that the site has after an interrupted update or with an older state.
+ */
+export const prepareContainer = (mounts: Mount[]) =>
+  beforeCreate(async (inputs: Labelled) => {
+    const docker = connectDocker();
+    for (const { source, volumeOptions } of await resolve(mounts)) {
+      if (!volumeOptions) continue;
+      await docker.createVolume({ Name: source, Labels: toLabelMap(volumeOptions.labels) });
+    }
+    const container = docker.getContainer(inputs.name);
+    const found = await container.inspect().catch(orGone);
+    if (belongsToSite(found?.Config.Labels, inputs)) await endContainer(container);
+  });
 
-/** The same for the network. Docker removes none that is in use. */
-export const removeUnrecordedNetwork = beforeCreate(async (inputs: Labelled) => {
-  const network = connectDocker().getNetwork(inputs.name);
-  const found = await network.inspect().catch(orGone);
-  if (!found || !belongsToSite(found.Labels, inputs)) return;
-  await endListed({ network: [inputs.name], label: [`${LAB_LABEL}=${found.Labels![LAB_LABEL]}`] });
-  await network.remove();
-});
+/** Removes a network of this name that the site has, but not the state. Docker removes none that is in use. */
+export const prepareNetwork = () =>
+  beforeCreate(async (inputs: Labelled) => {
+    const network = connectDocker().getNetwork(inputs.name);
+    const found = await network.inspect().catch(orGone);
+    if (!found || !belongsToSite(found.Labels, inputs)) return;
+    const label = [`${LAB_LABEL}=${found.Labels![LAB_LABEL]}`];
+    await endListed({ network: [inputs.name], label });
+    await network.remove();
+  });
 
 interface ImageInputs {
   imageName: string;
@@ -47,9 +70,10 @@ interface ImageInputs {
  * For an image that is in the state already, so that Pulumi creates it only after `--replace`. The provider always builds from
  * Docker's cache, and would return the same image. This build renews the cache, with current base images and packages.
  */
-export const rebuildWithoutCache = beforeCreate(async ({ imageName, build }: ImageInputs) => {
-  const { context, dockerfile, platform, args } = build;
-  const warn = (message: string) => void pulumi.log.warn(message);
-  const options = { name: imageName, platform, args, isFresh: true, warn };
-  await buildImage({ folder: context, dockerfile }, options);
-});
+export const rebuildWithoutCache = () =>
+  beforeCreate(async ({ imageName, build }: ImageInputs) => {
+    const { context, dockerfile, platform, args } = build;
+    const warn = (message: string) => void pulumi.log.warn(message);
+    const options = { name: imageName, platform, args, isFresh: true, warn };
+    await buildImage({ folder: context, dockerfile }, options);
+  });

@@ -7,6 +7,7 @@ import { command } from "../tools/cli/command";
 import { formatTable } from "../tools/cli/table";
 import { destroy } from "../tools/stack/update";
 import { quantile, sendDuring } from "../tools/live/load";
+import { timePreviews } from "./bench/previews";
 import { deploy, withSite } from "./temporarySite";
 
 const STACK = "bench";
@@ -115,8 +116,18 @@ async function compareDeployments(url: string): Promise<string[][]> {
   return [...deployments, ...versions];
 }
 
+/** How long a preview of two nodes takes if nothing changes. */
+async function comparePreviews(): Promise<string[][]> {
+  const rounds = await timePreviews(STACK);
+  const commands = { plain: "pulumi", launcher: "npx pulumi" } as const;
+  return (["plain", "launcher"] as const).map((way) => {
+    const pairs = rounds.map((round): Pair => [round[way], round.empty]);
+    return compare(`${commands[way]} preview, without a change`, "empty program", 1.3, pairs);
+  });
+}
+
 export default command({
-  about: "Compares durations with those of Docker Compose.",
+  about: "Compares durations with those of Docker Compose and of an empty Pulumi program.",
   details:
     "All are measured in one run, because durations depend on the machine. Takes about 10 minutes, and prints a table.",
   options: {},
@@ -124,7 +135,8 @@ export default command({
     // There are not enough free ports for all nodes.
     await withSite(STACK, { nodePorts: 0 }, async ({ url }) => {
       const header = ["", "this site", "compared with", "ratio", "aim"];
-      console.log(formatTable(header, await compareDeployments(url)).join("\n"));
+      const rows = [...(await comparePreviews()), ...(await compareDeployments(url))];
+      console.log(formatTable(header, rows).join("\n"));
     });
   },
 });

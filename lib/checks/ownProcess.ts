@@ -5,9 +5,21 @@ export function prepareProcess(): void {
   for (const stream of [process.stdout, process.stderr]) {
     if (!stream.listeners("error").includes(end)) stream.on("error", end);
   }
-  // Pulumi records a stack trace for every input of a resource. Whole traces take more than half of a preview with
-  // 50 nodes, and four calls show a mistake in the program. PULUMI_DEBUG_PROMISE_LEAKS, a variable of Pulumi, shows all.
-  if (!process.env.PULUMI_DEBUG_PROMISE_LEAKS) Error.stackTraceLimit = 4;
+  if (!process.env.PULUMI_DEBUG_PROMISE_LEAKS) shortenStackTraces();
+}
+
+/**
+ * Pulumi records a stack trace for every input of a resource, and shows them only with PULUMI_DEBUG_PROMISE_LEAKS. Whole traces
+ * with source maps take more than half of a preview with 50 nodes.
+ */
+function shortenStackTraces(): void {
+  // Four calls show a mistake in the program.
+  Error.stackTraceLimit = 4;
+  const format = Error.prepareStackTrace?.bind(Error);
+  if (!format) return;
+  // Pulumi's records are errors without a message.
+  Error.prepareStackTrace = (error, calls): unknown =>
+    error.message ? format(error, calls) : [error.name, ...calls].join("\n    at ");
 }
 
 const end = () => process.exit(1);

@@ -13,14 +13,12 @@ import { planImageGenerations } from "./generations";
 import { NOTHING, type Check, type DeclaredLab, type Findings, type Program } from "./host";
 import type { Recorded } from "../plan/recorded";
 import { inspectHost } from "./inspectHost";
+import { isMocked } from "./isMocked";
 import { checkNeighbours } from "./neighbours";
 import { checkRoutes, listHiddenRoutes } from "./routes";
 
 /** The common checks, in the order of their messages. */
 const CHECKS: Check[] = [checkEngine, checkConflicts, checkRoutes, checkHandMade, checkNeighbours];
-
-/** Whether a test has replaced Pulumi's engine with `setMocks`. Such a test needs no Docker engine either. */
-export const isMocked = () => "mocks" in (pulumi.runtime.getMonitor() ?? {});
 
 /**
  * Finds conflicts that would make an update fail halfway. It runs before the program declares its first resource, also

@@ -39,3 +39,7 @@ export const labLabels = <T>(labId: T, stack: string): Label<T | string>[] => [
   { label: LAB_LABEL, value: labId },
   { label: STACK_LABEL, value: stack },
 ];
+
+/** Labels as Docker's API takes them. */
+export const toLabelMap = (labels: Label[] = []) =>
+  Object.fromEntries(labels.map(({ label, value }) => [label, value]));

@@ -1,6 +1,7 @@
 /** Checks, compares and translates the inputs of the Docker resources. Each type has a table of its properties. */
 import { randomBytes } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
+import { toLabelMap } from "../../lib/engine/labels";
 import { isUnknown, unsupported, type Changes, type ResourceType } from "../resourceType";
 
 type Values = Record<string, unknown>;
@@ -28,9 +29,6 @@ export function named(names: string, place = ""): Table {
     words.map(([name, other = name[0].toUpperCase() + name.slice(1)]) => [name, place + other]),
   );
 }
-
-export const toLabelMap = (labels: { label: string; value: string }[] = []) =>
-  Object.fromEntries(labels.map(({ label, value }) => [label, value]));
 
 export const LABELS: Rule = { to: "Labels", of: named("label value"), as: toLabelMap };
 

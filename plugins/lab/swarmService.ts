@@ -6,7 +6,8 @@ import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import { SERVICE_LABEL } from "../../lib/engine/tasks";
 import type { Label } from "../../lib/engine/labels";
-import { compareInputs, LABELS, toLabelMap } from "../docker/resource";
+import { toLabelMap } from "../../lib/engine/labels";
+import { compareInputs, LABELS } from "../docker/resource";
 import type { ResourceType } from "../resourceType";
 
 /** Plain data in which each part can come from a resource. */

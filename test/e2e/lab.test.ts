@@ -81,6 +81,8 @@ test("the images that the first start builds before the Pulumi CLI is there are 
 test("the preview from 2 to 3 nodes shows only one container and one line of haproxy.cfg", async () => {
   // The preview must not show changed file modes.
   execFileSync("chmod", ["-R", "g+w", "images"], { cwd: lab.folder });
+  // The first refresh of the official provider adds outputs, such as empty options of a volume.
+  await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
   await lab.configure("nodeCount", 3);
   const diff = await lab.succeed("preview", "--refresh", "--diff", "--stack", lab.stack);
   // All lines with a marker for a change.

@@ -1,30 +1,17 @@
 /** The program of docs/your-program.md, with its files and commands as they are written there, from the installed package. */
-import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
-import { promisify } from "node:util";
+import { readFileSync } from "node:fs";
+import { findFreeSubnet } from "../../lib/checks/freePlaces";
 import { commandsIn } from "../support/commandsIn";
 import { engine } from "../support/checkout";
 import { underLoads } from "../support/load";
-import { userEnvironment } from "../support/userEnvironment";
+import { filesIn, UserProject } from "../support/userProject";
 
-const checkout = resolve(__dirname, "../..");
-const PAGE = join(checkout, "docs/your-program.md");
+const PAGE = "docs/your-program.md";
 /** Other sites of this machine can have the names and ports of the page. */
 const ours = (text: string) => text.replaceAll("shop", "e2e-own").replace("8080", "28080");
 
-let home: string;
-let folder: string;
-async function run(command: string, cwd = folder): Promise<string> {
-  const env = userEnvironment(home);
-  return (await promisify(execFile)("sh", ["-c", command], { cwd, env, maxBuffer: 2 ** 26 }))
-    .stdout;
-}
-const write = (name: string, text: string) => {
-  mkdirSync(dirname(join(folder, name)), { recursive: true });
-  writeFileSync(join(folder, name), text);
-};
+const user = new UserProject();
+const run = (command: string) => user.run(command);
 const listNodes = async () =>
   (await engine.listContainers({ filters: { name: ["^/e2e-own-s[0-9]+$"] } })).map(({ Id }) => Id);
 const visit = async () => {
@@ -33,25 +20,26 @@ const visit = async () => {
 };
 
 beforeAll(async () => {
-  home = mkdtempSync(join(tmpdir(), "own-program-"));
-  folder = join(home, "own");
-  const blocks = readFileSync(PAGE, "utf8").matchAll(/^```\w+\n(?:#|\/\/) (\S+)\n([^]*?)^```$/gm);
-  for (const [, name, text] of blocks) write(name, ours(text));
-  const archive = await run(`npm pack --silent --pack-destination "${home}"`, checkout);
-  const [install, ...others] = commandsIn(PAGE);
-  await run(install.replace("git+URL", `"${join(home, archive.trim())}"`));
-  for (const command of others) await run(command);
+  user.installPulumi();
+  user.write(filesIn(ours(readFileSync(PAGE, "utf8"))));
+  for (const command of commandsIn(PAGE)) {
+    await run(command.replace("git+URL", () => `"${user.pack()}"`));
+  }
 });
 afterAll(async () => {
-  await run("npx pulumi destroy --yes --skip-preview");
-  rmSync(home, { recursive: true });
+  await run("pulumi destroy --yes --skip-preview");
+  user.remove();
+});
+
+test("the commands of the package find the site", async () => {
+  expect(await run("npx scaling-lab status")).toMatch(/s2 +serving/);
 });
 
 test("the site has the data of its database, and its secret is in no container's settings", async () => {
   const before = await visit();
   expect(await visit()).toBe(before + 1);
   const [node] = await listNodes();
-  const secret = (await run("npx pulumi config get password")).trim();
+  const secret = (await run("pulumi config get password")).trim();
   expect(secret).toHaveLength(32);
   expect(JSON.stringify(await engine.getContainer(node).inspect())).not.toContain(secret);
 });
@@ -63,16 +51,13 @@ test("one number scales it, and a new version loses no request", async () => {
   const [{ lost }] = await underLoads(
     [28080],
     async () => {
-      await run("npx pulumi config set replicas 3");
-      const preview = await run("npx pulumi preview --diff");
+      await run("pulumi config set replicas 3");
+      const preview = await run("pulumi preview --diff");
       expect(preview).toMatch(/^ *\+ +server s3 /m);
-      await run("npx pulumi up");
+      await run("pulumi up");
       expect(await listNodes()).toEqual(expect.arrayContaining(before));
-      write(
-        "web/Dockerfile",
-        `${readFileSync(join(folder, "web/Dockerfile"), "utf8")}ENV VERSION=2\n`,
-      );
-      await run("npx pulumi up");
+      user.write({ "web/Dockerfile": `${user.read("web/Dockerfile")}ENV VERSION=2\n` });
+      await run("pulumi up");
     },
     { answers: { GET: 200, POST: 501 } },
   );
@@ -85,13 +70,25 @@ test("one number scales it, and a new version loses no request", async () => {
 
 test("a broken version replaces nothing, and the message names the argument", async () => {
   const before = await listNodes();
-  const file = join(folder, "index.ts");
-  const text = readFileSync(file, "utf8");
-  writeFileSync(file, text.replace("port: 8000", "port: 8001, settings: { readyTimeout: 10 }"));
-  await expect(run("npx pulumi up")).rejects.toMatchObject({
-    stdout: expect.stringMatching(/set the argument port to 8000/) as string,
+  const text = user.read("index.ts");
+  user.write({
+    "index.ts": text.replace("port: 8000", "port: 8001, settings: { readyTimeout: 10 }"),
   });
-  writeFileSync(file, text);
+  await expect(run("pulumi up")).rejects.toThrow("set the argument port to 8000");
+  user.write({ "index.ts": text });
   expect(await listNodes()).toEqual(before);
   expect(await visit()).toBeGreaterThan(0);
+});
+
+test("another subnet replaces the network with its nodes, and not the database", async () => {
+  const database = await engine.getContainer("e2e-own-database").inspect();
+  const visits = await visit();
+  const subnet = await findFreeSubnet(engine, "e2e-own");
+  user.write({
+    "index.ts": user.read("index.ts").replace("port: 8000", `$&, subnet: "${subnet}"`),
+  });
+  await run("pulumi up");
+  expect(await visit()).toBeGreaterThan(visits);
+  expect((await engine.getContainer("e2e-own-database").inspect()).Id).toBe(database.Id);
+  await run("pulumi preview --expect-no-changes");
 });

@@ -18,13 +18,14 @@ import { STACK_LABEL } from "../../lib/engine/labels";
 import { connectDocker } from "../../lib/engine/connect";
 import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePlaces";
 import { listData } from "../../lib/compose/unnamed";
+import { PUBLIC_SALT } from "../../lib/settings/passphrase";
 import { writeConfig } from "../../tools/stack/stackConfig";
+import { pathWithCli } from "./userEnvironment";
 
 const original = resolve(__dirname, "../..");
 
-/** Belongs to the empty passphrase, like the one in Pulumi.dev.yaml. For a new salt, Pulumi derives a key for a second. */
-const SALT =
-  "encryptionsalt: v1:iAESp8Dr5WE=:v1:N8OiXCJn3BDokXmS:HBEXMbTp9LYEb6N+1reN+F81KKM18Q==\n";
+/** For a new salt, Pulumi derives a key for a second. */
+const SALT = `encryptionsalt: ${PUBLIC_SALT}\n`;
 const run = promisify(execFile);
 
 export const engine = connectDocker();
@@ -139,6 +140,11 @@ export class LabCheckout {
   /** Runs a Pulumi command in the copy, as `npx pulumi` does. */
   pulumi(...args: string[]): Promise<Outcome> {
     return this.execute('exec tools/pulumi/pulumi "$@" --non-interactive 2>&1', args);
+  }
+
+  /** Runs shell commands in the copy, where `pulumi` is the CLI itself, without the launcher. */
+  shell(script: string): Promise<Outcome> {
+    return this.execute(`PATH="$1"; (set -e; ${script}) 2>&1`, [pathWithCli()]);
   }
 
   /** Runs a command of the copy with `npm run`, for the copy's stack. */

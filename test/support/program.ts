@@ -24,7 +24,7 @@ let mockFound = RUNNING;
 jest.mock("../../lib/checks/preflight", () => ({
   preflight: (lab: DeclaredLab) =>
     Promise.resolve({
-      ...{ stopped: [], waiting: {}, surplus: {}, unrecorded: [] },
+      ...{ stopped: [], waiting: {}, surplus: {}, unrecorded: [], generations: {} },
       ...mockFound.site,
       backends: backendsOf(lab.topology).map((it) => mockFound.nodes(it)),
     }),
@@ -34,6 +34,8 @@ jest.mock("../../lib/checks/readRecorded", () => ({
   readRecorded: () =>
     Promise.resolve({
       addresses: new Map(),
+      buildArgs: new Map(),
+      mounts: new Map(),
       ...(mockFound.site?.leavesEntrance && { entrance: "sites-80-443" }),
     }),
 }));
@@ -62,6 +64,8 @@ const SECRETS = [
 /** Returns the resources in the order in which the program registers them, and the outputs. */
 export async function runProgram({ stack, ...config }: LabConfig, found = RUNNING) {
   mockFound = found;
+  // As in a program that the CLI runs, whose paths are relative.
+  process.env.PULUMI_NODEJS_MONITOR = "mock";
   await pulumi.runtime.setMocks(
     {
       newResource: ({ name, inputs }) => {

@@ -10,7 +10,7 @@ import { previewUpdate } from "./shopPreview";
 const original = resolve(__dirname, "../..");
 
 /** The released versions whose labs every later version takes over, the newest last. Add each new release here. */
-export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d"];
+export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d", "4566c3a6"];
 
 /** Longest interruption if an update replaces the balancer, ms. */
 export const REPLACED_MS = 3000;

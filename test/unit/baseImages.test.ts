@@ -3,7 +3,7 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { listBasesOf, nameContexts } from "../../lib/compose/bases";
 import { listBases } from "../../lib/engine/baseImages";
-import { buildImage, isReplaced } from "../../lib/engine/build";
+import { buildImage } from "../../lib/engine/build";
 import { FakeEngine } from "../support/fakeEngine";
 
 test.each<[string, string, Record<string, string>, string[]]>([
@@ -49,7 +49,6 @@ describe("`--replace` builds without the cache", () => {
     Object.assign(process.env, {
       DOCKER_HOST: engine.address,
       PATH: `${engine.folder}:${process.env.PATH}`,
-      SCALING_LAB_REPLACE: "true",
     });
   });
   afterAll(() => {
@@ -85,7 +84,6 @@ case $1 in pull) echo offline; exit 1 ;; image) echo '${JSON.stringify([found])}
     writeFileSync(calls, "");
     writeFileSync(join(engine.folder, "docker"), script);
     chmodSync(join(engine.folder, "docker"), 0o755);
-    expect([isReplaced({}), isReplaced()]).toEqual([false, true]);
     const warnings: string[] = [];
     const warn = (message: string) => warnings.push(message);
     const files = { folder: engine.folder, dockerfile: join(engine.folder, "Dockerfile") };

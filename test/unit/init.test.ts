@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
+import type { ProjectFile } from "../../lib/settings/pulumiFiles";
 import type { Service } from "../../lib/compose/model";
 import { findWebPort } from "../../lib/compose/webService";
 import init from "../../tools/init";
@@ -28,8 +29,8 @@ const DEPENDS = { condition: "service_started", required: true };
 test("the files hand over to the package, and Pulumi finds its plugins beside them", () => {
   const files = describeFiles("lab", { name: "shop", settings: { app: ".", appPort: 80 } });
   const read = (path: string) => files.find((file) => file.path === path)!.text;
-  expect(isLabProject(read("Pulumi.yaml"))).toBe(true);
-  expect(isLabProject("name: shop\nruntime: nodejs\ndescription: an API\n")).toBe(false);
+  expect(isLabProject(parse(read("Pulumi.yaml")) as ProjectFile)).toBe(true);
+  expect(isLabProject({ name: "scaling-lab", main: "index.ts" })).toBe(false);
   const { main, plugins } = parse(read("Pulumi.yaml")) as {
     main: string;
     plugins: { providers: { name: string; path: string }[] };

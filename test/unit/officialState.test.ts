@@ -2,18 +2,12 @@
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { container } from "../../plugins/docker/container";
-import { image } from "../../plugins/docker/image";
 import { network, volume } from "../../plugins/docker/stored";
 import { composeImage } from "../../plugins/lab/composeImage";
 import type { ResourceType } from "../../plugins/resourceType";
 
 const labels = [{ label: "dynamic-scaling-lab.id", value: "1f" }];
 const subnet = { gateway: "10.9.8.1", ipRange: "10.9.8.224/27", subnet: "10.9.8.0/24" };
-
-jest.mock("../../plugins/present", () => ({
-  ...jest.requireActual<object>("../../plugins/present"),
-  isGone: async () => false,
-}));
 
 let mockImages: string[] = [];
 jest.mock("../../lib/compose/outdated", () => ({
@@ -89,17 +83,6 @@ test.each([
   const declared = { imageName: "shop-db", build: { context: "/shop/db" }, files: [digest] };
   const diff = await composeImage.diff!(recorded as never, declared as never);
   expect(Object.keys(diff).length > 0).toBe(changes);
-});
-
-test.each([
-  ["x-lab-base:dev", ["x-lab-ha:dev"], {}],
-  ["x-lab-base:dev", [], { imageName: "update" }],
-  ["x-lab-webapp:dev", ["x-lab-ha:dev"], { imageName: "update" }],
-])("the site's image %s on an engine that has only %j", async (imageName, images, changes) => {
-  mockImages = images;
-  const build = { context: "x", dockerfile: "x", platform: "x" };
-  const inputs = { imageName, skipPush: true, buildOnPreview: false, build };
-  expect(await image.diff!(inputs, inputs)).toEqual(changes);
 });
 
 test("Pulumi.yaml stays valid without the line of docker", () => {

@@ -45,26 +45,26 @@ const rollback = { ...earlier, health: { path: "/", status: "100-499" } };
 
 /** Each has the digest of what it registers. Change one only if an issue asks for the change. */
 const CONFIGS: Record<string, [config: LabConfig, digest: string]> = {
-  default: [{ ...DEFAULTS, stack: "dev" }, "19720caf12c4"],
-  lab: [LAB, "ae724f838249"],
+  default: [{ ...DEFAULTS, stack: "dev" }, "816034134dac"],
+  lab: [LAB, "78a04a2b506a"],
   "lab with logs and passwords": [
     { ...LAB, ...all, nodeCount: 5, statsPassword: "of the statistics" },
-    "da9c5fb1a067",
+    "7b3a54b20ce0",
   ],
-  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "0c80e836a411"],
+  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "01f1b775c904"],
   Dockerfile: [
     { ...LAB, app: join(FOLDER, "own"), appSecrets: { database: "secret" } },
     "d0c13664fea2",
   ],
   "Dockerfile on the base image": [
     { ...LAB, app: join(FOLDER, "based"), centralLogs: true },
-    "0e58c22b946d",
+    "b268a5e045d5",
   ],
   "compose file": [shop, "0f9b6fa343e7"],
   routes: [routed, "261fc9fbfec9"],
   "public site with routes": [
     { ...routed, ...isPublic, centralLogs: true, nodeCount: 5 },
-    "b4e2f89ee85e",
+    "9eaa490e4f1c",
   ],
   "after a rollback": [{ ...shop, rollback }, "fbefff3446c2"],
   Swarm: [SWARM_LAB, "d733838ed40c"],

@@ -16,6 +16,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { readStackFile } from "../../lib/settings/pulumiFiles";
 
 /** A checkout with the launcher, and a CLI that prints its arguments and its environment. */
 let checkout: string;
@@ -34,6 +35,7 @@ const original = join(__dirname, "../..");
 /** The files that the launcher needs. */
 const FILES = [
   ...[
+    "lib/settings/pulumiFiles.ts",
     "lib/text/decodeText.ts",
     "tools/cli/command.ts",
     "tools/launcher",
@@ -58,7 +60,7 @@ beforeEach(() => {
   // npm creates the same link.
   mkdirSync(join(checkout, "node_modules/.bin"), { recursive: true });
   symlinkSync("../../tools/pulumi/bin/pulumi", join(checkout, "node_modules/.bin/pulumi"));
-  for (const name of ["@swc", ".cache"]) {
+  for (const name of ["@swc", "yaml", ".cache"]) {
     symlinkSync(join(original, "node_modules", name), join(checkout, "node_modules", name));
   }
 });
@@ -173,6 +175,12 @@ test.each([
 
 test.each([
   ["backend: { url: 's3://mine?region=a' }", "s3://mine?region=a"],
+  ["backend:\n  # url: s3://old\n  url: s3://new", "s3://new"],
+  [
+    "description: |\n  backend:\n    url: s3://text\nbackend:\n  'url': >-\n    s3://new",
+    "s3://new",
+  ],
+  ['"backend":\r\n  url: s3://new # not s3://old\r', "s3://new"],
   ["backend:\n  url: https://api.pulumi.com\nplugins: {}", "https://api.pulumi.com"],
 ])("the backend of Pulumi.yaml is used: %j", (backend, url) => {
   write("Pulumi.yaml", `name: lab\n${backend}\n`);
@@ -186,6 +194,34 @@ test("a secret needs a passphrase, unless the stack has another key", () => {
   expect(refused({})).toBe(true);
   expect(refused({}, "--stack", "second")).toBe(false);
   expect(refused({ PULUMI_BACKEND_URL: "https://api.pulumi.com" })).toBe(false);
+});
+
+test("the project's passphrase wins over the empty one of the README", () => {
+  write(".pulumi-state/passphrase", "ours");
+  const { lines } = launch({ PULUMI_CONFIG_PASSPHRASE: "" });
+  expect(lines.filter((line) => line.startsWith("PULUMI_CONFIG_PASSPHRASE"))).toEqual([
+    `PULUMI_CONFIG_PASSPHRASE_FILE=${join(checkout, ".pulumi-state/passphrase")}`,
+  ]);
+});
+
+test("a Pulumi.yaml that is not valid is refused with its name and line", () => {
+  write("Pulumi.yaml", "name: lab\nbackend: [\n");
+  const { status, stderr } = launch({});
+  expect(status).toBe(1);
+  expect(stderr).toMatch(/Pulumi\.yaml: .* at line 3/);
+});
+
+test.each([
+  ["appPort.api", 'lab:appPort: "80" # web', { "": "80" }, ["appPort.api"]],
+  ["appPort", "lab:appPort: { api: 81 }", { api: 81 }, ["--path", 'appPort[""]']],
+  ["appPort", "'lab:appPort':\n    api: 81", { api: 81 }, ["--path", 'appPort[""]']],
+  ["appPort", "lab:appPort: 80", 80, ["appPort"]],
+])("`config set %s` keeps the ports of other services in %j", (key, line, stored, passed) => {
+  write(".pulumi-state/.pulumi/stacks/lab/dev.json", "{}");
+  write("Pulumi.dev.yaml", `config:\n  ${line}\n`);
+  const { lines } = launch({ PWD: checkout }, "config", "set", key, "82");
+  expect(lines.slice(2, lines.indexOf("82"))).toEqual(passed);
+  expect(readStackFile("dev", checkout).config).toEqual({ "lab:appPort": stored });
 });
 
 test("dev counts as selected if no stack is", () => {

@@ -31,14 +31,14 @@ afterAll(async () => {
 });
 
 test("`pulumi` continues the site without the launcher, after the documented commands", async () => {
-  const [passphrase, ...others] = commandsIn("CONTRIBUTING.md", "Without `npx`");
+  const [passphrase, ...others] = commandsIn("docs/pulumi.md", "Plain `pulumi`");
   const type = (command: string) => {
     const env = { ...process.env, PATH: `${dirname(findCli()!)}:${process.env.PATH}` };
     return promisify(execFile)("sh", ["-ec", command], { cwd: lab.folder, env });
   };
   await type(passphrase.replace("npx ", "tools/pulumi/bin/"));
-  const select = others.join("\n").replace("dev", lab.stack);
-  await type(`${select}\npulumi preview --expect-no-changes --non-interactive`);
+  const preview = `pulumi preview --expect-no-changes --non-interactive --stack ${lab.stack}`;
+  await type([...others, preview].join("\n"));
 });
 
 test("the balancer and the settings stay, and the nodes serve", async () => {

@@ -35,7 +35,7 @@ beforeAll(async () => {
   git("checkout", "--quiet", "-b", "shop");
   appendFileSync(join(lab.folder, "Pulumi.dev.yaml"), SETTINGS);
   // The site runs with the official Docker plugin, which would create containers.
-  edit("Pulumi.yaml", "    - { name: docker, path: ./plugins/docker }\n", "");
+  edit("Pulumi.yaml", "    - { name: docker, path: ./plugins/docker-auto }\n", "");
   git("commit", "--quiet", "--all", "--message=shop");
   git("checkout", "--quiet", "-b", "routes");
   appendFileSync(

@@ -1,0 +1,98 @@
+/**
+ * The program of docs/your-program.md as it was released: without plugins in Pulumi.yaml, and without `typescript`. No step from
+ * there to plain `pulumi` and the official provider may replace its database, or anything else.
+ */
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+import { findFreeRun } from "../../../lib/checks/freePlaces";
+import { findOfficial } from "../../../plugins/docker-auto/official";
+import { engine } from "../../support/checkout";
+import { pathWithCli } from "../../support/userEnvironment";
+import { filesIn, UserProject } from "../../support/userProject";
+
+const RELEASE = "4566c3a6";
+const PAGE = "docs/your-program.md";
+const NAME = "e2e-released";
+
+const user = new UserProject();
+let port: number;
+let before: string[];
+
+const ours = (text: string) => text.replaceAll("shop", NAME).replace("8080", String(port));
+const visit = async () =>
+  Number((await (await fetch(`http://127.0.0.1:${port}/`)).text()).slice(6));
+
+async function listObjects(): Promise<string[]> {
+  const filters = { name: [NAME] };
+  const containers = await engine.listContainers({ filters });
+  const networks = await engine.listNetworks({ filters });
+  const { Volumes } = await engine.listVolumes({ filters });
+  return [
+    ...containers.map(({ Id, Names }) => `${Names[0]} ${Id}`),
+    ...networks.map(({ Id, Name }) => `${Name} ${Id}`),
+    ...Volumes.map((volume) => `${volume.Name} ${(volume as { CreatedAt?: string }).CreatedAt}`),
+  ].sort();
+}
+
+async function expectKept(pulumi: string): Promise<void> {
+  const visits = await visit();
+  expect(await user.run(`${pulumi} up`)).not.toMatch(/replace|delete/);
+  expect(await listObjects()).toEqual(before);
+  expect(await visit()).toBeGreaterThan(visits);
+}
+
+beforeAll(async () => {
+  port = await findFreeRun(NAME, 1);
+  const page = execFileSync("git", ["show", `${RELEASE}:${PAGE}`], { encoding: "utf8" });
+  user.write(filesIn(ours(page)));
+  // The release checked no types, and compiled syntax that the TypeScript in Pulumi's SDK does not know.
+  const program = user
+    .read("index.ts")
+    .replace("  port: 8000,", "$&\n  settings: { centralLogs: true },");
+  user.write({ "index.ts": `${program}export const wrong: number = "x" satisfies string;\n` });
+  await user.run(`npm install "${user.pack(RELEASE)}"`);
+  await user.run("npx scaling-lab passphrase");
+  await user.run("npx pulumi config set --secret password secret && npx pulumi up --skip-preview");
+  before = await listObjects();
+});
+afterAll(async () => {
+  await user.run("npx pulumi destroy --skip-preview");
+  const { Volumes } = await engine.listVolumes({ filters: { name: [NAME] } });
+  for (const { Name } of Volumes) await engine.getVolume(Name).remove();
+  user.remove();
+});
+
+test("this version continues it with `npx pulumi`, without a change of its files", async () => {
+  expect(before.filter((name) => name.includes("database"))).toHaveLength(2);
+  await user.run(`npm install "${user.pack()}"`);
+  await expectKept("npx pulumi");
+});
+
+test("plain `pulumi` continues it with the Pulumi.yaml of the manual", async () => {
+  const file = filesIn(ours(readFileSync(PAGE, "utf8")))["Pulumi.yaml"];
+  user.write({
+    "Pulumi.yaml": file.replace("file://.", "file://./.pulumi-state"),
+    "index.ts": user.read("index.ts").replace(": number", ""),
+  });
+  user.env = { PATH: pathWithCli(), PULUMI_CONFIG_PASSPHRASE_FILE: ".pulumi-state/passphrase" };
+  await user.run("pulumi stack select dev");
+  await expectKept("pulumi");
+});
+
+(findOfficial() ? test : test.skip)(
+  "the official provider takes over after a refresh",
+  async () => {
+    const withFallback = user.read("Pulumi.yaml");
+    user.write({ "Pulumi.yaml": withFallback.replace(/^.*name: docker.*\n/m, "") });
+    await expect(user.run("pulumi up")).rejects.toThrow("run once: pulumi refresh");
+    await user.run("pulumi refresh");
+    await expectKept("pulumi");
+    user.write({ "Pulumi.yaml": withFallback });
+    await expectKept("pulumi");
+    expect(await user.run("pulumi stack export")).toContain("__pulumi_raw_state_delta");
+
+    // The way back, on a machine that has lost the official provider.
+    user.write({ "Pulumi.yaml": withFallback.replace("docker-auto", "docker") });
+    await expectKept("pulumi");
+  },
+);

@@ -1,0 +1,108 @@
+/** Which Docker provider plugins/docker-auto starts. Scripts stand for Pulumi's CLI, Docker's CLI and the official provider. */
+import { spawn } from "node:child_process";
+import { createHash } from "node:crypto";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+
+const PLUGIN = resolve("plugins/docker-auto/pulumi-resource-docker");
+const INSTALLED = "home/plugins/resource-docker-v5.2.0/pulumi-resource-docker";
+const OFFICIAL = 'echo "official $1 $DOCKER_HOST $DOCKER_CERT_PATH"';
+
+let folder: string;
+beforeEach(() => {
+  folder = realpathSync(mkdtempSync(join(tmpdir(), "docker auto's ")));
+  write("Pulumi.yaml", 'name: lab\nbackend: { url: "file://./.pulumi-state" }\n');
+  writeScript("bin/pulumi", 'echo "$*" >>"$FOLDER/calls"; exit 1');
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+function write(path: string, text: string, mode = 0o644): void {
+  mkdirSync(dirname(join(folder, path)), { recursive: true });
+  writeFileSync(join(folder, path), text, { mode });
+}
+const writeScript = (path: string, script: string) => write(path, `#!/bin/sh\n${script}\n`, 0o755);
+
+function writeState(stack: string, ...outputs: object[]): void {
+  const resources = outputs.map((it) => ({ type: "docker:index/network:Network", outputs: it }));
+  const state = { checkpoint: { latest: { resources } } };
+  write(`.pulumi-state/.pulumi/stacks/lab/${stack}.json`, JSON.stringify(state));
+}
+
+/** Starts the plugin from a parent with these arguments. @returns `fallback`, or what the official provider prints */
+async function start(args: string[] = [], more: NodeJS.ProcessEnv = {}): Promise<string> {
+  const env = {
+    FOLDER: folder,
+    PATH: [join(folder, "bin"), dirname(process.execPath), "/usr/bin", "/bin"].join(":"),
+    PULUMI_HOME: join(folder, "home"),
+    XDG_CACHE_HOME: join(folder, "cache"),
+    DOCKER_CONFIG: folder,
+    ...more,
+  };
+  const parent = spawn("sh", ["-c", '"$0" 127.0.0.1:1; exit', PLUGIN, ...args], {
+    cwd: folder,
+    env,
+  });
+  const [line] = (await once(createInterface(parent.stdout), "line")) as [string];
+  const closed = once(parent, "close");
+  parent.stdin.end();
+  await closed;
+  return /^\d+$/.test(line) ? "fallback" : line.trim();
+}
+
+test.each([INSTALLED, "bin/pulumi-resource-docker"])(
+  "the official provider in %s",
+  async (file) => {
+    writeScript(file, OFFICIAL);
+    expect(await start()).toBe("official 127.0.0.1:1 unix:///var/run/docker.sock");
+  },
+);
+
+test("a missing provider is downloaded", async () => {
+  writeScript("download", OFFICIAL);
+  writeScript("bin/pulumi", `install -D "$FOLDER/download" "$FOLDER/${INSTALLED}"`);
+  expect(await start()).toMatch(/^official/);
+});
+
+test("after a failed download, the fallback steps in, and the next command does not wait for another", async () => {
+  // An interrupted installation does not count.
+  writeScript(INSTALLED, OFFICIAL);
+  write(`${dirname(INSTALLED)}.partial`, "");
+  expect([await start(), await start()]).toEqual(["fallback", "fallback"]);
+  const calls = readFileSync(join(folder, "calls"), "utf8");
+  expect(calls).toBe("plugin install resource docker 5.2.0\n");
+});
+
+test("a stack keeps the fallback that has created it, and the stacks beside it do not", async () => {
+  writeScript(INSTALLED, OFFICIAL);
+  writeState("old", {});
+  writeState("mixed", { __meta: "" }, {});
+  writeState("new", { __meta: "" });
+  writeState("destroyed");
+  const hash = createHash("sha1").update(join(folder, "Pulumi.yaml")).digest("hex");
+  write(`home/workspaces/lab-${hash}-workspace.json`, '{ "stack": "organization/lab/old" }');
+  const chosen = await Promise.all([
+    start(["up"]),
+    start(["up", "-s", "mixed"]),
+    start(["up", "--stack=old"], { PULUMI_STACK: "new" }),
+    start(["up", "--stack", "new"]),
+    start(["up"], { PULUMI_STACK: "destroyed" }),
+  ]);
+  expect(chosen.map((it) => it.split(" ")[0]).join(" ")).toBe(
+    "fallback fallback fallback official official",
+  );
+});
+
+test("the official provider gets the engine and the certificates of the Docker context", async () => {
+  writeScript(INSTALLED, OFFICIAL);
+  write("tls/docker/cert.pem", "");
+  writeScript(
+    "bin/docker",
+    `case "$*" in *TLSPath*) echo "$FOLDER/tls" ;; *) printf 'far\\ntcp://far.test:2376\\n' ;; esac`,
+  );
+  expect(await start([], { DOCKER_CONTEXT: "far" })).toBe(
+    `official 127.0.0.1:1 tcp://far.test:2376 ${folder}/tls/docker`,
+  );
+});

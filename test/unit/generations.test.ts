@@ -1,0 +1,46 @@
+import { planContainerGenerations, planImageGenerations } from "../../lib/checks/generations";
+import type { Host } from "../../lib/checks/host";
+import { GENERATION_LABEL } from "../../lib/engine/labels";
+import { planTopology } from "../../lib/plan/planTopology";
+import { LAB } from "../support/labConfig";
+
+let mockImages: string[];
+jest.mock("../../lib/engine/connect", () => ({ connectDocker: () => ({}) }));
+jest.mock("../../lib/engine/image", () => ({
+  hasImage: async (_: unknown, name: string) => mockImages.includes(name),
+}));
+
+const topology = planTopology(LAB);
+const [{ containerName: s1 }] = topology.nodes;
+
+test.each<[string, string[] | undefined, string[], number | undefined]>([
+  ["new", undefined, [], undefined],
+  ["running", [], [s1], undefined],
+  ["parked by an interrupted update", [], [`${s1}-previous`], undefined],
+  ["removed", [], [], 1],
+  ["created again", ["1"], [s1], 1],
+  ["removed once more", ["1"], [], 2],
+])("a container that is %s", (_what, recorded, present, generation) => {
+  const labels = recorded?.map((value) => ({ label: GENERATION_LABEL, value }));
+  const host = {
+    containers: present.map((name) => ({ name })),
+    recorded: { labels: new Map(labels ? [[s1, labels]] : []) },
+  };
+  expect(planContainerGenerations(topology, host as Host)[s1]).toBe(generation);
+});
+
+const { base, ha, webapp } = topology.images;
+test.each([
+  [[base, ha, webapp], { [ha]: 2 }],
+  [[ha, webapp], { [ha]: 2 }],
+  [[base, ha], { [ha]: 2, [webapp]: 1 }],
+  [[], { [base]: 1, [ha]: 3, [webapp]: 1 }],
+])("the images on an engine that has only %j", async (present, generations) => {
+  mockImages = present;
+  const buildArgs = new Map<string, Record<string, string>>([
+    [base, {}],
+    [ha, { GENERATION: "2" }],
+    [webapp, {}],
+  ]);
+  expect(await planImageGenerations(topology, { buildArgs })).toEqual(generations);
+});
