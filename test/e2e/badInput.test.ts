@@ -94,12 +94,7 @@ test("a template that renders an invalid haproxy.cfg is refused", async () => {
 });
 
 test.each([
-  [
-    "index.ts",
-    "declare(site: Site) {",
-    "$&\n    void site.a.b;",
-    "reading 'b')\n      at index.ts:LINE\n",
-  ],
+  ["index.ts", "declare(site: Site) {", "$&\n    void site.a.b;", "index.ts:LINE:17"],
   [
     "images/ha/src/nodesFolder.ts",
     "stringify(node)",

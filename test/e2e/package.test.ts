@@ -33,6 +33,8 @@ const DATABASE = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; my $server = 
 while (my $client = $server->accept) { print $client "data"; close $client }
 `;
 const FILES = {
+  // Pulumi's SDK does not accept this version, so npm installs the SDK below the package.
+  "package.json": '{ "devDependencies": { "typescript": "7.1.2" } }',
   "server.pl": SERVER,
   "database.pl": DATABASE,
   Dockerfile: 'FROM debian:trixie-slim\nCOPY *.pl /\nEXPOSE 8000\nCMD ["perl", "/server.pl"]\n',

@@ -1,4 +1,4 @@
-/** What a user's Pulumi program gets from the launcher if its project does not declare it. */
+/** What a user's project gets from the launcher if it does not declare it. */
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { findPluginPath, readProjectFile } from "../../lib/settings/pulumiFiles";
@@ -22,4 +22,13 @@ export function skipUnwantedTypeCheck(): void {
   const manifest = JSON.parse(readFileSync(file, "utf8")) as Record<string, object | undefined>;
   if ("typescript" in { ...manifest.dependencies, ...manifest.devDependencies }) return;
   process.env.PULUMI_NODEJS_TRANSPILE_ONLY ??= "true";
+}
+
+/**
+ * Pulumi looks for its SDK from the project's folder. npm installs it below this package instead if the project has a version of
+ * TypeScript that the SDK does not accept, and pnpm always does unless the project names it.
+ */
+export function provideSdk(): void {
+  const packages = join(require.resolve("@pulumi/pulumi/package.json"), "../../..");
+  process.env.NODE_PATH = [process.env.NODE_PATH, packages].filter(Boolean).join(delimiter);
 }
