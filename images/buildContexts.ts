@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { buildSync, type BuildOptions } from "esbuild";
+import { isInline } from "../lib/checks/isInline";
 import { digestFiles } from "../lib/engine/buildFiles";
 import { refuse } from "../lib/settings/refuseIfAny";
 
@@ -25,8 +26,7 @@ const contexts = join(__dirname, "dist");
  * Automation API does not run in the folder of its providers, so it gets an absolute path.
  */
 export function contextOf(image: string): string {
-  const isInline = process.env.PULUMI_NODEJS_MONITOR === undefined;
-  return isInline ? join(contexts, image) : relative(process.cwd(), join(contexts, image));
+  return isInline() ? join(contexts, image) : relative(process.cwd(), join(contexts, image));
 }
 
 /** The sources of the bundled programs, and their files in the build contexts without `.js`. */
