@@ -7,7 +7,8 @@ runtime:
     nodeargs: --require ./typescript.cjs
 main: index.ts
 backend:
-  url: file://./.pulumi-state
+  # Without the option, Pulumi writes a second file for each state, which a kill can leave broken.
+  url: file://./.pulumi-state?metadata=skip
 plugins:
   providers:
     - { name: lab, path: ./plugins/lab }

@@ -3,6 +3,7 @@ import { baseImage } from "./setup/baseImage";
 import { findCli } from "./launcher/findCli";
 import { cliPlugins } from "./setup/cliPlugins";
 import { dockerEngine } from "./setup/dockerEngine";
+import { provideDockerProvider } from "./setup/dockerProvider";
 import { buildEarly } from "./setup/earlyImages";
 import { pulumiCli } from "./setup/pulumiCli";
 import { complete, type Step } from "./setup/step";
@@ -21,7 +22,7 @@ export async function setUp(stack?: string): Promise<void> {
   const early = stack !== undefined && !findCli() ? () => buildEarly(stack) : undefined;
   const results = await Promise.allSettled([
     inOrder(dockerEngine, baseImage, cliPlugins).then(early),
-    inOrder(pulumiCli),
+    inOrder(pulumiCli).then(provideDockerProvider),
   ]);
   const failures = results.filter((result) => result.status === "rejected");
   if (failures.length === 0) return;
@@ -30,7 +31,8 @@ export async function setUp(stack?: string): Promise<void> {
 
 export default command({
   about: "Installs what is missing, and deploys nothing.",
-  details: "That is a Docker engine with its plugins, the base image and the Pulumi CLI.",
+  details:
+    "That is a Docker engine with its plugins, the base image, the Pulumi CLI and its Docker provider.",
   options: {},
   run: () => setUp(),
 });

@@ -18,9 +18,12 @@ const DEFAULT_ENGINE = "unix:///var/run/docker.sock";
 /** Where the official provider looks if nothing answers at the default socket. */
 const DOCKER_DESKTOP = /\/\.docker\/(run|desktop)\/docker\.sock$/;
 
+const PACKAGE = __dirname.includes("node_modules") ? "./node_modules/dynamic-scaling-lab" : ".";
+
 const WOULD_REPLACE =
-  "the official Docker provider would replace the networks and containers of this stack, because the fallback provider has " +
-  "created them; to let it take them over as they are, run once: pulumi refresh";
+  "the official Docker provider would replace networks and containers of this stack, because the fallback provider has created " +
+  `them; to keep the fallback, write below plugins.providers in Pulumi.yaml: - { name: docker, path: ${PACKAGE}/plugins/docker }; ` +
+  `after that, ${SWITCH_TO_OFFICIAL}`;
 
 /** The runs of a program that have told the user about the fallback. A program can have several sites. */
 const informed = new WeakSet<object>();

@@ -13,8 +13,9 @@ export interface FallbackIdentity {
 /** The variable in which plugins/docker-auto gives the fallback this reason. */
 export const FALLBACK_REASON = "SCALING_LAB_FALLBACK_REASON";
 
+/** The first refresh completes the outputs of an older fallback, and the second one gives them the official provider's form. */
 export const SWITCH_TO_OFFICIAL =
-  "to use the official provider, leave only lab below plugins.providers in Pulumi.yaml, and run: pulumi refresh";
+  "to use the official provider, run npx pulumi refresh, leave only lab below plugins.providers in Pulumi.yaml, and refresh again";
 
 /** Types whose state is the same with both providers, or that a `lab:` type has taken over. */
 const NEUTRAL_TYPES = ["docker:index/image:Image", "docker:index/service:Service"];
@@ -22,21 +23,28 @@ const NEUTRAL_TYPES = ["docker:index/image:Image", "docker:index/service:Service
 /** The official provider records one of these outputs with each resource, and the fallback neither. */
 export const OFFICIAL_MARKS = ["__meta", "__pulumi_raw_state_delta"];
 
+interface Resource {
+  type: string;
+  outputs?: object;
+}
+
 /**
  * Which provider has written the Docker resources of a state. Until a refresh, the official provider would replace those of
  * the fallback, so one of them decides.
  *
  * @returns undefined if there are none
  */
-export function findStateWriter(
-  resources: { type: string; outputs?: object }[],
-): DockerProvider | undefined {
+export function findStateWriter(resources: Resource[]): DockerProvider | undefined {
   const managed = resources.filter(
     ({ type }) => type.startsWith("docker:") && !NEUTRAL_TYPES.includes(type),
   );
   if (managed.length === 0) return undefined;
-  const isOfficial = managed.every(({ outputs = {} }) =>
-    OFFICIAL_MARKS.some((mark) => mark in outputs),
-  );
-  return isOfficial ? "official" : "fallback";
+  return managed.every(isOfficial) ? "official" : "fallback";
+}
+
+function isOfficial({ type, outputs = {} }: Resource): boolean {
+  // A refresh of the official provider does not read `envs`, and without them it would still replace the container.
+  const isComplete =
+    !type.endsWith(":Container") || Array.isArray((outputs as { envs?: unknown }).envs);
+  return isComplete && OFFICIAL_MARKS.some((mark) => mark in outputs);
 }

@@ -2,7 +2,6 @@
  * Pulumi tells a provider nothing about the stack when it starts it, so this file looks the state up as Pulumi does. If it finds
  * none, as with a backend in a cloud, lib/checks/checkDockerProvider.ts still protects the stack.
  */
-import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
@@ -19,14 +18,14 @@ interface Checkpoint {
   checkpoint?: { latest?: { resources?: RecordedResource[] } };
 }
 
-/** The resources of the stack on which a Pulumi process works. Empty unless its state is in a folder of this machine. */
-export function readLocalState(pulumiPid: string): RecordedResource[] {
+/** The resources of the stack on which a Pulumi command works. Empty unless its state is in a folder of this machine. */
+export function readLocalState(command: string[]): RecordedResource[] {
   const project = findProjectFolder(process.cwd());
   if (project === undefined) return [];
   const { name, backend } = readProjectFile(project);
   const url = process.env.PULUMI_BACKEND_URL || backend?.url || readLogin();
   if (!url?.startsWith("file://")) return [];
-  const stack = findStack(pulumiPid, project)?.split("/").at(-1);
+  const stack = findStack(command, project)?.split("/").at(-1);
   const path = decodeURIComponent(url.slice("file://".length).split("?")[0]);
   const folder = resolve(project, path.replace(/^~/, homedir()));
   const file = join(folder, ".pulumi/stacks", name, `${stack}.json`);
@@ -34,18 +33,11 @@ export function readLocalState(pulumiPid: string): RecordedResource[] {
   return (JSON.parse(readFileSync(file, "utf8")) as Checkpoint).checkpoint?.latest?.resources ?? [];
 }
 
-function findStack(pulumiPid: string, project: string): string | undefined {
+function findStack(command: string[], project: string): string | undefined {
   const options = { stack: { type: "string", short: "s" } } as const;
-  const { stack } = parseArgs({ args: readArguments(pulumiPid), options, strict: false }).values;
+  const { stack } = parseArgs({ args: command, options, strict: false }).values;
   if (typeof stack === "string") return stack;
   // Pulumi spells the folder as the shell does, with links.
   const typed = findProjectFolder(process.env.PWD ?? project) ?? project;
   return process.env.PULUMI_STACK || readSelectedStack(typed) || readSelectedStack(project);
-}
-
-/** The command line of a process. macOS has no /proc, and a small Linux container no `ps`. */
-function readArguments(pid: string): string[] {
-  const file = `/proc/${pid}/cmdline`;
-  if (existsSync(file)) return readFileSync(file, "utf8").split("\0");
-  return execFileSync("ps", ["-o", "args=", "-p", pid], { encoding: "utf8" }).trim().split(" ");
 }

@@ -1,9 +1,10 @@
 /** Finds and installs Pulumi's official Docker provider. */
-import { execFileSync, spawnSync } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
-import { delimiter, dirname, join, resolve } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
+import { Interruption, runAside } from "../../lib/engine/runAside";
 import { cache, pulumiHome } from "../../lib/settings/pulumiFiles";
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports
@@ -25,18 +26,21 @@ export function findOfficial(): string | undefined {
   return folders.map((folder) => join(folder, PROGRAM)).find((file) => existsSync(file));
 }
 
-/** @returns the provider, unless the download fails or the user has switched downloads off */
-export function downloadOfficial(): string | undefined {
+/**
+ * @param cli Pulumi's
+ * @returns the provider, unless the download fails or the user has switched downloads off
+ */
+export async function downloadOfficial(cli: string): Promise<string | undefined> {
   if (/^(1|true)$/i.test(process.env.PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION ?? "")) return;
   const failedAt = statSync(FAILED_DOWNLOAD, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   if (Date.now() < failedAt + RETRY_AFTER_MS) return;
-  const install = ["plugin", "install", "resource", "docker", version];
-  // In the project's folder, Pulumi would take the line in Pulumi.yaml for an installed provider.
-  const { status } = spawnSync("pulumi", install, { cwd: "/", stdio: "ignore" });
-  // Without a status, the command was interrupted, which says nothing about the network.
-  if (status) {
-    mkdirSync(dirname(FAILED_DOWNLOAD), { recursive: true });
-    writeFileSync(FAILED_DOWNLOAD, "");
+  try {
+    // In the project's folder, Pulumi would take the line in Pulumi.yaml for an installed provider.
+    await runAside([cli, "plugin", "install", "resource", "docker", version], { cwd: "/" });
+  } catch (error) {
+    if (error instanceof Interruption) throw error;
+    mkdirSync(cache, { recursive: true });
+    writeFileSync(FAILED_DOWNLOAD, (error as Error).message);
   }
   return findOfficial();
 }

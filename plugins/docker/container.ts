@@ -33,8 +33,7 @@ export const container: ResourceType<Inputs> = {
       memorySwap: readLimit(memorySwap, HostConfig.MemorySwap),
       // The next update starts a stopped container.
       mustRun: mustRun && State.Running,
-      // A stopped container has no addresses.
-      outputs: State.Running ? describeOutputs(inputs, found) : {},
+      outputs: describeOutputs(inputs, found),
     };
   },
 
@@ -47,9 +46,10 @@ export const container: ResourceType<Inputs> = {
 };
 
 function describeOutputs(inputs: Inputs, found: Docker.ContainerInspectInfo): object {
-  const { Ports } = found.NetworkSettings;
   const ports = inputs.ports?.map((port) => {
-    return { ...port, external: port.external ?? Number(Ports[keyOf(port)]?.[0].HostPort) };
+    // A stopped container has no ports.
+    const chosen = found.NetworkSettings.Ports?.[keyOf(port)]?.[0].HostPort ?? 0;
+    return { ...port, external: port.external ?? Number(chosen) };
   });
   return { ...describeContainer(found), ...inputs, ports };
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { checkDockerProvider } from "../../lib/checks/checkDockerProvider";
 import type { Endpoint } from "../../lib/engine/endpoint";
-import type { DockerProvider } from "../../lib/plan/dockerProvider";
+import { findStateWriter, type DockerProvider } from "../../lib/plan/dockerProvider";
 
 const DEFAULT = { address: "unix:///var/run/docker.sock", source: "the default" };
 let mockEndpoint: Endpoint;
@@ -37,7 +37,7 @@ test.each<[DockerProvider | undefined, DockerProvider, RegExp]>([
   ["official", "official", /^$/],
   ["official", "fallback", /^$/],
   ["fallback", "fallback", /^$/],
-  ["fallback", "official", /would replace .*: pulumi refresh$/],
+  ["fallback", "official", /would replace .*name: docker, path: \.\/plugins\/docker /],
 ])("a state of %s with the %s provider", async (writer, running, problems) => {
   expect(await check(writer, running)).toMatch(problems);
 });
@@ -57,4 +57,16 @@ test.each([
   const providers = names.map((name) => ({ name, path: "." }));
   writeFileSync(join(folder, "Pulumi.yaml"), JSON.stringify({ plugins: { providers } }));
   expect((await check("official", "official")).includes("ignores contexts")).toBe(isRefused);
+});
+
+test.each<[object | undefined, DockerProvider]>([
+  [{ envs: [], __meta: "" }, "official"],
+  [{ envs: [] }, "fallback"],
+  [{ envs: null, __meta: "" }, "fallback"],
+  [undefined, "fallback"],
+])("a container with the outputs %j belongs to the %s provider", (outputs, writer) => {
+  const image = { type: "docker:index/image:Image", outputs: {} };
+  expect(findStateWriter([image, { type: "docker:index/container:Container", outputs }])).toBe(
+    writer,
+  );
 });

@@ -36,7 +36,8 @@ async function listObjects(): Promise<string[]> {
 
 async function expectKept(pulumi: string): Promise<void> {
   const visits = await visit();
-  expect(await user.run(`${pulumi} up`)).not.toMatch(/replace|delete/);
+  expect(await user.run(`${pulumi} preview`)).not.toMatch(/replace|delete/);
+  await user.run(`${pulumi} up`);
   expect(await listObjects()).toEqual(before);
   expect(await visit()).toBeGreaterThan(visits);
 }
@@ -80,19 +81,28 @@ test("plain `pulumi` continues it with the Pulumi.yaml of the manual", async () 
 });
 
 (findOfficial() ? test : test.skip)(
-  "the official provider takes over after a refresh",
+  "the official provider takes over only after both refreshes",
   async () => {
-    const withFallback = user.read("Pulumi.yaml");
-    user.write({ "Pulumi.yaml": withFallback.replace(/^.*name: docker.*\n/m, "") });
-    await expect(user.run("pulumi up")).rejects.toThrow("run once: pulumi refresh");
+    const withAuto = user.read("Pulumi.yaml");
+    const withOfficial = withAuto.replace(/^.*name: docker.*\n/m, "");
+    user.write({ "Pulumi.yaml": withOfficial });
+    await expect(user.run("pulumi up")).rejects.toThrow("would replace");
+    // This refresh alone leaves a state in which the database would be replaced.
     await user.run("pulumi refresh");
+    await expect(user.run("pulumi up")).rejects.toThrow("would replace");
+
+    for (const file of [withAuto, withOfficial]) {
+      user.write({ "Pulumi.yaml": file });
+      await user.run("pulumi refresh");
+    }
     await expectKept("pulumi");
-    user.write({ "Pulumi.yaml": withFallback });
+    user.write({ "Pulumi.yaml": withAuto });
+    await user.run("pulumi refresh");
     await expectKept("pulumi");
     expect(await user.run("pulumi stack export")).toContain("__pulumi_raw_state_delta");
 
     // The way back, on a machine that has lost the official provider.
-    user.write({ "Pulumi.yaml": withFallback.replace("docker-auto", "docker") });
+    user.write({ "Pulumi.yaml": withAuto.replace("docker-auto", "docker") });
     await expectKept("pulumi");
   },
 );
