@@ -29,7 +29,7 @@ const WOULD_REPLACE =
 const informed = new WeakSet<object>();
 
 /**
- * Tells the user if the fallback steps in for a new stack.
+ * Tells the user if the fallback steps in for a stack that it has not created.
  *
  * @param writer the provider that has written the state; undefined for a new stack
  * @param parent the site's component, which can have a provider of its own
@@ -40,7 +40,7 @@ export async function checkDockerProvider(
   parent?: pulumi.Resource,
 ): Promise<string[]> {
   const elsewhere = await checkSameEngine(parent);
-  if (elsewhere.length > 0 || writer === "official") return elsewhere;
+  if (elsewhere.length > 0) return elsewhere;
   const fallback = await identifyFallback(parent);
   if (writer === "fallback") return fallback ? [] : [WOULD_REPLACE];
   const run = pulumi.runtime.getMonitor()!;

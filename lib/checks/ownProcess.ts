@@ -19,7 +19,7 @@ function shortenStackTraces(): void {
   if (!format) return;
   // Pulumi's records are errors without a message.
   Error.prepareStackTrace = (error, calls): unknown =>
-    error.message ? format(error, calls) : [error.name, ...calls].join("\n    at ");
+    error.message ? format(error, calls) : [error.name, ...calls.map(String)].join("\n    at ");
 }
 
 const end = () => process.exit(1);

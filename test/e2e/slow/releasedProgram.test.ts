@@ -30,7 +30,8 @@ async function listObjects(): Promise<string[]> {
   return [
     ...containers.map(({ Id, Names }) => `${Names[0]} ${Id}`),
     ...networks.map(({ Id, Name }) => `${Name} ${Id}`),
-    ...Volumes.map((volume) => `${volume.Name} ${(volume as { CreatedAt?: string }).CreatedAt}`),
+    // A new volume would have the same name, but not the number of visits.
+    ...Volumes.map(({ Name }) => Name),
   ].sort();
 }
 
