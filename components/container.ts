@@ -50,8 +50,9 @@ export function createContainer(
 ) {
   const mounts: Mount[] | undefined = container.mounts;
   // The hook labels the volumes. A state that has `volumeOptions` keeps them until the container is replaced for another reason.
-  const ignoreChanges = (recordedMounts.get(container.name) ?? []).flatMap((recorded, i) =>
-    recorded.volumeOptions && mounts?.[i] ? [`mounts[${i}].volumeOptions`] : [],
+  const labelled = recordedMounts.get(container.name)?.filter((mount) => mount.volumeOptions);
+  const ignoreChanges = (mounts ?? []).flatMap(({ target }, i) =>
+    labelled?.some((mount) => mount.target === target) ? [`mounts[${i}].volumeOptions`] : [],
   );
   const withoutOptions = mounts?.map((mount) => ({ ...mount, volumeOptions: undefined }));
   return new docker.Container(

@@ -49,7 +49,8 @@ describe("`npx pulumi up` keeps what its preview calls unchanged", () => {
 });
 
 describe("Pulumi compiles the program", () => {
-  const DECORATED = `const mark = (target: object, key: string) => console.log("marked " + key);
+  // The package must leave the compiler and the source maps of the project as they are.
+  const DECORATED = `import "dynamic-scaling-lab"; const mark = (target: object, key: string) => console.log("marked " + key);
 class Shop { @mark name = "shop"; }
 export const name = new Shop().name;
 `;
