@@ -5,9 +5,10 @@ import { findFreeSubnet, placeOf } from "../../lib/checks/freePlaces";
 test("labs of simultaneous tests begin to search free ports and subnets at different places", () => {
   const files = readdirSync("test/e2e").filter((name) => name.endsWith(".test.ts"));
   const texts = files.map((file) => readFileSync(`test/e2e/${file}`, "utf8"));
-  // The two tests of the package have no copy of the checkout. `init` and the page of the program choose their places.
-  const stacks = texts.flatMap((text) => /LabCheckout\.create\("(.+?)"/.exec(text)?.[1] ?? []);
-  expect(stacks).toHaveLength(files.length - 2);
+  // In package.test.ts, `init` chooses the places.
+  const named = /(?:LabCheckout\.create\(|findFreeRun\(|findFreeSubnet\(engine, )"(.+?)"/;
+  const stacks = texts.flatMap((text) => named.exec(text)?.[1] ?? []);
+  expect(stacks).toHaveLength(files.length - 1);
   expect(new Set(stacks.map(placeOf)).size).toBe(stacks.length);
 });
 
