@@ -100,7 +100,7 @@ const CHANGES: Record<
   "a file of an application with a compose file": {
     base: "shop",
     change: ["shop/web/page", "hello", "goodbye"],
-    title: "7 to update, 2 to replace, haproxy.cfg unchanged",
+    title: "6 to update, 2 to replace, haproxy.cfg unchanged",
   },
   "a compose file": {
     base: "shop",
