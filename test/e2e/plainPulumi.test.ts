@@ -164,3 +164,16 @@ test("a secret under the empty passphrase is refused, and the message's commands
   const [, commands] = /with one: (npx .*\)")\./.exec(output)!;
   await type(`${commands.replace("npx ", "tools/pulumi/bin/")}\npulumi up --skip-preview`);
 });
+
+test("destroy also removes a container that the program declares in the lab's network", async () => {
+  lab.edit("index.ts", "/** Pulumi calls", 'import { Container } from "@pulumi/docker";\n$&');
+  lab.edit(
+    "index.ts",
+    "    const balancer =",
+    `new Container("database", { image: "debian:trixie-slim", command: ["sleep", "600"], networksAdvanced: [{ name: site.network.name }] });\n$&`,
+  );
+  const passphrase = 'export PULUMI_CONFIG_PASSPHRASE="$(cat .pulumi-state/passphrase || true)"';
+  await type(`${passphrase}\npulumi up --skip-preview\npulumi destroy --skip-preview`);
+  // The collected logs stay.
+  expect(await lab.leftovers()).toEqual([expect.stringContaining("heig-logs")]);
+});
