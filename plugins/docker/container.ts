@@ -14,6 +14,13 @@ import { toApi } from "./resource";
 export const container: ResourceType<Inputs> = {
   ...compared,
 
+  diff(last, news) {
+    // A refresh of the official provider records the container's first network in the place of the default mode.
+    const isDefault =
+      news.networkMode === "bridge" && last.networkMode === last.networksAdvanced?.[0]?.name;
+    return compared.diff(isDefault ? { ...last, networkMode: "bridge" } : last, news);
+  },
+
   async apply(inputs, { id, signal }, last) {
     const existing = last ? connectDocker().getContainer(id) : await create(inputs, signal);
     if (last) {

@@ -70,6 +70,12 @@ test.each(Object.entries(cases))("a %s stays as it is", async (_, [type, declare
   }
 });
 
+test("a container stays after a refresh of the official provider", async () => {
+  const [, declared, recorded] = cases.container;
+  const news = await container.check!(declared as never, recorded as never);
+  expect(await container.diff!({ ...recorded, networkMode: "x-heig" } as never, news)).toEqual({});
+});
+
 test.each([
   ["stays, so a database does not start again", "d1", ["shop-db"], false],
   ["is built again after a change of its files", "d2", ["shop-db"], true],
