@@ -24,7 +24,11 @@ let mockFound = RUNNING;
 jest.mock("../../lib/checks/preflight", () => ({
   preflight: (lab: DeclaredLab) =>
     Promise.resolve({
-      ...{ stopped: [], waiting: {}, surplus: {}, unrecorded: [], generations: {} },
+      stopped: [],
+      waiting: {},
+      surplus: {},
+      unrecorded: [],
+      generations: {},
       ...mockFound.site,
       backends: backendsOf(lab.topology).map((it) => mockFound.nodes(it)),
     }),
