@@ -51,7 +51,7 @@ config:
   serverTimeout: 600000
   compareSeconds: 20
   drainTimeout: 60
-  stopAfter: 8
+  stopAfter: 0
   stickySessions: true
   rollingSteps: 0
   updateOrder: ""

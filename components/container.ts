@@ -4,7 +4,7 @@ import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { GENERATION_LABEL } from "../lib/engine/labels";
 import { aliasesOf, describeSettings, KEY_FILE, SECRETS } from "../lib/plan/containerSettings";
 import { resourceName } from "../lib/settings/labConfig";
-import type { Runner } from "../plugins/lab/steps";
+import type { Runner } from "../rollout/resources";
 import { prepareContainer, type Mount } from "./hooks";
 import type { Site } from "./site";
 

@@ -2,9 +2,10 @@ import { listPorts } from "../lib/compose/relay";
 import { OTHER_RELAY_PORTS, RELAY_PORT } from "../lib/haproxy/ports";
 import { completeHealth } from "../lib/haproxy/proxySettings";
 import { planAddresses } from "../lib/settings/addressPlan";
-import { refusal, type LabConfig } from "../lib/settings/labConfig";
+import { isSet, refusal, type LabConfig } from "../lib/settings/labConfig";
 import { refuse } from "../lib/settings/refuseIfAny";
 import { offsetIn } from "../lib/settings/subnet";
+import { readDuration } from "../lib/text/duration";
 import { planOnEngine } from "../lib/plan/planTopology";
 import {
   planContainer,
@@ -55,7 +56,18 @@ export function planHosting(
     return { suffix: `.${service}`, health: completeHealth(app.health), relayPort };
   });
   const balancer = { ...site.balancer, proxy: { ...site.balancer.proxy, relayPort, others } };
-  return { ...site, balancer, ...(hasRelay && { relay }), relayPort, routed };
+  const drainTimeout = chooseDrainTimeout(config, [site, ...routed]);
+  return { ...site, balancer, ...(hasRelay && { relay }), relayPort, routed, drainTimeout };
+}
+
+/** `drainTimeout` decides if the user has set it. Otherwise, requests have at least the time that `docker compose stop` gives them. */
+function chooseDrainTimeout(config: LabConfig, backends: Pick<Backend, "app">[]): number {
+  if (isSet(config, "drainTimeout")) return config.drainTimeout;
+  const periods = backends.map(({ app }) => {
+    const period = app.node?.service.stop_grace_period as string | undefined;
+    return Math.ceil(readDuration(period ?? ""));
+  });
+  return Math.max(config.drainTimeout, ...periods);
 }
 
 /**

@@ -35,6 +35,8 @@ export interface Context {
   signal: AbortSignal;
   /** Shows a message at the resource; an ephemeral message appears only in its status column. */
   log: (severity: keyof typeof SEVERITIES, message: string, ephemeral?: boolean) => void;
+  /** Registers work for the moment at which Pulumi ends or is killed. @returns a function that cancels it */
+  onExit: (work: () => Promise<unknown>) => () => void;
 }
 
 /** One resource type. Its state has its inputs and outputs. Both are plain JSON; undefined properties are left out. */

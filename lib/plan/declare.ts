@@ -5,11 +5,13 @@ import { readTemplate } from "../haproxy/template";
 
 /** Puts together what the configurator in the balancer needs to write haproxy.cfg. */
 export function declare(
-  { app, balancer, drainTimeout, handMadeRange }: Topology,
+  { app, balancer, config, drainTimeout, handMadeRange }: Topology,
   servers: ProxyNode[],
 ): Declaration {
   const handMade = { range: handMadeRange, port: app.port };
   const { proxy: settings } = balancer;
   const nodes = servers.map((server) => ({ ...server, hasAgent: app.hasAgent }));
-  return { template: readTemplate(), settings, nodes, handMade, drainTimeout };
+  // On a Swarm, a node gets its stop signal first, and ends its streams itself.
+  const stopAfter = settings.byName ? undefined : config.stopAfter;
+  return { template: readTemplate(), settings, nodes, handMade, drainTimeout, stopAfter };
 }

@@ -6,6 +6,7 @@ import {
   type ControlRequest,
 } from "../../lib/haproxy/protocol/control";
 import { askConfigurator, type Outcome } from "../../lib/haproxy/client";
+import { connectDocker, orGone } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import type { Context } from "../resourceType";
 import { Watch, type Awaited } from "./watch";
@@ -39,15 +40,12 @@ type Attempt = (
   ask: (balancer: string, request: ControlRequest) => Promise<Outcome>,
 ) => Promise<Outcome | undefined>;
 
-const ignore: (names: string[]) => void = () => undefined;
-
 /**
  * Repeats a request until the configurator has done it. If the balancer is starting or restarts, the request is sent
  * again.
  *
  * @param seconds longest wait
- * @param onWaiting gets the names of the nodes for which the balancer waits
- * @returns why a new version is worse than the present one, if visitors have compared them
+ * @returns why the canary check has failed, if it has
  * @throws Error if the configurator refuses the request or the time of the operation is over, with the most likely
  *   cause first; earlier if waiting cannot help
  */
@@ -55,7 +53,7 @@ export async function askUntilDone(
   context: Context,
   awaited: Awaited,
   attempt: Attempt,
-  { everyMs = RETRY_MS, seconds = context.timeoutSeconds, onWaiting = ignore } = {},
+  { everyMs = RETRY_MS, seconds = context.timeoutSeconds } = {},
 ): Promise<string | undefined> {
   const { log } = context;
   const over = new AbortController();
@@ -64,7 +62,7 @@ export async function askUntilDone(
   let said = "";
   const look = async (leftMs: number) => {
     const seen = await attempt(leftMs, (balancer, request) =>
-      ask(balancer, request, { log, signal }, (names) => onWaiting((awaited.waitingFor = names))),
+      ask(balancer, request, { log, signal }, (names) => (awaited.waitingFor = names)),
     );
     const line = seen && "unavailable" in seen ? `waiting for ${seen.unavailable}` : said;
     if (line !== said) log("info", (said = line), true);
@@ -78,6 +76,7 @@ export async function askUntilDone(
     const outcome = await Promise.race([asked, watch.follow(signal)]);
     if (outcome === undefined || "done" in outcome) {
       for (const note of outcome?.notes ?? []) log("info", note);
+      for (const warning of outcome?.warnings ?? []) log("warning", warning);
       return outcome?.worse;
     }
     const late = `not serving after ${seconds} s`;
@@ -87,6 +86,31 @@ export async function askUntilDone(
   } finally {
     over.abort();
   }
+}
+
+/**
+ * Starts the balancer's container if it has stopped, because no visitor reaches a node without it.
+ *
+ * @param isAllowed false to only find out whether it runs
+ * @returns whether it runs now; false if there is none
+ */
+export async function startBalancer(
+  balancer: string,
+  { log }: Pick<Context, "log">,
+  isAllowed = true,
+): Promise<boolean> {
+  const container = connectDocker().getContainer(balancer);
+  const found = await container.inspect().catch(orGone);
+  if (found?.State.Running) return true;
+  if (!found || !isAllowed) return false;
+  try {
+    await container.start();
+    log("info", `started ha, which was ${found.State.Status}`);
+  } catch (error) {
+    // Another request has just started it.
+    if ((error as { statusCode?: number }).statusCode !== 304) throw error;
+  }
+  return true;
 }
 
 /** Turns container ids by node name into node names by container id. */

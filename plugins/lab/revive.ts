@@ -13,7 +13,7 @@ const BACK_WITHIN_MS = 10_000;
 
 type Log = Pick<Context, "log">;
 
-/** Starts the containers that do not run. @param containers their names on the engine, by their names in the lab */
+/** Starts the containers that do not run. @param containers their names or ids on the engine, by their names in the lab */
 export async function startStopped(containers: Record<string, string>, { log }: Log) {
   const start = async ([name, containerName]: [string, string]) => {
     const container = connectDocker().getContainer(containerName);

@@ -95,6 +95,8 @@ export class Watch {
     const name = this.awaited.names[Id];
     if (STOPPED_STATES.includes(State)) {
       if (Date.now() - this.stoppedAt.get(Id)! < STOPPED_FOR_MS) return;
+      // The rollout removes this container, so no command would help.
+      if (this.awaited.isTrial) throw new Error(`${name} has stopped: ${info.Status}`);
       const { stack } = parseUrn(this.context.urn);
       throw new Error(`${name} ${describeStopped(nameOf(info), State, stack)}`);
     }

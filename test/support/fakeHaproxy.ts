@@ -21,9 +21,6 @@ export interface FakeServer extends ProxyNode {
   sessions?: number;
   /** Value of its sticky cookie; empty if absent. */
   cookie?: string;
-  /** Number of requests, and of those that it answered with an error; 0 if absent. */
-  requests?: number;
-  errors?: number;
 }
 
 export class FakeHaproxy {
@@ -100,7 +97,7 @@ export class FakeHaproxy {
 
   private showStates(): string {
     const rows = [...this.servers!.values()].map(({ name, status }) =>
-      ["nodes", name, status === "MAINT" ? 1 : 0, 6, 1, 1].join(" "),
+      ["nodes", name, { MAINT: 1, DRAIN: 8 }[status] ?? 0, 6, 1, 1].join(" "),
     );
     const columns = "be_name srv_name srv_admin_state srv_check_state srv_uweight srv_iweight";
     return [`# ${columns}`, ...rows].join("\n");
@@ -116,6 +113,7 @@ export class FakeHaproxy {
     if (command.startsWith("show stat -1 4")) return this.showStat();
     if (command.startsWith("show stat -1 2")) return this.showTotals();
     if (command === "show servers state") return this.showStates();
+    if (/^(add|clear) map |^show table /.test(command)) return "";
     if (command === "dump stats-file") return "frontends\n\nbackends";
     const [, verb, name, rest] = /^(.*) nodes\/(\S+) ?(.*)$/.exec(command) ?? [];
     const server = this.servers.get(name);
@@ -142,19 +140,14 @@ export class FakeHaproxy {
 
   private showStat(): string {
     const rows = [...this.servers!.values()].map(
-      ({ name, address, port, status, check, sessions = 0, cookie = "", requests, errors }) =>
-        `nodes,${name},${status},${address}:${port},${sessions},${check},503,,${cookie},${requests ?? 0},${errors ?? 0}`,
+      ({ name, address, port, status, check, sessions = 0, cookie = "" }) =>
+        `nodes,${name},${status},${address}:${port},${sessions},${check},503,,${cookie}`,
     );
     const header = "# pxname,svname,status,addr,scur,check_status,check_code,last_chk,cookie";
-    return [`${header},stot,hrsp_5xx`, ...rows].join("\n");
+    return [header, ...rows].join("\n");
   }
 
   private showTotals(): string {
-    const servers = [...this.servers!.values()];
-    const [requests, errors] = (["requests", "errors"] as const).map((key) =>
-      servers.reduce((sum, server) => sum + (server[key] ?? 0), 0),
-    );
-    const header = "# pxname,svname,scur,req_tot,hrsp_5xx,lastsess";
-    return `${header}\nnodes,BACKEND,0,${requests},${errors},${this.idleSeconds}`;
+    return `# pxname,svname,scur,req_tot,hrsp_5xx,lastsess\nnodes,BACKEND,0,0,0,${this.idleSeconds}`;
   }
 }

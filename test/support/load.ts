@@ -57,10 +57,12 @@ export interface LoadResult {
   began: number;
   /** Longest time in which this process could not run, ms. Measured times can be too long by this value. */
   stalled: number;
-  /** Number of GETs of both shapes. */
+  /** Number of requests. */
   sent: number;
-  /** One line with the reason for each lost GET. */
+  /** One line with the reason for each lost request. */
   lost: string[];
+  /** The same without the POSTs, for tests that kill a node. HAProxy never repeats a POST that was open there. */
+  lostGets: string[];
 }
 
 /** Statistics of the requests with one shape and one method. Times are in ms. */
@@ -134,6 +136,24 @@ export function describeLoad(result: LoadResult): string {
   return [...lines, `the client itself stood still for ${result.stalled.toFixed(0)} ms`].join("\n");
 }
 
+/** Until HAProxy has noticed that a container is dead, it sends requests there. */
+const NOTICED_WITHIN_MS = 2500;
+
+/**
+ * The lost requests, apart from those that were open when a container was killed, or began just afterwards.
+ *
+ * @param killedAt Unix time, ms
+ */
+export function listLostApartFromKill(
+  { began, exchanges }: LoadResult,
+  killedAt: number,
+  withinMs = NOTICED_WITHIN_MS,
+) {
+  const moment = killedAt - began;
+  const isAffected = ({ at, took }: Exchange) => at + took >= moment && at <= moment + withinMs;
+  return exchanges.filter((one) => one.lost !== undefined && !isAffected(one));
+}
+
 /** The longest time in which no GET of either shape was answered, ms. */
 export function longestGap({ exchanges }: Pick<LoadResult, "exchanges">): number {
   const answered = exchanges
@@ -187,12 +207,12 @@ class Load {
 
   result(): LoadResult {
     const exchanges = this.exchanges.sort((a, b) => a.at - b.at);
-    const gets = exchanges.filter(({ method }) => method === "GET");
-    const lost = gets
+    const lost = exchanges
       .filter((one) => one.lost !== undefined)
-      .map((one) => `${one.shape} at ${one.at.toFixed(0)} ms: ${one.lost}`);
+      .map((one) => `${one.method} ${one.shape} at ${one.at.toFixed(0)} ms: ${one.lost}`);
+    const lostGets = lost.filter((line) => line.startsWith("GET"));
     const stalled = this.pauses.max / 1e6 - TICK_MS;
-    return { exchanges, began: this.clock, stalled, sent: gets.length, lost };
+    return { exchanges, began: this.clock, stalled, sent: exchanges.length, lost, lostGets };
   }
 
   private isOver = () => performance.now() - this.began > 1000 * MAX_SECONDS;

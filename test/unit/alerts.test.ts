@@ -22,7 +22,7 @@ jest.mock("../../images/ha/src/haproxyProcess", () => ({
 }));
 let mockUrl = "";
 const mockVersions = {
-  nodes: { start: { requests: 1000, failed: 900 }, before: { requests: 300, failed: 0 } },
+  nodes: { at: 0, start: { requests: 1000, failed: 900 }, before: { requests: 300, failed: 0 } },
   "nodes.api": { start: { requests: 0, failed: 0 }, before: { requests: 300, failed: 30 } },
 };
 jest.mock("../../images/ha/src/pushed", () => ({
@@ -108,18 +108,24 @@ test("the problem of a node is not over when no node serves, or HAProxy does not
   expect(await after(10, up, server("s2", "UP"))).toHaveLength(1);
 });
 
-test("if clearly more requests fail since a new version, the text says how to return", async () => {
+test("if clearly more requests fail since a new version, the text recommends a rollback only at first", async () => {
   const count = async (requests: number, failed: number) => {
     const services = { nodes: { requests: 1000 + requests, failed: 900 + failed } };
     mockServices = { ...services, "nodes.api": { requests: 400, failed: 50 } };
     return after(10, server("s1", "UP"));
   };
   expect(await count(400, 1)).toEqual([]);
-  const text =
-    "5.0 % of the requests have failed since the new version, at most 0.0 % before. To return: npx scaling-lab rollback";
+  mockVersions.nodes.at = Date.now();
+  const rates = "5.0 % of the requests have failed since the last release, and 0.0 % before it.";
+  const text = `${rates} If the release is the cause, run: npx scaling-lab rollback`;
   expect(await count(800, 40)).toEqual([`shop.test: ${text}`]);
   expect(await count(900, 45)).toEqual([]);
   expect(await count(9000, 45)).toEqual([`shop.test: It is over: ${text}`]);
+
+  // An hour later, the release is hardly the cause.
+  await after(3600, server("s1", "UP"));
+  expect(await count(10_000, 500)).toEqual([`shop.test: ${rates}`]);
+  expect(await count(90_000, 500)).toHaveLength(1);
 });
 
 test("what the address refuses is sent again", async () => {

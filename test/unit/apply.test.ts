@@ -31,7 +31,11 @@ describe("how a change is applied", () => {
       check: "L7OK",
       checking: false,
       unchangedFor: 0,
-      ...{ sessions: 0, requests: 0, errors: 0, failed: 0 },
+      sessions: 0,
+      requests: 0,
+      errors: 0,
+      failed: 0,
+      aborts: 0,
     }));
   const on = (text: string) => ({ id: "7 1", servers: serversOf(text), services: {}, load: 0 });
   const settled: Snapshot = {

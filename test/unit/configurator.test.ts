@@ -12,7 +12,7 @@ import { writeNodes } from "../../images/ha/src/nodesFolder";
 import { paths } from "../../images/ha/src/paths";
 import { readPushed, writePushed } from "../../images/ha/src/pushed";
 import type { Reconciler } from "../../images/ha/src/reconciler";
-import { FakeHaproxy, type FakeServer } from "../support/fakeHaproxy";
+import { FakeHaproxy } from "../support/fakeHaproxy";
 import { eventually } from "../support/observe";
 import { LAB } from "../support/labConfig";
 
@@ -71,18 +71,20 @@ test("during an update, the clients of each node go to one that has the new vers
   const successorsAfter = async (...step: Parameters<typeof roll>) => {
     haproxy.commands.length = 0;
     await roll(...step);
-    return haproxy.commands.filter((command) => command.startsWith("add map virt@successors "));
+    return haproxy.commands.filter((command) => /^add map virt@successors .*\/0 /.test(command));
   };
   const [s1, s2] = nodes;
-  expect(await successorsAfter([spare], ["s1"])).toEqual(["add map virt@successors of-s1 spare1"]);
+  expect(await successorsAfter([spare], ["s1"])).toEqual([
+    "add map virt@successors of-s1/0 spare1",
+  ]);
   expect(haproxy.commands).toContain("add map virt@cookies spare1 of-spare1");
-  expect(await successorsAfter([s1], ["s2"])).toEqual(["add map virt@successors of-s2 s1"]);
+  expect(await successorsAfter([s1], ["s2"])).toEqual(["add map virt@successors of-s2/0 s1"]);
   expect(await successorsAfter([s1, s2], ["spare1"])).toEqual([
-    "add map virt@successors of-spare1 s2",
+    "add map virt@successors of-spare1/0 s2",
   ]);
   // In the next update, one spare node does not get the clients of two nodes.
   expect(await successorsAfter([spare], ["s1", "s2"])).toEqual([
-    "add map virt@successors of-s1 spare1",
+    "add map virt@successors of-s1/0 spare1",
   ]);
 });
 
@@ -101,125 +103,92 @@ test("a new drainTimeout counts from the first step, which names the connections
     while (!isOver) await reconciler.reconcile("the test");
   };
   const done = roll([], ["s1"], { drainTimeout: 0 }).finally(() => (isOver = true));
-  const [{ notes }] = await Promise.all([done, follow()]);
-  expect(notes).toEqual([expect.stringContaining("still open after 0 s: 3 on s1; to wait")]);
+  const [{ warnings }] = await Promise.all([done, follow()]);
+  expect(warnings).toEqual([expect.stringContaining("still open after 0 s: 3 on s1; to wait")]);
   expect((await readPushed())!.drainTimeout).toBe(0);
 });
 
-describe("visitors compare a new version with the present one", () => {
-  const compareSeconds = 2;
-  const stays = ["s2", "spare1"];
-  const returns = ["s1", "s2"];
+describe("the canary check", () => {
+  const canary = (leaving: string[], onProgress?: (line: string) => void, compareSeconds = 2) =>
+    roll([spare], [], { compareSeconds, replaces: leaving }, onProgress);
+  const listDeclared = async () => (await readPushed())!.nodes.map(({ name }) => name);
+  const listMoves = () =>
+    haproxy.commands.flatMap((it) => /^add map virt@successors (of-.*)/.exec(it)?.[1] ?? []);
 
-  /** Between two looks, each node that serves gets 20 requests. @param change what happens to the spare node then */
-  const visit = (change: (spare: FakeServer) => void = () => undefined) => {
+  /** Both versions get 20 requests in the current round. @param look is called at each look at the table */
+  function visit(failures: number, look: () => void = () => undefined) {
     const { answer } = haproxy;
     haproxy.idleSeconds = 0;
-    const { samples } = configurator as unknown as { samples: object[] };
-    samples.push({ nodes: { requests: 0, failed: 0 } }, { nodes: { requests: 1000, failed: 1 } });
+    let round: string | undefined;
+    const row = (node: string, failed: number) =>
+      `0x7f: key=nodes\\ ${round}\\ ${node}\\ GET\\ /pay<{%fg%}> use=0 http_req_cnt=20 gpc0=${20 - failed} gpc1=0 gpc2=${failed} gpc3=0`;
     haproxy.answer = (command) => {
-      if (command === "show info") {
-        for (const server of haproxy.servers?.values() ?? []) {
-          if (server.status === "UP") server.requests = (server.requests ?? 0) + 20;
-          const isTrial = [...haproxy.servers!.values()].some(({ status }) => status === "MAINT");
-          if (server.name === "spare1" && isTrial) change(server);
-        }
-      }
-      return answer(command);
+      if (command.includes("map virt@round")) round = command.split(" ")[4];
+      if (command !== "show table pages" || !round) return answer(command);
+      look();
+      return [row("spare1", failures), row("", 0)].join("\n");
     };
-  };
-  const fail = (server: FakeServer) => (server.errors = (server.errors ?? 0) + 10);
-  const stop = (server: FakeServer) => (server.status = "DOWN 1/2");
+  }
 
-  const worse = (other: string) => ({
-    notes: [],
-    worse: expect.stringMatching(
-      `^50.0 % of \\d+ requests to the new version failed, and ${other}$`,
-    ) as string,
+  test("a good version stays beside the old nodes", async () => {
+    visit(0);
+    const notes = [
+      "canary check: 0.0 % of 20 requests to the new version failed, and 0.0 % to the previous one",
+    ];
+    expect(await canary(["s1"])).toEqual({ notes, warnings: [] });
+    expect(await listDeclared()).toEqual(["s1", "s2", "spare1"]);
+    expect(haproxy.servers!.get("spare1")!.status).toBe("UP");
   });
 
-  test.each<[string, () => void, string[], object, string[]]>([
-    [
-      "a good version stays",
-      () => visit(),
-      ["s1"],
-      { notes: [expect.stringMatching(/^0.0 % of .* 0.0 % to the present one$/)] },
-      stays,
-    ],
-    ["a worse one goes", () => visit(fail), ["s1"], worse("0.0 % to the present one"), returns],
-    [
-      "if all nodes are replaced at once, one continues until then",
-      () => visit(fail),
-      returns,
-      worse("0.0 % to the present one"),
-      returns,
-    ],
-    [
-      "one that stops serving goes",
-      () => visit(stop),
-      ["s1"],
-      { notes: [], worse: "it stopped serving" },
-      returns,
-    ],
-    [
-      "the update continues when HAProxy starts again",
-      () => visit(() => haproxy.pid++),
-      ["s1"],
-      { notes: ["the comparison ended, because HAProxy started again"] },
-      stays,
-    ],
-    ["nobody visits", () => undefined, ["s1"], { notes: [] }, stays],
-  ])("%s", async (_what, prepare, leaving, result, serving) => {
-    prepare();
-    expect(await roll([spare], leaving, { compareSeconds })).toEqual(result);
-    expect((await readPushed())!.nodes.map(({ name }) => name)).toEqual(serving);
-    const isBack = serving === returns;
-    const ways = haproxy.commands.filter((it) =>
-      it.startsWith("add map virt@successors of-spare1"),
+  test("a worse one leaves, and its clients return to their nodes", async () => {
+    visit(15);
+    const { worse } = await canary(["s1"]);
+    expect(worse).toMatch(
+      /\n {2}GET \/pay\?\?%fg%\?\?: 15 of 20 requests returned 5xx, and 0 of 20 on the current version$/,
     );
-    expect(ways).toHaveLength(isBack ? 1 : 0);
-    // The update then removes the spare node. Its clients stay on their way back.
-    haproxy.commands.length = 0;
-    if (isBack) await roll([], ["spare1"]);
-    expect(haproxy.commands).not.toContain("clear map virt@successors");
+    expect(await listDeclared()).toEqual(["s1", "s2"]);
+    expect(listMoves().at(-1)).toBe("of-spare1/1 s1");
   });
 
-  test("the only node is compared with its earlier answers", async () => {
+  test("an earlier program, which sends the whole step in one request, gets the same check", async () => {
+    visit(15);
+    expect(await roll([spare], ["s1"], { compareSeconds: 2 })).toHaveProperty("worse");
+    expect(await listDeclared()).toEqual(["s1", "s2"]);
+  });
+
+  test("one that stops serving leaves", async () => {
+    visit(0, () => (haproxy.servers!.get("spare1")!.status = "DOWN 1/2"));
+    expect((await canary(["s1"], undefined, 20)).worse).toMatch(/stopped passing its health check/);
+  });
+
+  test("a restart of HAProxy lets no version pass unchecked", async () => {
+    const { pid } = haproxy;
+    visit(15, () => (haproxy.pid = pid + 100));
+    expect(await canary(["s1"])).toHaveProperty("worse");
+  });
+
+  test("if nobody visits, there is none", async () => {
+    expect(await canary(["s1"])).toEqual({ notes: [], warnings: [] });
+  });
+
+  test("the only node keeps a half of its sticky clients, as the control group", async () => {
     await roll([], ["s2"]);
-    visit(fail);
-    expect(await roll([spare], ["s1"], { compareSeconds })).toEqual(
-      worse("0.1 % to the present one"),
+    visit(0);
+    await canary(["s1"]);
+    expect(listMoves().filter((move) => move.startsWith("of-s1"))).toEqual(["of-s1/0 spare1"]);
+  });
+
+  test("it is no manual change of HAProxy, and the next request ends it", async () => {
+    visit(0);
+    await new Promise((resolve) => void canary(["s1"], resolve, 600).catch(() => undefined));
+    await eventually(async () =>
+      expect(haproxy.commands).toContainEqual(expect.stringMatching(/^add map virt@round/)),
     );
-  });
-
-  test("a refused version is refused again, because its errors do not count as earlier ones", async () => {
-    const { samples } = configurator as unknown as { samples: object[] };
-    visit((server) => {
-      fail(server);
-      samples.push({ nodes: { requests: 1000 + server.requests!, failed: server.errors } });
+    expect(await configurator.cluster()).toMatchObject({
+      servers: [{}, {}, { status: "DRAIN" }],
+      runtime: [],
     });
-    for (let attempt = 1; attempt <= 2; attempt++) {
-      const { worse } = await roll([spare], ["s1"], { compareSeconds });
-      expect(worse).toMatch(/^50.0 %/);
-    }
-  });
-
-  test("if the update gives up meanwhile, the present version gets all requests again", async () => {
-    visit();
-    const line = new Promise<string>((resolve) => {
-      const first = roll([spare], returns, { compareSeconds: 20 }, resolve);
-      first.catch(() => undefined);
-    });
-    expect(await line).toMatch(/^compares /);
-    await eventually(async () => {
-      expect(await configurator.cluster()).toMatchObject({
-        servers: [{}, { status: "MAINT" }, {}],
-      });
-    });
-    // Nobody has changed HAProxy by hand.
-    expect((await configurator.cluster()).runtime).toEqual([]);
     await roll([], ["spare1"]);
-    expect(haproxy.servers!.get("s1")!.status).toBe("UP");
-    expect((await readPushed())!.nodes.map(({ name }) => name)).toEqual(returns);
+    expect(await listDeclared()).toEqual(["s1", "s2"]);
   });
 });

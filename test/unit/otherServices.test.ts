@@ -11,13 +11,13 @@ import type { LabConfig } from "../../lib/settings/labConfig";
 import { divide } from "../../lib/settings/ofService";
 import { readPlaces } from "../../lib/settings/places";
 import { checkConfig } from "../../lib/settings/readConfig";
-import { explainWayBack } from "../../plugins/lab/formerSite";
+import { explainWayBack } from "../../rollout/phases";
 import { LAB } from "../support/labConfig";
 
 const FILE = `
 services:
   web: { image: web, ports: ["80:3000"], depends_on: [api, admin] }
-  api: { image: api, ports: ["8000:8000"], deploy: { replicas: 2 } }
+  api: { image: api, ports: ["8000:8000"], deploy: { replicas: 2 }, stop_grace_period: 5m }
   admin: { image: admin, expose: [5000], depends_on: [api] }
   db: { image: postgres }
 `;
@@ -164,8 +164,8 @@ test.each([
 });
 
 test("a container that nodes replace names the way back to Docker Compose", () => {
-  expect(explainWayBack(["s1", "s2"])).toMatch(/ docker compose up -d$/);
-  expect(explainWayBack(["api.1"])).toMatch(/ config rm --path routes.api && npx pulumi up$/);
+  expect(explainWayBack("s1")).toMatch(/ npx scaling-lab clean && docker compose up -d$/);
+  expect(explainWayBack("api.1")).toMatch(/ config rm --path routes.api && npx pulumi up$/);
 });
 
 test("settings can name their service", () => {
@@ -194,4 +194,16 @@ test("without a route, a setting that names a service does not choose the one th
   expect(() => checkConfig({ ...LAB, healthPath: passed.get("healthPath")! })).toThrow(
     "npx pulumi config rm --path healthPath.NAME",
   );
+});
+
+test.each<[string, Partial<LabConfig>, number]>([
+  ["no node runs the service that has it", {}, 60],
+  ["nodes run that service", { routes: { api: "/api" } }, 300],
+  [
+    "the user has set drainTimeout",
+    { routes: { api: "/api" }, set: new Set(["drainTimeout"]) },
+    60,
+  ],
+])("stop_grace_period is 5m, and %s: the drain has the right limit", (_what, change, seconds) => {
+  expect(plan({ ...change, drainTimeout: 60 }).drainTimeout).toBe(seconds);
 });

@@ -1,10 +1,5 @@
-import { rollingStep, spareNodes } from "../../plugins/lab/rollingStep";
+import { rollingStep, spareNodes } from "../../rollout/provider";
 import { UNKNOWN, type Context } from "../../plugins/resourceType";
-
-jest.mock("../../plugins/lab/balancer", () => ({
-  nameById: () => ({}),
-  askUntilDone: () => Promise.reject(new Error("s1 keeps ending")),
-}));
 
 const context = {} as Context;
 const versions = { s1: "a", s2: "b" };
@@ -74,12 +69,7 @@ test.each([
   expect(Object.keys(diff).length > 0).toBe(changes);
 });
 
-test("if a group does not serve, the error says which nodes have the new version", async () => {
-  const s1 = { name: "s1", address: "10.0.0.11", port: 3000, hasAgent: true };
-  const update = (arrived: (typeof s1)[]) => {
-    const news = { ...old, versions: { s2: "x" }, __arrived: arrived };
-    return rollingStep.apply!(news, context, { ...old, done: "" });
-  };
-  await expect(update([s1])).rejects.toThrow("s1 keeps ending\nOnly s1 got the new version.");
-  await expect(update([])).rejects.toThrow("s1 keeps ending\nNo node was replaced.");
+test("with a state from before a route, the nodes of its service count as replaced", () => {
+  const news = { ...old, versions: { "api.1": "a" }, __unrecorded: ["api.1"] };
+  expect(rollingStep.diff!({ ...old, versions: {} }, news)).toEqual({ "versions.api.1": "update" });
 });

@@ -6,7 +6,7 @@ import { describeCheck, isHeld } from "../../../lib/haproxy/protocol/control";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { healthOf } from "../../../lib/haproxy/render";
 import { suffixOf } from "../../../lib/settings/nodeName";
-import { countBetween, isWorse, percent } from "./comparison";
+import { countBetween, isWorse, percent } from "./errorRates";
 import { readIfThere, replaceFile } from "./files";
 import { readWorker, type Worker } from "./haproxyProcess";
 import { paths } from "./paths";
@@ -18,6 +18,8 @@ const SITE_DOWN_MS = 30_000;
 const NODE_DOWN_S = 300;
 /** So many changes of a node's state within this time are no update. */
 const OFTEN = { times: 4, withinMs: 600_000 };
+/** Errors that begin later than this after a release probably have another cause. */
+const ROLLBACK_WITHIN_MS = 30 * 60_000;
 const ANSWER_WITHIN_MS = 10_000;
 const GIBIBYTE = 2 ** 30;
 
@@ -105,14 +107,16 @@ export class Alerts {
 /** Errors since a new version. Its predecessor is gone, so nothing can compare them any more, and the owner decides. */
 function findErrors(worker: Worker | undefined, { versions = {} }: Pushed): Problems {
   const found: Problems = {};
-  for (const [backend, { start, before }] of Object.entries(versions)) {
+  for (const [backend, { at, start, before }] of Object.entries(versions)) {
     const now = countBetween(start, worker?.services[backend]);
     const service = backend.replace(/^nodes/, "");
     // In the long run, a smaller share can have many reasons.
     if (isWorse(now, before) && now.failed >= 0.01 * now.requests) {
+      const isRecent = Date.now() - at < ROLLBACK_WITHIN_MS;
       found[`version${service}`] =
-        `${percent(now)} of the requests${service.replace(".", " to ")} have failed since the new version, ` +
-        `at most ${percent(before)} before. To return: npx scaling-lab rollback`;
+        `${percent(now)} of the requests${service.replace(".", " to ")} have failed since the last release, ` +
+        `and ${percent(before)} before it.` +
+        (isRecent ? " If the release is the cause, run: npx scaling-lab rollback" : "");
     }
   }
   return found;

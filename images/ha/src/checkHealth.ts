@@ -1,4 +1,5 @@
 import { get } from "node:http";
+import { createConnection } from "node:net";
 import type { ProxyNode } from "../../../lib/haproxy/render";
 import type { HealthCheck } from "../../../lib/settings/version";
 
@@ -36,5 +37,25 @@ export function checkHealth(
       const isHealthy = code >= lowest && code <= highest;
       resolve(isHealthy ? undefined : { reason: `GET ${path} answered ${code}`, status: code });
     });
+  });
+}
+
+/** What an HTTP/2 client sends first: a fixed text and an empty SETTINGS frame (RFC 9113, section 3.4). */
+const HTTP2_PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
+/** The fourth byte of a frame is its type. A server's first frame has this one. */
+const SETTINGS_FRAME = 4;
+
+/** Whether a node that gives no HTTP/1.1 response begins an HTTP/2 connection instead. */
+export async function speaksOnlyHttp2(node: ProxyNode): Promise<boolean> {
+  if (!(await checkHealth(node, { path: "/", status: "100-599" }))) return false;
+  return new Promise((resolve) => {
+    const socket = createConnection(node.port, node.address);
+    socket.setTimeout(CHECK_TIMEOUT_MS, () => socket.destroy());
+    socket.on("error", () => socket.destroy()).on("close", () => resolve(false));
+    socket.once("data", (bytes: Buffer) => {
+      resolve(bytes[3] === SETTINGS_FRAME);
+      socket.destroy();
+    });
+    socket.write(HTTP2_PREFACE);
   });
 }

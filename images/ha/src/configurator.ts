@@ -9,10 +9,11 @@ import { Certificates } from "./certificates";
 import { findClosedSince } from "./closed";
 import { readDrift } from "./drift";
 import { readIfThere } from "./files";
-import { backendOf, readWorker, type Worker } from "./haproxyProcess";
+import { backendOf, readWorker } from "./haproxyProcess";
 import { readNodes } from "./nodesFolder";
 import { checkHealth } from "./checkHealth";
-import { compareVersions, findWorst, GAP, record, type Verdict } from "./comparison";
+import { readPagesBefore, runCanary, type CanaryResult } from "./canary";
+import { countErrors } from "./judgeCanary";
 import { paths } from "./paths";
 import type {
   BalancerView,
@@ -21,12 +22,14 @@ import type {
   PushRequest,
   RollRequest,
 } from "../../../lib/haproxy/protocol/control";
-import { revisionOf } from "../../../lib/haproxy/protocol/declaration";
+import { revisionOf, type DeclaredNode } from "../../../lib/haproxy/protocol/declaration";
 import type { Views } from "../../../lib/haproxy/protocol/watch";
 import { readPushed, importDeclaration, writePushed, type Pushed } from "./pushed";
 import {
-  describeClosed,
   type Progress,
+  type Report,
+  reportDrains,
+  type Wait,
   waitUntilApplied,
   waitUntilDrained,
   waitUntilHealthy,
@@ -35,7 +38,7 @@ import {
 import { readConfigured, Reconciler } from "./reconciler";
 import { queryBalancers } from "./serf";
 import { useUnchecked } from "./servers";
-import { Successors } from "./successors";
+import { pairNodes, Successors } from "./successors";
 import { parseViews } from "./views";
 import { Broadcast } from "./broadcast";
 
@@ -49,10 +52,8 @@ export class Configurator {
   private readonly certificates = new Certificates((reason) => this.reconciler.reconcile(reason));
   private readonly alerts = new Alerts((settings) => this.certificates.listProblems(settings));
   private readonly successors = new Successors();
-  /** What the services have answered in the last minutes. */
-  private readonly samples: Worker["services"][] = [];
-  /** Nodes that get no requests while visitors compare two versions. */
-  private paused: string[] = [];
+  /** Nodes that only get the requests which the canary check sends them. */
+  private canaries: string[] = [];
   /** Ends the push or the roll that is under way. */
   private current = new AbortController();
   private last: Promise<unknown> = Promise.resolve();
@@ -60,7 +61,7 @@ export class Configurator {
   async start(): Promise<void> {
     await importDeclaration().catch((error: Error) => this.broadcast.complain(error.message));
     const parts = [this.reconciler, this.certificates, this.alerts].map((part) => part.follow());
-    await Promise.all([...parts, record(this.samples)]);
+    await Promise.all(parts);
   }
 
   /**
@@ -71,7 +72,7 @@ export class Configurator {
    * @throws Error if the declaration cannot be applied; the previous one is then active again
    * @throws Error if nodes do not serve at the deadline; the message contains their last health checks
    */
-  push(request: PushRequest, onProgress: Progress): Promise<string[]> {
+  push(request: PushRequest, onProgress: Progress): Promise<Report> {
     return this.takeTurn(async (signal) => {
       const { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate } = request;
       const { declaration, deadlineMs } = request;
@@ -101,91 +102,88 @@ export class Configurator {
       if (declaration.settings.acmeServer) onProgress("waiting for the certificates", []);
       const late = delay(wait.deadline - Date.now(), undefined, { ref: false });
       await Promise.race([this.certificates.order(), late]);
-      return pushed.drainTimeout;
+      return reportDrains(this.reconciler.removals, pushed.drainTimeout);
     });
   }
 
   /**
-   * Sends requests to replaced nodes as soon as they are healthy. Then takes the nodes that are replaced next out of
-   * rotation and waits until they have no open connections. Before the first push there is nothing to do.
+   * Does one phase of a rollout; see {@link RollRequest}. Before the first push there is nothing to do.
    *
-   * In the first step of an update, visitors compare the versions. If the new one is worse, the previous nodes stay.
-   *
-   * @returns lines that a person should see after the update, and why the new version is worse if it is
-   * @throws Error naming the replaced nodes that are not healthy at the deadline, with their last checks
+   * @throws Error naming the arrived nodes that are not healthy at the deadline, with their last checks
    */
-  async roll(request: RollRequest, onProgress: Progress): Promise<Verdict> {
-    let verdict: Verdict = { notes: [] };
-    const closed = await this.takeTurn(async (signal) => {
+  roll(request: RollRequest, onProgress: Progress): Promise<CanaryResult> {
+    return this.takeTurn(async (signal) => {
       const { arrived, leaving, health, deadlineMs, compareSeconds } = request;
+      const names = arrived.map(({ name }) => name);
+      const { replaces = leaving, successors = names } = request;
       const last = await readPushed();
-      const node = [...arrived.map(({ name }) => name), ...leaving][0] ?? "";
+      const node = [...names, ...leaving][0] ?? "";
       // Visitors do not reach this service yet.
-      if (last === undefined || !hasBackend(last.settings, node)) return 0;
-      const { drainTimeout = last.drainTimeout } = request;
-      const pushed = { ...last, drainTimeout };
+      if (last === undefined || !hasBackend(last.settings, node))
+        return { notes: [], warnings: [] };
+      const { drainTimeout = last.drainTimeout, stopAfter = last.stopAfter } = request;
+      const others = last.nodes.filter(({ name }) => !names.includes(name));
+      const pushed = { ...last, drainTimeout, stopAfter, nodes: [...others, ...arrived] };
       const deadline = Date.now() + deadlineMs - last.drainTimeout * 1000;
       const wait = { deadline, onProgress, signal };
-      const isCheckOutdated = !isDeepStrictEqual(health, healthOf(pushed.settings, node));
-      if (isCheckOutdated) await waitUntilHealthy(arrived, () => health, wait);
-      const names = arrived.map(({ name }) => name);
-      const others = pushed.nodes.filter(({ name }) => !names.includes(name));
-      const worker = await readWorker();
-      await this.declare({ ...pushed, nodes: [...others, ...arrived] }, "replaced nodes");
-      if (isCheckOutdated) {
-        await waitUntilApplied(arrived, wait);
-        await this.reconciler.finish();
-        await useUnchecked(names);
-      } else await waitUntilServing({ ...pushed, nodes: arrived }, worker, wait);
+      const backend = backendOf(node);
+      const before = compareSeconds === undefined ? undefined : await readPagesBefore(backend);
+      if (arrived.length > 0) await this.admit(pushed, arrived, health, wait);
 
-      const service = backendOf(node);
-      const ofService = others.map(({ name }) => name).filter((it) => backendOf(it) === service);
-      const replaced = ofService.filter((it) => leaving.includes(it));
-      const samples = [...this.samples];
-      const [start, before] = [worker?.services[service], findWorst(samples, service)];
-      if (compareSeconds) {
-        // If all nodes are replaced at once, a half of them continues until the new version is accepted.
-        const isAll = replaced.length === ofService.length;
-        const gone = isAll ? replaced.slice(-Math.ceil(replaced.length / 2)) : replaced;
-        const present = ofService.filter((it) => !gone.includes(it));
-        await this.successors.choose(gone, names, deadlineMs);
-        const versions = { tried: names, gone, present };
-        this.paused = gone;
-        verdict = await compareVersions(versions, before, compareSeconds, wait).finally(() => {
-          this.paused = [];
-          this.samples.splice(0, Infinity, ...samples, ...GAP);
-        });
-        if (verdict.worse)
-          await this.successors.choose(names.slice(-gone.length), gone, deadlineMs);
+      let result: CanaryResult = { notes: [], warnings: [] };
+      if (before && compareSeconds) {
+        const current = others.map(({ name }) => name).filter((it) => backendOf(it) === backend);
+        const replaced = replaces.filter((name) => current.includes(name));
+        const trial = { canaries: names, current, replaced, before, seconds: compareSeconds };
+        this.canaries = names;
+        result = await runCanary(trial, this.successors, wait).finally(() => (this.canaries = []));
       }
-      if (!verdict.worse) await this.successors.choose(replaced, names, deadlineMs);
-      if (compareSeconds !== undefined && !verdict.worse) {
-        pushed.versions = { ...pushed.versions, [service]: { start, before } };
+      if (before && !result.worse) {
+        const start = (await readWorker())?.services[backend];
+        const release = { at: Date.now(), start, before: countErrors([...before.values()]) };
+        pushed.versions = { ...pushed.versions, [backend]: release };
       }
-      const staying = [...others, ...arrived].filter(({ name }) => !leaving.includes(name));
-      const nodes = verdict.worse ? others : staying;
-      await this.declare({ ...pushed, nodes }, `the replacement of ${leaving.join(", ")}`);
+
+      const [gone, staying] = result.worse ? [names, replaces] : [leaving, successors];
+      const moves = pairNodes(gone, staying);
+      if (moves.length > 0) await this.successors.route(node, { moves }, deadlineMs);
+      const nodes = pushed.nodes.filter(({ name }) => !gone.includes(name));
+      await this.declare({ ...pushed, nodes }, `the replacement of ${gone.join(", ")}`);
       await waitUntilDrained(this.reconciler.removals, drainTimeout, wait);
-      return drainTimeout;
+      const { notes, warnings } = reportDrains(this.reconciler.removals, drainTimeout);
+      return {
+        ...result,
+        notes: [...result.notes, ...notes],
+        warnings: [...result.warnings, ...warnings],
+      };
     });
-    return { ...verdict, notes: [...verdict.notes, ...closed] };
+  }
+
+  /** Sends requests to the arrived nodes as soon as they pass their health check. @param pushed has these nodes */
+  private async admit(pushed: Pushed, arrived: DeclaredNode[], health: HealthCheck, wait: Wait) {
+    const isCheckOutdated = !isDeepStrictEqual(health, healthOf(pushed.settings, arrived[0].name));
+    if (isCheckOutdated) await waitUntilHealthy(arrived, () => health, wait);
+    const worker = await readWorker();
+    await this.declare(pushed, "replaced nodes");
+    if (!isCheckOutdated) return waitUntilServing({ ...pushed, nodes: arrived }, worker, wait);
+    await waitUntilApplied(arrived, wait);
+    await this.reconciler.finish();
+    await useUnchecked(arrived.map(({ name }) => name));
   }
 
   /**
    * Does the work after the previous push or roll has ended. That one only ends early if its update has failed or was
    * interrupted, because one update makes its requests one after the other.
-   *
-   * @param work returns the `drainTimeout` that it has used
    */
-  private takeTurn(work: (signal: AbortSignal) => Promise<number>): Promise<string[]> {
+  private takeTurn<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     this.current.abort(new Error("a newer update has begun"));
     const { signal } = (this.current = new AbortController());
     const previous = this.last.catch(() => undefined);
-    const { closed } = this.reconciler.removals;
-    const done = previous.then(async () => {
+    const done = previous.then(() => {
       signal.throwIfAborted();
-      closed.clear();
-      return describeClosed(closed, await work(signal));
+      this.reconciler.removals.cutRequests.clear();
+      this.reconciler.removals.endedStreams.clear();
+      return work(signal);
     });
     this.last = done;
     return done;
@@ -262,7 +260,6 @@ export class Configurator {
 
   private async drift(): Promise<string[]> {
     await this.reconciler.finish();
-    const isPaused = ({ name }: ProxyNode) => this.paused.includes(name);
-    return readDrift((await readConfigured()).filter((node) => !isPaused(node)));
+    return readDrift((await readConfigured()).filter(({ name }) => !this.canaries.includes(name)));
   }
 }

@@ -23,7 +23,10 @@ export const SHOW_SERVERS = "show stat -1 4 -1";
 const FRONTEND = "localnodes";
 
 /** A server with its open requests. */
-export type BusyServer = ServerStatus & Counters;
+export interface BusyServer extends ServerStatus, Counters {
+  /** Requests whose connection the node has closed before the end of the response. */
+  aborts: number;
+}
 
 /** HAProxy's current worker. */
 export interface Worker {
@@ -146,27 +149,51 @@ export async function readOldWorkers(): Promise<OldWorker[]> {
   return workers.flatMap((it) => (it.status === "fulfilled" ? [it.value] : []));
 }
 
+/** An entry of a stick table: its key, and its counters by name, such as `gpc0`. */
+export interface TableEntry {
+  key: string;
+  counters: Record<string, number>;
+}
+
+/**
+ * Reads a stick table. It is empty if the template has none of this name, or if the worker has ended.
+ *
+ * @param prefix directs the command to a worker
+ */
+export async function readStickTable(name: string, prefix = "@1"): Promise<TableEntry[]> {
+  const [text] = await askMaster([`${prefix} show table ${name}`]).catch(() => [""]);
+  return [...text.matchAll(/^\S+ key=((?:\\.|[^ \\])*) (.*)$/gm)].map(([, key, fields]) => {
+    // The name of a rate ends with its period in parentheses.
+    const pairs = [...fields.matchAll(/(\w+)(?:\(\d+\))?=(\d+)/g)];
+    return {
+      key: key.replaceAll("\\ ", " "),
+      counters: Object.fromEntries(pairs.map(([, field, value]) => [field, Number(value)])),
+    };
+  });
+}
+
 /** Reads the counters of the frontend and of each server. Without a worker, there are none. */
 export async function readTraffic(): Promise<Sample> {
-  const commands = [`show stat ${FRONTEND} 1 -1`, SHOW_SERVERS, `show table ${BACKEND}`];
-  const [frontend, servers, table] = await askWorker(...commands).catch(() => ["", "", ""]);
+  const asked = askWorker(`show stat ${FRONTEND} 1 -1`, SHOW_SERVERS);
+  const [frontend, servers] = await asked.catch(() => ["", ""]);
+  const at = Date.now();
+  const times = await readStickTable(BACKEND);
   return {
-    at: Date.now(),
+    at,
     frontend: parseTable(frontend, ",").map((cell) => parseCounters(cell, "req_tot"))[0],
     servers: parseServers(servers),
-    times: Object.fromEntries(
-      [...table.matchAll(/ key=(\d+) .*http_req_cnt=(\d+)/g)].map(([, ms, count]) => [
-        ms,
-        Number(count),
-      ]),
-    ),
+    times: Object.fromEntries(times.map(({ key, counters }) => [key, counters.http_req_cnt])),
   };
 }
 
 const parseServers = (stat: string): BusyServer[] =>
   parseTable(stat, ",")
     .filter((cell) => isOfNodes(cell("pxname")))
-    .map((cell) => ({ ...parseServer(cell), ...parseCounters(cell, "stot") }));
+    .map((cell) => ({
+      ...parseServer(cell),
+      ...parseCounters(cell, "stot"),
+      aborts: Number(cell("srv_abrt")),
+    }));
 
 /** Returns the cell of a row in this column. */
 type Cell = (column: string) => string;

@@ -5,11 +5,20 @@ import type { PushRequest } from "../../../lib/haproxy/protocol/control";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import type { Count } from "../../../lib/haproxy/protocol/watch";
 
+export interface Release {
+  /** Clock time, ms. */
+  at: number;
+  /** What HAProxy had counted until then. */
+  start?: Count;
+  /** The requests of the minute before. */
+  before: Count;
+}
+
 /** The last declaration, with the secrets that belong to it. */
 export type Pushed = Declaration &
   Pick<PushRequest, "alerts" | "sitePasswordHash" | "statsPasswordHash" | "tlsCertificate"> & {
-    /** By backend: what HAProxy had counted when the present version began, and the worst time shortly before. */
-    versions?: Record<string, { start?: Count; before: Count }>;
+    /** The last release of each backend. */
+    versions?: Record<string, Release>;
   };
 
 /** Only HAProxy's user may read the password hash and the key. */

@@ -2,7 +2,7 @@ import { healthOf, type ProxyNode } from "../../../lib/haproxy/render";
 import { commandToSet } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { poll } from "../../../lib/engine/poll";
-import { checkHealth, type Failure } from "./checkHealth";
+import { checkHealth, speaksOnlyHttp2, type Failure } from "./checkHealth";
 import { readWorker, serverOf, type Worker } from "./haproxyProcess";
 import {
   describeCheck,
@@ -19,6 +19,8 @@ const POLL_MS = 50;
 const COUNT_EVERY_MS = 1000;
 /** Time in which HAProxy closes connections, ms. */
 const CLOSED_WITHIN_MS = 5000;
+export const ONLY_HTTP2 =
+  "the application speaks only HTTP/2, as a gRPC server does, but the balancer speaks HTTP/1.1 with the nodes";
 const NOT_APPLIED = "not in haproxy.cfg, because it is not in the cluster";
 
 /** Gets a line for people, and the names of the nodes that do not serve yet or still have open connections. */
@@ -36,6 +38,8 @@ export interface Wait {
 /** A node that does not serve yet. */
 interface Waiting extends Failure {
   name: string;
+  /** Absent if the node is not what fails. */
+  node?: ProxyNode;
 }
 
 /**
@@ -60,7 +64,8 @@ export async function waitUntilServing(
     const worker = await readWorker();
     if (worker === undefined) return [{ name: "ha", reason: "HAProxy does not run" }];
     const servers = new Map(worker.servers.map((server) => [server.name, server]));
-    return nodes.flatMap(({ name }): Waiting[] => {
+    return nodes.flatMap((node): Waiting[] => {
+      const { name } = node;
       const server = servers.get(name);
       if (server && isServing(server)) return isNew(worker, server) ? [] : [{ name }];
       const status = server?.check === "L7STS" ? Number(server.checkStatus) : undefined;
@@ -69,6 +74,7 @@ export async function waitUntilServing(
       if (!isUnderWay)
         last.set(name, {
           name,
+          node,
           reason: describeWait(name, server, healthOf(settings, name).path),
           status,
         });
@@ -91,7 +97,9 @@ export async function waitUntilHealthy(
 ): Promise<void> {
   const look = async () => {
     const results = await Promise.all(nodes.map((node) => checkHealth(node, findCheck(node.name))));
-    return results.flatMap((result, i) => (result ? [{ ...result, name: nodes[i].name }] : []));
+    return results.flatMap((result, i) =>
+      result ? [{ ...result, name: nodes[i].name, node: nodes[i] }] : [],
+    );
   };
   await waitForNodes(look, wait);
 }
@@ -137,7 +145,11 @@ async function waitForNodes(
   const isDone = (waiting: Waiting[]) => waiting.length === 0;
   const left = await poll(lookOnce, isDone, { everyMs: POLL_MS, withinMs, signal });
   if (left.length > 0) {
-    const help = left.flatMap(({ name, status }) => explainStatus(name, status) ?? [])[0];
+    const [{ node }] = left;
+    const help =
+      node && (await speaksOnlyHttp2(node))
+        ? ONLY_HTTP2
+        : left.flatMap(({ name, status }) => explainStatus(name, status) ?? [])[0];
     throw new Error(
       `not serving at the deadline: ${describe(left) || "no new health check"}${help ? `; ${help}` : ""}`,
     );
@@ -182,13 +194,31 @@ export async function waitUntilDrained(
   await poll(look, (open) => open.size === 0, { everyMs: POLL_MS, withinMs, signal });
 }
 
-/** Tells which connections were closed because of `drainTimeout`; nothing if there were none. */
-export function describeClosed(closed: Connections, drainTimeout: number): string[] {
-  if (closed.size === 0) return [];
-  const help = "to wait longer: npx pulumi config set drainTimeout SECONDS";
-  return [
-    `closed connections that were still open after ${drainTimeout} s: ${listConnections(closed)}; ${help}`,
-  ];
+/** Lines for people about a push or a roll. */
+export interface Report {
+  notes: string[];
+  warnings: string[];
+}
+
+/** Says which connections the drains have ended, and which setting gives them more time. */
+export function reportDrains(
+  { cutRequests, endedStreams }: Pick<Removals, "cutRequests" | "endedStreams">,
+  drainTimeout: number,
+): Report {
+  const report: Report = { notes: [], warnings: [] };
+  if (cutRequests.size > 0) {
+    report.warnings.push(
+      `cut requests that were still open after ${drainTimeout} s: ${listConnections(cutRequests)}; ` +
+        "to wait longer: npx pulumi config set drainTimeout SECONDS",
+    );
+  }
+  if (endedStreams.size > 0) {
+    report.notes.push(
+      `ended WebSockets and event streams: ${listConnections(endedStreams)}; ` +
+        "to let them run longer: npx pulumi config set stopAfter SECONDS",
+    );
+  }
+  return report;
 }
 
 const listConnections = (connections: Connections) =>

@@ -185,7 +185,7 @@ export class Reconciler {
     const isSettled =
       now?.servers.length === nodes.length &&
       now.servers.every(({ status }) => status.startsWith("UP"));
-    if (this.removals.open.size > 0) this.pauseMs = DRAIN_EVERY_MS;
+    if (this.removals.isBusy) this.pauseMs = DRAIN_EVERY_MS;
     else if (isSettled && !settings.byName) this.pauseMs = RECONCILE_QUIET_EVERY_MS;
   }
 }

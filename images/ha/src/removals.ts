@@ -1,9 +1,41 @@
-import { askMaster, readOldWorkers, serverOf, type OldWorker, type Worker } from "./haproxyProcess";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
+import {
+  askMaster,
+  readOldWorkers,
+  readStickTable,
+  serverOf,
+  type OldWorker,
+  type Worker,
+} from "./haproxyProcess";
 import { setState } from "./servers";
 
 /** A number of connections for each node, by the node's name. */
 export type Connections = Map<string, number>;
+
+/** What is open on a server. Streams are WebSockets and event streams, which never finish by themselves. */
+export interface Open {
+  requests: number;
+  streams: number;
+}
+
+type Limits = Pick<Declaration, "drainTimeout" | "stopAfter">;
+
+/** Time in which a drained node can get its stop signal and end its streams itself. Then HAProxy closes them. */
+const STREAMS_END_WITHIN_MS = 1000;
+
+/**
+ * Decides whether the drain of a server with open connections continues.
+ *
+ * @param seconds since the server has had its last new request
+ */
+export function decideDrain(
+  { requests }: Open,
+  seconds: number,
+  { drainTimeout, stopAfter = drainTimeout }: Limits,
+): "wait" | "end streams" | "cut" {
+  if (requests > 0) return seconds >= drainTimeout ? "cut" : "wait";
+  return seconds >= Math.min(stopAfter, drainTimeout) ? "end streams" : "wait";
+}
 
 /**
  * Removes the servers of nodes that are gone. They get no new requests, and disappear after their last connection.
@@ -12,22 +44,25 @@ export type Connections = Map<string, number>;
  * haproxy.cfg. Without these commands it would send the next request of such a connection to a removed node.
  */
 export class Removals {
-  /** Clock time in ms since when a server is being removed, by name. */
-  private readonly since = new Map<string, number>();
-  /** Number of open connections of each removed server that has some, by name. */
+  /** For each removed server with connections: when its drain began, and when HAProxy closes them. Clock times, ms. */
+  private readonly drains = new Map<string, { since: number; closeAt?: number }>();
+  /** The connections for which a drain still waits. */
   open: Connections = new Map();
-  /** Number of connections that were still open after `drainTimeout`, and were closed. The reader empties it. */
-  readonly closed: Connections = new Map();
+  /** The requests that were still open after `drainTimeout`. The reader empties it. */
+  readonly cutRequests: Connections = new Map();
+  /** The streams that were open at the end of a drain. The reader empties it. */
+  readonly endedStreams: Connections = new Map();
 
-  /**
-   * Takes the next step. It has to be called again until {@link open} is empty.
-   *
-   * @param wanted names of the servers in haproxy.cfg
-   */
+  /** Whether {@link proceed} has to be called again soon. */
+  get isBusy(): boolean {
+    return this.drains.size > 0;
+  }
+
+  /** Takes the next step. @param wanted names of the servers in haproxy.cfg */
   async proceed(
     current: Worker,
     wanted: ReadonlySet<string>,
-    { drainTimeout, settings }: Pick<Declaration, "drainTimeout" | "settings">,
+    { settings, ...limits }: Limits & Pick<Declaration, "settings">,
   ): Promise<void> {
     const old = await readOldWorkers();
     const removed = [{ prefix: "@1", servers: current.servers }, ...old].flatMap(
@@ -35,16 +70,8 @@ export class Removals {
         servers.filter(({ name }) => !wanted.has(name)).map((server) => ({ ...server, prefix })),
     );
     const busy = removed.filter(({ sessions }) => sessions > 0);
-    const open: Connections = new Map();
-    for (const { name, sessions } of busy) open.set(name, (open.get(name) ?? 0) + sessions);
-    this.open = open;
-    for (const name of this.since.keys()) if (!open.has(name)) this.since.delete(name);
-    for (const name of open.keys()) if (!this.since.has(name)) this.since.set(name, Date.now());
-    const isOverdue = (name: string) => Date.now() >= this.since.get(name)! + drainTimeout * 1000;
-    // The first count is complete, because a removed server gets no new connections.
-    for (const [name, count] of open) {
-      if (isOverdue(name) && !this.closed.has(name)) this.closed.set(name, count);
-    }
+    this.advance(await countOpen(busy), limits);
+    const isOverdue = (name: string) => Date.now() >= (this.drains.get(name)!.closeAt ?? Infinity);
 
     const commands = [
       ...old.flatMap((worker) => alignWithCurrent(worker, current, wanted)),
@@ -59,6 +86,46 @@ export class Removals {
     // An old worker can end at any time, and a server can have got a connection. The next step repeats what failed.
     for (const command of commands) await askMaster([command]).catch(() => undefined);
   }
+
+  private advance(servers: Map<string, Open>, limits: Limits): void {
+    const now = Date.now();
+    for (const name of this.drains.keys()) if (!servers.has(name)) this.drains.delete(name);
+    this.open = new Map();
+    for (const [name, open] of servers) {
+      const drain = this.drains.get(name) ?? { since: now };
+      this.drains.set(name, drain);
+      if (drain.closeAt !== undefined) continue;
+      const decision = decideDrain(open, (now - drain.since) / 1000, limits);
+      if (decision === "wait") {
+        this.open.set(name, open.requests + open.streams);
+        continue;
+      }
+      drain.closeAt = decision === "cut" ? now : now + STREAMS_END_WITHIN_MS;
+      if (open.requests > 0) this.cutRequests.set(name, open.requests);
+      if (open.streams > 0) this.endedStreams.set(name, open.streams);
+    }
+  }
+}
+
+/**
+ * Adds up what is open on each server in all workers. The streams are read after the sessions, so a stream that ends
+ * between the two readings counts as a request, and a request never counts as a stream.
+ */
+async function countOpen(servers: { name: string; prefix: string; sessions: number }[]) {
+  const open = new Map<string, Open>();
+  for (const worker of new Set(servers.map(({ prefix }) => prefix))) {
+    const table = await readStickTable("streams", worker);
+    for (const { name, sessions } of servers.filter(({ prefix }) => prefix === worker)) {
+      const counted = table.find(({ key }) => key === name)?.counters.conn_cur ?? 0;
+      const streams = Math.min(counted, sessions);
+      const sum = open.get(name) ?? { requests: 0, streams: 0 };
+      open.set(name, {
+        requests: sum.requests + sessions - streams,
+        streams: sum.streams + streams,
+      });
+    }
+  }
+  return open;
 }
 
 /** Commands after which an old worker sends requests only to the servers that the current one uses. */

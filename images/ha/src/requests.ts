@@ -67,7 +67,7 @@ async function answer(
     case "roll":
       return send({ done: true, ...(await configurator.roll(request, onProgress)) });
     case "push":
-      return send({ done: true, notes: await configurator.push(request, onProgress) });
+      return send({ done: true, ...(await configurator.push(request, onProgress)) });
     case "watch": {
       const ended = new Promise<void>((resolve) => socket.on("end", resolve).on("close", resolve));
       socket.resume();

@@ -2,46 +2,77 @@ import { suffixOf } from "../../../lib/settings/nodeName";
 import { askWorker, parseTable, SHOW_SERVERS } from "./haproxyProcess";
 import { sendCommands } from "./servers";
 
-/**
- * During an update, sends the clients of leaving nodes to nodes that have the new version. The clients are known by their
- * sticky cookie. Without sticky sessions, nothing happens.
- */
+/** haproxy.cfg draws one of this many numbers for a request without a sticky cookie. */
+const SLOTS = 100;
+/** haproxy.cfg puts each client with a sticky cookie into one of these halves. */
+export const HALVES = [0, 1];
+
+/** Sends the sticky clients of one node to another. */
+export interface Move {
+  from: string;
+  to: string;
+  /** By default, both. */
+  halves?: number[];
+}
+
+/** Which requests go to certain nodes, whatever the load balancing and their cookies say. */
+export interface Routing {
+  moves: Move[];
+  /** These nodes get this fraction of the requests without a cookie. */
+  sample?: { nodes: string[]; fraction: number };
+}
+
+/** Gives each leaving node a successor. The last successors have not got the clients of another node yet. */
+export function pairNodes(leaving: string[], successors: string[]): Move[] {
+  const free = successors.slice(-leaving.length);
+  return leaving.slice(0, free.length).map((from, i) => ({ from, to: free[i] }));
+}
+
+/** Writes the maps with which haproxy.cfg routes requests during a rollout: lib/haproxy/parts/rollout.hbs. */
 export class Successors {
-  private end?: NodeJS.Timeout;
+  private readonly ends = new Map<string, NodeJS.Timeout>();
 
   /**
-   * @param replaced names of the nodes that have the new version; the last ones do not have clients of others yet
-   * @param forMs after this time, clients can return to the leaving nodes, because the update has ended early
+   * @param node any node of the service
+   * @param forMs after this time the maps are emptied, because the update can have ended early
    */
-  async choose(leaving: string[], replaced: string[], forMs: number): Promise<void> {
-    // The clients of a refused version are already on their way back.
-    if (leaving.length === 0) return;
-    clearTimeout(this.end);
-    const free = replaced.slice(-leaving.length);
-    const pairs = leaving.slice(0, free.length).map((name, i) => [name, free[i]]);
-    const suffix = suffixOf([...leaving, ...replaced][0] ?? "");
-    await writeMaps(suffix, pairs);
-    this.end = setTimeout(() => void writeMaps(suffix, []), forMs).unref();
+  async route(node: string, routing: Routing, forMs: number): Promise<void> {
+    const suffix = suffixOf(node);
+    clearTimeout(this.ends.get(suffix));
+    await writeMaps(suffix, routing);
+    this.ends.set(suffix, setTimeout(() => void writeMaps(suffix, { moves: [] }), forMs).unref());
+  }
+
+  /** HAProxy counts the following requests of a service under the name of this round, or of none. */
+  async beginRound(node: string, round?: string): Promise<void> {
+    const map = `virt@round${suffixOf(node)}`;
+    await askWorker(`clear map ${map}`, ...(round ? [`add map ${map} name ${round}`] : []));
   }
 }
 
-/**
- * Writes the maps that haproxy.cfg uses.
- *
- * @param suffix end of the nodes' names; see nodeName.ts
- * @param pairs names of leaving nodes, and of those that get their clients
- */
-async function writeMaps(suffix: string, pairs: string[][]): Promise<void> {
+/** @param suffix end of the nodes' names; see nodeName.ts */
+async function writeMaps(suffix: string, { moves, sample }: Routing): Promise<void> {
+  const [successors, cookies] = [`virt@successors${suffix}`, `virt@cookies${suffix}`];
+  const slots = Array.from({ length: Math.round(SLOTS * (sample?.fraction ?? 0)) }, (_, slot) => {
+    const { nodes } = sample!;
+    return `add map ${successors} ${slot} ${nodes[slot % nodes.length]}`;
+  });
   try {
     const [stat] = await askWorker(SHOW_SERVERS);
-    const cookies = new Map(parseTable(stat, ",").map((cell) => [cell("svname"), cell("cookie")]));
-    const commands = pairs.flatMap(([name, successor]) => [
-      `add map virt@successors${suffix} ${cookies.get(name)} ${successor}`,
-      `add map virt@cookies${suffix} ${successor} ${cookies.get(successor)}`,
+    const cookieOf = new Map(parseTable(stat, ",").map((cell) => [cell("svname"), cell("cookie")]));
+    // Without sticky sessions, no server has a cookie.
+    const sticky = moves.filter(({ from, to }) => cookieOf.get(from) && cookieOf.get(to));
+    const targets = new Set(sticky.map(({ to }) => to));
+    await sendCommands([
+      `clear map ${successors}`,
+      ...(targets.size > 0 ? [`clear map ${cookies}`] : []),
+      ...[...targets].map((to) => `add map ${cookies} ${to} ${cookieOf.get(to)}`),
+      ...sticky.flatMap(({ from, to, halves = HALVES }) =>
+        halves.map((half) => `add map ${successors} ${cookieOf.get(from)}/${half} ${to}`),
+      ),
+      ...slots,
     ]);
-    const clear = ["successors", "cookies"].map((it) => `clear map virt@${it}${suffix}`);
-    await sendCommands([...clear, ...commands]);
   } catch {
-    // Updates also work without the maps, which haproxy.cfg has only with sticky sessions.
+    // A rollout also works with a template that lacks the maps.
   }
 }

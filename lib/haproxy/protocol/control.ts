@@ -33,21 +33,28 @@ export type ControlRequest =
 /** A larger page is only for visitors of a closed site. */
 export const MAX_OUTAGE_BYTES = 30_000;
 
-/** One step of a rolling update. */
+/**
+ * One phase of a rollout; see rollout/machine.ts. The balancer waits until the arrived nodes are healthy and sends them
+ * requests, makes the canary check, and then drains the leaving nodes. Each of these parts can be empty.
+ */
 export interface RollRequest {
   do: "roll";
-  /** Nodes that were replaced. They get requests. */
   arrived: DeclaredNode[];
-  /** Names of the nodes that are replaced next. They get no more requests. */
+  /** Names of the nodes that get no more requests. */
   leaving: string[];
-  /** Health check of the replaced nodes. HAProxy has the previous one until the next push. */
+  /** Health check of the arrived nodes. HAProxy has the previous one until the next push. */
   health: HealthCheck;
-  /** Longest time for all of this, ms. The balancer keeps its present `drainTimeout` of it for the open connections. */
+  /** Longest time for all of this, ms. The balancer keeps its current `drainTimeout` of it for the open connections. */
   deadlineMs: number;
-  /** Longest wait for the open connections of the leaving nodes, s; absent if the balancer keeps its present value. */
+  /** See Declaration. If they are absent, the balancer keeps its current values. */
   drainTimeout?: number;
-  /** In the first step of an update: longest time for which visitors compare the versions, s; 0 if they do not. */
+  stopAfter?: number;
+  /** Present if the arrived nodes are the first with a new version: longest duration of the canary check, s; 0 for none. */
   compareSeconds?: number;
+  /** Names of the nodes whose sticky clients take part in the canary check; by default, the leaving ones. */
+  replaces?: string[];
+  /** Names of the nodes that get the sticky clients of the leaving ones; by default, the arrived ones. */
+  successors?: string[];
 }
 
 export interface PushRequest {
@@ -77,7 +84,9 @@ export type ControlReply =
       balancers?: BalancerView[];
       /** Lines about a push or a roll that a person should also see after its end. */
       notes?: string[];
-      /** Why the arrived nodes of a roll do not stay. Then the leaving ones serve again. */
+      /** The same for what visitors have noticed, such as requests that a limit has cut. */
+      warnings?: string[];
+      /** Why the canary check has failed. The arrived nodes then get no more requests, and the leaving ones stay. */
       worse?: string;
       /** With this key, the owner can open a closed site. */
       key?: string;

@@ -19,6 +19,8 @@ export interface Declaration {
   handMade: { range: string; port: number };
   /** Longest wait for the open connections of a removed node, s; then they are closed. */
   drainTimeout: number;
+  /** The same for its WebSockets and event streams, s; absent if they have the whole `drainTimeout`. */
+  stopAfter?: number;
 }
 
 /** Names a declaration by its content: the same declaration has the same revision. */

@@ -1,16 +1,15 @@
-/** The steps of an update as resources, with what rollingStep.ts has to know to carry them out. */
+/** The stages of a rollout as Pulumi resources. provider.ts carries them out. */
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
-import type { FoundBackend, PlannedSite } from "../../lib/checks/planSite";
-import type { ContainerPlan } from "../../lib/engine/containerPlan";
-import { HAND_LABEL, SPARE_LABEL, type Label } from "../../lib/engine/labels";
-import { completeHealth } from "../../lib/haproxy/proxySettings";
-import { readySeconds } from "../../lib/plan/readySeconds";
-import type { Step } from "../../lib/plan/update";
-import { asOriginal } from "../../lib/text/asOriginal";
-import { LabResource, type Owner } from "./labResource";
-import type { RollingStepInputs, RollInputs, SpareNodesInputs } from "./rollingStep";
-import type { Spares } from "./spareNodes";
+import type { FoundBackend, PlannedSite } from "../lib/checks/planSite";
+import type { ContainerPlan } from "../lib/engine/containerPlan";
+import { HAND_LABEL, SPARE_LABEL, type Label } from "../lib/engine/labels";
+import { completeHealth } from "../lib/haproxy/proxySettings";
+import { readySeconds } from "../lib/plan/readySeconds";
+import type { Step } from "../lib/plan/update";
+import { asOriginal } from "../lib/text/asOriginal";
+import { LabResource, type Owner } from "../plugins/lab/labResource";
+import type { RollingStepInputs, SpareNodesInputs, Spares, StepInputs } from "./inputs";
 
 export interface NodeOptions {
   parent: pulumi.Resource;
@@ -27,12 +26,16 @@ export interface Runner {
   describe(node: ContainerPlan, isSpare: boolean): { name: string; labels: Label<unknown>[] };
   /** @param step comes before the container is replaced. It can have started the next one already */
   create(node: ContainerPlan, step: RollingStep, opts: NodeOptions): pulumi.CustomResource;
+  /** Whether `create` keeps a container that the step has started. */
+  adoptsTrial?: true;
+  /** The image that checks the nodes before they replace containers of `docker compose up`. */
+  probeImage?: pulumi.Input<string>;
   /** Declares what has to be complete before a node is replaced. */
   prepare?(parent: pulumi.Resource): pulumi.Resource[];
 }
 
 /** What the steps of an update have in common. */
-interface Rollout {
+interface Service {
   site: PlannedSite & Owner & Record<"gossipKey" | "labId", pulumi.Output<string>>;
   backend: FoundBackend;
   runner: Runner;
@@ -47,7 +50,7 @@ export class RollingStep extends LabResource {
   /** The versions, if this step itself has started the next containers of its nodes. */
   readonly tried?: pulumi.Output<Record<string, string>>;
 
-  constructor(step: Step, rollout: Rollout, opts: pulumi.CustomResourceOptions) {
+  constructor(step: Step, rollout: Service, opts: pulumi.CustomResourceOptions) {
     const { name, replace, serve, start } = step;
     const { backend, site } = rollout;
     const { surplus } = backend;
@@ -74,16 +77,16 @@ export class RollingStep extends LabResource {
 
 /** The end of an update. When all nodes serve, the spare nodes are removed. */
 export function removeSpares(
-  rollout: Rollout,
+  rollout: Service,
   steps: pulumi.Input<string>[],
   opts: pulumi.CustomResourceOptions,
 ): pulumi.Resource {
-  const { backend, site } = rollout;
+  const { backend, runner, site } = rollout;
   const { former, nodes, spares } = backend;
   const inputs: SpareNodesInputs = {
     ...describeRoll(nodes, rollout),
     left: spares.left,
-    ...(former.length > 0 && { former }),
+    ...(former.length > 0 && { former, __probeImage: runner.probeImage }),
     __steps: steps,
   };
   const options = { seconds: limitRoll(rollout), ...opts };
@@ -91,7 +94,7 @@ export function removeSpares(
 }
 
 /** The containers that try the new version: spare nodes, or those of the first group. */
-function describeTrial(nodes: ContainerPlan[], { backend, runner }: Rollout): Spares {
+function describeTrial(nodes: ContainerPlan[], { backend, runner }: Service): Spares {
   const { app, running, spares } = backend;
   const { nodes: beside, warning } = spares;
   if (running.size === 0) return { nodes: [], warning };
@@ -104,11 +107,15 @@ function describeTrial(nodes: ContainerPlan[], { backend, runner }: Rollout): Sp
     const hasAgent = !isSpare && app.hasAgent;
     return { name, address, hasAgent, container: { ...container, labels } };
   });
-  return { nodes: tried, ...(!isSpare && { inPlace: true }), warning };
+  return {
+    nodes: tried,
+    ...(!isSpare && { inPlace: true, isAdopted: runner.adoptsTrial }),
+    warning,
+  };
 }
 
 /** The gossip key is random and secret, so nobody can guess the application's secrets from a digest. */
-function digestVersions(nodes: ContainerPlan[], { runner, site }: Rollout) {
+function digestVersions(nodes: ContainerPlan[], { runner, site }: Service) {
   const versions = pulumi.all([runner.version, site.gossipKey]).apply(([version, key]) => {
     const digest = (node: ContainerPlan) =>
       createHash("sha256")
@@ -120,7 +127,7 @@ function digestVersions(nodes: ContainerPlan[], { runner, site }: Rollout) {
 }
 
 /** @param serving the nodes that have the new version */
-function describeRoll(serving: ContainerPlan[], { backend, runs, site }: Rollout): RollInputs {
+function describeRoll(serving: ContainerPlan[], { backend, runs, site }: Service): StepInputs {
   const { balancer, drainTimeout } = site.topology;
   const { hasAgent, health, port } = backend.app;
   return {
@@ -134,11 +141,12 @@ function describeRoll(serving: ContainerPlan[], { backend, runs, site }: Rollout
     // A rollback is urgent.
     __compareSeconds: site.config.rollback ? 0 : site.config.compareSeconds,
     __stopAfter: site.config.stopAfter,
+    ...(site.backends.some(({ former }) => former.length > 0) && { __isMigration: true }),
     ...(backend.service && { __suffix: suffixFor(backend) }),
   };
 }
 
-const limitRoll = ({ backend: { app, config }, site }: Rollout) =>
+const limitRoll = ({ backend: { app, config }, site }: Service) =>
   readySeconds(config, app) + site.topology.drainTimeout;
 
 /** What the names of the steps and of the nodes end with. */

@@ -1,0 +1,227 @@
+/** The canary check: some of the requests go to the new version, and their outcomes are compared with those of the others. */
+import { setTimeout as delay } from "node:timers/promises";
+import { HANGS_AFTER_S, tallyBefore, tallyPages } from "./canaryRounds";
+import { percent } from "./errorRates";
+import { backendOf, readStickTable, readWorker, type Worker } from "./haproxyProcess";
+import {
+  countErrors,
+  hasUnexplainedErrors,
+  judgeCanary,
+  listWorsePages,
+  NO_REQUESTS,
+  ROUNDS,
+  type Page,
+  type Tally,
+} from "./judgeCanary";
+import type { Report, Wait } from "./readiness";
+import { sendCommands, setState } from "./servers";
+import { pairNodes, type Routing, type Successors } from "./successors";
+
+const LOOK_EVERY_MS = 250;
+/** If the last visitor came so long ago, there is nothing to compare. */
+const IDLE_S = 5;
+/** Number of looks at which a node may be down. A program that has just started can be too slow for a moment. */
+const MOST_DOWN = 6;
+/** If the new version has had no request after this time, the chosen clients are not visiting. */
+const WIDEN_AFTER_MS = 2000;
+const MOST_ATTEMPTS = 3;
+/** Time in which HAProxy starts again and gets requests. */
+const RESTART_MS = 2000;
+const MOST_PAGES_SHOWN = 5;
+
+export interface CanaryResult extends Report {
+  /** Why the canary check has failed. */
+  worse?: string;
+}
+
+/** The nodes are given by their names. */
+interface CanaryCheck {
+  /** They have the new version. */
+  canaries: string[];
+  /** They have the current version. There are none if the only group was stopped first. */
+  current: string[];
+  /** Those of `current` whose sticky clients can be sent to the canaries. */
+  replaced: string[];
+  before: ReadonlyMap<string, Tally>;
+  /** Longest duration. */
+  seconds: number;
+}
+
+export const readPagesBefore = async (backend: string) =>
+  tallyBefore(await readStickTable("pages"), backend);
+
+/**
+ * Chooses the requests for the new version. The current version keeps some clients, as the control group.
+ *
+ * @param isWide whether all sticky clients of the replaced nodes go to the new version
+ */
+function planRouting({ canaries, current, replaced }: CanaryCheck, isWide: boolean): Routing {
+  let moves = pairNodes(replaced, canaries);
+  if (replaced.length === current.length && !isWide) {
+    moves =
+      moves.length === 1
+        ? [{ ...moves[0], halves: [0] }]
+        : moves.slice(0, Math.ceil(moves.length / 2));
+  }
+  const staying = canaries.map((name) => ({ from: name, to: name }));
+  const fraction = canaries.length / (canaries.length + current.length);
+  return { moves: [...moves, ...staying], sample: { nodes: canaries, fraction } };
+}
+
+const serversOf = ({ servers }: Worker, names: string[]) =>
+  servers.filter(({ name }) => names.includes(name));
+
+/** Compares the versions until the result is clear, or the time is over. Afterwards, all nodes get requests as usual. */
+export async function runCanary(
+  check: CanaryCheck,
+  successors: Successors,
+  wait: Omit<Wait, "deadline">,
+): Promise<CanaryResult> {
+  // A new worker has lost the counters and the maps. That must not let a version pass unchecked.
+  for (let attempt = 1; attempt <= MOST_ATTEMPTS; attempt++) {
+    const result = await compare(check, successors, wait);
+    if (result) return result;
+    await delay(RESTART_MS, undefined, { signal: wait.signal });
+  }
+  throw new Error("HAProxy keeps restarting during the canary check");
+}
+
+/** @returns undefined if HAProxy has restarted or reloaded meanwhile */
+async function compare(
+  check: CanaryCheck,
+  successors: Successors,
+  { onProgress, signal }: Omit<Wait, "deadline">,
+): Promise<CanaryResult | undefined> {
+  const { before, canaries, current, seconds } = check;
+  const backend = backendOf(canaries[0]);
+  const start = await readWorker();
+  if (!start) return undefined;
+  const { idleSeconds } = start.services[backend];
+  if (idleSeconds < 0 || idleSeconds >= IDLE_S) return { notes: [], warnings: [] };
+  onProgress(`canary check: comparing both versions for at most ${seconds} s`, []);
+
+  const began = Date.now();
+  const roundMs = (1000 * seconds) / ROUNDS;
+  /** When each round has ended, by its name. */
+  const ends = new Map<string, number>();
+  const roundName = () => `${began}-${ends.size}`;
+  const route = (isWide: boolean) =>
+    successors.route(canaries[0], planRouting(check, isWide), 2000 * seconds);
+  // HAProxy's load balancing skips a server in the state `drain`, so the version of each request is known when it begins.
+  const setCanaries = (state: "drain" | "ready") =>
+    sendCommands(canaries.map((name) => setState(name, state)));
+  let isWide = false;
+  let down = 0;
+  try {
+    await route(isWide);
+    if (current.length > 0) await setCanaries("drain");
+    await successors.beginRound(canaries[0], roundName());
+    for (let worker: Worker | undefined = start; ;) {
+      const hasControl = serversOf(worker, current).some(({ status }) => status.startsWith("UP"));
+      await setCanaries(hasControl ? "drain" : "ready");
+      await delay(LOOK_EVERY_MS, undefined, { signal });
+      if (Date.now() - began >= roundMs * (ends.size + 1)) {
+        ends.set(roundName(), Date.now());
+        await successors.beginRound(canaries[0], roundName());
+      }
+      const ages = [...ends].map(([name, end]) => [name, (Date.now() - end) / 1000] as const);
+      const rounds = new Map([...ages, [roundName(), -1]]);
+      const table = await readStickTable("pages");
+      worker = await readWorker();
+      if (worker?.id !== start.id) return undefined;
+      const pages = tallyPages(table, { backend, before, canaries, rounds });
+      pages.push(tallyTruncated(check, pages, start, worker));
+
+      const isDown = (names: string[]) =>
+        serversOf(worker!, names).some(({ status }) => status.startsWith("DOWN"));
+      if (hasControl && isDown(canaries) && !isDown(current)) down++;
+      if (down > MOST_DOWN) return fail(["the new version stopped passing its health check"]);
+      const verdict = judgeCanary(pages, ends.size);
+      if (verdict === "fail")
+        return fail(["the new version is worse", ...formatPages(listWorsePages(pages))]);
+      // A node that has been down gets the whole time.
+      if (verdict === "pass" && (down === 0 || ends.size >= ROUNDS)) return pass(pages);
+
+      const isUnused = countErrors(pages.map((it) => it.canary)).requests === 0;
+      if (isUnused && !isWide && Date.now() - began > WIDEN_AFTER_MS) await route((isWide = true));
+    }
+  } finally {
+    await successors.beginRound(canaries[0]).catch(() => undefined);
+    await setCanaries("ready").catch(() => undefined);
+    await successors.route(canaries[0], { moves: [] }, 0);
+  }
+}
+
+/**
+ * Responses that break off after their headers, as one more page. HAProxy counts them only for each server, together with
+ * the connections that break earlier.
+ */
+function tallyTruncated(check: CanaryCheck, pages: Page[], start: Worker, now: Worker): Page {
+  const total = (worker: Worker, names: string[], counter: "aborts" | "requests") =>
+    serversOf(worker, names).reduce((all, server) => all + server[counter], 0);
+  const tally = (requests: number, aborts: number): Tally => {
+    const broken = Math.max(0, Math.min(aborts, requests));
+    return { ...NO_REQUESTS, ok: requests - broken, broken };
+  };
+  const during = (names: string[], side: "canary" | "current") => {
+    const { requests, failed } = countErrors(pages.map((page) => page[side]));
+    return tally(requests, total(now, names, "aborts") - total(start, names, "aborts") - failed);
+  };
+  const { canaries, current } = check;
+  return {
+    name: TRUNCATED,
+    canary: during(canaries, "canary"),
+    current: during(current, "current"),
+    before: tally(total(start, current, "requests"), total(start, current, "aborts")),
+  };
+}
+
+const TRUNCATED = "responses that had begun";
+
+const fail = (lines: string[]): CanaryResult => ({
+  notes: [],
+  warnings: [],
+  worse: lines.join("\n  "),
+});
+
+function pass(all: Page[]): CanaryResult {
+  const pages = all.filter(({ name }) => name !== TRUNCATED);
+  const count = (side: "canary" | "current" | "before") => countErrors(pages.map((it) => it[side]));
+  const [canary, current] = [count("canary"), count("current")];
+  if (canary.requests === 0) {
+    return { notes: ["canary check: the new version got no requests"], warnings: [] };
+  }
+  const rate = `${percent(canary)} of ${canary.requests} requests to the new version failed`;
+  if (hasUnexplainedErrors(pages)) {
+    const warning =
+      `${rate}, and ${percent(count("before"))} before the update. The previous version got too few requests to tell ` +
+      "whether the cause is the release or, for example, a database. If it is the release, run: npx scaling-lab rollback";
+    return { notes: [], warnings: [warning] };
+  }
+  const other = current.requests > 0 ? `, and ${percent(current)} to the previous one` : "";
+  return { notes: [`canary check: ${rate}${other}`], warnings: [] };
+}
+
+const FAILURES: [keyof Tally, string][] = [
+  ["clientErrors", "returned 4xx"],
+  ["serverErrors", "returned 5xx"],
+  ["broken", "lost their connection"],
+  ["hanging", `got no response within ${HANGS_AFTER_S} s`],
+];
+
+/** A line for each page, the worst first. */
+function formatPages(pages: Page[]): string[] {
+  const failed = (tally: Tally) => FAILURES.reduce((all, [kind]) => all + tally[kind], 0);
+  const sorted = pages.toSorted((a, b) => failed(b.canary) - failed(a.canary));
+  return sorted.slice(0, MOST_PAGES_SHOWN).map(({ before, canary, current, name }) => {
+    const [kind, words] = FAILURES.toSorted(([a], [b]) => canary[b] - canary[a])[0];
+    const ratio = (tally: Tally) => `${tally[kind]} of ${countErrors([tally]).requests}`;
+    const hasControl = countErrors([current]).requests > 0;
+    const other = hasControl
+      ? `${ratio(current)} on the current version`
+      : `${ratio(before)} before`;
+    // Visitors choose the paths. Pulumi and terminals would take some characters for commands.
+    const page = name.replace(/[^\w /.*~@%:+,=-]/g, "?");
+    return `${page}: ${ratio(canary)} requests ${words}, and ${other}`;
+  });
+}

@@ -1,0 +1,84 @@
+/**
+ * Turns HAProxy's table `pages` into the numbers that judgeCanary.ts compares. HAProxy counts a request when it begins, under
+ * the name of the current round, and again at its response. So it is known how long the requests without one have waited.
+ */
+import type { TableEntry } from "./haproxyProcess";
+import { NO_REQUESTS, type Page, type Tally } from "./judgeCanary";
+
+/** A request hangs if it has no response this long after the end of its round. */
+export const HANGS_AFTER_S = 5;
+
+/** An entry of the table; lib/haproxy/parts/rollout.hbs writes its key and its counters. */
+interface Row {
+  /** Empty outside a canary check. */
+  round: string;
+  /** The node to which the rollout has sent the requests; empty if it has left them to the load balancing. */
+  node: string;
+  page: string;
+  counters: TableEntry["counters"];
+}
+
+function parseRows(entries: TableEntry[], backend: string): Row[] {
+  return entries.flatMap(({ key, counters }) => {
+    const [owner, round, node, ...page] = key.split(" ");
+    return owner === backend ? [{ round, node, page: page.join(" "), counters }] : [];
+  });
+}
+
+/** @param unanswered as what the requests without a response count; undefined if they have only just begun */
+function toTally(requests: number, outcomes: number[], unanswered?: "late" | "hanging"): Tally {
+  const [below500, clientErrors, serverErrors, broken] = outcomes;
+  const open = Math.max(0, requests - below500 - serverErrors - broken);
+  const ok = Math.max(0, below500 - clientErrors);
+  const answered = { ...NO_REQUESTS, ok, clientErrors, serverErrors, broken };
+  return unanswered ? { ...answered, [unanswered]: open } : answered;
+}
+
+function add(a: Tally, b: Tally): Tally {
+  const outcomes = Object.keys(a) as (keyof Tally)[];
+  return { ...a, ...Object.fromEntries(outcomes.map((it) => [it, a[it] + b[it]])) };
+}
+
+const OUTCOMES = ["gpc0", "gpc1", "gpc2", "gpc3"];
+
+/** The requests of the last minute for each page, without those of earlier canary checks. */
+export function tallyBefore(entries: TableEntry[], backend: string): Map<string, Tally> {
+  const pages = new Map<string, Tally>();
+  for (const { counters, page } of parseRows(entries, backend).filter((it) => it.round === "")) {
+    const outcomes = OUTCOMES.map((it) => counters[`${it}_rate`]);
+    const tally = toTally(counters.http_req_rate, outcomes, "hanging");
+    pages.set(page, add(pages.get(page) ?? NO_REQUESTS, tally));
+  }
+  return pages;
+}
+
+export interface Trial {
+  backend: string;
+  /** Names of the nodes with the new version. */
+  canaries: string[];
+  before: ReadonlyMap<string, Tally>;
+  /** Seconds since each round has ended, by its name; negative for the current round. */
+  rounds: ReadonlyMap<string, number>;
+}
+
+/** The requests of a canary check for each page. */
+export function tallyPages(entries: TableEntry[], trial: Trial): Page[] {
+  const { backend, before, canaries, rounds } = trial;
+  const pages = new Map<string, Page>();
+  for (const { counters, node, page: name, round } of parseRows(entries, backend)) {
+    const age = rounds.get(round);
+    if (age === undefined) continue;
+    const unanswered = age >= HANGS_AFTER_S ? "hanging" : age >= 0 ? "late" : undefined;
+    const outcomes = OUTCOMES.map((it) => counters[it]);
+    const page = pages.get(name) ?? {
+      name,
+      canary: NO_REQUESTS,
+      current: NO_REQUESTS,
+      before: before.get(name) ?? NO_REQUESTS,
+    };
+    const side = canaries.includes(node) ? "canary" : "current";
+    const tally = add(page[side], toTally(counters.http_req_cnt, outcomes, unanswered));
+    pages.set(name, { ...page, [side]: tally });
+  }
+  return [...pages.values()];
+}

@@ -1,0 +1,90 @@
+/** The containers of a rollout on the Docker engine. */
+import type { ContainerArgs } from "@pulumi/docker";
+import type { Unwrap } from "@pulumi/pulumi";
+import { connectDocker, orGone } from "../lib/engine/connect";
+import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../lib/engine/labels";
+import { endContainer } from "../lib/engine/remove";
+import { suffixOf } from "../lib/settings/nodeName";
+import { container, create } from "../plugins/docker/container";
+import { createNext, startNode, type ComposeNode } from "../plugins/lab/composeNode";
+import { markTried } from "../plugins/present";
+import type { Context } from "../plugins/resourceType";
+import { containerNameOf, type Spares, type Step } from "./inputs";
+import type { Containers, Ids } from "./rollout";
+
+/** The containers that `surge` starts. */
+export interface Trial {
+  nodes: Spares["nodes"];
+  /** Digests by node name, if the containers take the place of parked ones. */
+  versions?: Record<string, string>;
+}
+
+/** Names of the spare nodes that a service has on the engine. */
+export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step) {
+  const label = [`${LAB_LABEL}=${labId}`, SPARE_LABEL];
+  const found = await connectDocker().listContainers({ all: true, filters: { label } });
+  const names = found.map(({ Labels }) => Labels[SPARE_LABEL]);
+  return names.filter((name) => suffixOf(name) === suffix).sort();
+}
+
+/** Like Promise.all, but an error waits for the other tasks, so that a recovery finds all their results. */
+export async function finishAll<T>(tasks: Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(tasks);
+  return Promise.all(tasks);
+}
+
+export function connectContainers(step: Step, context: Context, trial?: Trial): Containers {
+  const docker = connectDocker();
+  const current = (node: string) => docker.getContainer(containerNameOf(step, node));
+  const parked = (node: string) => current(node + PREVIOUS);
+  const forEach = (work: (node: string) => Promise<unknown>) => async (nodes: string[]) =>
+    void (await finishAll(nodes.map(work)));
+  return {
+    async inspect(node) {
+      const found = await current(node).inspect().catch(orGone);
+      return found && { id: found.Id, isRunning: found.State.Running };
+    },
+
+    async surge() {
+      const started = trial!.nodes.map(async ({ container, name }) => {
+        return [name, await start(container, context, trial!.versions?.[name])] as const;
+      });
+      return Object.fromEntries(await finishAll(started)) satisfies Ids;
+    },
+
+    start: async (node) => void (await current(node).start()),
+
+    remove: forEach(async (node) => {
+      const found = await current(node).inspect().catch(orGone);
+      // Somebody else can have taken the name of a spare node that could not be created.
+      if (found?.Config.Labels[LAB_LABEL] === step.__labId) await endContainer(current(node));
+    }),
+
+    park: forEach(async (node) => {
+      const found = await current(node).inspect().catch(orGone);
+      if (found?.State.Running) await current(node).stop();
+      if (found) await current(node).rename({ name: containerNameOf(step, node + PREVIOUS) });
+    }),
+
+    unpark: forEach(async (node) => {
+      const found = await parked(node).inspect().catch(orGone);
+      if (!found) return;
+      await endContainer(current(node));
+      const previous = docker.getContainer(found.Id);
+      await previous.rename({ name: containerNameOf(step, node) });
+      await previous.start();
+    }),
+
+    discardParked: forEach((node) => endContainer(parked(node))),
+  };
+}
+
+/** @returns the id of the container */
+async function start(described: object, context: Context, version?: string): Promise<string> {
+  const args = described as Unwrap<ContainerArgs> | ComposeNode;
+  if ("service" in args) {
+    return version ? createNext(markTried(args, version), context) : startNode(args, context);
+  }
+  const inputs = await container.check!(args, undefined);
+  return (await create(inputs, context.signal)).id;
+}

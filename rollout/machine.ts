@@ -1,0 +1,128 @@
+/**
+ * A rollout as a state machine. docs/updates.md tells the same story for users.
+ *
+ * The nodes of a service are replaced in groups, and each group is one stage. The first group also tries the new version,
+ * either on spare nodes (`start-first`) or in place (`stop-first`). The last stage removes the spare nodes. On a site that
+ * Docker Compose has run until now, `migration` then hands the ports over to the balancer.
+ *
+ * One rule shapes the table: nothing that can serve is removed before something else is known to serve. So a failure never
+ * leads straight to `withdraw` while the spare nodes may be the only ones in the balancer. `restore` comes first.
+ *
+ * phases.ts does the work of each phase, run.ts follows the table, and provider.ts starts a stage for each Pulumi resource.
+ */
+export type Stage = "start-first" | "stop-first" | "next group" | "last stage" | "migration";
+
+/** Phases that bring the new version forward. */
+export type ForwardPhase =
+  /** Starts containers with the new version. */
+  | "surge"
+  /** They pass the health check, and then the canary check. */
+  | "canary"
+  /** The nodes with the new version pass a new health check. */
+  | "verify"
+  /** The leaving nodes get no new requests, and finish their open ones. The others must keep serving meanwhile. */
+  | "drain"
+  /** Stops the old containers, but keeps them. */
+  | "park"
+  /** Gives up the parked containers. */
+  | "commit"
+  /** Removes the spare nodes. */
+  | "clean up"
+  /** The nodes pass a health check while there is no balancer yet. */
+  | "probe"
+  /** Stops the original containers of `docker compose up`, which frees their ports. */
+  | "switch";
+
+/** Phases after a failure or an interruption. Ctrl-C does not cancel them. */
+export type RecoveryPhase =
+  /** Puts the nodes back into the balancer that it had before the stage, and waits until they serve. */
+  | "restore"
+  /** Takes the new version out of the balancer, and removes its spare nodes. */
+  | "withdraw"
+  /** Starts the parked containers again, instead of the new ones. */
+  | "unpark"
+  /** Starts the original containers again, with their ports. */
+  | "switch back";
+
+/** Phases that Pulumi does between two calls of this provider. If Pulumi ends before the next call, that is an interruption. */
+export type PulumiPhase =
+  /** Replaces the containers of the group. */
+  | "replace"
+  /** Creates the balancer, and sends it haproxy.cfg. */
+  | "publish";
+
+export type Phase = ForwardPhase | RecoveryPhase | PulumiPhase;
+export type End = "done" | "failed";
+export type Outcome = "success" | "failure" | "interruption";
+
+/** What follows a phase. By default, an interruption counts as a failure. */
+interface Transition {
+  success: Phase | End;
+  failure: Phase | End;
+  interruption?: Phase | End;
+}
+
+/** Each stage begins with its first phase. */
+const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
+  "start-first": {
+    surge: { success: "canary", failure: "restore" },
+    canary: { success: "drain", failure: "restore" },
+    drain: { success: "replace", failure: "restore" },
+    // The old containers can be gone from here on. The spare nodes serve until a later update completes.
+    replace: { success: "done", failure: "failed" },
+    // If the old nodes do not serve any more, the spare nodes stay.
+    restore: { success: "withdraw", failure: "failed" },
+    withdraw: { success: "failed", failure: "failed" },
+  },
+  "stop-first": {
+    drain: { success: "park", failure: "restore" },
+    park: { success: "surge", failure: "unpark" },
+    surge: { success: "canary", failure: "unpark" },
+    canary: { success: "verify", failure: "withdraw" },
+    verify: { success: "commit", failure: "withdraw" },
+    commit: { success: "replace", failure: "unpark" },
+    replace: { success: "done", failure: "unpark" },
+    // The two versions must not run at the same time, so here the new one leaves first.
+    withdraw: { success: "unpark", failure: "unpark" },
+    unpark: { success: "restore", failure: "restore" },
+    restore: { success: "failed", failure: "failed" },
+  },
+  "next group": {
+    verify: { success: "drain", failure: "restore", interruption: "failed" },
+    drain: { success: "replace", failure: "restore" },
+    replace: { success: "done", failure: "failed" },
+    restore: { success: "failed", failure: "failed" },
+  },
+  "last stage": {
+    verify: { success: "drain", failure: "restore", interruption: "failed" },
+    // After an interruption, the new nodes serve, and the next update removes the spare nodes.
+    drain: { success: "clean up", failure: "restore", interruption: "failed" },
+    "clean up": { success: "done", failure: "failed" },
+    restore: { success: "failed", failure: "failed" },
+  },
+  migration: {
+    probe: { success: "switch", failure: "failed" },
+    switch: { success: "publish", failure: "switch back" },
+    publish: { success: "done", failure: "switch back" },
+    "switch back": { success: "failed", failure: "failed" },
+  },
+};
+
+/** The phases of a stage, the first one first. */
+export const listPhases = (stage: Stage) => Object.keys(STAGES[stage]) as Phase[];
+
+/** Decides what follows a phase. */
+export function nextPhase(stage: Stage, phase: Phase, outcome: Outcome): Phase | End {
+  const transition = STAGES[stage][phase];
+  if (!transition) throw new Error(`the stage ${stage} has no phase ${phase}`);
+  return transition[outcome] ?? transition.failure;
+}
+
+/** Whether the stage tries the new version, before any node has it. */
+export const isFirstStage = (stage: Stage) => stage === "start-first" || stage === "stop-first";
+
+export const isRecovery = (phase: Phase): phase is RecoveryPhase =>
+  ["restore", "withdraw", "unpark", "switch back"].includes(phase);
+
+export const isForPulumi = (phase: Phase | End): phase is PulumiPhase =>
+  phase === "replace" || phase === "publish";

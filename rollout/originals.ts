@@ -1,0 +1,77 @@
+/** The containers that run a service for the user's `docker compose up`. They serve until the nodes can. */
+import { setTimeout as delay } from "node:timers/promises";
+import { connectDocker, orGone } from "../lib/engine/connect";
+import { poll } from "../lib/engine/poll";
+import { BALANCER_NAME, RELAY_NAME } from "../lib/plan/topology";
+import { isReachable, readListeners } from "../plugins/lab/listeners";
+import { probeNodes } from "../plugins/lab/probe";
+import type { Context } from "../plugins/resourceType";
+import { finishAll } from "./containers";
+import { containerNameOf, type Step } from "./inputs";
+import type { Originals } from "./rollout";
+
+/** A program that takes no new requests any more interrupts the site, so it has only so long for the open ones. */
+const FINISH_MS = 1000;
+
+/** Names of the stopped containers whose restart policy was `always`. */
+const restartedAlways = new Set<string>();
+
+export function connectOriginals(
+  step: Step & { __probeImage?: string },
+  context: Context,
+): Originals {
+  const { __appPort: appPort, __health: health, __probeImage: image = "", __suffix: suffix } = step;
+  const docker = connectDocker();
+  const isRunning = async (name: string) =>
+    (await docker.getContainer(name).inspect().catch(orGone))?.State.Running ?? false;
+  return {
+    probe: (nodes, ids) => probeNodes({ nodes, health }, { ids, image }, context),
+
+    stop: async (names) => void (await finishAll(names.map((name) => stop(name, appPort)))),
+
+    async restore(names) {
+      // The relay has the names and the other ports of the service. None of these containers has open requests.
+      const holders = suffix ? [RELAY_NAME + suffix] : [BALANCER_NAME, RELAY_NAME];
+      const free = async (name: string) => {
+        if (await isRunning(name)) await docker.getContainer(name).stop({ t: 0 });
+      };
+      await finishAll(holders.map((name) => free(containerNameOf(step, name))));
+      const start = async (name: string) => {
+        const container = docker.getContainer(name);
+        if (!(await isRunning(name))) await container.start();
+        if (restartedAlways.delete(name))
+          await container.update({ RestartPolicy: { Name: "always" } });
+      };
+      await finishAll(names.map(start));
+    },
+
+    async listRunning(names) {
+      const running = await Promise.all(names.map(isRunning));
+      return names.filter((_, i) => running[i]);
+    },
+  };
+}
+
+/** Stops a container until a person starts it, also if the machine restarts. */
+async function stop(name: string, appPort: number): Promise<void> {
+  const container = connectDocker().getContainer(name);
+  const { Config, HostConfig } = await container.inspect();
+  if (HostConfig.RestartPolicy?.Name === "always") {
+    await container.update({ RestartPolicy: { Name: "unless-stopped" } });
+    restartedAlways.add(name);
+  }
+  const over = new AbortController();
+  const { signal } = over;
+  // The user can have set a longer time in the compose file.
+  if ((Config as { StopTimeout?: number }).StopTimeout === undefined) {
+    const hasClosed = async () => {
+      const listeners = await readListeners(container, signal).catch(() => undefined);
+      return listeners !== undefined && !isReachable(listeners, appPort);
+    };
+    void poll(hasClosed, Boolean, { everyMs: 100, withinMs: 60_000, signal })
+      .then(() => delay(FINISH_MS, undefined, { signal }))
+      .then(() => container.kill())
+      .catch(() => undefined);
+  }
+  await container.stop().finally(() => over.abort());
+}

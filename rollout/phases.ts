@@ -1,0 +1,117 @@
+/** The work of each phase in machine.ts. */
+import { poll } from "../lib/engine/poll";
+import { suffixOf } from "../lib/settings/nodeName";
+import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
+import { namesOf, type Rollout, type Tools } from "./rollout";
+
+/** @param isInterrupted whether Pulumi is ending, so that little time is left */
+type Work = (rollout: Rollout, tools: Tools, isInterrupted: boolean) => Promise<void>;
+
+/** After an interruption, open requests delay the return of the previous version for at most this long. */
+const HURRIED_DRAIN_S = 1;
+/** On a busy machine, a healthy node can fail its health check for a moment. */
+const SERVING_WITHIN_MS = 3000;
+
+export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
+  async surge(rollout, { containers }) {
+    rollout.ids = await containers.surge();
+  },
+
+  canary: ({ arriving, ids, leaving }, { traffic }) => traffic.compare(arriving, ids, leaving),
+
+  verify: ({ arriving, ids }, { traffic }) => traffic.admit(arriving, { ids }),
+
+  drain({ arriving, ids, leaving, spares, stage }, { traffic }) {
+    // The spare nodes of an interrupted update have an earlier version too. The last stage removes their containers.
+    const all = isFirstStage(stage) ? [...spares, ...leaving] : leaving;
+    return traffic.drain(all, stage === "stop-first" ? {} : { successors: namesOf(arriving), ids });
+  },
+
+  park: ({ arriving }, { containers }) => containers.park(namesOf(arriving)),
+
+  async commit({ arriving, isAdopted }, { containers, traffic }) {
+    const names = namesOf(arriving);
+    if (isAdopted) return containers.discardParked(names);
+    // A Docker provider takes over no running container. The trial ends, and Pulumi replaces the parked containers.
+    await traffic.drain(names);
+    await containers.remove(names);
+  },
+
+  async "clean up"({ leaving }, { containers, say }) {
+    await containers.remove(leaving);
+    if (leaving.length > 0) say(`removed ${leaving.join(", ")}, because all nodes serve`);
+  },
+
+  probe: ({ arriving, ids }, { originals }) => originals.probe(arriving, ids),
+
+  async switch({ arriving, originals: names = [] }, { originals, say }) {
+    await originals.stop(names);
+    say(`stopped ${names.join(", ")}; ${explainWayBack(arriving[0].name)}`);
+  },
+
+  restore,
+
+  async withdraw({ arriving, leaving, stage }, { containers, traffic }, isInterrupted) {
+    const names = namesOf(arriving);
+    const { declared, serving } = await traffic.view();
+    const successors = leaving.filter((name) => serving.includes(name));
+    const seconds = isInterrupted && stage === "stop-first" ? HURRIED_DRAIN_S : undefined;
+    // After a failed canary check, the balancer has already sent the clients back.
+    const inUse = namesOf(declared).filter((name) => names.includes(name));
+    await traffic.drain(inUse, { successors, seconds });
+    if (stage === "start-first") await containers.remove(names);
+  },
+
+  unpark: ({ arriving }, { containers }) => containers.unpark(namesOf(arriving)),
+
+  async "switch back"({ originals: names = [] }, { originals, traffic }) {
+    // Pulumi can have ended for a reason that does not concern this service.
+    const { serving } = await traffic.view().catch(() => ({ serving: [] }));
+    if (serving.length === 0) await originals.restore(names);
+  },
+};
+
+/** @throws Error if nodes served before the stage, and none of them serves now */
+async function restore(
+  { before, previousHealth: health }: Rollout,
+  { containers, traffic }: Tools,
+) {
+  const wanted = before.serving.length > 0 ? before.serving : namesOf(before.declared);
+  const declared = namesOf((await traffic.view()).declared);
+  const started: string[] = [];
+  const gone: string[] = [];
+  for (const name of wanted) {
+    const container = await containers.inspect(name);
+    if (container?.isRunning) continue;
+    const hasStarted = container && (await succeeds(containers.start(name)));
+    (hasStarted ? started : gone).push(name);
+  }
+  const returning = before.declared.filter(
+    ({ name }) => !declared.includes(name) || started.includes(name),
+  );
+  const awaited = returning.filter(({ name }) => wanted.includes(name) && !gone.includes(name));
+  const others = returning.filter((node) => !awaited.includes(node));
+  // One node that serves is enough, so only the view below decides.
+  await succeeds(traffic.admit(others, { health, seconds: 0 }));
+  await succeeds(traffic.admit(awaited, { health }));
+  if (before.serving.length === 0) return;
+  const isBack = async () => (await traffic.view()).serving.some((name) => wanted.includes(name));
+  if (!(await poll(isBack, Boolean, { everyMs: 200, withinMs: SERVING_WITHIN_MS }))) {
+    throw new Error(`none of ${wanted.join(", ")} serves any more`);
+  }
+}
+
+const succeeds = (work: Promise<unknown>) =>
+  work.then(
+    () => true,
+    () => false,
+  );
+
+/** Docker Compose can only run a service again when the site has given up its ports. */
+export function explainWayBack(node: string): string {
+  const suffix = suffixOf(node);
+  const commands = suffix
+    ? `npx pulumi config rm --path routes${suffix} && npx pulumi up`
+    : "npx scaling-lab clean && docker compose up -d";
+  return `to let Docker Compose run it again: ${commands}`;
+}

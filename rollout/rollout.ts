@@ -1,0 +1,102 @@
+/** What the phases of a stage work on, and with which tools. */
+import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
+import type { HealthCheck } from "../lib/settings/version";
+import type { Stage } from "./machine";
+
+/** Container ids by node name. */
+export type Ids = Record<string, string>;
+
+/** The nodes of a service in the balancer. */
+export interface View {
+  declared: DeclaredNode[];
+  /** Names of the declared nodes that pass their health check. */
+  serving: string[];
+}
+
+/** One stage of a rollout. Nodes are given by their names. */
+export interface Rollout {
+  stage: Stage;
+  /** The nodes that have the new version, or get it in the phase `surge`. */
+  arriving: DeclaredNode[];
+  /** Their containers. `surge` adds those that it starts. */
+  ids: Ids;
+  /** The nodes that get no more requests after the phase `drain`. */
+  leaving: string[];
+  /** The spare nodes that exist before this stage. */
+  spares: string[];
+  /** The balancer before this stage. */
+  before: View;
+  /** The health check of the nodes that leave. */
+  previousHealth: HealthCheck;
+  /** Whether Pulumi keeps the containers that `surge` starts in place. Otherwise, it creates them once more. */
+  isAdopted?: boolean;
+  /** Names of the containers of `docker compose up` that the nodes replace. */
+  originals?: string[];
+}
+
+export interface AdmitOptions {
+  /** The containers to watch. If one of them exits, the wait ends. */
+  ids?: Ids;
+  /** By default, that of the new version. */
+  health?: HealthCheck;
+  /** Longest wait, s. By default, `readyTimeout`. */
+  seconds?: number;
+}
+
+/** The balancer. Without one, there is nothing to wait for, and no node serves. */
+export interface Traffic {
+  view: () => Promise<View>;
+  /** Sends requests to the nodes, and waits until all have passed a new health check. */
+  admit(nodes: DeclaredNode[], options: AdmitOptions): Promise<void>;
+  /** The same, followed by the canary check. @param replaces nodes whose sticky clients take part */
+  compare(nodes: DeclaredNode[], ids: Ids, replaces: string[]): Promise<void>;
+  /**
+   * Takes nodes out of the balancer, and waits for their open requests.
+   *
+   * @param successors get their sticky clients. If they are given with `ids`, the drain fails when they stop serving
+   * @param seconds longest wait; by default, `drainTimeout`
+   */
+  drain(
+    nodes: string[],
+    options?: { successors?: string[]; ids?: Ids; seconds?: number },
+  ): Promise<void>;
+}
+
+/** The containers of the nodes. */
+export interface Containers {
+  /** @returns undefined if the node has no container */
+  inspect(node: string): Promise<{ id: string; isRunning: boolean } | undefined>;
+  /** Starts the containers that try the new version. */
+  surge(): Promise<Ids>;
+  /** Starts an existing container again. */
+  start(node: string): Promise<void>;
+  /** Each container has its grace period. */
+  remove(nodes: string[]): Promise<void>;
+  park(nodes: string[]): Promise<void>;
+  /** Does nothing for a node without a parked container. */
+  unpark(nodes: string[]): Promise<void>;
+  discardParked(nodes: string[]): Promise<void>;
+}
+
+/** The containers of `docker compose up`. */
+export interface Originals {
+  /** Waits until the nodes pass a health check that needs no balancer. */
+  probe(nodes: DeclaredNode[], ids: Ids): Promise<void>;
+  stop(names: string[]): Promise<void>;
+  /** Also stops the site's containers that have taken their ports. */
+  restore(names: string[]): Promise<void>;
+  listRunning(names: string[]): Promise<string[]>;
+}
+
+export interface Tools {
+  traffic: Traffic;
+  containers: Containers;
+  originals: Originals;
+  /** Shows a line to the user. */
+  say: (line: string) => void;
+}
+
+/** Visitors get worse responses from the new version. */
+export class CanaryFailure extends Error {}
+
+export const namesOf = (nodes: { name: string }[]) => nodes.map(({ name }) => name);

@@ -1,0 +1,132 @@
+/** Follows the table of machine.ts, and tells the user what a failure has left behind. */
+import { commandToSet } from "../lib/settings/nodeName";
+import {
+  isFirstStage,
+  isForPulumi,
+  isRecovery,
+  listPhases,
+  nextPhase,
+  type End,
+  type Outcome,
+  type Phase,
+  type PulumiPhase,
+} from "./machine";
+import { PHASES } from "./phases";
+import { CanaryFailure, namesOf, type Rollout, type Tools } from "./rollout";
+
+/** Returns tools whose waits end when the signal aborts. */
+export type Connect = (signal: AbortSignal) => Tools;
+
+/** Continues a stage after the phase that Pulumi does. @throws Error as {@link runStage} does */
+export type Resume = (outcome: Outcome, cause?: Error) => Promise<unknown>;
+
+interface Failure {
+  phase: Phase;
+  error: Error;
+  isInterruption: boolean;
+}
+
+const UNCANCELLABLE = new AbortController().signal;
+
+/**
+ * Runs a stage until it ends, or until it is Pulumi's turn.
+ *
+ * @returns in the latter case, how to continue
+ * @throws Error with the cause of a failure, and with the versions that serve after the recovery
+ */
+export const runStage = (rollout: Rollout, connect: Connect, signal: AbortSignal) =>
+  follow(rollout, connect, signal, listPhases(rollout.stage)[0]);
+
+async function follow(
+  rollout: Rollout,
+  connect: Connect,
+  signal: AbortSignal,
+  first: Phase | End,
+  failure?: Failure,
+): Promise<Resume | undefined> {
+  const problems: string[] = [];
+  let phase = first;
+  while (phase !== "done" && phase !== "failed") {
+    if (isForPulumi(phase)) return resumeAfter(phase, rollout, connect);
+    const own = isRecovery(phase) ? UNCANCELLABLE : signal;
+    let outcome: Outcome = "success";
+    try {
+      own.throwIfAborted();
+      await PHASES[phase](rollout, connect(own), failure?.isInterruption ?? false);
+    } catch (error) {
+      outcome = own.aborted ? "interruption" : "failure";
+      if (failure) problems.push(`The phase "${phase}" failed too: ${(error as Error).message}`);
+      else failure = { phase, error: error as Error, isInterruption: own.aborted };
+    }
+    phase = nextPhase(rollout.stage, phase, outcome);
+  }
+  if (!failure) return undefined;
+  const lines = [
+    failure.error.message,
+    ...problems,
+    await reportVersions(rollout, failure, connect(UNCANCELLABLE)),
+    ...advise(rollout, failure),
+  ];
+  throw new Error(lines.join("\n"), { cause: failure.error });
+}
+
+const resumeAfter =
+  (phase: PulumiPhase, rollout: Rollout, connect: Connect): Resume =>
+  (outcome, error = new Error("the update has ended early")) => {
+    const isInterruption = outcome === "interruption";
+    const failure = outcome === "success" ? undefined : { phase, error, isInterruption };
+    const next = nextPhase(rollout.stage, phase, outcome);
+    return follow(rollout, connect, UNCANCELLABLE, next, failure);
+  };
+
+/** Says which version serves where. It asks the balancer and the engine, because a recovery can fail too. */
+async function reportVersions(rollout: Rollout, { phase }: Failure, tools: Tools): Promise<string> {
+  const stopped = `The rollout stopped in the phase "${phase}".`;
+  try {
+    const nodes = await groupByVersion(rollout, tools);
+    const originals = await tools.originals.listRunning(rollout.originals ?? []);
+    const groups = Object.entries({ "started by Docker Compose": originals, ...nodes })
+      .filter(([, names]) => names.length > 0)
+      .map(([version, names]) => `${names.join(", ")} (${version})`);
+    return `${stopped} ${groups.length > 0 ? `Serving now: ${groups.join("; ")}.` : "No node serves."}`;
+  } catch (error) {
+    return `${stopped} It is not known which nodes serve: ${(error as Error).message}`;
+  }
+}
+
+/** The names of the nodes that serve. */
+async function groupByVersion({ ids, spares, stage }: Rollout, { containers, traffic }: Tools) {
+  const groups: Record<string, string[]> = {};
+  for (const name of (await traffic.view()).serving) {
+    const container = await containers.inspect(name);
+    // The health check notices a container that has just stopped only later.
+    if (!container?.isRunning) continue;
+    let version = container.id === ids[name] ? "new version" : "previous version";
+    if (spares.includes(name)) {
+      version = isFirstStage(stage) ? "version of an interrupted update" : "new version";
+    }
+    (groups[version] ??= []).push(name);
+  }
+  return groups;
+}
+
+function advise({ arriving, leaving, stage }: Rollout, failure: Failure): string[] {
+  const { error, isInterruption, phase } = failure;
+  if (stage === "migration") return [];
+  if (!isFirstStage(stage)) {
+    const replaced = namesOf(arriving).join(", ");
+    return replaced ? [`${replaced} already got the new version. To continue: npx pulumi up`] : [];
+  }
+  // In these phases, an old container can be gone.
+  if (phase === "commit" || phase === "replace") return [];
+  const untouched = "No node was replaced.";
+  if (error instanceof CanaryFailure) {
+    return [
+      `${untouched} To update without a canary check: npx pulumi config set compareSeconds 0`,
+    ];
+  }
+  if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
+  // A lock or a limit on connections can stop a program that would serve alone.
+  const command = `${commandToSet("updateOrder", leaving[0])} stop-first`;
+  return [`${untouched} If the new version only fails while the current one runs: ${command}`];
+}

@@ -1,0 +1,152 @@
+/** What docs/updates.md guarantees. test/e2e/slow/rolloutFaults.test.ts disturbs each phase. */
+import { connect } from "node:http2";
+import { once } from "node:events";
+import { engine, LabCheckout } from "../support/checkout";
+import { listLostApartFromKill } from "../support/load";
+import { eventually, get } from "../support/observe";
+import { RolloutSite, type Fault } from "../support/rolloutSite";
+import {
+  keepStream,
+  openPage,
+  sendLong,
+  whileVisiting,
+  type LongRequest,
+} from "../support/visitors";
+
+let site: RolloutSite;
+beforeAll(async () => {
+  site = await RolloutSite.create(await LabCheckout.create("e2e-rollout"));
+});
+afterAll(() => site.remove());
+
+const DRAINING = /group1 .*the balancer waits/;
+const COMPARING = /canary check: comparing/;
+
+const expectBoth = async (version: string) =>
+  expect(await site.readVersions()).toEqual({ s1: version, s2: version });
+
+test("an application that speaks only HTTP/2 keeps its original container, and the message says why", async () => {
+  site.change("http2");
+  await site.compose("up", "--detach", "--build");
+  const original = engine.getContainer(`${site.project}-web-1`);
+  const { StartedAt } = (await original.inspect()).State;
+  const { code, output } = await site.update();
+  expect(output).toContain("speaks only HTTP/2, as a gRPC server does");
+  expect(output).toContain(`Serving now: ${site.project}-web-1 (started by Docker Compose).`);
+  expect(code).toBe(1);
+  expect((await original.inspect()).State).toMatchObject({ Running: true, StartedAt });
+  const session = connect(`http://127.0.0.1:${site.port}`);
+  const [headers] = (await once(session.request({ ":path": "/" }), "response")) as [object];
+  session.destroy();
+  expect(headers).toMatchObject({ ":status": 200 });
+});
+
+test("if the nodes fail after the original container has stopped, it gets its port back; then the migration succeeds", async () => {
+  site.change();
+  await site.compose("up", "--detach");
+  const killNodes = () => Promise.all(["s1", "s2"].map((name) => site.lab.container(name).kill()));
+  const { code, output } = await site.update({ after: /stopped \S+-web-1/, act: killNodes });
+  expect(output).toContain(`Serving now: ${site.project}-web-1 (started by Docker Compose).`);
+  expect(code).toBe(1);
+  await eventually(async () =>
+    expect(await get(site.port)).toEqual({ status: 200, body: site.version }),
+  );
+  const original = engine.getContainer(`${site.project}-web-1`);
+  expect((await original.inspect()).HostConfig.RestartPolicy).toMatchObject({ Name: "always" });
+
+  expect(await site.update()).toEqual({ code: 0, output: expect.any(String) as string });
+  expect((await original.inspect()).State.Running).toBe(false);
+  await expectBoth(site.version);
+});
+
+test("long requests, uploads and downloads survive an update, and streams do not delay it", async () => {
+  const over = new AbortController();
+  const streams = Promise.all([
+    keepStream(site.port, "events", over.signal),
+    keepStream(site.port, "websocket", over.signal),
+  ]);
+  const kinds: LongRequest[] = ["slow POST", "upload", "download", "streamed POST"];
+  site.change();
+  const { code, load, output, visits } = await whileVisiting(
+    (turn) => sendLong(site.port, kinds[turn % kinds.length], 12),
+    300,
+    () => site.updateUnderLoad(),
+  ).finally(() => over.abort());
+  expect({ code, output }).toEqual({
+    code: 0,
+    output: expect.not.stringContaining("cut requests") as string,
+  });
+  expect([...load.lost, ...visits.filter(Boolean)]).toEqual([]);
+  // A drain that waited for a stream would have needed `drainTimeout`.
+  expect(output).not.toMatch(/\((6\d|1\d\d)(\.\d+)?s\)/);
+  expect(output).toMatch(/ended WebSockets and event streams: \d on s\d.*stopAfter/);
+  for (const connections of await streams) expect(connections).toBeGreaterThan(1);
+  await expectBoth(site.version);
+});
+
+test("if drainTimeout cuts requests, the update says how many", async () => {
+  await site.lab.configure("drainTimeout", 1);
+  const requests = [1, 2, 3].map(() => sendLong(site.port, "slow POST", 300));
+  site.change();
+  const { code, output } = await site.update();
+  const [, list] =
+    /warning: cut requests that were still open after 1 s: (.*); .*drainTimeout/.exec(output) ?? [];
+  expect({
+    code,
+    output,
+    cut: list?.split(", ").reduce((sum, it) => sum + parseInt(it), 0),
+  }).toMatchObject({ code: 0, cut: 3 });
+  expect((await Promise.all(requests)).filter(Boolean)).toHaveLength(3);
+  await site.lab.configure("drainTimeout", 60);
+});
+
+test("if the spare nodes die while the old nodes drain, the old nodes serve again", async () => {
+  const previous = site.version;
+  const requests = [1, 2].map(() => sendLong(site.port, "slow POST", 35));
+  const killSpares = () =>
+    Promise.all(["spare1", "spare2"].map((name) => site.lab.container(name).kill()));
+  site.change();
+  const { code, load, output } = await site.updateUnderLoad({ after: DRAINING, act: killSpares });
+  expect(output).toContain('stopped in the phase "drain". Serving now: s1, s2 (previous version).');
+  expect(code).toBe(1);
+  expect(listLostApartFromKill(load, site.disturbedAt)).toEqual([]);
+  expect(await Promise.all(requests)).toEqual([undefined, undefined]);
+  await expectBoth(previous);
+});
+
+describe("the canary check", () => {
+  /** Ten visits per second to the checkout. */
+  const shop = <T>(work: () => Promise<T>) =>
+    whileVisiting(() => openPage(site.port, "/checkout"), 100, work);
+
+  test.each<[Fault, RegExp]>([
+    ["missing", /GET \/checkout: \d+ of \d+ requests returned 4xx, and 0 of/],
+    ["hangs", /GET \/checkout: \d+ of \d+ requests got no response within 5 s, and 0 of/],
+    ["resets", /GET \/checkout: \d+ of \d+ requests lost their connection, and 0 of/],
+    ["truncates", /responses that had begun: \d+ of \d+ requests lost their connection/],
+  ])("fails for the fault %s", async (fault, line) => {
+    const before = await site.readVersions();
+    site.change(fault);
+    const { code, output } = await shop(() => site.update());
+    expect(output).toMatch(line);
+    expect(output).toContain("Serving now: s1, s2 (previous version).");
+    expect(code).toBe(1);
+    expect(await site.readVersions()).toEqual(before);
+  });
+
+  test("passes a good version despite bots, a page that was already broken, and an outage of the database", async () => {
+    const browser = { "user-agent": "with a broken tab" };
+    const disturb = (turn: number) =>
+      turn % 2
+        ? openPage(site.port, `/wp-${turn.toString(36)}.php`)
+        : openPage(site.port, "/always-broken", browser);
+    site.change();
+    const outage = { after: COMPARING, act: () => site.setOutage(true) };
+    const { code, output } = await whileVisiting(disturb, 100, () =>
+      shop(() => site.update(outage)),
+    );
+    site.setOutage(false);
+    expect({ code, output }).toMatchObject({ code: 0 });
+    await expectBoth(site.version);
+  });
+});

@@ -1,0 +1,123 @@
+/** A site in memory, for the phases of a rollout. It keeps the promises of the interfaces in rollout/rollout.ts. */
+import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
+import {
+  namesOf,
+  type Containers,
+  type Originals,
+  type Tools,
+  type Traffic,
+} from "../../rollout/rollout";
+
+export interface FakeContainer {
+  id: string;
+  version: "previous" | "new";
+  isRunning: boolean;
+  /** It never passes a health check again, also after a restart. */
+  isBroken?: boolean;
+}
+
+export const toNode = (name: string): DeclaredNode => ({
+  name,
+  address: name,
+  port: 80,
+  hasAgent: false,
+});
+
+export class FakeSite {
+  readonly containers = new Map<string, FakeContainer>();
+  readonly parked = new Map<string, FakeContainer>();
+  /** Names of the nodes in the balancer. */
+  readonly declared = new Set<string>();
+  isOriginalRunning = false;
+  /** Called after each change. */
+  onChange: () => void = () => undefined;
+
+  /** @param trial names of the nodes that `surge` starts */
+  constructor(private readonly trial: string[] = []) {}
+
+  add(name: string, version: FakeContainer["version"], isDeclared = true): string {
+    const id = `${name} ${version}`;
+    this.containers.set(name, { id, version, isRunning: true });
+    if (isDeclared) this.declared.add(name);
+    return id;
+  }
+
+  isHealthy(name: string): boolean {
+    const container = this.containers.get(name);
+    return container !== undefined && container.isRunning && !container.isBroken;
+  }
+
+  get serving(): string[] {
+    return [...this.declared].filter((name) => this.isHealthy(name));
+  }
+
+  /** Tools whose waits fail if the signal has aborted. */
+  connect = (signal: AbortSignal): Tools => ({
+    traffic: this.observed(this.traffic(signal)),
+    containers: this.observed(this.engine()),
+    originals: this.observed(this.originals()),
+    say: () => undefined,
+  });
+
+  private observed<T extends object>(tool: T): T {
+    const entries = Object.entries(tool).map(
+      ([name, work]: [string, (...args: unknown[]) => Promise<unknown>]) => [
+        name,
+        (...args: unknown[]) => work(...args).finally(this.onChange),
+      ],
+    );
+    return Object.fromEntries(entries) as T;
+  }
+
+  private expectHealthy(names: string[]): void {
+    const unhealthy = names.filter((name) => !this.isHealthy(name));
+    if (unhealthy.length > 0) throw new Error(`not serving: ${unhealthy.join(", ")}`);
+  }
+
+  private traffic(signal: AbortSignal): Traffic {
+    const admit = async (nodes: DeclaredNode[]) => {
+      for (const { name } of nodes) this.declared.add(name);
+      signal.throwIfAborted();
+      this.expectHealthy(namesOf(nodes));
+    };
+    return {
+      view: async () => ({ declared: [...this.declared].map(toNode), serving: this.serving }),
+      admit,
+      compare: admit,
+      drain: async (nodes, { ids = {} } = {}) => {
+        for (const name of nodes) this.declared.delete(name);
+        signal.throwIfAborted();
+        this.expectHealthy(Object.keys(ids));
+      },
+    };
+  }
+
+  private engine(): Containers {
+    const { containers, parked } = this;
+    const move = (names: string[], from: typeof parked, to: typeof parked, isRunning: boolean) => {
+      for (const name of names.filter((it) => from.has(it))) {
+        to.set(name, { ...from.get(name)!, isRunning });
+        from.delete(name);
+      }
+    };
+    return {
+      inspect: async (name) => containers.get(name),
+      surge: async () =>
+        Object.fromEntries(this.trial.map((name) => [name, this.add(name, "new", false)])),
+      start: async (name) => void (containers.get(name)!.isRunning = true),
+      remove: async (names) => names.forEach((name) => containers.delete(name)),
+      park: async (names) => move(names, containers, parked, false),
+      unpark: async (names) => move(names, parked, containers, true),
+      discardParked: async (names) => names.forEach((name) => parked.delete(name)),
+    };
+  }
+
+  private originals(): Originals {
+    return {
+      probe: async (nodes) => this.expectHealthy(namesOf(nodes)),
+      stop: async () => void (this.isOriginalRunning = false),
+      restore: async () => void (this.isOriginalRunning = true),
+      listRunning: async (names) => (this.isOriginalRunning ? names : []),
+    };
+  }
+}

@@ -1,0 +1,78 @@
+// The application of the rollout tests. It exits at once on SIGTERM, so only the balancer can save its open requests.
+import { Buffer } from "node:buffer";
+import { existsSync } from "node:fs";
+import http from "node:http";
+import http2 from "node:http2";
+import process from "node:process";
+import { setTimeout as delay } from "node:timers/promises";
+import { URL } from "node:url";
+
+const { FAULT, START_MS = "0", VERSION } = process.env;
+const RESPONSE_MS = 20;
+
+process.on("SIGTERM", () => process.exit());
+if (FAULT === "crashes") process.exit(1);
+
+/** What /checkout does wrong, by the value of FAULT. */
+const CHECKOUT_FAULTS = {
+  fails: (response) => response.writeHead(500).end(),
+  hangs: () => undefined,
+  resets: (response) => response.destroy(),
+  async truncates(response) {
+    response.writeHead(200, { "content-length": 100 }).write("half");
+    await delay(RESPONSE_MS);
+    response.destroy();
+  },
+};
+
+const PAGES = {
+  "/": (response) => response.end(VERSION),
+  "/checkout"(response) {
+    if (FAULT in CHECKOUT_FAULTS) return CHECKOUT_FAULTS[FAULT](response);
+    // This file stands for an outage of the database.
+    response.writeHead(existsSync("/outside/outage") ? 500 : 200).end(VERSION);
+  },
+  "/always-broken": (response) => response.writeHead(500).end(),
+  async "/slow"(response, seconds) {
+    await delay(1000 * seconds);
+    response.end(VERSION);
+  },
+  "/upload": (response, _seconds, received) => response.end(String(received)),
+  async "/download"(response, seconds) {
+    response.writeHead(200, { "content-length": 100_000 * seconds });
+    for (let sent = 0; sent < seconds; sent++) {
+      await delay(1000);
+      response.write(Buffer.alloc(100_000));
+    }
+    response.end();
+  },
+  // It ends only if the request says when.
+  async "/events"(response, seconds) {
+    response.writeHead(200, { "content-type": "text/event-stream" }).write("data: first\n\n");
+    if (seconds === 0) return;
+    await delay(1000 * seconds);
+    response.end("data: last\n\n");
+  },
+};
+
+async function respond(request, response) {
+  const { pathname, searchParams } = new URL(request.url, "http://app.test");
+  let received = 0;
+  for await (const chunk of request) received += chunk.length;
+  await delay(RESPONSE_MS);
+  const page = FAULT === "missing" ? undefined : PAGES[pathname];
+  if (page) await page(response, Number(searchParams.get("seconds")), received);
+  else response.writeHead(404).end();
+}
+
+const server = (FAULT === "http2" ? http2 : http).createServer((request, response) => {
+  respond(request, response).catch(() => response.destroy());
+});
+server.on("upgrade", (_request, socket) => {
+  socket.on("error", () => socket.destroy()).resume();
+  socket.write(
+    "HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
+  );
+});
+await delay(Number(START_MS));
+server.listen(8000, "0.0.0.0");

@@ -1,0 +1,152 @@
+/** A site with the application in rolloutApp, whose updates a test can disturb in a chosen phase. */
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { stringify } from "yaml";
+import { nameOf } from "../../lib/engine/containerName";
+import { STACK_LABEL } from "../../lib/engine/labels";
+import { cliPlugins } from "../../tools/setup/cliPlugins";
+import { complete } from "../../tools/setup/step";
+import { engine, LabCheckout, type Outcome } from "./checkout";
+import { underLoad, type LoadOptions } from "./load";
+import { get, portOf } from "./observe";
+
+/** What a version does wrong; see rolloutApp/app.mjs. */
+export type Fault = "crashes" | "missing" | "fails" | "hangs" | "resets" | "truncates" | "http2";
+
+/** Something that a test does as soon as the update has printed a line. */
+export interface Disturbance {
+  after: RegExp;
+  /** @param pid of the update's process group */
+  act: (pid: number) => unknown;
+}
+
+export class RolloutSite {
+  /** The version in the compose file. */
+  version = "";
+  /** When the last disturbance began: Unix time, ms. */
+  disturbedAt = 0;
+  private count = 0;
+  /** More keys of the web service. */
+  service: object = {};
+
+  private constructor(readonly lab: LabCheckout) {}
+
+  /** Writes the compose file, and deploys nothing. */
+  static async create(lab: LabCheckout): Promise<RolloutSite> {
+    await complete(cliPlugins);
+    const site = new RolloutSite(lab);
+    mkdirSync(site.outside, { recursive: true });
+    site.change();
+    await lab.configure("app", "rollout-test/compose.yaml");
+    await lab.configure("publishAddress", "127.0.0.1");
+    return site;
+  }
+
+  get port(): number {
+    return portOf(this.lab, "httpPort");
+  }
+
+  get project(): string {
+    return `${this.lab.stack}-shop`;
+  }
+
+  private get folder(): string {
+    return join(this.lab.folder, "rollout-test");
+  }
+
+  private get outside(): string {
+    return join(this.folder, "outside");
+  }
+
+  /** Writes the next version into the compose file. */
+  change(fault?: Fault, startMs = 0): void {
+    this.version = `v${++this.count}`;
+    const web = {
+      build: "../test/support/rolloutApp",
+      environment: { VERSION: this.version, FAULT: fault ?? "", START_MS: String(startMs) },
+      ports: [`127.0.0.1:${this.port}:8000`],
+      restart: "always",
+      volumes: ["./outside:/outside:ro"],
+      ...this.service,
+    };
+    writeFileSync(
+      join(this.folder, "compose.yaml"),
+      stringify({ name: this.project, services: { web } }),
+    );
+  }
+
+  /** While this is on, /checkout returns 500 on all versions. */
+  setOutage(isOn: boolean): void {
+    const file = join(this.outside, "outage");
+    if (isOn) writeFileSync(file, "");
+    else rmSync(file, { force: true });
+  }
+
+  compose(...args: string[]): Promise<unknown> {
+    return promisify(execFile)("docker", ["compose", ...args], { cwd: this.folder });
+  }
+
+  /** Runs `pulumi up`. @throws if the line of the disturbance never comes. The code is -1 after a signal */
+  async update(disturbance?: Disturbance): Promise<Outcome> {
+    const update = this.lab.startUpdate("pipe");
+    let output = "";
+    let acted: Promise<unknown> | undefined;
+    const read = (text: Buffer) => {
+      output += text.toString();
+      if (acted || !disturbance?.after.test(output)) return;
+      this.disturbedAt = Date.now();
+      acted = Promise.resolve(disturbance.act(update.pid!)).catch((error: Error) => error);
+    };
+    update.stdout!.on("data", read);
+    update.stderr!.on("data", read);
+    const [code] = (await once(update, "close")) as [number | null];
+    if (disturbance && !acted) throw new Error(`no line matches ${disturbance.after}:\n${output}`);
+    const result = await acted;
+    if (result instanceof Error) throw result;
+    return { code: code ?? -1, output };
+  }
+
+  /** The same under load. */
+  async updateUnderLoad(disturbance?: Disturbance, options?: LoadOptions) {
+    let outcome: Outcome | undefined;
+    const work = async () => void (outcome = await this.update(disturbance));
+    const load = await underLoad(this.lab, work, { answers: { GET: 200, POST: 200 }, ...options });
+    return { ...outcome!, load };
+  }
+
+  /** The version of each running node, from its container. */
+  async readVersions(): Promise<Record<string, string>> {
+    const filters = { label: [`${STACK_LABEL}=${this.lab.stack}`] };
+    const versions: Record<string, string> = {};
+    for (const info of await engine.listContainers({ filters })) {
+      const { Config } = await engine.getContainer(info.Id).inspect();
+      const version = Config.Env.find((it) => it.startsWith("VERSION="))?.slice("VERSION=".length);
+      if (version) versions[nameOf(info).replace(String(this.lab.config.namePrefix), "")] = version;
+    }
+    return versions;
+  }
+
+  /** Expects that the nodes which a failed update names have the versions that it claims, and that one of them responds. */
+  async expectTrueReport(output: string): Promise<void> {
+    const [, report] = /Serving now: (.*)\.$/m.exec(output) ?? [];
+    if (!report) throw new Error(`the update does not say what serves:\n${output}`);
+    const versions = await this.readVersions();
+    const named = report.split("; ").flatMap((part) => {
+      const [, nodes, claim] = /^(.*) \((.*)\)$/.exec(part)!;
+      return nodes.split(", ").map((name) => ({ name, claim }));
+    });
+    const truth = (name: string) =>
+      versions[name] && (versions[name] === this.version ? "new version" : "previous version");
+    expect(named).toEqual(named.map(({ name }) => ({ name, claim: truth(name) })));
+    const { body } = await get(this.port);
+    expect(named.map(({ name }) => versions[name])).toContain(body);
+  }
+
+  async remove(): Promise<void> {
+    await this.compose("down", "--timeout", "0");
+    await this.lab.remove(this.project);
+  }
+}
