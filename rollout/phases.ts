@@ -46,7 +46,8 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
 
   async switch({ arriving, originals: names = [] }, { originals, say }) {
     await originals.stop(names);
-    say(`stopped ${names.join(", ")}; ${explainWayBack(arriving[0].name)}`);
+    const wayBack = explainWayBack(arriving[0].name);
+    say(`stopped ${names.join(", ")}, which starts again if this update fails; ${wayBack}`);
   },
 
   restore,
@@ -113,5 +114,5 @@ export function explainWayBack(node: string): string {
   const commands = suffix
     ? `npx pulumi config rm --path routes${suffix} && npx pulumi up`
     : "npx scaling-lab clean && docker compose up -d";
-  return `to let Docker Compose run it again: ${commands}`;
+  return `to return to Docker Compose later: ${commands}`;
 }

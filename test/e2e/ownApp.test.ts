@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { WebSocket } from "ws";
 import { LabCheckout } from "../support/checkout";
-import { summarize, underLoad } from "../support/load";
+import { underLoad } from "../support/load";
 import { LONG } from "../support/long";
 import { eventually, get, inContainer, names, portOf, runningServers } from "../support/observe";
 
@@ -145,32 +145,35 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
     ],
   ];
 
-  test.each(faults)("%s loses no GET", async (what, cause) => {
-    const over = new AbortController();
-    const sockets = program.packages ? openSockets(portOf(lab, "httpPort"), over.signal) : [];
-    const { answers } = program;
-    const result = await underLoad(
-      lab,
-      async () => {
-        await cause();
-        const serving = Object.keys(await runningServers(lab));
-        await eventually(async () =>
-          expect(Object.values(await runningServers(lab))).toEqual(serving.map(() => "UP L7OK")),
-        );
-      },
-      { answers },
-    );
-    over.abort();
-    const posts = [summarize(result, "keep-alive", "POST"), summarize(result, "fresh", "POST")];
-    const count = (key: "sent" | "lost") => posts.reduce((sum, it) => sum + it[key], 0);
-    const opened = await sockets;
-    const broken = opened.filter(Boolean);
-    console.log(
-      `${name}, ${what}: ${result.sent} GETs, ${result.lost.length} lost; ${count("sent")} POSTs, ` +
-        `${count("lost")} lost; ${opened.length} WebSockets, ${broken.length} failed`,
-    );
-    expect({ lost: result.lost, broken }).toEqual({ lost: [], broken: [] });
-  });
+  test.each(faults)(
+    "%s loses no request, except the POSTs on a node that Docker ends",
+    async (what, cause) => {
+      const over = new AbortController();
+      const sockets = program.packages ? openSockets(portOf(lab, "httpPort"), over.signal) : [];
+      const { answers } = program;
+      const result = await underLoad(
+        lab,
+        async () => {
+          await cause();
+          const serving = Object.keys(await runningServers(lab));
+          await eventually(async () =>
+            expect(Object.values(await runningServers(lab))).toEqual(serving.map(() => "UP L7OK")),
+          );
+        },
+        { answers },
+      );
+      over.abort();
+      const opened = await sockets;
+      const broken = opened.filter(Boolean);
+      console.log(
+        `${name}, ${what}: ${result.sent} requests, ${result.lost.length} lost; ` +
+          `${opened.length} WebSockets, ${broken.length} failed`,
+      );
+      // Without an agent, `docker stop` also ends the application before the balancer knows.
+      const lost = what.startsWith("docker") ? result.lostGets : result.lost;
+      expect({ lost, broken }).toEqual({ lost: [], broken: [] });
+    },
+  );
 });
 
 describe("after a mistake, up fails with an explanation, and the nodes continue to serve", () => {

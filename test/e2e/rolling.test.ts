@@ -110,14 +110,16 @@ test("a new health path works, also if the nodes join the gossip cluster late", 
 test("the only node gets no version that visitors refuse, a good one, and no request is lost", async () => {
   await lab.scale(1);
   const untouched = await identity(lab, "s1");
-  const broken = '    if (Math.random() < 0.2) throw new Error("broken");\n';
+  // Every fifth request fails.
+  const broken =
+    '    process.env.COUNT += "x";\n    if (process.env.COUNT!.length % 5 === 0) throw new Error("broken");\n';
   const repair = lab.edit(APP, /(?<=answerLate = async \(\) => {\n)/, broken);
   await underLoads([portOf(lab, "httpPort")], async () => {
     const { code, output } = await lab.pulumi(...upArgs());
     expect({ code, output }).toEqual({
       code: 1,
       output: expect.stringMatching(
-        /error: the new version is worse: [\d.]+ % of \d+ requests .*\n +GET \/ answered 500\n[^]*No node was replaced\./,
+        /error: the canary check failed: .*\n +GET \/: \d+ of \d+ requests returned 5xx, and 0 of [^]*No node was replaced\./,
       ) as string,
     });
   });

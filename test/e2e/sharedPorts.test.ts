@@ -113,9 +113,9 @@ async function expectBoth(version: string): Promise<void> {
   expect(api.body.split(" ")[0]).toBe("api");
 }
 
-/** Sends 40 requests per second to the shop: 20 by HTTP, which leads to HTTPS, and 20 by HTTPS. */
+/** Sends GETs and POSTs to the shop: a half by HTTP, which leads to HTTPS, and a half by HTTPS. */
 async function underBoth(work: () => Promise<unknown>): Promise<LoadResult[]> {
-  const options = { rate: 10, postRate: 0, place: { host, headers: { host: "shop.test" } } };
+  const options = { rate: 10, postRate: 1, place: { host, headers: { host: "shop.test" } } };
   const plain = { ...options, answers: { GET: 308, POST: 308 } };
   let end = () => {};
   const finished = new Promise<void>((resolve) => (end = resolve));

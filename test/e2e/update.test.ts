@@ -3,7 +3,12 @@ import { makeCertificate } from "../support/certificate";
 import { LabCheckout } from "../support/checkout";
 import { compareInterface, listPaths } from "../support/interface";
 import { listAnswering, portOf } from "../support/observe";
-import { asReleased, expectShortInterruption, RELEASES } from "../support/release";
+import {
+  asReleased,
+  expectShortInterruption,
+  RELEASES,
+  REPLACED_WHILE_BUSY_MS,
+} from "../support/release";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -16,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => lab.remove());
 
 test("this version takes over the lab of the last release", async () => {
-  await expectShortInterruption(lab, () => lab.up());
+  await expectShortInterruption(lab, () => lab.up(), REPLACED_WHILE_BUSY_MS);
   expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
 });
 

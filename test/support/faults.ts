@@ -18,8 +18,10 @@ export interface Fault {
   inject(lab: LabCheckout): Promise<unknown>;
   /** Repairs the lab under load. */
   heal?(lab: LabCheckout): Promise<unknown>;
-  /** For faults that interrupt the service: longest time without any answer, ms. Other faults may lose no GET. */
+  /** For faults that interrupt the service: longest time without any answer, ms. Other faults may lose no request. */
   outageMs?: number;
+  /** Whether an application is killed. Its open POSTs are then lost, because HAProxy must not repeat them. */
+  killsNode?: true;
 }
 
 /** How many times an application is killed, once per second. */
@@ -203,6 +205,7 @@ export const FAULTS: Fault[] = [
   {
     name: "docker kill",
     nodes: 3,
+    killsNode: true,
     async inject(lab) {
       await lab.container("s2").kill();
       await sees(lab, "s2", false);
@@ -261,6 +264,7 @@ export const FAULTS: Fault[] = [
   {
     name: "an application crashes every second",
     nodes: 3,
+    killsNode: true,
     async inject(lab) {
       for (let i = 0; i < CRASHES; i++) {
         await together(service(lab, "s2", "-k", "app"), delay(1000));
@@ -310,6 +314,7 @@ export const FAULTS: Fault[] = [
   {
     name: "docker kill during a reload",
     nodes: 3,
+    killsNode: true,
     inject: (lab) =>
       together(
         changeTemplate(lab, 1),

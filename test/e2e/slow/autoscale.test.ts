@@ -19,7 +19,7 @@ beforeAll(async () => {
 afterAll(() => lab.remove());
 
 /** 80 requests per second, 100 ms each. Two nodes can handle them, but with a load of more than 70 %. */
-const LOAD = { rate: 40, postRate: 0 };
+const LOAD = { rate: 40 };
 const OPTIONS = ["--min", "2", "--max", "4", "--window", "5"];
 
 /** Starts the autoscaler. @returns its process, and an array that receives its output lines */

@@ -1,4 +1,4 @@
-/** `npm run chaos`: no fault may lose a GET or send a POST to two nodes. */
+/** `npm run chaos`: no fault may lose a request, except the POSTs on a killed node, or send a POST to two nodes. */
 import { STACK_LABEL } from "../../../lib/engine/labels";
 import { LabCheckout } from "../../support/checkout";
 import { FAULTS, settle, slowDown, type Fault } from "../../support/faults";
@@ -49,7 +49,8 @@ describe.each([1, 100])("answers after %i ms", (delayMs) => {
         `${fault.name}\n${describeLoad(load)}\nlongest time without an answer: ${gap.toFixed(0)} ms`,
       );
       expect(repeated).toEqual([]);
-      if (fault.outageMs === undefined) expect(load.lost).toEqual([]);
+      if (fault.outageMs === undefined)
+        expect(fault.killsNode ? load.lostGets : load.lost).toEqual([]);
       else expect(gap).toBeLessThan(fault.outageMs);
     } finally {
       witness.stop();

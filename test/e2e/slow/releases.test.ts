@@ -99,7 +99,7 @@ test.each(SITES)("a site with %s, of %s", async (last, version) => {
   try {
     await lab.configure("app", shop.compose);
     await released.up();
-    const load: LoadOptions = { answers: { GET: 200, POST: 200 }, postRate: 0 };
+    const load: LoadOptions = { answers: { GET: 200, POST: 501 } };
     let look = async () => (await get(portOf(lab, "httpPort"))).body;
     if (last !== "a compose file") {
       pebble = await Pebble.start(lab);
@@ -163,7 +163,7 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
       await once(update, "exit");
       await lab.up();
     };
-    await expectShortInterruption(lab, takeOver, REPLACED_MS, { answers, postRate: 0 });
+    await expectShortInterruption(lab, takeOver, REPLACED_MS, { answers });
     await Promise.all(names(3).map(isNew));
     expect(await listVolumes()).toEqual(volumes);
     expect((await engine.getContainer(store).inspect()).State.Running).toBe(true);
@@ -186,7 +186,7 @@ test.each(RELEASES)("an application with only a Dockerfile, of %s", async (versi
     writeFileSync(join(lab.folder, "shop/Dockerfile"), dockerfile);
     await lab.configure("app", join(lab.folder, "shop"));
     await asReleased(lab, version).up();
-    await takeOver(lab, { answers: { GET: 200, POST: 501 }, postRate: 0 });
+    await takeOver(lab, { answers: { GET: 200, POST: 501 } });
     expect((await lab.container("s1").inspect()).Config.Labels).toHaveProperty([COMPOSE_LABEL]);
   } finally {
     await lab.remove();

@@ -81,7 +81,7 @@ async function end(name: string, how: (container: Docker.Container) => Promise<u
 async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<void> {
   const results = await swarm.load(work, swarm.machines, 5);
   console.log([what, ...results.map(describeLoad)].join("\n"));
-  expect(results.map(({ lost }) => lost)).toEqual([[], [], []]);
+  expect(results.map(({ lostGets }) => lostGets)).toEqual([[], [], []]);
 }
 
 test.each<[string, () => Promise<unknown>]>([
