@@ -9,6 +9,7 @@
  * leads straight to `withdraw` while the spare nodes may be the only ones in the balancer. `restore` comes first.
  *
  * phases.ts does the work of each phase, run.ts follows the table, and provider.ts starts a stage for each Pulumi resource.
+ * The balancer does its part in images/ha/src: canary.ts makes the canary check, and removals.ts the drain.
  */
 export type Stage = "start-first" | "stop-first" | "next group" | "last stage" | "migration";
 

@@ -1,4 +1,4 @@
-/** The program as a package in a project of the user. Runs the commands of docs/your-app.md as they are written there. */
+/** The program as a package in a project of the user. Runs the commands of the manual as they are written there. */
 import { execFile, execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { writeFileSync } from "node:fs";
@@ -14,7 +14,9 @@ import { engine } from "../support/checkout";
 import { userEnvironment } from "../support/userEnvironment";
 
 const checkout = resolve(__dirname, "../..");
-const [first, ...others] = commandsIn(join(checkout, "docs/your-app.md"));
+const [first, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
+  commandsIn(join(checkout, "docs", page)),
+);
 const [install, init] = first.split(" && ");
 
 /**

@@ -2,7 +2,7 @@
 import { makeCertificate } from "../support/certificate";
 import { LabCheckout } from "../support/checkout";
 import { compareInterface, listPaths } from "../support/interface";
-import { listAnswering, portOf } from "../support/observe";
+import { get, listAnswering, portOf } from "../support/observe";
 import {
   asReleased,
   expectShortInterruption,
@@ -20,9 +20,11 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-test("this version takes over the lab of the last release", async () => {
+test("this version takes over the lab of the last release, whose balancer serves the rollout", async () => {
+  lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "updated"');
   await expectShortInterruption(lab, () => lab.up(), REPLACED_WHILE_BUSY_MS);
   expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
+  expect((await get(portOf(lab, "httpPort"))).body).toContain("updated");
 });
 
 test("visitors who use HTTP are redirected if the user wants it", async () => {

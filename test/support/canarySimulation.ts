@@ -45,6 +45,8 @@ function seeded(seed: number): () => number {
   };
 }
 
+const NOT_COUNTED: TableEntry["counters"] = { http_req_cnt: 0, gpc0: 0, gpc1: 0, gpc2: 0, gpc3: 0 };
+
 /** Something that HAProxy counts. */
 interface Counted {
   at: number;
@@ -105,9 +107,7 @@ function simulateOne(scenario: Scenario, load: Load, random: () => number) {
   const readTable = (now: number) => {
     while (pending.length > 0 && pending.at(-1)!.at < now) {
       const { counters: names, key } = pending.pop()!;
-      const { counters } = table.get(key) ?? {
-        counters: { http_req_cnt: 0, gpc0: 0, gpc1: 0, gpc2: 0, gpc3: 0 } as TableEntry["counters"],
-      };
+      const counters = table.get(key)?.counters ?? { ...NOT_COUNTED };
       for (const name of names) counters[name]++;
       table.set(key, { key, counters });
     }

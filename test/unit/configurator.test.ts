@@ -124,7 +124,7 @@ describe("the canary check", () => {
       `0x7f: key=nodes\\ ${round}\\ ${node}\\ GET\\ /pay<{%fg%}> use=0 http_req_cnt=20 gpc0=${20 - failed} gpc1=0 gpc2=${failed} gpc3=0`;
     haproxy.answer = (command) => {
       if (command.includes("map virt@round")) round = command.split(" ")[4];
-      if (command !== "show table pages" || !round) return answer(command);
+      if (command !== "show table rollout-pages" || !round) return answer(command);
       look();
       return [row("spare1", failures), row("", 0)].join("\n");
     };

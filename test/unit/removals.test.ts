@@ -95,7 +95,7 @@ test("a request in an old worker keeps the drain open, although the current one 
   let sessions = 1;
   haproxy.answer = (command) => {
     if (command === "show proc") return OLD_WORKER;
-    if (command === "show table streams")
+    if (command === "show table rollout-streams")
       return "# table: streams\n0x7f: key=s2 use=2 exp=1 shard=0 conn_cur=2";
     if (command.startsWith("@!6 show stat"))
       return `# pxname,svname,status,addr,scur\nnodes,s2,MAINT,10.20.30.12:8000,${sessions}`;

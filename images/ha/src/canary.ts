@@ -1,19 +1,17 @@
 /** The canary check: some of the requests go to the new version, and their outcomes are compared with those of the others. */
 import { setTimeout as delay } from "node:timers/promises";
-import { HANGS_AFTER_S, tallyBefore, tallyPages } from "./canaryRounds";
-import { percent } from "./errorRates";
+import { reportDown, reportPass, reportWorse, TRUNCATED, type CanaryResult } from "./canaryReport";
+import { tallyBefore, tallyPages } from "./canaryRounds";
 import { backendOf, readStickTable, readWorker, type Worker } from "./haproxyProcess";
 import {
   countErrors,
-  hasUnexplainedErrors,
   judgeCanary,
-  listWorsePages,
   NO_REQUESTS,
   ROUNDS,
   type Page,
   type Tally,
 } from "./judgeCanary";
-import type { Report, Wait } from "./readiness";
+import type { Wait } from "./readiness";
 import { sendCommands, setState } from "./servers";
 import { pairNodes, type Routing, type Successors } from "./successors";
 
@@ -27,12 +25,6 @@ const WIDEN_AFTER_MS = 2000;
 const MOST_ATTEMPTS = 3;
 /** Time in which HAProxy starts again and gets requests. */
 const RESTART_MS = 2000;
-const MOST_PAGES_SHOWN = 5;
-
-export interface CanaryResult extends Report {
-  /** Why the canary check has failed. */
-  worse?: string;
-}
 
 /** The nodes are given by their names. */
 interface CanaryCheck {
@@ -48,7 +40,7 @@ interface CanaryCheck {
 }
 
 export const readPagesBefore = async (backend: string) =>
-  tallyBefore(await readStickTable("pages"), backend);
+  tallyBefore(await readStickTable("rollout-pages"), backend);
 
 /**
  * Chooses the requests for the new version. The current version keeps some clients, as the control group.
@@ -126,24 +118,26 @@ async function compare(
       }
       const ages = [...ends].map(([name, end]) => [name, (Date.now() - end) / 1000] as const);
       const rounds = new Map([...ages, [roundName(), -1]]);
-      const table = await readStickTable("pages");
+      const table = await readStickTable("rollout-pages");
       worker = await readWorker();
       if (worker?.id !== start.id) return undefined;
       const pages = tallyPages(table, { backend, before, canaries, rounds });
       pages.push(tallyTruncated(check, pages, start, worker));
 
       const isDown = (names: string[]) =>
-        serversOf(worker!, names).some(({ status }) => status.startsWith("DOWN"));
+        serversOf(worker, names).some(({ status }) => status.startsWith("DOWN"));
       if (hasControl && isDown(canaries) && !isDown(current)) down++;
-      if (down > MOST_DOWN) return fail(["the new version stopped passing its health check"]);
+      if (down > MOST_DOWN) return reportDown();
       const verdict = judgeCanary(pages, ends.size);
-      if (verdict === "fail")
-        return fail(["the new version is worse", ...formatPages(listWorsePages(pages))]);
+      if (verdict === "fail") return reportWorse(pages);
       // A node that has been down gets the whole time.
-      if (verdict === "pass" && (down === 0 || ends.size >= ROUNDS)) return pass(pages);
+      if (verdict === "pass" && (down === 0 || ends.size >= ROUNDS)) return reportPass(pages);
 
       const isUnused = countErrors(pages.map((it) => it.canary)).requests === 0;
-      if (isUnused && !isWide && Date.now() - began > WIDEN_AFTER_MS) await route((isWide = true));
+      if (isUnused && !isWide && Date.now() - began > WIDEN_AFTER_MS) {
+        isWide = true;
+        await route(isWide);
+      }
     }
   } finally {
     await successors.beginRound(canaries[0]).catch(() => undefined);
@@ -174,54 +168,4 @@ function tallyTruncated(check: CanaryCheck, pages: Page[], start: Worker, now: W
     current: during(current, "current"),
     before: tally(total(start, current, "requests"), total(start, current, "aborts")),
   };
-}
-
-const TRUNCATED = "responses that had begun";
-
-const fail = (lines: string[]): CanaryResult => ({
-  notes: [],
-  warnings: [],
-  worse: lines.join("\n  "),
-});
-
-function pass(all: Page[]): CanaryResult {
-  const pages = all.filter(({ name }) => name !== TRUNCATED);
-  const count = (side: "canary" | "current" | "before") => countErrors(pages.map((it) => it[side]));
-  const [canary, current] = [count("canary"), count("current")];
-  if (canary.requests === 0) {
-    return { notes: ["canary check: the new version got no requests"], warnings: [] };
-  }
-  const rate = `${percent(canary)} of ${canary.requests} requests to the new version failed`;
-  if (hasUnexplainedErrors(pages)) {
-    const warning =
-      `${rate}, and ${percent(count("before"))} before the update. The previous version got too few requests to tell ` +
-      "whether the cause is the release or, for example, a database. If it is the release, run: npx scaling-lab rollback";
-    return { notes: [], warnings: [warning] };
-  }
-  const other = current.requests > 0 ? `, and ${percent(current)} to the previous one` : "";
-  return { notes: [`canary check: ${rate}${other}`], warnings: [] };
-}
-
-const FAILURES: [keyof Tally, string][] = [
-  ["clientErrors", "returned 4xx"],
-  ["serverErrors", "returned 5xx"],
-  ["broken", "lost their connection"],
-  ["hanging", `got no response within ${HANGS_AFTER_S} s`],
-];
-
-/** A line for each page, the worst first. */
-function formatPages(pages: Page[]): string[] {
-  const failed = (tally: Tally) => FAILURES.reduce((all, [kind]) => all + tally[kind], 0);
-  const sorted = pages.toSorted((a, b) => failed(b.canary) - failed(a.canary));
-  return sorted.slice(0, MOST_PAGES_SHOWN).map(({ before, canary, current, name }) => {
-    const [kind, words] = FAILURES.toSorted(([a], [b]) => canary[b] - canary[a])[0];
-    const ratio = (tally: Tally) => `${tally[kind]} of ${countErrors([tally]).requests}`;
-    const hasControl = countErrors([current]).requests > 0;
-    const other = hasControl
-      ? `${ratio(current)} on the current version`
-      : `${ratio(before)} before`;
-    // Visitors choose the paths. Pulumi and terminals would take some characters for commands.
-    const page = name.replace(/[^\w /.*~@%:+,=-]/g, "?");
-    return `${page}: ${ratio(canary)} requests ${words}, and ${other}`;
-  });
 }

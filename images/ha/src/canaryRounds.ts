@@ -1,5 +1,5 @@
 /**
- * Turns HAProxy's table `pages` into the numbers that judgeCanary.ts compares. HAProxy counts a request when it begins, under
+ * Turns HAProxy's table `rollout-pages` into the numbers that judgeCanary.ts compares. HAProxy counts a request when it begins, under
  * the name of the current round, and again at its response. So it is known how long the requests without one have waited.
  */
 import type { TableEntry } from "./haproxyProcess";

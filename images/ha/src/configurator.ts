@@ -12,7 +12,8 @@ import { readIfThere } from "./files";
 import { backendOf, readWorker } from "./haproxyProcess";
 import { readNodes } from "./nodesFolder";
 import { checkHealth } from "./checkHealth";
-import { readPagesBefore, runCanary, type CanaryResult } from "./canary";
+import { readPagesBefore, runCanary } from "./canary";
+import type { CanaryResult } from "./canaryReport";
 import { countErrors } from "./judgeCanary";
 import { paths } from "./paths";
 import type {

@@ -114,7 +114,7 @@ export class Removals {
 async function countOpen(servers: { name: string; prefix: string; sessions: number }[]) {
   const open = new Map<string, Open>();
   for (const worker of new Set(servers.map(({ prefix }) => prefix))) {
-    const table = await readStickTable("streams", worker);
+    const table = await readStickTable("rollout-streams", worker);
     for (const { name, sessions } of servers.filter(({ prefix }) => prefix === worker)) {
       const counted = table.find(({ key }) => key === name)?.counters.conn_cur ?? 0;
       const streams = Math.min(counted, sessions);

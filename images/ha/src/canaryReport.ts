@@ -1,0 +1,74 @@
+/** What the user reads about a canary check. */
+import { HANGS_AFTER_S } from "./canaryRounds";
+import { percent } from "./errorRates";
+import {
+  countErrors,
+  hasUnexplainedErrors,
+  listWorsePages,
+  type Page,
+  type Tally,
+} from "./judgeCanary";
+import type { Report } from "./readiness";
+
+const MOST_PAGES_SHOWN = 5;
+
+export interface CanaryResult extends Report {
+  /** Why the canary check has failed. */
+  worse?: string;
+}
+
+/** The name under which responses that break off are compared, as if they were a page. */
+export const TRUNCATED = "responses that had begun";
+
+const fail = (lines: string[]): CanaryResult => ({
+  notes: [],
+  warnings: [],
+  worse: lines.join("\n  "),
+});
+
+export const reportDown = () => fail(["the new version stopped passing its health check"]);
+
+export const reportWorse = (pages: Page[]) =>
+  fail(["the new version is worse", ...formatPages(listWorsePages(pages))]);
+
+export function reportPass(all: Page[]): CanaryResult {
+  const pages = all.filter(({ name }) => name !== TRUNCATED);
+  const count = (side: "canary" | "current" | "before") => countErrors(pages.map((it) => it[side]));
+  const [canary, current] = [count("canary"), count("current")];
+  if (canary.requests === 0) {
+    return { notes: ["canary check: the new version got no requests"], warnings: [] };
+  }
+  const rate = `${percent(canary)} of ${canary.requests} requests to the new version failed`;
+  if (hasUnexplainedErrors(pages)) {
+    const warning =
+      `${rate}, and ${percent(count("before"))} before the update. The previous version got too few requests to tell ` +
+      "whether the cause is the release or, for example, a database. If it is the release, run: npx scaling-lab rollback";
+    return { notes: [], warnings: [warning] };
+  }
+  const other = current.requests > 0 ? `, and ${percent(current)} to the previous one` : "";
+  return { notes: [`canary check: ${rate}${other}`], warnings: [] };
+}
+
+const FAILURES: [keyof Tally, string][] = [
+  ["clientErrors", "returned 4xx"],
+  ["serverErrors", "returned 5xx"],
+  ["broken", "lost their connection"],
+  ["hanging", `got no response within ${HANGS_AFTER_S} s`],
+];
+
+/** A line for each page, the worst first. */
+function formatPages(pages: Page[]): string[] {
+  const failed = (tally: Tally) => FAILURES.reduce((all, [kind]) => all + tally[kind], 0);
+  const sorted = pages.toSorted((a, b) => failed(b.canary) - failed(a.canary));
+  return sorted.slice(0, MOST_PAGES_SHOWN).map(({ before, canary, current, name }) => {
+    const [kind, words] = FAILURES.toSorted(([a], [b]) => canary[b] - canary[a])[0];
+    const ratio = (tally: Tally) => `${tally[kind]} of ${countErrors([tally]).requests}`;
+    const hasControl = countErrors([current]).requests > 0;
+    const other = hasControl
+      ? `${ratio(current)} on the current version`
+      : `${ratio(before)} before`;
+    // Visitors choose the paths. Pulumi and terminals would take some characters for commands.
+    const page = name.replace(/[^\w /.*~@%:+,=-]/g, "?");
+    return `${page}: ${ratio(canary)} requests ${words}, and ${other}`;
+  });
+}

@@ -1,0 +1,100 @@
+/** Connects the stages of a rollout to the engine, and keeps those that wait for Pulumi between two of its calls. */
+import { startBalancer } from "../plugins/lab/balancer";
+import { startStopped } from "../plugins/lab/revive";
+import type { Context } from "../plugins/resourceType";
+import { connectContainers, listSpares, type Trial } from "./containers";
+import type { Step } from "./inputs";
+import type { Outcome } from "./machine";
+import { connectOriginals } from "./originals";
+import type { Rollout } from "./rollout";
+import { runStage, type Connect, type Resume } from "./run";
+import { connectTraffic, NO_TRAFFIC } from "./traffic";
+
+interface WaitingStage {
+  /** Ids of the containers with the new version. */
+  ids: string[];
+  resume: Resume;
+  cancelOnExit: () => void;
+}
+
+/** At most one for each service. */
+const waiting = new Map<string, WaitingStage>();
+
+const keyOf = ({ balancer, __suffix: suffix = "" }: Step) => balancer + suffix;
+
+/** Whether Pulumi has replaced nodes of this service since the last stage. */
+export const hasWaitingStage = (step: Step) => waiting.has(keyOf(step));
+
+async function resume(key: string, outcome: Outcome, cause?: Error): Promise<void> {
+  const stage = waiting.get(key);
+  waiting.delete(key);
+  stage?.cancelOnExit();
+  await stage?.resume(outcome, cause);
+}
+
+/**
+ * Continues the stages that wait for the configuration of a balancer.
+ *
+ * @param ids of the containers of its nodes
+ * @throws Error if there is a cause: that one, with what the recoveries have to say
+ */
+export async function resumeAfterPublish(ids: string[], outcome: Outcome, cause?: Error) {
+  let failure = cause;
+  const own = [...waiting].filter(([, stage]) => stage.ids.some((id) => ids.includes(id)));
+  // The service that visitors open comes first. If it takes the balancer's ports back, the others have to follow.
+  for (const [key] of own.reverse()) {
+    await resume(key, outcome, failure).catch((error: Error) => (failure = error));
+  }
+  if (failure) throw failure;
+}
+
+/** One call of Pulumi for a resource of a rollout. */
+export class Session {
+  private constructor(
+    private readonly step: Step,
+    private readonly context: Context,
+    readonly hasBalancer: boolean,
+    private readonly trial?: Trial,
+  ) {}
+
+  /** Starts a stopped balancer, because without its checks a broken version would replace all nodes. */
+  static async open(step: Step, context: Context, trial?: Trial): Promise<Session> {
+    // In a migration, the original containers have its ports. A port can also be the reason why this update replaces it.
+    const started = startBalancer(step.balancer, context, !step.__isMigration);
+    return new Session(step, context, await started.catch(() => false), trial);
+  }
+
+  readonly connect: Connect = (signal) => {
+    const { hasBalancer, step, trial } = this;
+    const context = { ...this.context, signal };
+    const traffic = connectTraffic(step, context);
+    // A migration has to see the balancer that Pulumi creates later.
+    const absent = step.__isMigration ? { ...NO_TRAFFIC, view: traffic.view } : NO_TRAFFIC;
+    return {
+      traffic: hasBalancer ? traffic : absent,
+      containers: connectContainers(step, context, trial),
+      originals: connectOriginals(step, context),
+      say: (line) => context.log("info", line),
+    };
+  };
+
+  /** Finds the parts that all stages have. Starts the replaced nodes that have stopped, because no stage could verify them. */
+  async prepare() {
+    const { context, step } = this;
+    await startStopped(step.__containers, context);
+    const { traffic } = this.connect(context.signal);
+    const [before, spares] = await Promise.all([traffic.view(), listSpares(step)]);
+    return { arriving: step.__arrived, ids: step.__containers, before, spares };
+  }
+
+  /** Runs a stage. That Pulumi has called for it shows that the stage before has succeeded. */
+  async run(rollout: Rollout): Promise<void> {
+    const { context, step } = this;
+    const key = keyOf(step);
+    await resume(key, "success");
+    const next = await runStage(rollout, this.connect, context.signal);
+    if (!next) return;
+    const cancelOnExit = context.onExit(() => resume(key, "interruption"));
+    waiting.set(key, { ids: Object.values(rollout.ids), resume: next, cancelOnExit });
+  }
+}
