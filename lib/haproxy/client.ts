@@ -73,8 +73,8 @@ async function keepTimeToStart(
   request: RollRequest,
   signal?: AbortSignal,
 ): Promise<RollRequest> {
-  const { deadlineMs, drainTimeout } = request;
-  if (drainTimeout === undefined) return request;
+  const { arrived, deadlineMs, drainTimeout } = request;
+  if (drainTimeout === undefined || arrived.length === 0) return request;
   const command = ["node", "-p", PRINT_DRAIN_TIMEOUT];
   const container = connectDocker().getContainer(balancer);
   const { exitCode, stdout } = await runInContainer(container, command, { user: USER, signal });

@@ -112,7 +112,7 @@ describe("a request to a balancer of an older version", () => {
     const health = { path: "/", status: "200" };
     const request: Omit<RollRequest, "deadlineMs"> = {
       do: "roll",
-      arrived: [],
+      arrived: [{ name: "s1", address: "10.0.0.11", port: 80, hasAgent: false }],
       leaving: [],
       health,
       drainTimeout: 5,

@@ -89,7 +89,10 @@ async function compare(
   const start = await readWorker();
   if (!start) return undefined;
   const { idleSeconds } = start.services[backend];
-  if (idleSeconds < 0 || idleSeconds >= IDLE_S) return { notes: [], warnings: [] };
+  const isVisited = idleSeconds >= 0 && idleSeconds < IDLE_S;
+  // After stop-first, no node has had a request for a while, although visitors are there.
+  const wasVisited = current.length === 0 && countErrors([...before.values()]).requests > 0;
+  if (!isVisited && !wasVisited) return { notes: [], warnings: [] };
   onProgress(`canary check: comparing both versions for at most ${seconds} s`, []);
 
   const began = Date.now();
