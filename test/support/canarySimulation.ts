@@ -45,7 +45,14 @@ function seeded(seed: number): () => number {
   };
 }
 
-const NOT_COUNTED: TableEntry["counters"] = { http_req_cnt: 0, gpc0: 0, gpc1: 0, gpc2: 0, gpc3: 0 };
+const NOT_COUNTED: TableEntry["counters"] = {
+  http_req_cnt: 0,
+  gpc0: 0,
+  gpc1: 0,
+  gpc2: 0,
+  gpc3: 0,
+  gpc4: 0,
+};
 
 /** Something that HAProxy counts. */
 interface Counted {
@@ -62,7 +69,10 @@ function listCounted({ at, isNew, page }: Request, result: Result, latency: numb
   const isClientError = typeof result === "number" && result >= 400;
   const below500 = isClientError ? ["gpc0", "gpc1"] : ["gpc0"];
   const counters = result === "breaks" ? ["gpc3"] : result >= 500 ? ["gpc2"] : below500;
-  return [begun, { at: at + latency, key, counters }];
+  return [
+    begun,
+    { at: at + latency, key, counters: latency >= 4 ? [...counters, "gpc4"] : counters },
+  ];
 }
 
 /** Half of the requests are for `/`, a quarter for `/checkout`, and the rest for ten other pages. */
@@ -133,7 +143,7 @@ function simulateOne(scenario: Scenario, load: Load, random: () => number) {
       canaries: ["spare1"],
       rounds: new Map(ages),
     });
-    const verdict = judgeCanary(pages, over);
+    const verdict = judgeCanary(pages, before, over);
     if (verdict === "continue") continue;
     return {
       isFailed: verdict === "fail",

@@ -34,6 +34,18 @@ test.each(Object.keys(BAD))(
   },
 );
 
-test("a version without errors passes after the first round", () => {
+test("a version without errors passes after a quarter of the time", () => {
   for (const load of LOADS) expect(simulateMany({}, load).seconds).toBeLessThan(5.5);
+});
+
+test("on a busy site, the check ends earlier, but not before it has seen each regular page", () => {
+  const busy = { perSecond: 200, fraction: 0.5 };
+  expect(simulate({}, busy, 3).seconds).toBeLessThan(3);
+  // One client asks for a page in each second. If it stays on the current version, the new one never shows that page.
+  const client = () => ({ page: "/rare", result: 200 });
+  expect(simulate({ client }, busy, 6).seconds).toBeGreaterThan(3);
+});
+
+test("a page that is always slow leads to no warning, also without a control group", () => {
+  expect(simulateMany(GOOD["the checkout always takes 8 s"], ALONE).warned).toBe(0);
 });

@@ -1,6 +1,6 @@
 /** The canary check: some of the requests go to the new version, and their outcomes are compared with those of the others. */
 import { setTimeout as delay } from "node:timers/promises";
-import { reportDown, reportPass, reportWorse, TRUNCATED, type CanaryResult } from "./canaryReport";
+import { reportDown, reportPass, reportWorse, type CanaryResult } from "./canaryReport";
 import { tallyBefore, tallyPages } from "./canaryRounds";
 import { backendOf, readStickTable, readWorker, type Worker } from "./haproxyProcess";
 import {
@@ -8,6 +8,7 @@ import {
   judgeCanary,
   NO_REQUESTS,
   ROUNDS,
+  TRUNCATED,
   type Page,
   type Tally,
 } from "./judgeCanary";
@@ -131,7 +132,7 @@ async function compare(
         serversOf(worker, names).some(({ status }) => status.startsWith("DOWN"));
       if (hasControl && isDown(canaries) && !isDown(current)) down++;
       if (down > MOST_DOWN) return reportDown();
-      const verdict = judgeCanary(pages, ends.size);
+      const verdict = judgeCanary(pages, before, ends.size);
       if (verdict === "fail") return reportWorse(pages);
       // A node that has been down gets the whole time.
       if (verdict === "pass" && (down === 0 || ends.size >= ROUNDS)) return reportPass(pages);

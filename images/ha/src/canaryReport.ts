@@ -5,6 +5,7 @@ import {
   countErrors,
   hasUnexplainedErrors,
   listWorsePages,
+  TRUNCATED,
   type Page,
   type Tally,
 } from "./judgeCanary";
@@ -16,9 +17,6 @@ export interface CanaryResult extends Report {
   /** Why the canary check has failed. */
   worse?: string;
 }
-
-/** The name under which responses that break off are compared, as if they were a page. */
-export const TRUNCATED = "responses that had begun";
 
 const fail = (lines: string[]): CanaryResult => ({
   notes: [],

@@ -26,12 +26,16 @@ function parseRows(entries: TableEntry[], backend: string): Row[] {
 }
 
 /** @param unanswered as what the requests without a response count; undefined if they have only just begun */
-function toTally(requests: number, outcomes: number[], unanswered?: "late" | "hanging"): Tally {
+function toTally(
+  requests: number,
+  outcomes: number[],
+  unanswered?: "ok" | "late" | "hanging",
+): Tally {
   const [below500, clientErrors, serverErrors, broken] = outcomes;
   const open = Math.max(0, requests - below500 - serverErrors - broken);
   const ok = Math.max(0, below500 - clientErrors);
   const answered = { ...NO_REQUESTS, ok, clientErrors, serverErrors, broken };
-  return unanswered ? { ...answered, [unanswered]: open } : answered;
+  return unanswered ? { ...answered, [unanswered]: answered[unanswered] + open } : answered;
 }
 
 function add(a: Tally, b: Tally): Tally {
@@ -41,12 +45,15 @@ function add(a: Tally, b: Tally): Tally {
 
 const OUTCOMES = ["gpc0", "gpc1", "gpc2", "gpc3"];
 
-/** The requests of the last minute for each page, without those of earlier canary checks. */
+/** The requests of the last minute for each page, without those of earlier canary checks. `late` counts the slow responses. */
 export function tallyBefore(entries: TableEntry[], backend: string): Map<string, Tally> {
   const pages = new Map<string, Tally>();
   for (const { counters, page } of parseRows(entries, backend).filter((it) => it.round === "")) {
     const outcomes = OUTCOMES.map((it) => counters[`${it}_rate`]);
-    const tally = toTally(counters.http_req_rate, outcomes, "hanging");
+    const tally = {
+      ...toTally(counters.http_req_rate, outcomes, "hanging"),
+      late: counters.gpc4_rate,
+    };
     pages.set(page, add(pages.get(page) ?? NO_REQUESTS, tally));
   }
   return pages;
@@ -61,6 +68,16 @@ export interface Trial {
   rounds: ReadonlyMap<string, number>;
 }
 
+/** A page with this fraction of slow responses is slow by nature, like an export or long polling. */
+const SLOW_PAGE_RATE = 0.25;
+
+/** As what the requests without a response count. @param age seconds since their round has ended */
+function classifyOpen(age: number, before: Tally) {
+  if (age < 0) return undefined;
+  if (before.late > SLOW_PAGE_RATE * before.ok) return "ok";
+  return age >= HANGS_AFTER_S ? "hanging" : "late";
+}
+
 /** The requests of a canary check for each page. */
 export function tallyPages(entries: TableEntry[], trial: Trial): Page[] {
   const { backend, before, canaries, rounds } = trial;
@@ -68,7 +85,6 @@ export function tallyPages(entries: TableEntry[], trial: Trial): Page[] {
   for (const { counters, node, page: name, round } of parseRows(entries, backend)) {
     const age = rounds.get(round);
     if (age === undefined) continue;
-    const unanswered = age >= HANGS_AFTER_S ? "hanging" : age >= 0 ? "late" : undefined;
     const outcomes = OUTCOMES.map((it) => counters[it]);
     const page = pages.get(name) ?? {
       name,
@@ -77,7 +93,10 @@ export function tallyPages(entries: TableEntry[], trial: Trial): Page[] {
       before: before.get(name) ?? NO_REQUESTS,
     };
     const side = canaries.includes(node) ? "canary" : "current";
-    const tally = add(page[side], toTally(counters.http_req_cnt, outcomes, unanswered));
+    const tally = add(
+      page[side],
+      toTally(counters.http_req_cnt, outcomes, classifyOpen(age, page.before)),
+    );
     pages.set(name, { ...page, [side]: tally });
   }
   return [...pages.values()];

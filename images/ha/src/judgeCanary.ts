@@ -33,6 +33,9 @@ export interface Page {
   before: Tally;
 }
 
+/** The name under which responses that break off are compared, as if they were a page. */
+export const TRUNCATED = "responses that had begun";
+
 /** Counts the requests that have ended in one way, or that hang, among all whose outcome is known. */
 const countBy =
   (failed: (tally: Tally) => number) =>
@@ -56,7 +59,7 @@ export interface Comparison {
 }
 
 /** A lower rate of 4xx is normal for a page that works, for example because visitors mistype. */
-const LEAST_CLIENT_ERROR_RATE = 0.25;
+const LEAST_CLIENT_ERROR_RATE = 0.4;
 /** Open tabs ask the new version for the files of the old one, whose names have a hash. */
 const VERSIONED_FILE = /\.(m?js|css|map|woff2?)$/;
 
@@ -146,16 +149,48 @@ function isSuspicious(pages: Page[]): boolean {
   );
 }
 
-/** The longest canary check has this many rounds. A version without anything suspicious passes after the first. */
-export const ROUNDS = 4;
+/** The longest canary check has this many rounds. */
+export const ROUNDS = 8;
+/** A version without anything suspicious passes after this many, or after the first if it has shown enough. */
+const USUAL_ROUNDS = 2;
+/** After this many, the requests of the usual rounds have a response, or hang. */
+const HANG_ROUNDS = 4;
+const ENOUGH_RESPONSES = 50;
+/** A page with this many requests in a minute would probably reach the new version in the usual time. */
+const REGULAR_PAGE_REQUESTS = 12;
+
+/**
+ * Whether the new version has served many requests, and has been asked for each page that visitors open regularly.
+ *
+ * @param before has also the pages that nobody has asked for during the check
+ */
+function hasShownEnough(pages: Page[], before: ReadonlyMap<string, Tally>): boolean {
+  const asked = pages.filter(({ canary }) => countErrors([canary]).requests + canary.late > 0);
+  const regular = [...before].filter(
+    ([, it]) => countErrors([it]).requests >= REGULAR_PAGE_REQUESTS,
+  );
+  const responses = pages.filter(({ name }) => name !== TRUNCATED).map(({ canary }) => canary);
+  return (
+    countErrors(responses).requests >= ENOUGH_RESPONSES &&
+    regular.every(([name]) => asked.some((page) => page.name === name))
+  );
+}
 
 /** @param rounds number of those that are over */
-export function judgeCanary(pages: Page[], rounds: number): "fail" | "pass" | "continue" {
+export function judgeCanary(
+  pages: Page[],
+  before: ReadonlyMap<string, Tally>,
+  rounds: number,
+): "fail" | "pass" | "continue" {
   if (listWorsePages(pages).length > 0) return "fail";
   if (rounds >= ROUNDS) return "pass";
-  // Without a control group, hanging requests lead only to a warning. One more round shows whether there are any.
-  const mayHang = rounds === 1 && !hasControl(pages) && pages.some(({ canary }) => canary.late > 0);
-  return rounds === 0 || mayHang || isSuspicious(pages) ? "continue" : "pass";
+  if (rounds < (hasShownEnough(pages, before) ? 1 : USUAL_ROUNDS)) return "continue";
+  // Without a control group, hanging requests lead only to a warning. It takes some rounds to see whether there are any.
+  const mayHang =
+    rounds < HANG_ROUNDS &&
+    !hasControl(pages) &&
+    pages.some(({ canary }) => canary.late + canary.hanging > 0);
+  return mayHang || isSuspicious(pages) ? "continue" : "pass";
 }
 
 /** Whether clearly more requests fail than before, although nothing shows that the current version would do better. */
