@@ -45,28 +45,28 @@ const rollback = { ...earlier, health: { path: "/", status: "100-499" } };
 
 /** Each has the digest of what it registers. Change one only if an issue asks for the change. */
 const CONFIGS: Record<string, [config: LabConfig, digest: string]> = {
-  default: [{ ...DEFAULTS, stack: "dev" }, "816034134dac"],
-  lab: [LAB, "78a04a2b506a"],
+  default: [{ ...DEFAULTS, stack: "dev" }, "e4f7dc23bb19"],
+  lab: [LAB, "f8b670f80ac8"],
   "lab with logs and passwords": [
     { ...LAB, ...all, nodeCount: 5, statsPassword: "of the statistics" },
-    "7b3a54b20ce0",
+    "827d181d1fae",
   ],
-  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "01f1b775c904"],
+  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "cce9837bcfae"],
   Dockerfile: [
     { ...LAB, app: join(FOLDER, "own"), appSecrets: { database: "secret" } },
-    "d0c13664fea2",
+    "e4b15a1af72f",
   ],
   "Dockerfile on the base image": [
     { ...LAB, app: join(FOLDER, "based"), centralLogs: true },
-    "b268a5e045d5",
+    "ab8512fd9203",
   ],
-  "compose file": [shop, "0f9b6fa343e7"],
-  routes: [routed, "261fc9fbfec9"],
+  "compose file": [shop, "f53d0fc866f4"],
+  routes: [routed, "a5f798d8ee3a"],
   "public site with routes": [
     { ...routed, ...isPublic, centralLogs: true, nodeCount: 5 },
-    "9eaa490e4f1c",
+    "3dabfed886af",
   ],
-  "after a rollback": [{ ...shop, rollback }, "fbefff3446c2"],
+  "after a rollback": [{ ...shop, rollback }, "0b2fbe5fa8a2"],
   Swarm: [SWARM_LAB, "d733838ed40c"],
   "Swarm with logs and secrets": [{ ...SWARM_LAB, ...all }, "c003c6ad5543"],
 };

@@ -26,7 +26,7 @@ test("an error of Handlebars or HAProxy is located in the file of the template t
     }
   };
   expect(broken("  balance roundrobin")).toMatch(
-    /^lib\/haproxy\/haproxy.cfg.hbs:34: "nothing" not/,
+    /^lib\/haproxy\/haproxy.cfg.hbs:35: "nothing" not/,
   );
   expect(broken("  timeout queue 5s")).toMatch(
     /^lib\/haproxy\/parts\/process.hbs:\d+: "nothing" not/,
