@@ -1,4 +1,4 @@
-/** How often the canary check fails, with simulated visitors. docs/updates.md has the results of `LONG`. */
+/** How often the canary check fails, with simulated visitors. docs/updates.md has the rates for the number of updates of `LONG`. */
 import { BAD, GOOD, simulate, type Load, type Scenario } from "../support/canarySimulation";
 import { LONG } from "../support/long";
 
