@@ -114,5 +114,5 @@ export function explainWayBack(node: string): string {
   const commands = suffix
     ? `npx pulumi config rm --path routes${suffix} && npx pulumi up`
     : "npx scaling-lab clean && docker compose up -d";
-  return `to return to Docker Compose later: ${commands}`;
+  return `to return to Docker Compose: ${commands}`;
 }

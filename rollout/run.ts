@@ -11,7 +11,7 @@ import {
   type Phase,
   type PulumiPhase,
 } from "./machine";
-import { PHASES } from "./phases";
+import { explainWayBack, PHASES } from "./phases";
 import { CanaryFailure, namesOf, type Rollout, type Tools } from "./rollout";
 
 /** Returns tools whose waits end when the signal aborts. */
@@ -25,6 +25,9 @@ interface Failure {
   error: Error;
   isInterruption: boolean;
 }
+
+/** Begins the line of an error that says which version serves where. */
+export const ROLLOUT_STOPPED = "The rollout stopped in the phase";
 
 const UNCANCELLABLE = new AbortController().signal;
 
@@ -81,7 +84,7 @@ const resumeAfter =
 
 /** Says which version serves where. It asks the balancer and the engine, because a recovery can fail too. */
 async function reportVersions(rollout: Rollout, { phase }: Failure, tools: Tools): Promise<string> {
-  const stopped = `The rollout stopped in the phase "${phase}".`;
+  const stopped = `${ROLLOUT_STOPPED} "${phase}".`;
   try {
     const nodes = await groupByVersion(rollout, tools);
     const originals = await tools.originals.listRunning(rollout.originals ?? []);
@@ -112,7 +115,9 @@ async function groupByVersion({ ids, spares, stage }: Rollout, { containers, tra
 
 function advise({ arriving, leaving, stage }: Rollout, failure: Failure): string[] {
   const { error, isInterruption, phase } = failure;
-  if (stage === "migration") return [];
+  if (stage === "migration") {
+    return [`The nodes stay for the next attempt; ${explainWayBack(arriving[0].name)}`];
+  }
   if (!isFirstStage(stage)) {
     const replaced = namesOf(arriving).join(", ");
     return replaced ? [`${replaced} already got the new version. To continue: npx pulumi up`] : [];

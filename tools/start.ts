@@ -14,6 +14,7 @@ import { readPulumi, runPulumi } from "./stack/runPulumi";
 import { setUp } from "./setup";
 import { isLabProject } from "./init/files";
 import { suffixOf } from "../lib/settings/nodeName";
+import { ROLLOUT_STOPPED } from "../rollout/run";
 import { FIRST_STACK, isPackage, project } from "./setup/places";
 import { command, PROGRAM, STACK, type Values } from "./cli/command";
 import { update } from "./stack/update";
@@ -94,7 +95,9 @@ const explain = (stack: string) => async (error: Error) => {
           "Fix the error, then run",
         ];
   const state = names ? `These nodes still serve: ${names}.` : "No node serves.";
-  throw new Error(`${what}\n\n${state} ${way}: ${PROGRAM} start`, { cause: error });
+  // A failed rollout says itself what serves, which can also be a container of Docker Compose.
+  const known = error.message.includes(ROLLOUT_STOPPED) ? "" : `${state} `;
+  throw new Error(`${what}\n\n${known}${way}: ${PROGRAM} start`, { cause: error });
 };
 
 export default command({

@@ -20,7 +20,7 @@ const COUNT_EVERY_MS = 1000;
 /** Time in which HAProxy closes connections, ms. */
 const CLOSED_WITHIN_MS = 5000;
 export const ONLY_HTTP2 =
-  "the application speaks only HTTP/2, as a gRPC server does, but the balancer speaks HTTP/1.1 with the nodes";
+  "the application speaks only HTTP/2, as a gRPC server does, but the balancer speaks HTTP/1.1 with the nodes; gRPC-Web works";
 const NOT_APPLIED = "not in haproxy.cfg, because it is not in the cluster";
 
 /** Gets a line for people, and the names of the nodes that do not serve yet or still have open connections. */
