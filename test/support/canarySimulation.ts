@@ -99,7 +99,8 @@ function visit(scenario: Scenario, { fraction, perSecond }: Load, random: () => 
       ),
     );
   }
-  const [isMoved, since] = [random() < fraction, SECONDS - 3600 * random()];
+  const isMoved = random() < fraction;
+  const since = SECONDS - 3600 * random();
   for (
     let turn = Math.ceil(Math.max(since, -BEFORE_S));
     scenario.client && turn < SECONDS;

@@ -8,6 +8,7 @@ import {
   judgeCanary,
   NO_REQUESTS,
   ROUNDS,
+  totalErrors,
   TRUNCATED,
   type Page,
   type Tally,
@@ -137,7 +138,7 @@ async function compare(
       // A node that has been down gets the whole time.
       if (verdict === "pass" && (down === 0 || ends.size >= ROUNDS)) return reportPass(pages);
 
-      const isUnused = countErrors(pages.map((it) => it.canary)).requests === 0;
+      const isUnused = totalErrors(pages, "canary").requests === 0;
       if (isUnused && !isWide && Date.now() - began > WIDEN_AFTER_MS) {
         isWide = true;
         await route(isWide);
@@ -162,7 +163,7 @@ function tallyTruncated(check: CanaryCheck, pages: Page[], start: Worker, now: W
     return { ...NO_REQUESTS, ok: requests - broken, broken };
   };
   const during = (names: string[], side: "canary" | "current") => {
-    const { requests, failed } = countErrors(pages.map((page) => page[side]));
+    const { requests, failed } = totalErrors(pages, side);
     return tally(requests, total(now, names, "aborts") - total(start, names, "aborts") - failed);
   };
   const { canaries, current } = check;

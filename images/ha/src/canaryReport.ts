@@ -5,6 +5,7 @@ import {
   countErrors,
   hasUnexplainedErrors,
   listWorsePages,
+  totalErrors,
   TRUNCATED,
   type Page,
   type Tally,
@@ -31,15 +32,15 @@ export const reportWorse = (pages: Page[]) =>
 
 export function reportPass(all: Page[]): CanaryResult {
   const pages = all.filter(({ name }) => name !== TRUNCATED);
-  const count = (side: "canary" | "current" | "before") => countErrors(pages.map((it) => it[side]));
-  const [canary, current] = [count("canary"), count("current")];
+  const canary = totalErrors(pages, "canary");
+  const current = totalErrors(pages, "current");
   if (canary.requests === 0) {
     return { notes: ["canary check: the new version got no requests"], warnings: [] };
   }
   const rate = `${percent(canary)} of ${canary.requests} requests to the new version failed`;
   if (hasUnexplainedErrors(pages)) {
     const warning =
-      `${rate}, and ${percent(count("before"))} before the update. The previous version got too few requests to tell ` +
+      `${rate}, and ${percent(totalErrors(pages, "before"))} before the update. The previous version got too few requests to tell ` +
       "whether the cause is the release or, for example, a database. If it is the release, run: npx scaling-lab rollback";
     return { notes: [], warnings: [warning] };
   }

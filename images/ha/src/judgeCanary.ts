@@ -51,8 +51,12 @@ const countBy =
 export const countErrors = countBy((it) => it.serverErrors + it.broken + it.hanging);
 const countClientErrors = countBy((it) => it.clientErrors);
 
+/** The errors of all these pages on one version, or before the check. */
+export const totalErrors = (pages: Page[], side: "canary" | "current" | "before") =>
+  countErrors(pages.map((page) => page[side]));
+
 /** A page's failures of one kind on the new version, and what they are measured against. */
-export interface Comparison {
+interface Comparison {
   page: Page;
   canary: Count;
   control: Count;
@@ -97,7 +101,8 @@ const sectionOf = ({ page }: Comparison) => page.name.split("/")[1];
 function listShared(all: Comparison[]): Comparison[] {
   const sections = (side: "canary" | "control") =>
     new Set(all.filter((it) => it[side].requests > 0).map(sectionOf));
-  const [ofCanary, ofControl] = [sections("canary"), sections("control")];
+  const ofCanary = sections("canary");
+  const ofControl = sections("control");
   return all
     .filter((it) => ofCanary.has(sectionOf(it)) && ofControl.has(sectionOf(it)))
     .map((it) => {
@@ -128,7 +133,7 @@ export function listWorsePages(pages: Page[]): Page[] {
   return [...new Set(worse.map(({ page }) => page))];
 }
 
-const hasControl = (pages: Page[]) => countErrors(pages.map((it) => it.current)).requests > 0;
+const hasControl = (pages: Page[]) => totalErrors(pages, "current").requests > 0;
 
 /** Whether more requests could still show that the new version is worse. If not, the canary check can end early. */
 function isSuspicious(pages: Page[]): boolean {
@@ -169,9 +174,9 @@ function hasShownEnough(pages: Page[], before: ReadonlyMap<string, Tally>): bool
   const regular = [...before].filter(
     ([, it]) => countErrors([it]).requests >= REGULAR_PAGE_REQUESTS,
   );
-  const responses = pages.filter(({ name }) => name !== TRUNCATED).map(({ canary }) => canary);
+  const responses = pages.filter(({ name }) => name !== TRUNCATED);
   return (
-    countErrors(responses).requests >= ENOUGH_RESPONSES &&
+    totalErrors(responses, "canary").requests >= ENOUGH_RESPONSES &&
     regular.every(([name]) => asked.some((page) => page.name === name))
   );
 }
@@ -195,11 +200,9 @@ export function judgeCanary(
 
 /** Whether clearly more requests fail than before, although nothing shows that the current version would do better. */
 export function hasUnexplainedErrors(pages: Page[]): boolean {
-  const compared = compareErrors(pages);
-  const before = countErrors(compared.map(({ page }) => page.before));
-  const [canary, control] = [
-    sum(compared.map((it) => it.canary)),
-    sum(compared.map((it) => it.control)),
-  ];
+  const compared = compareErrors(pages).map(({ page }) => page);
+  const before = totalErrors(compared, "before");
+  const canary = totalErrors(compared, "canary");
+  const control = totalErrors(compared, "current");
   return isWorse(canary, before) && rateOf(canary) > 2 * rateOf(control);
 }

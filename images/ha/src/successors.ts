@@ -5,7 +5,7 @@ import { sendCommands } from "./servers";
 /** haproxy.cfg draws one of this many numbers for a request without a sticky cookie. */
 const SLOTS = 100;
 /** haproxy.cfg puts each client with a sticky cookie into one of these halves. */
-export const HALVES = [0, 1];
+const HALVES = [0, 1];
 
 /** Sends the sticky clients of one node to another. */
 export interface Move {
@@ -52,7 +52,8 @@ export class Successors {
 
 /** @param suffix end of the nodes' names; see nodeName.ts */
 async function writeMaps(suffix: string, { moves, sample }: Routing): Promise<void> {
-  const [successors, cookies] = [`virt@successors${suffix}`, `virt@cookies${suffix}`];
+  const successors = `virt@successors${suffix}`;
+  const cookies = `virt@cookies${suffix}`;
   const slots = Array.from({ length: Math.round(SLOTS * (sample?.fraction ?? 0)) }, (_, slot) => {
     const { nodes } = sample!;
     return `add map ${successors} ${slot} ${nodes[slot % nodes.length]}`;
