@@ -35,6 +35,8 @@ export async function runCompose(
       COMPOSE_IGNORE_ORPHANS: "true",
       // Compose refuses both together, and would take the user's value from `.env`.
       COMPOSE_REMOVE_ORPHANS: "false",
+      // An attestation contains the time of the build, and the containerd image store makes it part of the image's id.
+      BUILDX_NO_DEFAULT_ATTESTATIONS: "1",
     },
     input: model && printModel(model),
     ...options,
