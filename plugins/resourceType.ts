@@ -49,8 +49,18 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
    * @throws if an input is not valid
    */
   check?(news: Inputs, olds: Inputs | undefined, name?: string): Inputs | Promise<Inputs>;
-  /** Finds what an update has to change. Pulumi does not show properties that begin with two underscores. */
-  diff?(olds: Inputs, news: Inputs, id?: string): Changes | Promise<Changes>;
+  /**
+   * Finds what an update has to change. Pulumi does not show properties that begin with two underscores.
+   *
+   * @param olds the last inputs
+   * @param outputs of the last update; the state of an earlier version can lack some
+   */
+  diff?(
+    olds: Inputs,
+    news: Inputs,
+    id?: string,
+    outputs?: Partial<Outputs>,
+  ): Changes | Promise<Changes>;
   /**
    * Begins each update, also in a preview.
    *
