@@ -34,11 +34,12 @@ test("the official Pulumi CLI is downloaded, and if this fails, the error has th
 });
 
 test.each([
-  ["2.20.3", "undefined"],
-  ["2.26.1", "buildx 0.13.1, compose 2.26.1"],
-])("with Docker Compose %s, the set-up finds %s", (compose, found) => {
+  ["v2.20.3", "v0.13.1", "undefined"],
+  ["2.26.1-4", "0.13.1+ds1", "buildx 0.13.1, compose 2.26.1"],
+  ["dev", "v0.0.0+unknown", "buildx of unknown version, compose of unknown version"],
+])("with Docker Compose %s and buildx %s, the set-up finds %s", (compose, buildx, found) => {
   const folder = mkdtempSync(join(tmpdir(), "set-up-"));
-  const answer = `case $1 in compose) echo "Docker Compose version v${compose}";; *) echo v0.13.1;; esac`;
+  const answer = `case $1 in compose) echo "Docker Compose version ${compose}";; *) echo ${buildx};; esac`;
   writeFileSync(join(folder, "docker"), `#!/bin/sh\n${answer}\n`, { mode: 0o755 });
   const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
   const script =

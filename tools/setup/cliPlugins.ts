@@ -1,35 +1,40 @@
-import { spawnSync } from "node:child_process";
 import { mkdirSync, renameSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { isTooOld } from "../../lib/compose/version";
+import { isOlder, isTooOld, readVersion } from "../../lib/compose/version";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { run } from "./programs";
 import type { Step } from "./step";
 
 /** The folder in which Docker's CLI looks for the plugins of this user. */
 const folder = join(process.env.DOCKER_CONFIG || join(homedir(), ".docker"), "cli-plugins");
-const NAMES = ["buildx", "compose"];
 
-/** @returns undefined also for a version that is too old */
-function readVersion(name: string): string | undefined {
-  const { status, stdout } = spawnSync("docker", [name, "version"], { encoding: "utf8" });
-  const version = status === 0 ? /\d+(\.\d+)+/.exec(stdout)?.[0] : undefined;
-  return version && name === "compose" && isTooOld(version) ? undefined : version;
+type Plugin = "buildx" | "compose";
+
+/** The first version of Docker Compose that refuses to build with a buildx before 0.17, such as Debian's. */
+const NEEDS_NEWER_BUILDX = "5";
+
+/** @returns the version of each plugin, and those that are missing or too old */
+async function findPlugins() {
+  const [buildx, compose] = await Promise.all([readVersion("buildx"), readVersion("compose")]);
+  const missing: Plugin[] = [];
+  if (!buildx) missing.push("buildx");
+  if (isTooOld(compose)) missing.push("compose");
+  return { buildx, compose, missing };
 }
 
 /** Docker's CLI builds images and runs compose files with them. Many installations of Docker lack them. */
 export const cliPlugins: Step = {
   name: "Docker plugins",
   async check() {
-    const versions = NAMES.map(readVersion);
-    if (versions.includes(undefined)) return undefined;
-    return NAMES.map((name, i) => `${name} ${versions[i]}`).join(", ");
+    const { buildx, compose, missing } = await findPlugins();
+    return missing.length > 0 ? undefined : `buildx ${buildx}, compose ${compose}`;
   },
   async ways() {
-    // Docker Compose 5 refuses to build with a version of buildx before 0.17, such as Debian's.
-    if (parseInt(readVersion("compose") ?? "0") >= 5) return [];
-    return [{ does: "take them from Debian's packages", run: takeFromDebian }];
+    const { compose, missing } = await findPlugins();
+    if (!isOlder(compose, NEEDS_NEWER_BUILDX)) return [];
+    const does = `copy ${missing.join(" and ")} from Debian's packages into ${folder}`;
+    return [{ does, run: () => takeFromDebian(missing) }];
   },
   help:
     "install the newest versions of the plugins buildx (https://docs.docker.com/go/buildx/) and compose " +
@@ -40,8 +45,8 @@ export const cliPlugins: Step = {
  * Installs the packages in a container of the base image, because older versions of Debian do not have them, and copies
  * the programs. Each moves into its place as a whole, so an interruption leaves no incomplete one.
  */
-async function takeFromDebian(): Promise<void> {
-  const files = NAMES.filter((name) => !readVersion(name)).map((name) => `docker-${name}`);
+async function takeFromDebian(plugins: Plugin[]): Promise<void> {
+  const files = plugins.map((name) => `docker-${name}`);
   const container = `docker-plugins-${process.pid}`;
   const script = `apt-get update && apt-get install -y --no-install-recommends ${files.join(" ")}`;
   mkdirSync(folder, { recursive: true });
