@@ -1,5 +1,6 @@
 import { buildImage } from "../../lib/engine/build";
 import { connectDocker, orGone } from "../../lib/engine/connect";
+import { runDocker } from "../../lib/engine/dockerCli";
 import { IMAGE_LABEL } from "../../lib/engine/labels";
 import { isPretended } from "../../lib/engine/pretend";
 import { KEY_SECRET } from "../../lib/plan/containerSettings";
@@ -32,10 +33,12 @@ export const gossipImage: ResourceType<GossipImageInputs, { repoDigest: string }
 
   async apply({ name, image, __build, __labId, __gossipKey }, { signal }) {
     const { context, dockerfile, platform, args } = __build;
+    // With the containerd image store, a build deletes the image whose name it takes, and the nodes need that one. A tag does not.
+    const temporaryName = `${name}.gossip`;
     const repoDigest = await buildImage(
       { folder: context, dockerfile },
       {
-        name,
+        name: temporaryName,
         platform,
         signal,
         // BuildKit's cache ignores secrets, so no build without the key may have this value.
@@ -44,6 +47,8 @@ export const gossipImage: ResourceType<GossipImageInputs, { repoDigest: string }
         labels: { [IMAGE_LABEL]: image },
       },
     );
+    await runDocker(["tag", temporaryName, name]);
+    await runDocker(["rmi", temporaryName]);
     return { repoDigest };
   },
 
