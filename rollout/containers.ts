@@ -6,7 +6,7 @@ import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../lib/engine/labels";
 import { endContainer } from "../lib/engine/remove";
 import { suffixOf } from "../lib/settings/nodeName";
 import { container, create } from "../plugins/docker/container";
-import { createNext, startNode, type ComposeNode } from "../plugins/lab/composeNode";
+import { startNode, type ComposeNode } from "../plugins/lab/composeNode";
 import { markTried } from "../plugins/present";
 import type { Context } from "../plugins/resourceType";
 import { containerNameOf, type Spares, type Step } from "./inputs";
@@ -83,7 +83,7 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
 async function start(described: object, context: Context, version?: string): Promise<string> {
   const args = described as Unwrap<ContainerArgs> | ComposeNode;
   if ("service" in args) {
-    return version ? createNext(markTried(args, version), context) : startNode(args, context);
+    return startNode(version ? markTried(args, version) : args, context);
   }
   const inputs = await container.check!(args, undefined);
   return (await create(inputs, context.signal)).id;

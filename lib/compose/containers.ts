@@ -1,6 +1,8 @@
 /** Recognizes the containers of a Compose project by Compose's labels. */
 import type Docker from "dockerode";
-import { COMPOSE_LABEL } from "./nodeModel";
+import { nameOf } from "../engine/containerName";
+import { PREVIOUS } from "../engine/labels";
+import { COMPOSE_LABEL, nodesOf } from "./nodeModel";
 
 const SERVICE_LABEL = "com.docker.compose.service";
 const ONE_OFF_LABEL = "com.docker.compose.oneoff";
@@ -26,3 +28,30 @@ export const serviceOf = (
   Labels[COMPOSE_LABEL] === project && Labels[ONE_OFF_LABEL] !== "True"
     ? Labels[SERVICE_LABEL]
     : undefined;
+
+/** The second project for nodes; see {@link chooseProject}. */
+const alternateOf = (nodesProject: string) => `${nodesProject}-alternate`;
+
+/** Name of the node or relay that runs in a container. @param project the user's project */
+export const nodeOf = (container: Pick<Docker.ContainerInfo, "Labels">, project: string) =>
+  serviceOf(container, nodesOf(project)) ?? serviceOf(container, alternateOf(nodesOf(project)));
+
+/**
+ * Chooses the project in which Compose starts a node. Compose starts or replaces all containers of a service, so a node that
+ * takes the place of a parked container has to be in another project than that one. A container that still has the node's
+ * name can only be replaced in its own project.
+ *
+ * @param name of the node's container
+ */
+export function chooseProject(
+  nodesProject: string,
+  name: string,
+  containers: Pick<Docker.ContainerInfo, "Id" | "Names" | "Labels">[],
+): string {
+  const findProject = (wanted: string) =>
+    containers.find((container) => nameOf(container) === wanted)?.Labels[COMPOSE_LABEL];
+  const alternate = alternateOf(nodesProject);
+  const isAlternate =
+    findProject(name) === alternate || findProject(name + PREVIOUS) === nodesProject;
+  return isAlternate ? alternate : nodesProject;
+}

@@ -6,9 +6,9 @@ import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker } from "../engine/connect";
 import { PROJECT_LABEL } from "../engine/labels";
-import { serviceOf } from "./containers";
+import { nodeOf, serviceOf } from "./containers";
 import type { ComposeModel, Service, Volume } from "./model";
-import { COMPOSE_LABEL, nodesOf, toExternal } from "./nodeModel";
+import { COMPOSE_LABEL, toExternal } from "./nodeModel";
 import { runCompose } from "./run";
 import { isScratch } from "./sharedData";
 import { listContainers } from "./stopped";
@@ -49,7 +49,7 @@ export async function listData(project: string): Promise<string[]> {
 export async function findBoth(project: string, service: string, node: string) {
   const [nodes, own] = await Promise.all([listNodes(project), listContainers(project)]);
   return [
-    nodes.find((it) => serviceOf(it, nodesOf(project)) === node),
+    nodes.find((it) => nodeOf(it, project) === node),
     own.findLast((it) => serviceOf(it, project) === service),
   ];
 }
