@@ -1,39 +1,54 @@
 /** A headless browser for screenshots: an installed one, or Debian's chromium. */
+import { homedir } from "node:os";
+import { join } from "node:path";
 import { chromium, type Browser } from "playwright-core";
+import { findSystem } from "../lib/engine/system";
 import { asRoot, findOnPath, installPackages } from "../tools/setup/programs";
 import type { Step } from "../tools/setup/step";
 
-const PROGRAMS = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
+/** Chrome comes first: on Ubuntu, AppArmor allows its sandbox, but not that of every Chromium. */
+const PROGRAMS = ["google-chrome", "google-chrome-stable", "chromium", "chromium-browser"];
 
-const findBrowser = () =>
-  PROGRAMS.map((name) => findOnPath(name)).find((path) => path !== undefined);
+/** The browsers of macOS are not on the PATH. */
+const APPLICATIONS = ["Google Chrome", "Chromium", "Microsoft Edge"].flatMap((name) =>
+  ["/", homedir()].map((root) => join(root, `Applications/${name}.app/Contents/MacOS/${name}`)),
+);
+
+const listBrowsers = () => [...PROGRAMS, ...APPLICATIONS].flatMap((name) => findOnPath(name) ?? []);
 
 /** Installs a browser if there is none. */
 export const browserStep: Step = {
   name: "Browser",
-  check: async () => findBrowser(),
+  check: async () => listBrowsers().at(0),
   async ways() {
     if (!findOnPath("apt-get") || asRoot([]) === undefined) return [];
     const does = "install Debian's package chromium, because screenshots need a browser";
     return [{ does, run: () => installPackages("chromium") }];
   },
   help:
-    `none of ${PROGRAMS.join(", ")} is on PATH; ` +
-    "install one, on Debian with: apt-get install chromium",
+    findSystem() === "macOS"
+      ? "install Google Chrome (https://www.google.com/chrome/), then run the same command again"
+      : `none of ${PROGRAMS.join(", ")} is on PATH; install one, on Debian with: apt-get install chromium`,
 };
 
 /**
- * Starts a browser without a window.
+ * Starts a browser without a window: the first of the installed ones that starts.
  *
- * @throws if there is none, or if it does not start
+ * @throws if there is none, or with the reason of each
  */
-export function openBrowser(): Promise<Browser> {
-  const executablePath = findBrowser();
-  if (executablePath === undefined) throw new Error(`${browserStep.name}: ${browserStep.help}`);
+export async function openBrowser(): Promise<Browser> {
   // Chromium refuses to run as root with its sandbox. The command itself handles signals.
   const isRoot = process.getuid?.() === 0;
   const signals = { handleSIGINT: false, handleSIGTERM: false, handleSIGHUP: false };
-  return chromium.launch({ executablePath, chromiumSandbox: !isRoot, ...signals });
+  const failures: string[] = [];
+  for (const executablePath of listBrowsers()) {
+    try {
+      return await chromium.launch({ executablePath, chromiumSandbox: !isRoot, ...signals });
+    } catch (error) {
+      failures.push(`${executablePath} did not start: ${(error as Error).message}`);
+    }
+  }
+  throw new Error(`${browserStep.name}: ${failures.join("\n") || browserStep.help}`);
 }
 
 /** A screenshot of HAProxy's whole stats page as a PNG. */

@@ -33,22 +33,6 @@ test("the official Pulumi CLI is downloaded, and if this fails, the error has th
   rmSync(folder, { recursive: true });
 });
 
-test.each([
-  ["v2.20.3", "v0.13.1", "undefined"],
-  ["2.26.1-4", "0.13.1+ds1", "buildx 0.13.1, compose 2.26.1"],
-  ["dev", "v0.0.0+unknown", "buildx of unknown version, compose of unknown version"],
-])("with Docker Compose %s and buildx %s, the set-up finds %s", (compose, buildx, found) => {
-  const folder = mkdtempSync(join(tmpdir(), "set-up-"));
-  const answer = `case $1 in compose) echo "Docker Compose version ${compose}";; *) echo ${buildx};; esac`;
-  writeFileSync(join(folder, "docker"), `#!/bin/sh\n${answer}\n`, { mode: 0o755 });
-  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
-  const script =
-    'require("./tools/setup/cliPlugins").cliPlugins.check().then((it) => console.log("%s", it))';
-  const args = ["--require", "./typescript.cjs", "--eval", script];
-  expect(spawnSync(process.execPath, args, { env, encoding: "utf8" }).stdout).toBe(`${found}\n`);
-  rmSync(folder, { recursive: true });
-});
-
 describe("a step", () => {
   /** A step that is complete when one of its ways has called `set`. */
   function makeStep(ways: (set: (value: string) => void) => Way[], found?: string) {

@@ -81,6 +81,20 @@ test("an old version of Node.js is refused", () => {
   expect(status).toBe(1);
 });
 
+test("Node.js for Windows is refused, and the message names WSL", () => {
+  const platform = "Object.defineProperty(process, 'platform', { value: 'win32' })";
+  const NODE_OPTIONS = `--import=data:text/javascript,${encodeURIComponent(platform)}`;
+  const { status, installs, stderr } = run(100, undefined, { NODE_OPTIONS });
+  expect({ status, installs }).toEqual({ status: 1, installs: false });
+  expect(stderr).toMatch(/^This is Node.js for Windows, .* WSL 2/);
+});
+
+test("without npm, the message says so", () => {
+  const { status, stderr } = run(100, undefined, { PATH: join(checkout, "tools") });
+  expect(status).toBe(1);
+  expect(stderr).toContain("npm cannot be started (ENOENT). Install it");
+});
+
 test("a failed installation ends the command", () => {
   expect(run(100, undefined, { NPM_EXIT: "3" })).toMatchObject({ status: 1, installs: true });
 });

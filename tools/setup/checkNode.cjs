@@ -2,6 +2,15 @@
 const process = require("node:process");
 const { styleText } = require("node:util");
 
+// The plugins and the launcher are shell scripts. In WSL, the PATH also has the programs of Windows.
+if (process.platform === "win32") {
+  process.stderr.write(
+    "This is Node.js for Windows, but scaling-lab runs in WSL 2 (https://learn.microsoft.com/windows/wsl/install). " +
+      "Install Node.js for Linux there, and run the same command in its terminal.\n",
+  );
+  process.exit(1);
+}
+
 const [major, minor] = process.versions.node.split(".").map(Number);
 // Node.js 21 got this function in 21.7.
 if (major < 20 || (major === 20 && minor < 19) || !styleText) {

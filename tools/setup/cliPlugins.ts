@@ -1,68 +1,123 @@
-import { mkdirSync, renameSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { lstatSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { isOlder, isTooOld, readVersion } from "../../lib/compose/version";
+import { isOlder, isTooOld, parseVersion, readVersion } from "../../lib/compose/version";
 import { BASE_IMAGE } from "../../lib/engine/image";
+import { findSystem, type System } from "../../lib/engine/system";
 import { run } from "./programs";
 import type { Step } from "./step";
 
-/** The folder in which Docker's CLI looks for the plugins of this user. */
+/** The folder in which Docker's CLI looks for the plugins of this user. They shadow those of the system. */
 const folder = join(process.env.DOCKER_CONFIG || join(homedir(), ".docker"), "cli-plugins");
 
-type Plugin = "buildx" | "compose";
+const PLUGINS = ["buildx", "compose"] as const;
+type Plugin = (typeof PLUGINS)[number];
+
+const fileOf = (plugin: Plugin) => join(folder, `docker-${plugin}`);
 
 /** The first version of Docker Compose that refuses to build with a buildx before 0.17, such as Debian's. */
-const NEEDS_NEWER_BUILDX = "5";
+const NEEDS_NEWER_BUILDX = "2.40.2";
 
-/** @returns the version of each plugin, and those that are missing or too old */
-async function findPlugins() {
-  const [buildx, compose] = await Promise.all([readVersion("buildx"), readVersion("compose")]);
-  const missing: Plugin[] = [];
-  if (!buildx) missing.push("buildx");
-  if (isTooOld(compose)) missing.push("compose");
-  return { buildx, compose, missing };
-}
+const ON_LINUX =
+  "install the newest versions of the plugins buildx (https://docs.docker.com/go/buildx/) and compose " +
+  "(https://docs.docker.com/compose/install/linux/), " +
+  "on Ubuntu with `sudo apt-get install docker-buildx docker-compose-v2`";
+
+const HELP: Record<System, string> = {
+  Linux: ON_LINUX,
+  WSL: `update Docker Desktop, which includes buildx and compose; without Docker Desktop, ${ON_LINUX}`,
+  macOS:
+    "update Docker Desktop or OrbStack, which include buildx and compose; with Homebrew's docker, run " +
+    "`brew install docker-buildx docker-compose`, and set cliPluginsExtraDirs as `brew info docker-compose` says",
+};
 
 /** Docker's CLI builds images and runs compose files with them. Many installations of Docker lack them. */
 export const cliPlugins: Step = {
   name: "Docker plugins",
   async check() {
-    const { buildx, compose, missing } = await findPlugins();
-    return missing.length > 0 ? undefined : `buildx ${buildx}, compose ${compose}`;
+    const { versions, missing } = await findPlugins();
+    if (missing.length > 0) return undefined;
+    const found = PLUGINS.map((plugin) => `${plugin} ${versions[plugin]}`).join(", ");
+    return [found, ...describeShadowed(versions)].join("\n  ");
   },
   async ways() {
-    const { compose, missing } = await findPlugins();
-    if (!isOlder(compose, NEEDS_NEWER_BUILDX)) return [];
+    const { versions, missing } = await findPlugins();
+    const shadowed = describeShadowed(versions);
+    if (shadowed.length > 0) throw new Error(`${cliPlugins.name}: ${shadowed.join("\n  ")}`);
+    if (!isOlder(versions.compose, NEEDS_NEWER_BUILDX) || !canRunDebianPrograms()) return [];
     const does = `copy ${missing.join(" and ")} from Debian's packages into ${folder}`;
     return [{ does, run: () => takeFromDebian(missing) }];
   },
-  help:
-    "install the newest versions of the plugins buildx (https://docs.docker.com/go/buildx/) and compose " +
-    "(https://docs.docker.com/compose/install/linux/), then run the same command again",
+  help: `${HELP[findSystem()]}, then run the same command again`,
 };
+
+/** @returns the version of each plugin, and the plugins that are missing or too old */
+async function findPlugins() {
+  const [buildx, compose] = await Promise.all(PLUGINS.map((plugin) => readVersion(plugin)));
+  const missing: Plugin[] = [];
+  if (!buildx) missing.push("buildx");
+  if (isTooOld(compose)) missing.push("compose");
+  return { versions: { buildx, compose }, missing };
+}
+
+/** A plugin as `docker info` lists it. */
+interface PluginInfo {
+  Path: string;
+  ShadowedPaths?: string[];
+}
+
+/** Names the copies in the user's folder that shadow a newer plugin, such as one that the system got after the set-up. */
+function describeShadowed(versions: Record<Plugin, string>): string[] {
+  // Docker Desktop keeps links to its plugins there.
+  const copies = PLUGINS.filter((plugin) =>
+    lstatSync(fileOf(plugin), { throwIfNoEntry: false })?.isFile(),
+  );
+  if (copies.length === 0) return [];
+  const format = "{{json .ClientInfo.Plugins}}";
+  const { stdout } = spawnSync("docker", ["info", "--format", format], { encoding: "utf8" });
+  const listed = stdout?.startsWith("[") ? (JSON.parse(stdout) as PluginInfo[]) : [];
+  return copies.flatMap((plugin) => {
+    const next = listed.find(({ Path }) => Path === fileOf(plugin))?.ShadowedPaths?.[0];
+    if (next === undefined) return [];
+    const { status, stdout } = spawnSync(next, ["version"], { encoding: "utf8" });
+    if (status !== 0 || !isOlder(versions[plugin], parseVersion(stdout))) return [];
+    return `${next} is newer than the ${plugin} that you use; to use it: rm ${fileOf(plugin)}`;
+  });
+}
+
+/** Docker's names for those of Node.js, if they differ. */
+const ARCHITECTURES: Record<string, string> = { x64: "amd64", ia32: "386", ppc64: "ppc64le" };
+
+/** Whether the programs of the base image fit this computer. The engine can run in a virtual machine, or on a server. */
+function canRunDebianPrograms(): boolean {
+  if (process.platform !== "linux") return false;
+  const inspect = ["image", "inspect", "--format", "{{.Architecture}}", BASE_IMAGE];
+  const { status, stdout } = spawnSync("docker", inspect, { encoding: "utf8" });
+  return status === 0 && stdout.trim() === (ARCHITECTURES[process.arch] ?? process.arch);
+}
 
 /**
  * Installs the packages in a container of the base image, because older versions of Debian do not have them, and copies
  * the programs. Each moves into its place as a whole, so an interruption leaves no incomplete one.
  */
 async function takeFromDebian(plugins: Plugin[]): Promise<void> {
-  const files = plugins.map((name) => `docker-${name}`);
+  const packages = plugins.map((plugin) => `docker-${plugin}`).join(" ");
   const container = `docker-plugins-${process.pid}`;
-  const script = `apt-get update && apt-get install -y --no-install-recommends ${files.join(" ")}`;
+  const script = `apt-get update && apt-get install -y --no-install-recommends ${packages}`;
+  const unfinished = join(folder, `.${container}`);
   mkdirSync(folder, { recursive: true });
   try {
     await run(["docker", "run", "--name", container, BASE_IMAGE, "sh", "-c", script]);
-    for (const file of files) {
-      const unfinished = join(folder, `.${container}`);
-      await run([
-        "docker",
-        "cp",
-        `${container}:/usr/libexec/docker/cli-plugins/${file}`,
-        unfinished,
-      ]);
-      renameSync(unfinished, join(folder, file));
+    for (const plugin of plugins) {
+      const source = `${container}:/usr/libexec/docker/cli-plugins/docker-${plugin}`;
+      await run(["docker", "cp", source, unfinished]);
+      // The program needs Debian's C library, or a newer one.
+      await run([unfinished, "version"]);
+      renameSync(unfinished, fileOf(plugin));
     }
   } finally {
+    rmSync(unfinished, { force: true });
     await run(["docker", "rm", "--force", container]).catch(() => undefined);
   }
 }

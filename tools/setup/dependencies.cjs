@@ -33,7 +33,10 @@ if (wanted && (!(installed?.mtimeMs >= wanted.mtimeMs) || (needsAll && !hasAll))
   process.stderr.write(`→ npm packages: ${command} (this takes 10 to 60 s)\n`);
   // No package needs its install script, and some scripts need a compiler.
   const options = ["ci", ...omitted, "--ignore-scripts", "--no-audit", "--no-fund"];
-  const { status } = spawnSync("npm", options, { cwd, stdio: ["inherit", 2, 2] });
+  const { error, status } = spawnSync("npm", options, { cwd, stdio: ["inherit", 2, 2] });
+  if (error) {
+    stop(`npm cannot be started (${error.code}). Install it, then run the same command again.`);
+  }
   if (status !== 0) {
     stop("npm ci failed. Read its message above, then run the same command again.");
   }

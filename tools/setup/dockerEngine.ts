@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connectDocker } from "../../lib/engine/connect";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
 import { poll } from "../../lib/engine/poll";
+import { findSystem, type System } from "../../lib/engine/system";
 import { asRoot, findOnPath, installPackages, runAsRoot } from "./programs";
 import { cache } from "./places";
 import type { Step } from "./step";
@@ -12,6 +13,17 @@ import type { Step } from "./step";
 const DEFAULT_ADDRESS = "unix:///var/run/docker.sock";
 const STARTS_WITHIN_MS = 60_000;
 const log = join(cache, "dockerd.log");
+
+const HELP: Record<System, string> = {
+  Linux:
+    "install and start Docker (https://docs.docker.com/engine/install/), then run the same command " +
+    `again; if the engine failed to start, the reason is in ${log}`,
+  macOS:
+    "start Docker Desktop (https://docs.docker.com/desktop/), OrbStack or Colima, then run the same command again",
+  WSL:
+    "start Docker Desktop in Windows, turn on its WSL integration for this distribution " +
+    "(https://docs.docker.com/desktop/features/wsl/), then run the same command again",
+};
 
 /** A Docker engine that answers. The set-up installs and starts one only at the default address. */
 export const dockerEngine: Step = {
@@ -30,14 +42,13 @@ export const dockerEngine: Step = {
       );
     }
     if (problem.includes("EACCES")) throw new Error(problem);
-    const canStart = asRoot([]) !== undefined && (findOnPath("dockerd") || findOnPath("apt-get"));
-    return canStart
-      ? [{ does: "install and start it, because no engine answers", run: start }]
-      : [];
+    if (asRoot([]) === undefined) return [];
+    if (findOnPath("dockerd")) return [{ does: "start it, because no engine answers", run: start }];
+    // In WSL, the socket is missing until Docker Desktop runs, and a second engine would conflict with that one.
+    if (findSystem() !== "Linux" || !findOnPath("apt-get")) return [];
+    return [{ does: "install and start it, because no engine answers", run: install }];
   },
-  help:
-    "install and start Docker (https://docs.docker.com/engine/install/), then run the same command " +
-    `again; if the engine failed to start, the reason is in ${log}`,
+  help: HELP[findSystem()],
 };
 
 /** @throws with the reason if no engine answers */
@@ -49,10 +60,14 @@ async function readVersion(): Promise<string> {
   return `${Version}, ${chooseEndpoint(process.env).address}`;
 }
 
-async function start(): Promise<void> {
+async function install(): Promise<void> {
   // Since Debian 13, the command `docker` is in a package of its own. apt ignores a pattern without a match.
   const packages = ["docker.io", "?exact-name(docker-cli)", "iptables", "ca-certificates"];
-  if (!findOnPath("dockerd")) await installPackages(...packages);
+  await installPackages(...packages);
+  await start();
+}
+
+async function start(): Promise<void> {
   // On a machine with systemd, the package has started the engine.
   if (existsSync("/run/systemd/system")) await runAsRoot(["systemctl", "start", "docker"]);
   else startDetached();
