@@ -1,5 +1,5 @@
-import { execFileSync } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
+import { buildFirewallImage, runIptables, signalProcess } from "../support/asRoot";
 import { configuratorLog } from "../support/balancer";
 import { LabCheckout } from "../support/checkout";
 import { addByHand, expectAgreement } from "../support/cluster";
@@ -27,13 +27,16 @@ afterAll(() => lab.remove());
 const agentAnswers = (name: string) =>
   eventually(async () => expect(await inContainer(lab, name, "serf", "members")).not.toBe(""));
 
-/** Waits until Docker has restarted a container whose first process had this pid. */
-const restartsByItself = (name: string, pid: number) =>
-  eventually(async () => {
+/** Kills process 1 of a container, as a crash does, and waits until Docker has restarted the container. */
+async function crash(name: string): Promise<void> {
+  const { Pid } = (await lab.container(name).inspect()).State;
+  await signalProcess(Pid, "KILL");
+  await eventually(async () => {
     const { State } = await lab.container(name).inspect();
     expect(State.Running).toBe(true);
-    expect(State.Pid).not.toBe(pid);
+    expect(State.Pid).not.toBe(Pid);
   });
+}
 
 const kill = (name: string) => lab.container(name).kill();
 const start = (name: string) => lab.container(name).start();
@@ -95,9 +98,7 @@ describe("any restart ends in the same membership, also for a node added by hand
   });
 
   test("process 1 of ha is killed, and Docker restarts the container", async () => {
-    const before = await lab.container("ha").inspect();
-    process.kill(before.State.Pid, "SIGKILL");
-    await restartsByItself("ha", before.State.Pid);
+    await crash("ha");
     await expectAll();
   });
 
@@ -134,18 +135,10 @@ test("add s3 and s4, stop both, add s5: all parts of the lab agree after each st
 });
 
 describe("a false alarm of gossip removes no node and loses no request", () => {
+  beforeAll(buildFirewallImage);
+
   const signal = (name: string, option: string) =>
     inContainer(lab, name, "s6-svc", option, "/etc/s6/serf");
-
-  /** The process id of a node's gossip agent on the host. */
-  async function findAgent(name: string): Promise<number> {
-    const { Titles, Processes } = (await lab.container(name).top()) as {
-      Titles: string[];
-      Processes: string[][];
-    };
-    const agent = Processes.find((process) => process.at(-1)!.startsWith("/usr/bin/serf agent"))!;
-    return Number(agent[Titles.indexOf("PID")]);
-  }
 
   /** The status of each member, according to the gossip agent of ha. */
   async function statuses(): Promise<string[]> {
@@ -164,17 +157,20 @@ describe("a false alarm of gossip removes no node and loses no request", () => {
 
   /** Blocks gossip between a container and an address while `work` runs. `0.0.0.0/0` means all. */
   async function withoutGossip(name: string, address: string, work: () => Promise<void>) {
-    const { State } = await lab.container(name).inspect();
-    const inNetwork = ["--target", String(State.Pid), "--net", "iptables"];
     const rules = ["udp", "tcp"].flatMap((protocol) => [
-      ["INPUT", "-s", address, "-p", protocol, "--dport", "7946", "-j", "DROP"],
-      ["OUTPUT", "-d", address, "-p", protocol, "--dport", "7946", "-j", "DROP"],
+      `INPUT -s ${address} -p ${protocol} --dport 7946 -j DROP`,
+      `OUTPUT -d ${address} -p ${protocol} --dport 7946 -j DROP`,
     ]);
-    for (const rule of rules) execFileSync("nsenter", [...inNetwork, "-A", ...rule]);
+    const change = (option: string) =>
+      runIptables(
+        lab.container(name).id,
+        rules.map((rule) => `${option} ${rule}`),
+      );
+    await change("--append");
     try {
       await work();
     } finally {
-      for (const rule of rules) execFileSync("nsenter", [...inNetwork, "-D", ...rule]);
+      await change("--delete");
     }
   }
 
@@ -202,8 +198,7 @@ describe("a false alarm of gossip removes no node and loses no request", () => {
       async () => {
         // While the agent of s1 is paused, it cannot correct the wrong status. While the agent of s2 is paused, it cannot
         // confirm that s1 does not answer. After 18 s, ha would no longer wait for this.
-        const [s1, s2] = await Promise.all(["s1", "s2"].map(findAgent));
-        for (const agent of [s1, s2]) process.kill(agent, "SIGSTOP");
+        await Promise.all(["s1", "s2"].map((name) => signal(name, "-p")));
         try {
           const members = await inContainer(
             lab,
@@ -217,9 +212,9 @@ describe("a false alarm of gossip removes no node and loses no request", () => {
           await delay(1000);
         } finally {
           // s1 first: s2 would report that s1 has not answered, and then the status becomes "left".
-          process.kill(s1, "SIGCONT");
+          await signal("s1", "-c");
           await eventually(async () => expect(await statuses()).toContain("s1 alive")).finally(() =>
-            process.kill(s2, "SIGCONT"),
+            signal("s2", "-c"),
           );
         }
       },
@@ -275,9 +270,7 @@ test("every container ends before the time limit of docker stop", async () => {
 
 test("Docker restarts a node that died, and the node serves again", async () => {
   const { Id } = await identity(lab, "s2");
-  const { State } = await lab.container("s2").inspect();
-  process.kill(State.Pid, "SIGKILL");
-  await restartsByItself("s2", State.Pid);
+  await crash("s2");
   // Until then, HAProxy can still show the state from before the end.
   await eventually(async () => expect((await get(portOf(lab, "nodePorts") + 1)).status).toBe(200));
   await expectDeclared(2);

@@ -1,25 +1,27 @@
 /** The program of docs/your-program.md, with its files and commands as they are written there, from the installed package. */
 import { readFileSync } from "node:fs";
-import { findFreeSubnet } from "../../lib/checks/freePlaces";
+import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePlaces";
 import { commandsIn } from "../support/commandsIn";
 import { engine } from "../support/checkout";
 import { underLoads } from "../support/load";
 import { filesIn, UserProject } from "../support/userProject";
 
 const PAGE = "docs/your-program.md";
+let port: number;
 /** Other sites of this machine can have the names and ports of the page. */
-const ours = (text: string) => text.replaceAll("shop", "e2e-own").replace("8080", "28080");
+const ours = (text: string) => text.replaceAll("shop", "e2e-own").replace("8080", String(port));
 
 const user = new UserProject();
 const run = (command: string) => user.run(command);
 const listNodes = async () =>
   (await engine.listContainers({ filters: { name: ["^/e2e-own-s[0-9]+$"] } })).map(({ Id }) => Id);
 const visit = async () => {
-  const answer = await fetch("http://127.0.0.1:28080/");
+  const answer = await fetch(`http://127.0.0.1:${port}/`);
   return Number(/^visit (\d+)$/m.exec(await answer.text())?.[1]);
 };
 
 beforeAll(async () => {
+  port = (await findFreePorts("e2e-own")).httpPort;
   user.installPulumi();
   user.write(filesIn(ours(readFileSync(PAGE, "utf8"))));
   for (const command of commandsIn(PAGE)) {
@@ -49,7 +51,7 @@ test("one number scales it, and a new version loses no request", async () => {
   expect(before).toHaveLength(2);
   const visits = await visit();
   const [{ lost }] = await underLoads(
-    [28080],
+    [port],
     async () => {
       await run("pulumi config set replicas 3");
       const preview = await run("pulumi preview --diff");

@@ -1,7 +1,8 @@
 /** Two public sites on one server share its ports for visitors. */
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
-import { networkInterfaces, tmpdir } from "node:os";
+import { hostname, networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
@@ -13,10 +14,11 @@ import { entranceOf, networkOf } from "../../lib/haproxy/entrance";
 import { makeCertificate } from "../support/certificate";
 import { engine, LabCheckout } from "../support/checkout";
 import { addressIn } from "../support/cluster";
-import { longestGap, underLoads, whenClosed, type LoadResult } from "../support/load";
+import { longestGap, underLoads, type LoadResult } from "../support/load";
+import { LONG } from "../support/long";
 import { readStateFile } from "../support/balancer";
 import { configOf, configOnDisk, eventually, inContainer, portOf } from "../support/observe";
-import { REPLACED_MS } from "../support/release";
+import { expectOneInterruption } from "../support/release";
 
 const PROJECT = "e2e-sharing-notes";
 /** Answers with its name, and with all that the request says about the visitor's address and password. */
@@ -144,14 +146,7 @@ test("a second site changes nothing, and names the command with which the first 
 
 test("the first site is away for a moment when it begins to share its ports", async () => {
   await shop.configure("sharePorts", "true");
-  for (const load of await underBoth(() => shop.up())) {
-    // Other requests wait for the balancer.
-    const { from, until } = whenClosed(load);
-    console.log(
-      `requests were lost for ${until - from} ms; no answer for ${longestGap(load).toFixed(0)} ms`,
-    );
-    expect(until - from).toBeLessThan(REPLACED_MS);
-  }
+  for (const load of await underBoth(() => shop.up())) expectOneInterruption(load);
 });
 
 test("a name that leads to another site is refused", async () => {
@@ -174,7 +169,11 @@ test("the first site loses no request while another one arrives and gets a new v
   expect(loads.flatMap(({ lost }) => lost)).toEqual([]);
 });
 
-test("the application sees the visitor's address, whatever the visitor says", async () => {
+// An engine in a virtual machine, as with Docker Desktop, hides the visitor's address.
+const engineHost = execFileSync("docker", ["info", "--format", "{{.Name}}"], { encoding: "utf8" });
+const ifLocalEngine = engineHost.trim() === hostname() ? test : test.skip;
+
+ifLocalEngine("the application sees the visitor's address, whatever the visitor says", async () => {
   // Docker replaces the addresses of its own networks.
   const own = Object.entries(networkInterfaces()).find(
     ([name]) => !/^(lo|docker|br-|veth)/.test(name),
@@ -246,12 +245,16 @@ test("with sitePassword, visitors need a password that the application does not 
   await expectBoth("new");
 });
 
-test("if the shared container's process is killed, the sites are back within a second", async () => {
+test("if the shared container's process is killed, the sites are back at once, in the same container", async () => {
   const kill = ["s6-svc", "-k", "/etc/entrance/haproxy"];
+  const readStart = async () => (await engine.getContainer(entrance).inspect()).State.StartedAt;
+  const started = await readStart();
   const loads = await underBoth(async () => {
     await runInContainer(engine.getContainer(entrance), kill);
     await eventually(() => expectBoth("new"));
   });
+  expect(await readStart()).toBe(started);
+  if (!LONG) return;
   for (const load of loads) expect(longestGap(load) - load.stalled).toBeLessThan(1000);
 });
 

@@ -3,12 +3,7 @@ import { makeCertificate } from "../support/certificate";
 import { LabCheckout } from "../support/checkout";
 import { compareInterface, listPaths } from "../support/interface";
 import { get, listAnswering, portOf } from "../support/observe";
-import {
-  asReleased,
-  expectShortInterruption,
-  RELEASES,
-  REPLACED_WHILE_BUSY_MS,
-} from "../support/release";
+import { asReleased, expectShortInterruption, RELEASES } from "../support/release";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -22,7 +17,7 @@ afterAll(() => lab.remove());
 
 test("this version takes over the lab of the last release, whose balancer serves the rollout", async () => {
   lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "updated"');
-  await expectShortInterruption(lab, () => lab.up(), REPLACED_WHILE_BUSY_MS);
+  await expectShortInterruption(lab, () => lab.up());
   expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
   expect((await get(portOf(lab, "httpPort"))).body).toContain("updated");
 });

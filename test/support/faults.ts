@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import type { LabCheckout } from "./checkout";
 import { addByHand, awaitAgreement, pauseNode } from "./cluster";
 import { eventually, get, inContainer, names, portOf, runningServers } from "./observe";
+import { fc } from "./random";
 
 export interface Fault {
   name: string;
@@ -110,8 +111,6 @@ export async function killUp(lab: LabCheckout, moment: () => Promise<unknown>): 
     await ended;
   }
 }
-
-const atRandom = (withinMs: number) => () => delay(Math.random() * withinMs);
 
 async function repair(lab: LabCheckout): Promise<void> {
   const args = ["tools/pulumi/bin/scaling-lab", "repair", "--stack", lab.stack];
@@ -300,10 +299,11 @@ export const FAULTS: Fault[] = [
       const started = Date.now();
       await lab.scale(4);
       const took = Date.now() - started;
-      for (let i = 0; i < INTERRUPTIONS; i++) {
+      const percents = fc.sample(fc.noBias(fc.nat(100)), INTERRUPTIONS);
+      for (const [i, percent] of percents.entries()) {
         await repair(lab);
         await lab.configure("nodeCount", i % 2 ? 5 : 3);
-        await killUp(lab, atRandom(took));
+        await killUp(lab, () => delay((took * percent) / 100));
       }
     },
     async heal(lab) {

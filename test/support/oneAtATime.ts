@@ -1,27 +1,43 @@
+import { createHash } from "node:crypto";
 import { once } from "node:events";
+import { rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
-
-/** A socket in Linux's abstract namespace. The kernel removes it when its process ends. */
-const LOCK = "\0dynamic-scaling-lab-e2e";
+import { tmpdir, userInfo } from "node:os";
+import { join } from "node:path";
 
 /**
- * Waits until no other run of the end-to-end tests is active on this machine, also from another checkout. All runs use
- * the same names on the Docker engine. The lock lasts until this process ends.
+ * Waits until no other run of the end-to-end tests uses an engine, also from another checkout, because all runs use the same
+ * names there. The lock is a socket on which this process listens until it exits.
+ *
+ * @param engine its address
  */
-export async function waitForOtherRuns(): Promise<void> {
+export async function waitForOtherRuns(engine: string): Promise<void> {
+  const key = createHash("sha256").update(`${userInfo().uid} ${engine}`).digest("hex");
+  const lock = join(tmpdir(), `e2e-${key.slice(0, 12)}.sock`);
   // The connections of waiting processes must not keep this process alive.
   const server = createServer((socket) => socket.unref().on("error", () => undefined)).unref();
-  for (let hasWaited = false; ; hasWaited = true) {
-    server.listen(LOCK);
+  for (;;) {
+    server.listen(lock);
     try {
       await once(server, "listening");
       return;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     }
-    if (!hasWaited) console.error("Another run of the end-to-end tests is active. Waiting for it.");
-    // If the other process is killed, the connection is reset. `once` would throw this error.
-    const other = connect(LOCK).on("error", () => undefined);
-    await new Promise<void>((resolve) => other.resume().once("close", () => resolve()));
+    await waitForOwner(lock);
   }
+}
+
+function waitForOwner(lock: string): Promise<void> {
+  return new Promise((resolve) => {
+    connect(lock, () =>
+      console.error("Another run of the end-to-end tests is active. Waiting for it."),
+    )
+      .on("error", ({ code }: NodeJS.ErrnoException) => {
+        // The file remains after its process has exited.
+        if (code === "ECONNREFUSED") rmSync(lock, { force: true });
+      })
+      .on("close", () => resolve())
+      .resume();
+  });
 }

@@ -1,11 +1,12 @@
 import { prepareBuildContexts } from "../../images/buildContexts";
+import { chooseEndpoint } from "../../lib/engine/endpoint";
 import { waitForOtherRuns } from "./oneAtATime";
 
 /** Jest calls this once before the tests that use the Docker engine. */
 export default async function prepareEngineTests(): Promise<void> {
   // Users in containers read files that the tests write.
   process.umask(0o022);
-  await waitForOtherRuns();
+  await waitForOtherRuns(chooseEndpoint(process.env).address);
   // The labs of the tests copy these folders.
   prepareBuildContexts();
 }

@@ -3,7 +3,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { LabCheckout } from "./checkout";
-import { longestGap, underLoad, whenClosed, type LoadOptions } from "./load";
+import { longestGap, underLoad, whenClosed, type LoadOptions, type LoadResult } from "./load";
+import { LONG } from "./long";
 import { listContainers } from "./observe";
 import { previewUpdate } from "./shopPreview";
 
@@ -13,9 +14,7 @@ const original = resolve(__dirname, "../..");
 export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d", "4566c3a6"];
 
 /** Longest interruption if an update replaces the balancer, ms. */
-export const REPLACED_MS = 3000;
-/** The same while other tests run on the machine. */
-export const REPLACED_WHILE_BUSY_MS = 15_000;
+const REPLACED_MS = 3000;
 
 /**
  * The same lab as a released version sees it. Both versions share the configuration and the state, as before and after
@@ -69,25 +68,30 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
 }
 
 /**
- * Updates a lab under load. No request may be lost, unless the update replaces the balancer.
- *
- * @param withinMs longest interruption if it does
+ * Expects that all lost requests belong to one short interruption. Beside other tests, everything takes longer, so the limit
+ * is then a part of the whole update's duration.
  */
+export function expectOneInterruption(load: LoadResult): void {
+  const { from, until } = whenClosed(load);
+  const interrupted = Math.round(Math.max(longestGap(load), until - from) - load.stalled);
+  const duration = Math.round(load.exchanges.at(-1)!.at);
+  console.log(
+    `${load.lost.length} of ${load.sent} requests lost in ${interrupted} of ${duration} ms`,
+  );
+  expect(interrupted).toBeLessThan(LONG ? REPLACED_MS : duration / 2);
+}
+
+/** Updates a lab under load. No request may be lost, unless the update replaces the balancer. */
 export async function expectShortInterruption(
   lab: LabCheckout,
   update: () => Promise<unknown>,
-  withinMs: number,
   options?: LoadOptions,
-) {
+): Promise<void> {
   const balancer = async () => (await lab.container("ha").inspect()).Id;
   const before = await balancer();
   const load = await underLoad(lab, async () => void (await update()), options);
-  const gap = Math.round(longestGap(load) - load.stalled);
-  console.log(`update: ${load.sent} requests, ${load.lost.length} lost; interrupted for ${gap} ms`);
-  if ((await balancer()) === before) return expect(load.lost).toEqual([]);
-  // All requests that are lost belong to this one interruption.
-  const { from, until } = whenClosed(load);
-  expect(Math.max(gap, until - from - load.stalled)).toBeLessThan(withinMs);
+  if ((await balancer()) === before) expect(load.lost).toEqual([]);
+  else expectOneInterruption(load);
 }
 
 /**

@@ -1,8 +1,8 @@
 /** Random projects, and random sequences of what their owners do. */
-import fc from "fast-check";
 import type { LabCheckout } from "./checkout";
 import { FAULTS, type Traits } from "./shop";
 import { ShopSite, type Sequence } from "./shopSite";
+import { fc } from "./random";
 
 const maybe = <T>(...values: T[]) => fc.constantFrom(undefined, ...values);
 
@@ -85,9 +85,8 @@ const sequence = (length: number): fc.Arbitrary<Sequence> =>
       .map((steps) => ({ shop, steps })),
   );
 
-/** @returns the same sequences for the same seed */
-export const sampleSequences = (seed: number, count: number, length: number): Sequence[] =>
-  fc.sample(fc.noBias(sequence(length)), { seed, numRuns: count });
+export const sampleSequences = (count: number, length: number): Sequence[] =>
+  fc.sample(fc.noBias(sequence(length)), count);
 
 /** Runs a sequence on a new site, and removes it. @throws with the step that failed */
 export async function runSequence(lab: LabCheckout, { shop, steps }: Sequence): Promise<void> {

@@ -1,6 +1,6 @@
-import fc from "fast-check";
 import { decide, recommend, type Moment, type Rule } from "../../tools/autoscale/decide";
 import { readRule } from "../../tools/autoscale/options";
+import { fc } from "../support/random";
 
 const rule: Rule = { min: 2, max: 10, target: 0.7, capacity: 10, windowMs: 60_000 };
 

@@ -4,7 +4,6 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import fc from "fast-check";
 import { parse } from "yaml";
 import { OF_SERVICE } from "../../lib/settings/ofService";
 import { listSet } from "../../lib/settings/configKeys";
@@ -12,6 +11,7 @@ import { checkConfig, listWarnings, readConfig } from "../../lib/settings/readCo
 import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
 import { SETTINGS } from "../../lib/settings/settings";
 import { writeTables } from "../../workshop/reference";
+import { fc } from "../support/random";
 
 const defaults: LabConfig = { stack: "dev", ...DEFAULTS };
 

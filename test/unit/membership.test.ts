@@ -1,7 +1,7 @@
-import fc from "fast-check";
 import type { Member } from "../../lib/haproxy/protocol/control";
 import { decideNodes, listDown, type Situation } from "../../images/ha/src/membership";
 import type { ProxyNode } from "../../lib/haproxy/render";
+import { fc } from "../support/random";
 
 const declaration = {
   nodes: [1, 2].map((i) => ({

@@ -1,7 +1,6 @@
 import { addAbortSignal } from "node:stream";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
-import fc from "fast-check";
 import { describeRecorded } from "../../lib/plan/recorded";
 import { complaintOf } from "../../lib/checks/checkTemplate";
 import type { Check, DeclaredLab, Host } from "../../lib/checks/host";
@@ -15,6 +14,7 @@ import type { LabConfig } from "../../lib/settings/labConfig";
 import { planTopology } from "../../lib/plan/planTopology";
 import { inspectEngine } from "../../lib/checks/oneEngine/inspect";
 import { LAB, planLab, SWARM_LAB } from "../support/labConfig";
+import { fc } from "../support/random";
 
 function declared(change: Partial<LabConfig> = {}): DeclaredLab {
   const config = { ...LAB, ...change };

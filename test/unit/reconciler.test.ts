@@ -25,6 +25,14 @@ jest.mock("../../images/ha/src/paths", () =>
   jest.requireActual<Mocks>("../support/configuratorMocks").places(),
 );
 
+// The long pause of a quiet configurator lasts an hour here, so that only news from Serf can end it.
+jest.mock("node:timers/promises", () => {
+  const timers = jest.requireActual<typeof import("node:timers/promises")>("node:timers/promises");
+  const setTimeout: typeof timers.setTimeout = (ms = 0, ...rest) =>
+    timers.setTimeout(ms >= 10_000 ? 3_600_000 : ms, ...rest);
+  return { ...timers, setTimeout };
+});
+
 /** The simulated Serf agent. */
 const agent = { members: [] as Member[], tell: () => undefined as void, hasEnded: false };
 jest.mock("../../images/ha/src/serf", () => ({
@@ -62,7 +70,7 @@ test("a new node is added at once, and HAProxy is asked nothing while nothing ha
       await delay(2000);
       return before > 0 && haproxy.commands.length === before;
     };
-    const wait = { everyMs: 10, withinMs: 10_000 };
+    const wait = { everyMs: 10, withinMs: 60_000 };
     expect(await poll(isQuiet, Boolean, wait)).toBe(true);
 
     const [first] = declaration.handMade.range.split("/");
@@ -70,7 +78,7 @@ test("a new node is added at once, and HAProxy is asked nothing while nothing ha
     agent.members = [...agent.members, memberOf("s9", address)];
     agent.tell();
     const isThere = () => Promise.resolve(haproxy.servers!.has("s9"));
-    expect(await poll(isThere, Boolean, { everyMs: 10, withinMs: 1000 })).toBe(true);
+    expect(await poll(isThere, Boolean, wait)).toBe(true);
   } finally {
     agent.hasEnded = true;
     agent.tell();

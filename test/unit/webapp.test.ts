@@ -114,16 +114,16 @@ test("POST /delay refuses other content types than JSON", async () => {
 });
 
 test("POST /delay delays later answers, but not the health check", async () => {
-  const elapsed = async (path: string) => {
-    const started = performance.now();
-    await fetch(url + path);
-    return performance.now() - started;
-  };
   const set = await setDelay('{"delay":200}');
   expect(await set.json()).toEqual({ delay: 200 });
+  const started = performance.now();
+  await fetch(url);
   // Timers may fire a millisecond early.
-  expect(await elapsed("/")).toBeGreaterThanOrEqual(199);
-  expect(await elapsed("/health")).toBeLessThan(199);
+  expect(performance.now() - started).toBeGreaterThanOrEqual(199);
+
+  await setDelay('{"delay":60000}');
+  const health = await fetch(`${url}/health`, { signal: AbortSignal.timeout(59_000) });
+  expect(health.status).toBe(200);
   await setDelay('{"delay":0}');
 });
 

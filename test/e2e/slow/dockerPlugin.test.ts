@@ -5,6 +5,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
+import { findFreeRun } from "../../../lib/checks/freePlaces";
 import { connectDocker, isNotFound } from "../../../lib/engine/connect";
 import { runInContainer } from "../../../lib/engine/exec";
 import { listChanges, SmallProgram } from "../../support/smallProgram";
@@ -12,7 +13,7 @@ import { listChanges, SmallProgram } from "../../support/smallProgram";
 const PROGRAM = `
 import * as pulumi from "@pulumi/pulumi";
 import * as docker from "@pulumi/docker";
-const { N = "2", X = "a", RESTART = "unless-stopped", MEMORY = "128", PORT } = process.env;
+const { N = "2", X = "a", RESTART = "unless-stopped", MEMORY = "128", FIRST_PORT, THIRD = "3" } = process.env;
 const network = new docker.Network("network", {
   name: "rec-heig", driver: "bridge", ipamConfigs: [{ subnet: "192.168.46.0/24", gateway: "192.168.46.1" }],
 }, { deleteBeforeReplace: true });
@@ -25,7 +26,7 @@ const child = build("child", { BASE: base.imageName, BASE_ID: base.repoDigest })
 for (let i = 1; i <= Number(N); i++) new docker.Container("s" + i, {
   name: "rec-s" + i, image: child.repoDigest, hostname: "s" + i, envs: ["X=" + X], restart: RESTART,
   networksAdvanced: [{ name: network.name, ipv4Address: "192.168.46." + (10 + i), aliases: ["node" + i] }],
-  ports: i === 2 ? [] : [{ internal: 3000, external: i === 3 && PORT ? Number(PORT) : 14000 + i, ip: "127.0.0.1" }],
+  ports: i === 2 ? [] : [{ internal: 3000, external: Number(FIRST_PORT) + (i === 3 ? Number(THIRD) : i), ip: "127.0.0.1" }],
   memory: Number(MEMORY), memorySwap: Number(MEMORY), capabilities: { drops: ["ALL"], adds: ["CAP_KILL"] },
   uploads: [{ file: "/etc/lab/key", content: pulumi.secret("k3y"), permissions: "0600" }],
 });
@@ -47,12 +48,15 @@ const docker = connectDocker();
 let program: SmallProgram;
 
 beforeAll(async () => {
-  program = await SmallProgram.create({
-    "index.ts": PROGRAM,
-    "images/base/Dockerfile": BASE,
-    "images/base/.dockerignore": "Dockerfile\n",
-    "images/child/Dockerfile": CHILD,
-  });
+  program = await SmallProgram.create(
+    {
+      "index.ts": PROGRAM,
+      "images/base/Dockerfile": BASE,
+      "images/base/.dockerignore": "Dockerfile\n",
+      "images/child/Dockerfile": CHILD,
+    },
+    { FIRST_PORT: String(await findFreeRun("rec", 4)) },
+  );
   await program.up();
 });
 
@@ -126,7 +130,7 @@ test("a failed build names the step and shows its output", async () => {
 test("a container that cannot start leaves nothing behind", async () => {
   // Deploys earlier changes, so that afterwards only the third container changes.
   await program.up();
-  expect(await program.up({ N: "3", PORT: "14001" })).toMatch(
+  expect(await program.up({ N: "3", THIRD: "1" })).toMatch(
     /port is already allocated|address already in use/,
   );
   const isGone = docker

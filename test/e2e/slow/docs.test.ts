@@ -22,7 +22,7 @@ const ELSEWHERE = [
   ],
   // test/e2e/plainPulumi.test.ts
   ...["export PULUMI", "pulumi "],
-  ...["npx scaling-lab setup", "npm run test:unit", "npm test", "git pull"],
+  ...["npx scaling-lab setup", "npm run test:", "npm test", "git pull"],
   // The packages of a copy are a link to those of this checkout, which an installation would remove.
   ...["npm install", "npx dynamic-scaling-lab", "npx scaling-lab init"],
 ];

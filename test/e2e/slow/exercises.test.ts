@@ -8,7 +8,8 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { readExercise } from "../../../workshop/exercises/progress";
 import { engine, LabCheckout } from "../../support/checkout";
-import { expectShortInterruption, REPLACED_MS } from "../../support/release";
+import { underLoad } from "../../support/load";
+import { expectShortInterruption } from "../../support/release";
 
 const NAME = "e2e-exercises";
 const IMAGE = `${NAME}-database`;
@@ -166,7 +167,7 @@ test("the solutions are accepted, and lose no request", async () => {
   const numbers = [...MISTAKES.keys()].filter((it) => it !== OF_BALANCER);
   numbers.forEach(restore);
   for (const number of numbers) patch(number);
-  await expectShortInterruption(lab, () => lab.up(), 0);
+  expect((await underLoad(lab, async () => void (await lab.up()))).lost).toEqual([]);
   const output = await inTerminal(3);
   // The mistakes have replaced the balancer too.
   expect(output).toContain("You predicted: ha s1 s2. Right.");
@@ -177,7 +178,7 @@ test("the solutions are accepted, and lose no request", async () => {
 test("a new image of the balancer interrupts the lab only shortly", async () => {
   restore(OF_BALANCER);
   patch(OF_BALANCER);
-  await expectShortInterruption(lab, () => lab.up(), REPLACED_MS);
+  await expectShortInterruption(lab, () => lab.up());
   const { code, output } = await lab.run("exercise");
   expect({ code, output }).toMatchObject({ code: 0 });
   expect(output.match(/Solved: .+\.$/gm)).toHaveLength(MISTAKES.length);

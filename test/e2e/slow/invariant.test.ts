@@ -3,11 +3,11 @@
  * sequences are random, but the same in every run. The variable SEED selects others. {@link KEPT} has
  * sequences that failed earlier.
  */
-import fc from "fast-check";
 import { LabCheckout } from "../../support/checkout";
 import { addByHand, expectAgreement, pauseNode } from "../../support/cluster";
 import { LONG } from "../../support/long";
 import { configOnDisk, names, previewed } from "../../support/observe";
+import { fc, SEED } from "../../support/random";
 
 const SEQUENCES = LONG ? 30 : 3;
 const STEPS = { minLength: 8, maxLength: 10 };
@@ -133,10 +133,9 @@ beforeAll(async () => {
 afterAll(() => Promise.all(lanes.map(({ lab }) => lab.remove())));
 
 test(`after each of ${SEQUENCES} random sequences, haproxy.cfg has exactly the running nodes`, async () => {
-  const seed = Number(process.env.SEED ?? 1);
-  const random = fc.sample(fc.array(step, STEPS), { seed, numRuns: SEQUENCES });
+  const random = fc.sample(fc.array(step, STEPS), SEQUENCES);
   const queue = [...KEPT, ...random];
-  console.log(`${queue.length} sequences, SEED=${seed}`);
+  console.log(`${queue.length} sequences, SEED=${SEED}`);
   const failures: string[] = [];
   await Promise.all(
     lanes.map(async (lane) => {

@@ -22,7 +22,6 @@ import {
   expectShortInterruption,
   RELEASES,
   rememberContainers,
-  REPLACED_MS,
 } from "../../support/release";
 import { Shop } from "../../support/shop";
 import { SwarmLab } from "../../support/swarmLab";
@@ -30,7 +29,7 @@ import { SwarmLab } from "../../support/swarmLab";
 /** This version takes over a site under load, and replaces only what the last release would replace too. */
 async function takeOver(lab: LabCheckout, load?: LoadOptions): Promise<void> {
   const expectKept = await rememberContainers(lab);
-  await expectShortInterruption(lab, () => lab.up(), REPLACED_MS, load);
+  await expectShortInterruption(lab, () => lab.up(), load);
   await expectKept();
 }
 
@@ -70,7 +69,7 @@ describe.each(RELEASES)("a lab of %s", (version) => {
   (isLast ? test : test.skip)("the release takes it back, and this version again", async () => {
     const url = await lab.output("url");
     for (const next of [released, lab]) {
-      await expectShortInterruption(lab, () => next.up(), REPLACED_MS);
+      await expectShortInterruption(lab, () => next.up());
       await expectSame(lab, url);
     }
   });
@@ -163,7 +162,7 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
       await once(update, "exit");
       await lab.up();
     };
-    await expectShortInterruption(lab, takeOver, REPLACED_MS, { answers });
+    await expectShortInterruption(lab, takeOver, { answers });
     await Promise.all(names(3).map(isNew));
     expect(await listVolumes()).toEqual(volumes);
     expect((await engine.getContainer(store).inspect()).State.Running).toBe(true);

@@ -39,7 +39,7 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-const sequences = [...WAYS, ...sampleSequences(Number(process.env.SEED ?? 1), 12, 6)];
+const sequences = [...WAYS, ...sampleSequences(12, 6)];
 test.each(sequences.map((it) => [JSON.stringify(it), it] as const))("%s", async (_name, it) => {
   await runSequence(lab, it);
 });

@@ -1,0 +1,28 @@
+/** What needs root on the engine's machine. Containers do it, so that any user of Docker can run the tests. */
+import { execFileSync } from "node:child_process";
+import { BASE_IMAGE } from "../../lib/engine/image";
+import { runAside } from "../../lib/engine/runAside";
+
+const FIREWALL_IMAGE = "dynamic-scaling-lab-iptables";
+const FIREWALL_DOCKERFILE = `FROM ${BASE_IMAGE}
+RUN apt-get update && apt-get install -y --no-install-recommends iptables
+`;
+
+/** Sends a signal to a process of a container from outside, so that its process 1 cannot ignore it. */
+export async function signalProcess(pid: number, signal: "KILL" | "STOP"): Promise<void> {
+  const options = ["--rm", "--pid=host", "--network=none"];
+  await runAside(["docker", "run", ...options, BASE_IMAGE, "sh", "-c", `kill -s ${signal} ${pid}`]);
+}
+
+/** Builds the image for {@link runIptables}. This is quick after the first time. */
+export function buildFirewallImage(): void {
+  const build = ["build", "--quiet", "--tag", FIREWALL_IMAGE, "-"];
+  execFileSync("docker", build, { input: FIREWALL_DOCKERFILE });
+}
+
+/** Runs iptables in the network of a container, once for each line of arguments. */
+export async function runIptables(container: string, lines: string[]): Promise<void> {
+  const options = ["--rm", "--cap-add=NET_ADMIN", `--network=container:${container}`];
+  const script = lines.map((line) => `iptables ${line}`).join("\n");
+  await runAside(["docker", "run", ...options, FIREWALL_IMAGE, "sh", "-ec", script]);
+}
