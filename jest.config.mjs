@@ -15,7 +15,7 @@ export default {
   projects: [
     { displayName: "unit", testMatch: ["<rootDir>/test/unit/*.test.ts"], transform },
     onEngine("e2e", "e2e"),
-    // Only `npm run test:all` runs these.
+    // Only `npm run test:long` runs these.
     onEngine("slow", "e2e/slow"),
   ],
 };

@@ -1,6 +1,9 @@
-# Runs all tests for each push and each pull request.
+# Runs the tests for each pull request and each push to main. The long tests are in long.yml.
 name: test
-on: [push, pull_request]
+on:
+  pull_request:
+  push:
+    branches: [main]
 permissions:
   contents: read
 concurrency:
@@ -9,13 +12,33 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 20
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
     steps:
       - uses: actions/checkout@v5
         with:
-          # The tests also deploy released versions.
+          # The tests also use released versions.
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ matrix.node }}
+      - run: npm test
+  e2e:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3]
+    steps:
+      - uses: actions/checkout@v5
+        with:
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - run: npm test
+      - uses: ./.github/actions/containerd-store
+      - run: npm run test:e2e -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}

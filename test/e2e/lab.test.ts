@@ -5,12 +5,9 @@ import { join } from "node:path";
 import { readLogs } from "../../lib/engine/logs";
 import { readStateFile } from "../support/balancer";
 import { engine, LabCheckout } from "../support/checkout";
-import { underLoad } from "../support/load";
+import { expectConfig } from "../support/expectConfig";
 import {
-  askHaproxy,
-  CONFIG_PATH,
   configOnDisk,
-  countAnswers,
   eventually,
   get,
   identity,
@@ -19,51 +16,17 @@ import {
   names,
   PATIENCE_MS,
   portOf,
-  previewed,
   runningServers,
 } from "../support/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {
   lab = await LabCheckout.create("e2e-lab");
-  await lab.up();
+  await lab.scale(3);
 });
 afterAll(() => lab.remove());
 
 const port = (key: string) => portOf(lab, key);
-
-/** Expects these nodes in /nodes and in HAProxy, and the haproxy.cfg of the preview. */
-async function expectConfig(nodeCount: number): Promise<void> {
-  const nodes = names(nodeCount);
-  expect(await configOnDisk(lab)).toBe(previewed(lab, nodeCount));
-  expect((await inContainer(lab, "ha", "ls", "/nodes")).trim().split("\n")).toEqual(
-    nodes.map((name) => `${name}.yaml`),
-  );
-  expect(Object.keys(await runningServers(lab))).toEqual(nodes);
-  expect(await lab.output("nodeNames")).toEqual(nodes);
-}
-
-/** Expects that all nodes answer equally often, soon after the last change of the servers. */
-const expectEvenAnswers = (nodeCount: number) =>
-  eventually(async () => {
-    const answers = await countAnswers(lab, 10 * nodeCount);
-    expect(Object.keys(answers).sort()).toEqual(names(nodeCount));
-    for (const count of Object.values(answers)) expect(Math.abs(count - 10)).toBeLessThanOrEqual(1);
-  });
-
-test("after up, both nodes share the requests, have their own ports and are on the stats page", async () => {
-  await expectConfig(2);
-  await expectEvenAnswers(2);
-  for (const [i, name] of names(2).entries()) {
-    const { body } = await get(port("nodePorts") + i);
-    expect(JSON.parse(body)).toMatchObject({ tag: name, host: name });
-  }
-  const { status, body } = await get(port("statsPort"));
-  expect(status).toBe(200);
-  for (const name of names(2)) expect(body).toContain(`name="nodes/${name}"`);
-  const check = ["s6-setuidgid", "haproxy", "sh", "-c", `haproxy -c -f ${CONFIG_PATH} 2>&1`];
-  expect(await inContainer(lab, "ha", ...check)).not.toContain("WARN");
-});
 
 test("the images that the first start builds before the Pulumi CLI is there are those of the site", async () => {
   const list = async () => {
@@ -76,49 +39,6 @@ test("the images that the first start builds before the Pulumi CLI is there are 
   execFileSync(process.execPath, args, { cwd: lab.folder });
   expect(before).toHaveLength(3);
   expect(await list()).toEqual(before);
-});
-
-test("the preview from 2 to 3 nodes shows only one container and one line of haproxy.cfg", async () => {
-  // The preview must not show changed file modes.
-  execFileSync("chmod", ["-R", "g+w", "images"], { cwd: lab.folder });
-  // The first refresh of the official provider adds outputs, such as empty options of a volume.
-  await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
-  await lab.configure("nodeCount", 3);
-  const diff = await lab.succeed("preview", "--refresh", "--diff", "--stack", lab.stack);
-  // All lines with a marker for a change.
-  const resources = diff.replace(/--outputs:--[^]*?(?=Resources:)/, "");
-  const operations = resources
-    .split("\n")
-    .filter((line) => /^ *(\+|-|~|\+-|--|\+\+) *[\w[]/.test(line));
-  const subnet = String(lab.config.subnet).replace("0/24", "");
-  expect(operations.map((line) => line.trim())).toEqual([
-    "~ pulumi:pulumi:Stack: (refresh)",
-    "+ docker:index/container:Container: (create)",
-    "~ lab:index:HaproxyConfig: (update)",
-    "~ text:",
-    `+   server s3 ${subnet}13:3000 guid s3`,
-    "+ 1 to create",
-    "~ 1 to update",
-  ]);
-  await lab.configure("nodeCount", 2);
-});
-
-test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers ha and s1", async () => {
-  const before = { ha: await identity(lab, "ha"), s1: await identity(lab, "s1") };
-  const work = async () => {
-    await lab.scale(5);
-    await expectConfig(5);
-    await lab.scale(3);
-    await expectConfig(3);
-  };
-  const { sent, lost } = await underLoad(lab, work, { atLeast: 250 });
-  console.log(`2 → 5 → 3: ${sent} requests sent, ${lost.length} lost`);
-  expect(lost).toEqual([]);
-  expect({ ha: await identity(lab, "ha"), s1: await identity(lab, "s1") }).toEqual(before);
-  await expectEvenAnswers(3);
-  // HAProxy got s3 at run time. The sixth column is the time after which it closes idle connections, ms.
-  const [, ...servers] = (await askHaproxy(lab, "show servers conn nodes")).trim().split("\n");
-  expect(servers.map((row) => row.split(" ")[5])).toEqual(["200", "200", "200"]);
 });
 
 interface Process {
@@ -172,7 +92,7 @@ test.each(SERVICES)("in %s, user %s: process %s restarts after kill -9", async (
 test("after these kills, the lab serves as before", async () => {
   // The last killed processes may still be starting.
   await eventually(async () => expect(await listAnswering(lab, 3)).toEqual(names(3)));
-  await expectConfig(3);
+  await expectConfig(lab, 3);
 });
 
 const TIMES =
@@ -368,9 +288,4 @@ test("a changed template appears as a text diff, and does not replace the balanc
   expect(diff).toMatch(/Resources:\n {4}~ 1 updated\n {4}\d+ unchanged\n/);
   expect(await configOnDisk(lab)).toContain("  balance leastconn\n");
   expect(await identity(lab, "ha")).toEqual(ha);
-});
-
-test("destroy leaves no container, network or volume", async () => {
-  await lab.succeed("destroy", "--yes", "--skip-preview", "--stack", lab.stack);
-  expect(await lab.leftovers()).toEqual([]);
 });

@@ -1,9 +1,7 @@
 /** What another program reads has no colours, whatever the environment says about them. */
-import { spawn, spawnSync } from "node:child_process";
-import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { createInterface } from "node:readline";
 
 /** The programs that tell the Pulumi CLI their port. */
@@ -26,32 +24,5 @@ describe.each(PROGRAMS)("%s", (file) => {
     program.kill("SIGKILL");
     await ended;
     expect(line).toMatch(/^\d+$/);
-  });
-});
-
-describe(".ci/run", () => {
-  let folder: string;
-  beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), "ci-"));
-    mkdirSync(join(folder, ".ci"));
-    cpSync(".ci/run", join(folder, ".ci/run"));
-  });
-  afterEach(() => rmSync(folder, { recursive: true }));
-
-  test.each([0, 3])("tests in a terminal, and ends with the counts and exit code %i", (code) => {
-    // As jest prints it in a terminal.
-    const counts = (text: string) =>
-      String.raw`printf 'Time: 7 s\033[?2026l\033[999D\033[K${text}\n'`;
-    const lines = [counts("40 passed, 2 failed"), counts("7 passed, 0 failed")];
-    const npm = ["#!/bin/sh", "test -t 0 && test -t 1 && echo terminal", ...lines, "printf notice"];
-    writeFileSync(join(folder, "npm"), [...npm, `exit ${code}`, ""].join("\n"));
-    chmodSync(join(folder, "npm"), 0o755);
-    const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
-    const options = { env, input: "", encoding: "utf8" } as const;
-    const { status, stdout } = spawnSync(join(folder, ".ci/run"), options);
-    expect({ status, stdout }).toEqual({
-      status: code,
-      stdout: expect.stringMatching(/^terminal\r\n[^]*notice\n47 passed, 2 failed\n$/) as string,
-    });
   });
 });

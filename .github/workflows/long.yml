@@ -1,0 +1,31 @@
+# Runs the long tests each week, and on request.
+name: long
+on:
+  schedule:
+    - cron: "17 3 * * 0"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  long:
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The tests also deploy released versions.
+          fetch-depth: 0
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      # The tests of HTTPS compile Pebble.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - uses: ./.github/actions/containerd-store
+      - run: npm run test:long -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}

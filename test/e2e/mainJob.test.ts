@@ -1,0 +1,109 @@
+/** What `npm test` runs on the machine's own engine: deploy, preview, scale, a new version under load, destroy. */
+import { execFileSync } from "node:child_process";
+import { LabCheckout } from "../support/checkout";
+import { expectConfig } from "../support/expectConfig";
+import { underLoad } from "../support/load";
+import {
+  askHaproxy,
+  CONFIG_PATH,
+  countAnswers,
+  eventually,
+  get,
+  identity,
+  inContainer,
+  names,
+  portOf,
+} from "../support/observe";
+
+let lab: LabCheckout;
+beforeAll(async () => {
+  lab = await LabCheckout.create("e2e-main");
+  await lab.up();
+});
+afterAll(() => lab.remove());
+
+const port = (key: string) => portOf(lab, key);
+
+/** Expects that all nodes answer equally often, soon after the last change of the servers. */
+const expectEvenAnswers = (nodeCount: number) =>
+  eventually(async () => {
+    const answers = await countAnswers(lab, 10 * nodeCount);
+    expect(Object.keys(answers).sort()).toEqual(names(nodeCount));
+    for (const count of Object.values(answers)) expect(Math.abs(count - 10)).toBeLessThanOrEqual(1);
+  });
+
+test("after up, both nodes share the requests, have their own ports and are on the stats page", async () => {
+  await expectConfig(lab, 2);
+  await expectEvenAnswers(2);
+  for (const [i, name] of names(2).entries()) {
+    const { body } = await get(port("nodePorts") + i);
+    expect(JSON.parse(body)).toMatchObject({ tag: name, host: name });
+  }
+  const { status, body } = await get(port("statsPort"));
+  expect(status).toBe(200);
+  for (const name of names(2)) expect(body).toContain(`name="nodes/${name}"`);
+  const check = ["s6-setuidgid", "haproxy", "sh", "-c", `haproxy -c -f ${CONFIG_PATH} 2>&1`];
+  expect(await inContainer(lab, "ha", ...check)).not.toContain("WARN");
+});
+
+test("the preview from 2 to 3 nodes shows only one container and one line of haproxy.cfg", async () => {
+  // The preview must not show changed file modes.
+  execFileSync("chmod", ["-R", "g+w", "images"], { cwd: lab.folder });
+  // The first refresh of the official provider adds outputs, such as empty options of a volume.
+  await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
+  await lab.configure("nodeCount", 3);
+  const diff = await lab.succeed("preview", "--refresh", "--diff", "--stack", lab.stack);
+  // All lines with a marker for a change.
+  const resources = diff.replace(/--outputs:--[^]*?(?=Resources:)/, "");
+  const operations = resources
+    .split("\n")
+    .filter((line) => /^ *(\+|-|~|\+-|--|\+\+) *[\w[]/.test(line));
+  const subnet = String(lab.config.subnet).replace("0/24", "");
+  expect(operations.map((line) => line.trim())).toEqual([
+    "~ pulumi:pulumi:Stack: (refresh)",
+    "+ docker:index/container:Container: (create)",
+    "~ lab:index:HaproxyConfig: (update)",
+    "~ text:",
+    `+   server s3 ${subnet}13:3000 guid s3`,
+    "+ 1 to create",
+    "~ 1 to update",
+  ]);
+  await lab.configure("nodeCount", 2);
+});
+
+test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers ha and s1", async () => {
+  const before = { ha: await identity(lab, "ha"), s1: await identity(lab, "s1") };
+  const work = async () => {
+    await lab.scale(5);
+    await expectConfig(lab, 5);
+    await lab.scale(3);
+    await expectConfig(lab, 3);
+  };
+  const { sent, lost } = await underLoad(lab, work, { atLeast: 250 });
+  console.log(`2 → 5 → 3: ${sent} requests sent, ${lost.length} lost`);
+  expect(lost).toEqual([]);
+  expect({ ha: await identity(lab, "ha"), s1: await identity(lab, "s1") }).toEqual(before);
+  await expectEvenAnswers(3);
+  // HAProxy got s3 at run time. The sixth column is the time after which it closes idle connections, ms.
+  const [, ...servers] = (await askHaproxy(lab, "show servers conn nodes")).trim().split("\n");
+  expect(servers.map((row) => row.split(" ")[5])).toEqual(["200", "200", "200"]);
+});
+
+test("a new version replaces all nodes, and no request is lost", async () => {
+  const ha = await identity(lab, "ha");
+  lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "again"');
+  const { sent, lost } = await underLoad(lab, async () => void (await lab.up()));
+  console.log(`new version: ${sent} requests sent, ${lost.length} lost`);
+  expect(lost).toEqual([]);
+  await expectConfig(lab, 3);
+  for (const i of names(3).keys()) {
+    const { body } = await get(port("nodePorts") + i);
+    expect(JSON.parse(body)).toMatchObject({ hello: "again" });
+  }
+  expect(await identity(lab, "ha")).toEqual(ha);
+});
+
+test("destroy leaves no container, network or volume", async () => {
+  await lab.succeed("destroy", "--yes", "--skip-preview", "--stack", lab.stack);
+  expect(await lab.leftovers()).toEqual([]);
+});

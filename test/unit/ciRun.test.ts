@@ -1,0 +1,43 @@
+import { spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "ci-"));
+  cpSync(".ci/run", join(folder, ".ci/run"));
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+/** Writes a program that ends as jest and npm do in a terminal. */
+function writeProgram(path: string, passed: number, failed: number, code: number): void {
+  const lines = [
+    "#!/bin/sh",
+    'test -t 0 && test -t 1 && echo "terminal: $*"',
+    String.raw`printf 'Time: 7 s\033[?2026l\033[999D\033[K${passed} passed, ${failed} failed\n'`,
+    "printf notice",
+    `exit ${code}`,
+  ];
+  mkdirSync(dirname(join(folder, path)), { recursive: true });
+  writeFileSync(join(folder, path), lines.join("\n"), { mode: 0o755 });
+}
+
+// .ci/run is for Linux, whose `script` has other options than that of macOS.
+const onLinux = process.platform === "linux" ? test : test.skip;
+
+onLinux.each([
+  { own: [0, 0], current: [0, 0], status: 0, last: "47 passed, 0 failed" },
+  { own: [2, 3], current: [0, 0], status: 3, last: "47 passed, 2 failed" },
+  { own: [0, 0], current: [1, 1], status: 1, last: "47 passed, 1 failed" },
+  // The linter has failed.
+  { own: [0, 1], current: [0, 0], status: 1, last: "47 passed, 1 failed" },
+])(".ci/run tests on both engines in a terminal: %j", ({ own, current, status, last }) => {
+  writeProgram("npm", 40, own[0], own[1]);
+  writeProgram("test/current-docker/run", 7, current[0], current[1]);
+  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
+  const result = spawnSync(join(folder, ".ci/run"), { env, input: "", encoding: "utf8" });
+  expect(result.stdout).toMatch(/^terminal: test\r\n[^]*terminal: .* test:e2e\r\n/);
+  expect(result.stdout).toMatch(new RegExp(`notice\n${last}\n$`));
+  expect(result.status).toBe(status);
+});
