@@ -18,7 +18,19 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      # Exit code 1 means that there are differences. This is not a failure.
-      - run: npm run review -- "$BASE" --output "$GITHUB_STEP_SUMMARY" || [ $? -eq 1 ]
+      - name: Review
+        run: |
+          set -o pipefail
+          review=$RUNNER_TEMP/review.md
+          log=$RUNNER_TEMP/review.log
+          code=0
+          npm run review -- "$BASE" --output "$review" 2>&1 | tee "$log" || code=$?
+          # The exit code for differences is 1. It is also that of a failed installation or a crash, but these write no review.
+          if [ "$code" -gt 1 ] || [ ! -s "$review" ]; then
+            printf '### The review failed\n\n' >>"$GITHUB_STEP_SUMMARY"
+            sed 's/^/    /' "$log" >>"$GITHUB_STEP_SUMMARY"
+            exit 1
+          fi
+          cat "$review" >>"$GITHUB_STEP_SUMMARY"
         env:
           BASE: ${{ github.event.pull_request.base.sha }}

@@ -1,9 +1,9 @@
-import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, join } from "node:path";
-import { parse, stringify } from "yaml";
+import { join } from "node:path";
+import { stringify } from "yaml";
 import { describeReview, type Findings } from "../../tools/review/markdown";
+import { readEvents } from "../../tools/review/preview";
 import { takeSettings } from "../../tools/review/version";
 
 const TICKS = "```";
@@ -24,6 +24,7 @@ const findings: Findings = {
     { op: "create", urn: `${URN}s3`, type: "docker:index/container:Container" },
   ],
   unchanged: 1,
+  warnings: [],
   text: "+ docker:index/container:Container: (create)",
 };
 
@@ -68,15 +69,30 @@ test("without a change, a comment has only the summary", () => {
   );
 });
 
+test("the warnings of the preview come first, each once, also if nothing changes", () => {
+  const event = (severity: string, text: string) =>
+    JSON.stringify({ diagnosticEvent: { severity, message: `<{%reset%}>${text}<{%reset%}>\n` } });
+  const lines = [
+    event("warning", "the port is open"),
+    event("info", "building"),
+    event("warning", "the balancer is replaced"),
+    event("warning", "the port is open"),
+  ];
+  expect(describeReview({ ...findings, ...readEvents(lines.join("\n")) })).toContain(
+    `(0123456789ab)\n\n#### Warnings\n\n${TICKS}text\nthe port is open\nthe balancer is replaced\n${TICKS}\n`,
+  );
+});
+
 test("long texts are cut, so that a comment fits on GitHub, and all blocks are closed", () => {
   const text = describeReview({
     ...findings,
     config: { before: "", after: "a server line\n".repeat(20_000) },
     text: "+ line\n".repeat(20_000),
+    warnings: Array<string>(20_000).fill("a warning"),
   });
   expect(text.length).toBeLessThanOrEqual(65_536);
-  expect(text.match(/^… shortened, because a comment cannot be longer$/gm)).toHaveLength(2);
-  expect(text.match(/^`{3,}/gm)).toHaveLength(4);
+  expect(text.match(/^… shortened, because a comment cannot be longer$/gm)).toHaveLength(3);
+  expect(text.match(/^`{3,}/gm)).toHaveLength(6);
 });
 
 test("a text that contains a code fence gets a longer fence", () => {
@@ -110,24 +126,4 @@ test("a version's settings keep their values, and each secret becomes a digest o
   expect(take("v1:a:b")).toEqual(first);
   expect(take("v1:a:c")).not.toEqual(first);
   rmSync(folder, { recursive: true });
-});
-
-test.each([
-  [0, true],
-  [1, true],
-  [2, false],
-])("if the review ends with %i, the workflow succeeds: %s", (code, succeeds) => {
-  interface Workflow {
-    jobs: { review: { steps: { run: string }[] } };
-  }
-  const file = readFileSync(".github/workflows/review.yml", "utf8");
-  const { run } = (parse(file) as Workflow).jobs.review.steps.at(-1)!;
-  const folder = mkdtempSync(join(tmpdir(), "review-"));
-  writeFileSync(join(folder, "npm"), `#!/bin/sh\necho "$*"\nexit ${code}\n`, { mode: 0o755 });
-  const PATH = [folder, process.env.PATH].join(delimiter);
-  const env = { PATH, BASE: "1a2b", GITHUB_STEP_SUMMARY: "/summary" };
-  const { status, stdout } = spawnSync("bash", ["-e", "-c", run], { env, encoding: "utf8" });
-  rmSync(folder, { recursive: true });
-  expect(stdout).toBe("run review -- 1a2b --output /summary\n");
-  expect(status === 0).toBe(succeeds);
 });

@@ -13,6 +13,8 @@ export interface Findings {
   steps: Pick<StepEventMetadata, "op" | "urn" | "type" | "keys">[];
   /** Number of resources that stay. */
   unchanged: number;
+  /** The warnings of the preview. Pulumi prints them apart from its text. */
+  warnings: string[];
   /** The whole preview, as Pulumi prints it. */
   text: string;
 }
@@ -25,15 +27,18 @@ const OPERATIONS = ["create", "update", "replace", "delete"];
 
 /** A comment on GitHub has at most 65,536 characters, and two of its texts can be long. */
 const LONGEST_TEXT = 25_000;
+const LONGEST_WARNINGS = 8000;
 
-/** The comment: a summary, the diff of haproxy.cfg, the resources, and the whole preview, folded. */
+/** The comment: a summary, the warnings, the diff of haproxy.cfg, the resources, and the whole preview, folded. */
 export function describeReview(findings: Findings): string {
-  const { base, head, config, steps, text } = findings;
+  const { base, head, config, steps, text, warnings } = findings;
   const diff = diffOf(config);
   const parts = [
     `${MARK}\n### ${summarize(findings, diff)}`,
     `${describeVersion(head)} against ${describeVersion(base)}`,
   ];
+  if (warnings.length > 0)
+    parts.push("#### Warnings", fence(warnings.join("\n"), "text", LONGEST_WARNINGS));
   if (diff) parts.push("#### haproxy.cfg", fence(diff));
   if (steps.length > 0) {
     parts.push("#### Resources", tableOf(steps));
@@ -72,10 +77,10 @@ function tableOf(steps: Findings["steps"]): string {
 }
 
 /** A fenced code block. Its fence is longer than any fence in the text. */
-function fence(text: string): string {
-  const end = text.lastIndexOf("\n", LONGEST_TEXT) + 1;
+function fence(text: string, language = "diff", limit = LONGEST_TEXT): string {
+  const end = text.lastIndexOf("\n", limit) + 1;
   const cut = `${text.slice(0, end)}… shortened, because a comment cannot be longer`;
   const longest = Math.max(2, ...(text.match(/`+/g) ?? []).map(({ length }) => length));
   const ticks = "`".repeat(longest + 1);
-  return `${ticks}diff\n${text.length > LONGEST_TEXT ? cut : text}\n${ticks}`;
+  return `${ticks}${language}\n${text.length > limit ? cut : text}\n${ticks}`;
 }

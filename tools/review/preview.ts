@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { FIRST_STACK } from "../setup/places";
 import { askPulumi } from "../stack/runPulumi";
+import { toPlainText } from "../stack/update";
 import type { Findings } from "./markdown";
 import { findVersion, openVersion, type Version } from "./version";
 
@@ -55,7 +56,7 @@ export async function previewOnBase(
 }
 
 /** @param lines a JSON object in each line */
-function readEvents(lines: string): Pick<Findings, "config" | "steps" | "unchanged"> {
+export function readEvents(lines: string): Omit<Findings, "base" | "head" | "text"> {
   const events = lines
     .trimEnd()
     .split("\n")
@@ -63,8 +64,13 @@ function readEvents(lines: string): Pick<Findings, "config" | "steps" | "unchang
   const steps = events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata ?? []);
   const config = steps.find(({ type }) => type.endsWith("HaproxyConfig"));
   const [before, after] = [config?.old, config?.new].map((it) => String(it?.inputs.text ?? ""));
+  const warnings = events
+    .flatMap(({ diagnosticEvent }) => diagnosticEvent ?? [])
+    .filter(({ severity }) => severity === "warning")
+    .map(({ message }) => toPlainText(message));
   return {
     config: { before, after },
+    warnings: [...new Set(warnings)],
     // Pulumi lists a replacement three times: as a whole and as its two parts. Providers are no part of the site.
     steps: steps
       .filter(({ type }) => !type.startsWith("pulumi:providers:"))

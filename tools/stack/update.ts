@@ -59,7 +59,7 @@ async function readEvents(
 const NOISE = /update failed\s*$/;
 
 /** Pulumi marks colours such as `<{%fg 1%}>`. */
-const toPlainText = (message: string) => message.replace(/<\{%.*?%\}>/g, "").trim();
+export const toPlainText = (message: string) => message.replace(/<\{%.*?%\}>/g, "").trim();
 
 /** Types of resources that users know. Others have no line. */
 const SHOWN = /(Image|Container|Service|ComposeNode|ComposeRelay|HaproxyConfig)$/;

@@ -1,14 +1,6 @@
 /** The way of a user to a server: runs each command of docs/server.md as it is written there, and its workflow. */
 import { execFile } from "node:child_process";
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
@@ -101,18 +93,23 @@ async function typeSection(heading: string): Promise<string> {
   return outputs.join("");
 }
 
-/** Runs the workflow of the document. @returns what its steps print, and the summary of the job */
-async function runJob(event: "pull_request" | "push", commit: string): Promise<string> {
+/** Runs the workflow of the document, up to the first step that fails. */
+async function runJob(event: "pull_request" | "push", commit: string) {
   const HOME = mkdtempSync(join(folder, "runner-"));
   const GITHUB_STEP_SUMMARY = join(HOME, "summary");
   const given = { HOME, GITHUB_SHA: commit, GITHUB_REF: "refs/pull/1/merge", GITHUB_STEP_SUMMARY };
   const readSecret = (name: string) => readFileSync(join(folder, "secrets", name), "utf8");
-  const outputs: string[] = [];
-  for (const { run, env } of listSteps(document, event, readSecret)) {
-    outputs.push(await type(run, { ...env, PROJECT: adapt(env.PROJECT), ...given }, HOME));
+  writeFileSync(GITHUB_STEP_SUMMARY, "");
+  let log = "";
+  let failure: unknown;
+  try {
+    for (const { run, env } of listSteps(document, event, readSecret)) {
+      log += await type(run, { ...env, PROJECT: adapt(env.PROJECT), ...given }, HOME);
+    }
+  } catch (error) {
+    failure = error;
   }
-  const hasSummary = existsSync(GITHUB_STEP_SUMMARY);
-  return outputs.join("") + (hasSummary ? readFileSync(GITHUB_STEP_SUMMARY, "utf8") : "");
+  return { failure, log, summary: readFileSync(GITHUB_STEP_SUMMARY, "utf8") };
 }
 
 let url: string;
@@ -171,9 +168,11 @@ test("a workflow deploys each merge, and an older commit changes nothing", async
   const older = await commit("third");
   const newest = await commit("fourth");
   await type("git push");
-  await runJob("push", newest);
+  expect((await runJob("push", newest)).failure).toBeUndefined();
   expect(await read()).toMatch(/^fourth\n/);
-  expect(await runJob("push", older)).toContain('"fourth"');
+  const again = await runJob("push", older);
+  expect(again.failure).toBeUndefined();
+  expect(again.log).toContain('"fourth"');
   expect(await read()).toMatch(/^fourth\n/);
   // The job of the workflow has a key that allows nothing else.
   const runner = readdirSync(folder).find((name) => name.startsWith("runner-"))!;
@@ -186,18 +185,31 @@ test("the workflow shows what a pull request would change, and changes nothing",
   await type(
     "git switch --create pull-request && npx pulumi config set nodeCount 3 --stack server",
   );
+  // Another port needs a new balancer.
+  await type("npx pulumi config set adminPort 0 --stack server");
   const head = await commit("fifth");
   await type("git push origin HEAD:refs/pull/1/merge; git switch main");
   const before = await type(`docker ps --quiet --filter name=${NAME}-`);
-  const preview = await runJob("pull_request", head);
-  expect(preview).toMatch(/^ +\+ +server s3 /m);
-  expect(preview).toMatch(/^ +~ .*ComposeImage: \(update\)/m);
+  const { failure, summary } = await runJob("pull_request", head);
+  expect(failure).toBeUndefined();
+  expect(summary).toMatch(/^ +\+ +server s3 /m);
+  expect(summary).toMatch(/^ +~ .*ComposeImage: \(update\)/m);
+  expect(summary).toContain("warning: this update replaces the balancer");
   expect(await type(`docker ps --quiet --filter name=${NAME}-`)).toBe(before);
   expect(await read()).toMatch(/^fourth\n/);
   expect(await onServer("cd shop && git status --short && git worktree list | wc -l")).toBe("1\n");
   // Without a change, the copy for the preview must not look like one.
   await type("git push --force origin main:refs/pull/1/merge");
-  expect(await runJob("pull_request", head)).toMatch(/Resources:\n +\d+ unchanged\n/);
+  expect((await runJob("pull_request", head)).summary).toMatch(/Resources:\n +\d+ unchanged\n/);
+});
+
+test("if the preview of a pull request fails, the job fails, and its summary has the reason", async () => {
+  await type("git switch --create broken && npx pulumi config set nodeCount 0 --stack server");
+  const head = await commit("broken");
+  await type("git push --force origin HEAD:refs/pull/1/merge; git switch main");
+  const { failure, summary } = await runJob("pull_request", head);
+  expect(failure).toBeDefined();
+  expect(summary).toContain("nodeCount: got 0");
 });
 
 test("a deployment waits for Pulumi, and finishes although its connection has ended", async () => {
