@@ -75,17 +75,28 @@ export const readStackFile = (stack: string, folder: string) =>
 export const findPluginPath = ({ plugins }: ProjectFile, name: string): string | undefined =>
   plugins?.providers?.find((provider) => provider.name === name)?.path;
 
+/** The file in which Pulumi keeps the selected stack of a project. */
+interface WorkspaceFile {
+  /** Up to version 3.255. These versions drop `stacks` when they write the file, so an entry there is always newer. */
+  stack?: string;
+  /** Since version 3.256, by the URL of the backend, spelled as Pulumi got it. */
+  stacks?: Record<string, string>;
+}
+
 /**
  * The stack that `pulumi stack select` has chosen.
  *
  * @param folder of the project, spelled as Pulumi saw it: the name of Pulumi's file contains a hash of this path
+ * @param backends the spellings of the backend's URL; the first that has a selection counts
  */
-export function readSelectedStack(folder: string): string | undefined {
+export function readSelectedStack(folder: string, backends: string[]): string | undefined {
   const hash = createHash("sha1").update(projectFileOf(folder)).digest("hex");
   const workspaces = join(pulumiHome, "workspaces");
   const files = existsSync(workspaces) ? readdirSync(workspaces) : [];
   const file = files.find((name) => name.endsWith(`-${hash}-workspace.json`));
-  return file && readJson<{ stack?: string }>(join(workspaces, file)).stack;
+  if (file === undefined) return undefined;
+  const { stack, stacks = {} } = readJson<WorkspaceFile>(join(workspaces, file));
+  return backends.map((url) => stacks[url]).find(Boolean) ?? stack;
 }
 
 /** The backend that `pulumi login` has chosen. */

@@ -25,7 +25,7 @@ export function readLocalState(command: string[]): RecordedResource[] {
   const { name, backend } = readProjectFile(project);
   const url = process.env.PULUMI_BACKEND_URL || backend?.url || readLogin();
   if (!url?.startsWith("file://")) return [];
-  const stack = findStack(command, project)?.split("/").at(-1);
+  const stack = findStack(command, project, url)?.split("/").at(-1);
   const path = decodeURIComponent(url.slice("file://".length).split("?")[0]);
   const folder = resolve(project, path.replace(/^~/, homedir()));
   const file = join(folder, ".pulumi/stacks", name, `${stack}.json`);
@@ -33,11 +33,12 @@ export function readLocalState(command: string[]): RecordedResource[] {
   return (JSON.parse(readFileSync(file, "utf8")) as Checkpoint).checkpoint?.latest?.resources ?? [];
 }
 
-function findStack(command: string[], project: string): string | undefined {
+function findStack(command: string[], project: string, backend: string): string | undefined {
   const options = { stack: { type: "string", short: "s" } } as const;
   const { stack } = parseArgs({ args: command, options, strict: false }).values;
   if (typeof stack === "string") return stack;
   // Pulumi spells the folder as the shell does, with links.
   const typed = findProjectFolder(process.env.PWD ?? project) ?? project;
-  return process.env.PULUMI_STACK || readSelectedStack(typed) || readSelectedStack(project);
+  const selectedIn = (folder: string) => readSelectedStack(folder, [backend]);
+  return process.env.PULUMI_STACK || selectedIn(typed) || selectedIn(project);
 }

@@ -95,6 +95,15 @@ test("a stack keeps the fallback that has created it, and the stacks beside it d
   );
 });
 
+test("the selected stack is that of the project's backend, as Pulumi 3.256 records it", async () => {
+  writeScript(INSTALLED, OFFICIAL);
+  writeState("old", {});
+  const stacks = { "https://api.pulumi.com": "me/lab/new", "file://./.pulumi-state": "old" };
+  const hash = createHash("sha1").update(join(folder, "Pulumi.yaml")).digest("hex");
+  write(`home/workspaces/lab-${hash}-workspace.json`, JSON.stringify({ stack: "new", stacks }));
+  expect(await start(["up"])).toBe("fallback");
+});
+
 test("the official provider gets the engine and the certificates of the Docker context", async () => {
   writeScript(INSTALLED, OFFICIAL);
   write("tls/docker/cert.pem", "");

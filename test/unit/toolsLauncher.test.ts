@@ -233,6 +233,24 @@ test("dev counts as selected if no stack is", () => {
   expect(selected(checkout)).toBeUndefined();
 });
 
+test("a stack that Pulumi 3.256 or newer has selected for this backend counts", () => {
+  write(".pulumi-state/.pulumi/stacks/lab/second.json", "{}");
+  write("Pulumi.yaml", "name: lab\nruntime: nodejs\nbackend: { url: file://./.pulumi-state }\n");
+  const variable = (name: string) =>
+    new RegExp(`^${name}=(.*)$`, "m").exec(launch({ PWD: checkout }).stdout)?.[1];
+  const hash = createHash("sha1").update(`${checkout}/Pulumi.yaml`).digest("hex");
+  const selectedWith = (workspace: object) => {
+    write(`home/workspaces/lab-${hash}-workspace.json`, JSON.stringify(workspace));
+    return variable("PULUMI_STACK");
+  };
+  const second = "organization/lab/second";
+  expect(selectedWith({ stacks: { [variable("PULUMI_BACKEND_URL")!]: second } })).toBe(second);
+  // Plain `pulumi` has the URL from Pulumi.yaml, and leaves the selection of an older version in the file.
+  const plain = { stack: "organization/lab/dev", stacks: { "file://./.pulumi-state": second } };
+  expect(selectedWith(plain)).toBe(second);
+  expect(selectedWith({ stacks: { "https://api.pulumi.com": "me/lab/cloud" } })).toBe("dev");
+});
+
 describe("a CLI without clouds", () => {
   beforeEach(() => {
     rmSync(join(checkout, OFFICIAL));
