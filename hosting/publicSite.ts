@@ -37,7 +37,7 @@ export function declareBalancer(
     prepare: (parent) => (found.leavesEntrance ? [open([], parent)] : []),
   });
   // It gets the ports as soon as the balancer leaves them. Visitors then wait there for the next one.
-  const after = config.sharePorts ? [open(proxy.domain.split(" "), balancer)] : [];
+  const after = config.sharePorts ? [open(proxy.names, balancer)] : [];
   const { alertUrl: url, domain, sitePassword, stack, tlsCertificate } = config;
   const more = {
     ...(sitePassword && { sitePasswordHash: hashFor(site, sitePassword) }),

@@ -5,6 +5,7 @@ import { runInContainer } from "../engine/exec";
 import { renderHaproxyConfig, renderUsers } from "../haproxy/render";
 import { locateError, locateLines, readTemplate, TEMPLATE } from "../haproxy/template";
 import type { DeclaredLab, Host } from "./host";
+import { guardHostPorts } from "./localNetwork";
 
 const CHECK = ["haproxy", "-c", "-f", "/dev/stdin"];
 
@@ -13,7 +14,8 @@ export async function checkTemplate(
   { config, topology }: DeclaredLab,
   host?: Host,
 ): Promise<string[]> {
-  const { containerName, proxy } = topology.balancer;
+  const { balancer: planned } = guardHostPorts(topology, host?.engine.isOpenToLocalNetwork);
+  const { containerName, proxy } = planned;
   const render = (template: string) => renderHaproxyConfig(template, proxy, serversOf(topology));
   let text: string;
   try {

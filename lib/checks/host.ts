@@ -22,6 +22,8 @@ export interface Host {
     api: string;
     /** The lowest port of the host that a rootless engine can publish; undefined for other engines. */
     lowestPort?: number;
+    /** Whether other computers reach the ports that it publishes on a loopback address. */
+    isOpenToLocalNetwork?: boolean;
   };
   /** `own`: it belongs to this lab. */
   networks: { name: string; stack?: string; own: boolean; subnets: string[] }[];
@@ -130,6 +132,8 @@ export interface Findings {
   warnings?: string[];
   /** Whether the site shared its ports until now; see haproxy/entrance.ts. */
   leavesEntrance?: boolean;
+  /** As in `engine` of {@link Host}. */
+  isOpenToLocalNetwork?: boolean;
   /** What it has of each backend, in the order of `backendsOf`. */
   backends: BackendFindings[];
   /** Containers that the update has to bring back: they do not run, or their node does not serve. */

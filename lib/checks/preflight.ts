@@ -54,7 +54,8 @@ export async function preflight(
         checkTemplate(lab, host),
         planImageGenerations(lab.topology, recorded),
       ]);
-      findings = { ...found, generations: { ...found.generations, ...images } };
+      const generations = { ...found.generations, ...images };
+      findings = { ...found, generations, isOpenToLocalNetwork: host.engine.isOpenToLocalNetwork };
       warnings.push(...(findings.warnings ?? []));
       warnings.push(...listHiddenRoutes(lab.config.subnet, host));
       warnings.push(...mentionAddress(lab, host));

@@ -17,6 +17,7 @@ import type Docker from "dockerode";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { connectDocker } from "../../lib/engine/connect";
 import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePlaces";
+import { isOpenToLocalNetwork, type EngineKind } from "../../lib/checks/localNetwork";
 import { listData } from "../../lib/compose/unnamed";
 import { PUBLIC_SALT } from "../../lib/settings/passphrase";
 import { writeConfig } from "../../tools/stack/stackConfig";
@@ -52,6 +53,8 @@ export interface Outcome {
  */
 export class LabCheckout {
   readonly folder: string;
+  /** Whether the engine is open to the local network. haproxy.cfg then has more rules. */
+  isEngineOpen = false;
 
   private constructor(
     readonly stack: string,
@@ -96,6 +99,7 @@ export class LabCheckout {
 
   /** Creates the stack with its configuration. */
   private async createStack(): Promise<void> {
+    this.isEngineOpen = isOpenToLocalNetwork((await this.host.engine.info()) as EngineKind);
     writeFileSync(join(this.folder, `Pulumi.${this.stack}.yaml`), SALT);
     await this.succeed("stack", "init", this.stack);
     for (const [key, value] of Object.entries(this.config)) await this.configure(key, value);

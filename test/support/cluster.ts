@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { toNodeName } from "../../lib/engine/handMade";
 import { ROLE_LABEL, STACK_LABEL } from "../../lib/engine/labels";
 import { planTopology } from "../../lib/plan/planTopology";
+import { guardHostPorts } from "../../lib/checks/localNetwork";
 import { renderHaproxyConfig, sortNodes, type ProxyNode } from "../../lib/haproxy/render";
 import { readTemplate } from "../../lib/haproxy/template";
 import { poll } from "../../lib/engine/poll";
@@ -48,7 +49,7 @@ async function presentNodes(lab: LabCheckout): Promise<ProxyNode[]> {
 /** Renders haproxy.cfg for these nodes with the template in the lab's copy. */
 function renderedFor(lab: LabCheckout, nodes: readonly ProxyNode[]): string {
   const template = readTemplate(lab.folder);
-  const { balancer } = planTopology(configOf(lab, nodes.length));
+  const { balancer } = guardHostPorts(planTopology(configOf(lab, nodes.length)), lab.isEngineOpen);
   return renderHaproxyConfig(template, balancer.proxy, nodes);
 }
 

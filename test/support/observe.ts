@@ -86,7 +86,7 @@ export const configOnDisk = (lab: LabCheckout) => inContainer(lab, "ha", "cat", 
 
 /** haproxy.cfg as `pulumi preview` shows it for this number of nodes. */
 export function previewed(lab: LabCheckout, nodeCount: number): string {
-  return renderFor(configOf(lab, nodeCount));
+  return renderFor(configOf(lab, nodeCount), lab.isEngineOpen);
 }
 
 /** The lab's configuration as the program reads it, with this number of nodes. */

@@ -159,10 +159,10 @@ test.each(["proxy", "10.0.0.1 } #", "10.0.0.0/8 }", "10.0.0.1,", "::1"])(
 test("a trusted proxy can end HTTPS itself, so that its requests are not redirected", () => {
   const text = (trustedProxies: string) => renderFor({ ...site, trustedProxies });
   expect(text("203.0.113.5")).toMatch(
-    /set-header x-forwarded-proto .* unless { src 203\.0\.113\.5 } { req\.fhdr\(x-forwarded-proto\) https }/,
+    /in-trustedProxies src 203\.0\.113\.5\n[^]*set-header x-forwarded-proto .* unless in-trustedProxies { req\.fhdr\(x-forwarded-proto\) https }/,
   );
   // Nobody has this address.
-  expect(text("")).toContain(" unless { src 0.0.0.0 } ");
+  expect(text("")).toContain(" in-trustedProxies src 0.0.0.0\n");
   const redirects = text("").match(/redirect code 308 .*/g)!;
   for (const line of redirects) expect(line).toContain("!{ req.fhdr(x-forwarded-proto) https }");
 });

@@ -45,30 +45,30 @@ const rollback = { ...earlier, health: { path: "/", status: "100-499" } };
 
 /** Each has the digest of what it registers. Change one only if an issue asks for the change. */
 const CONFIGS: Record<string, [config: LabConfig, digest: string]> = {
-  default: [{ ...DEFAULTS, stack: "dev" }, "e4f7dc23bb19"],
-  lab: [LAB, "f8b670f80ac8"],
+  default: [{ ...DEFAULTS, stack: "dev" }, "fea7652c07f4"],
+  lab: [LAB, "7777c39fb9ad"],
   "lab with logs and passwords": [
     { ...LAB, ...all, nodeCount: 5, statsPassword: "of the statistics" },
-    "827d181d1fae",
+    "14947af4052d",
   ],
-  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "cce9837bcfae"],
+  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "d4987f46d884"],
   Dockerfile: [
     { ...LAB, app: join(FOLDER, "own"), appSecrets: { database: "secret" } },
-    "e4b15a1af72f",
+    "f3ad984667c3",
   ],
   "Dockerfile on the base image": [
     { ...LAB, app: join(FOLDER, "based"), centralLogs: true },
-    "ab8512fd9203",
+    "43818f2df7f3",
   ],
-  "compose file": [shop, "f53d0fc866f4"],
-  routes: [routed, "a5f798d8ee3a"],
+  "compose file": [shop, "879f8771b411"],
+  routes: [routed, "13cd577cdae7"],
   "public site with routes": [
     { ...routed, ...isPublic, centralLogs: true, nodeCount: 5 },
-    "3dabfed886af",
+    "4f8f28406604",
   ],
-  "after a rollback": [{ ...shop, rollback }, "0b2fbe5fa8a2"],
-  Swarm: [SWARM_LAB, "d733838ed40c"],
-  "Swarm with logs and secrets": [{ ...SWARM_LAB, ...all }, "c003c6ad5543"],
+  "after a rollback": [{ ...shop, rollback }, "ff5d07d06360"],
+  Swarm: [SWARM_LAB, "364c7be64ddd"],
+  "Swarm with logs and secrets": [{ ...SWARM_LAB, ...all }, "41667e76072b"],
 };
 
 /** What the checks can find on the machine. */

@@ -26,7 +26,7 @@ test("an error of Handlebars or HAProxy is located in the file of the template t
     }
   };
   expect(broken("  balance roundrobin")).toMatch(
-    /^lib\/haproxy\/haproxy.cfg.hbs:35: "nothing" not/,
+    /^lib\/haproxy\/haproxy.cfg.hbs:\d+: "nothing" not/,
   );
   expect(broken("  timeout queue 5s")).toMatch(
     /^lib\/haproxy\/parts\/process.hbs:\d+: "nothing" not/,
@@ -129,11 +129,15 @@ test.each<[string, Partial<LabConfig>, string | RegExp]>([
   ["no node waits longer than serverTimeout", {}, "\n  timeout server 1500ms\n"],
   ["no node gets more than nodeCapacity", { nodeCapacity: 5 }, "\n  default-server maxconn 5\n"],
   ["the application knows the client's address", {}, "\n  option forwardfor\n"],
-  ["a client cannot choose this address", PUBLIC, /del-header .*x.forwarded.* unless { src 203/],
+  [
+    "a client cannot choose this address",
+    PUBLIC,
+    /acl in-trustedProxies src 203[^]*del-header .*x.forwarded.* unless in-trustedProxies\n/,
+  ],
   [
     "nor where the balancer has replaced a proxy, but a CDN can still send it",
     { replacedProxy: "nginx" },
-    /del-header \^\(\?!x-forwarded-\(for\|proto\)\$\).* { src 10.20.30.0\/24 }\n {2}http-request set-header x-real-ip /,
+    /in-trustedProxies src 10.20.30.0\/24\n[^]*del-header \^\(\?!x-forwarded-\(for\|proto\)\$\).* in-trustedProxies\n {2}http-request set-header x-real-ip /,
   ],
   [
     "the authority that signs a certificate needs no password",
@@ -142,7 +146,11 @@ test.each<[string, Partial<LabConfig>, string | RegExp]>([
   ],
   ["a client has a limit of connections", PUBLIC, "reject if { sc1_conn_cur gt 1000 }"],
   ["a client has a limit of requests", PUBLIC, "deny_status 429 if { sc2_conn_cur gt 1000 }"],
-  ["inner clients have no limits", PUBLIC, /(track-sc[12] .* { src 10\.20\.30\.0\/24 203[^]*){2}/],
+  [
+    "inner clients have no limits",
+    PUBLIC,
+    /(track-sc[12] .* { src 10\.20\.30\.0\/24 } or in-trustedProxies\n[^]*){2}/,
+  ],
   ["browsers remember HTTPS", PUBLIC, "set-header strict-transport-security max-age="],
   [
     "visitors are redirected to HTTPS",

@@ -1,0 +1,229 @@
+/** The rules of the template in a real HAProxy, without a site around it. */
+import { join } from "node:path";
+import { findFreeSubnet } from "../../lib/checks/freePlaces";
+import { archiveOf } from "../../lib/engine/archive";
+import { buildImage } from "../../lib/engine/build";
+import { runInContainer } from "../../lib/engine/exec";
+import { removeContainer } from "../../lib/engine/remove";
+import { runAside } from "../../lib/engine/runAside";
+import { splitOwnLines } from "../../lib/haproxy/ownLines";
+import { PROXY_PORTS } from "../../lib/haproxy/ports";
+import { renderHaproxyConfig, renderUsers } from "../../lib/haproxy/render";
+import { hashPassword } from "../../lib/haproxy/statsPassword";
+import { readTemplate } from "../../lib/haproxy/template";
+import { guardHostPorts } from "../../lib/checks/localNetwork";
+import { planTopology } from "../../lib/plan/planTopology";
+import { planAddresses } from "../../lib/settings/addressPlan";
+import type { LabConfig } from "../../lib/settings/labConfig";
+import { engine } from "../support/checkout";
+import { LAB } from "../support/labConfig";
+import { eventually, get } from "../support/observe";
+
+const NAME = "e2e-haproxy-rules";
+/** Docker publishes ports through the network whose name comes first. */
+const FURTHER_NETWORK = `0-${NAME}`;
+const FILES = ["-f", "/users.cfg", "-f", "/haproxy.cfg"];
+/** HAProxy itself stands in for the nodes, and for the configurator with the page of a closed site. */
+const NODE = { address: "127.0.0.1", port: 3000 };
+const CLOSED = 503;
+const APP = splitOwnLines(`frontend app
+  bind :${NODE.port}
+  http-request return status 200
+frontend page
+  bind :${PROXY_PORTS.closed}
+  http-request return status ${CLOSED}`);
+
+const balancer = engine.getContainer(NAME);
+let subnet: string;
+
+async function removeAll(): Promise<void> {
+  await removeContainer(balancer);
+  const networks = await engine.listNetworks();
+  const own = networks.filter(({ Name }) => [NAME, FURTHER_NETWORK].includes(Name));
+  for (const { Id } of own) await engine.getNetwork(Id).remove();
+}
+
+beforeAll(async () => {
+  const folder = join(__dirname, "../support/haproxy");
+  await buildImage({ folder, dockerfile: join(folder, "Dockerfile") }, { name: NAME });
+  await removeAll();
+  subnet = await findFreeSubnet(engine, "e2e-haproxy-rules");
+  const Config = [{ Subnet: subnet, Gateway: planAddresses(subnet).gateway }];
+  await engine.createNetwork({ Name: NAME, IPAM: { Driver: "default", Config } });
+});
+afterEach(() => removeContainer(balancer));
+afterAll(removeAll);
+
+const copy = (path: string, text: string) =>
+  balancer.putArchive(archiveOf(path, text), { path: "/" });
+
+/** Writes the files of a site on an engine that is open to the local network. Each service has one node. */
+async function configure(change: Partial<LabConfig>): Promise<void> {
+  const config = { ...LAB, subnet, ...change };
+  const { proxy } = guardHostPorts(planTopology(config), true).balancer;
+  const services = Object.keys(config.routes);
+  const others = services.map((name) => ({
+    suffix: `.${name}`,
+    health: proxy.health,
+    relayPort: 0,
+  }));
+  const nodes = ["s1", ...services.map((name) => `${name}.1`)].map((name) => ({ name, ...NODE }));
+  const settings = { ...proxy, others, ownLines: APP };
+  await copy("haproxy.cfg", renderHaproxyConfig(readTemplate(), settings, nodes));
+  const hash = config.sitePassword && (await hashPassword(config.sitePassword, "a key"));
+  await copy("users.cfg", renderUsers(undefined, hash));
+}
+
+async function create(Cmd: string[]): Promise<void> {
+  const ports = [PROXY_PORTS.http, PROXY_PORTS.stats, PROXY_PORTS.admin].map((it) => `${it}/tcp`);
+  const PortBindings = Object.fromEntries(ports.map((port) => [port, [{ HostIp: "127.0.0.1" }]]));
+  await engine.createContainer({
+    name: NAME,
+    Image: NAME,
+    Cmd,
+    ExposedPorts: Object.fromEntries(ports.map((port) => [port, {}])),
+    HostConfig: { NetworkMode: NAME, PortBindings },
+  });
+}
+
+async function start(change: Partial<LabConfig>): Promise<void> {
+  await create(["haproxy", "-W", "-S", "/run/haproxy/master.sock", ...FILES]);
+  await configure(change);
+  await balancer.start();
+  await awaitStart();
+}
+
+const awaitStart = () =>
+  eventually(async () => expect(await askMaster("@1 show info")).toContain("Name: HAProxy"));
+
+/** Sends its first argument to the master CLI, and prints the response. */
+const ASK_MASTER = `my $cli = IO::Socket::UNIX->new("/run/haproxy/master.sock") or die;
+  print $cli "$ARGV[0]; quit\\n"; print <$cli>`;
+
+async function askMaster(command: string): Promise<string> {
+  const words = ["perl", "-MIO::Socket::UNIX", "-e", ASK_MASTER, command];
+  return (await runInContainer(balancer, words)).stdout;
+}
+
+async function findPublished(port: number): Promise<number> {
+  const { NetworkSettings } = await balancer.inspect();
+  return Number(NetworkSettings.Ports[`${port}/tcp`][0].HostPort);
+}
+
+describe.each([
+  ["the admin CLI", PROXY_PORTS.admin, "show info\n", "Name: HAProxy"],
+  ["the statistics", PROXY_PORTS.stats, "GET /metrics HTTP/1.0\r\n\r\n", "haproxy_process"],
+])("%s", (_, port, request, response) => {
+  const CONVERSE = `my ($from, $to, $request) = @ARGV; $SIG{PIPE} = "IGNORE";
+    my $socket = IO::Socket::INET->new(LocalAddr => $from, PeerAddr => $to);
+    if ($socket) { print $socket $request; print <$socket> } elsif (!$!{ECONNRESET}) { die $! }`;
+  const perl = ["perl", "-MIO::Socket::INET", "-e", CONVERSE];
+  const converse = (from: string, to: string) => [...perl, from, to, request];
+
+  /** Connects to the published port on the engine's own machine. */
+  async function askFromHost(): Promise<string> {
+    const command = converse("0.0.0.0", `127.0.0.1:${await findPublished(port)}`);
+    return runAside(["docker", "run", "--rm", "--network=host", NAME, ...command]);
+  }
+
+  /** Docker keeps the address of another computer. So HAProxy sees what it sees here: a client in none of its networks. */
+  async function askFromOutside(network: string): Promise<string> {
+    const { NetworkSettings } = await balancer.inspect();
+    const to = `${NetworkSettings.Networks[network].IPAddress}:${port}`;
+    const { stderr, stdout } = await runInContainer(balancer, converse("127.9.9.9", to));
+    return stdout + stderr;
+  }
+
+  test("with a loopback adminAddress: open to the host, but not to the local network", async () => {
+    await start({ adminAddress: "127.0.0.1" });
+    expect(await askFromHost()).toContain(response);
+    expect(await askFromOutside(NAME)).toBe("");
+
+    // A user connects the balancer to the network of a monitoring system. The host then has that gateway's address.
+    const Config = [{ Subnet: await findFreeSubnet(engine, FURTHER_NETWORK) }];
+    const IPAM = { Driver: "default", Config };
+    const network = await engine.createNetwork({ Name: FURTHER_NETWORK, IPAM });
+    await network.connect({ Container: NAME });
+    await balancer.restart({ t: 0 });
+    await awaitStart();
+    expect(await askFromHost()).toContain(response);
+    expect(await askFromOutside(FURTHER_NETWORK)).toBe("");
+    await removeContainer(balancer);
+    await network.remove();
+  });
+
+  test("with another adminAddress: open to the local network", async () => {
+    await start({ adminAddress: "0.0.0.0" });
+    expect(await askFromOutside(NAME)).toContain(response);
+  });
+});
+
+test("HAProxy accepts lists with more items than a line can have words", async () => {
+  const numbers = Array.from({ length: 70 }, (_, i) => i + 1);
+  await create(["sleep", "infinity"]);
+  await configure({
+    domain: numbers.map((i) => `shop${i}.test`).join(","),
+    routes: Object.fromEntries(numbers.map((i) => [`api${i}`, `api${i}.test`])),
+    trustedProxies: numbers.map((i) => `203.0.113.${i}`).join(","),
+    sharePorts: true,
+    sitePassword: "correct horse",
+  });
+  await balancer.start();
+  const { exitCode, stderr } = await runInContainer(balancer, ["haproxy", "-c", ...FILES]);
+  expect(stderr.split("\n").filter((line) => line.startsWith("[ALERT]"))).toEqual([]);
+  expect(exitCode).toBe(0);
+});
+
+describe("a host name of routes, to which browsers send no cookie,", () => {
+  const routes = { api: "api.test" };
+
+  async function visit(host: string, headers = {}): Promise<number> {
+    const port = await findPublished(PROXY_PORTS.http);
+    return (await get(port, "/", { host, "user-agent": "a browser", ...headers })).status;
+  }
+
+  /** Waits until the old worker has exited, so that only the new one can know a client. */
+  async function reload(): Promise<void> {
+    expect(await askMaster("reload")).toMatch(/^Success=1/);
+    await eventually(async () => {
+      expect((await askMaster("show proc")).match(/^\d+ +worker/gm)).toHaveLength(1);
+    });
+  }
+
+  test("knows a visitor for a day, also after a reload, until the password changes", async () => {
+    await start({ routes, sitePassword: "correct horse" });
+    expect(await visit("api.test")).toBe(401);
+    const authorization = `Basic ${btoa("visitor:correct horse")}`;
+    expect(await visit("shop.test", { authorization })).toBe(200);
+    expect(await visit("api.test")).toBe(200);
+    await reload();
+    await reload();
+    expect(await visit("api.test")).toBe(200);
+    expect(await visit("api.test", { "user-agent": "another" })).toBe(401);
+    expect(await visit("shop.test")).toBe(401);
+
+    const table = await askMaster("@1 show table known/clients");
+    const hours = [...table.matchAll(/ exp=(\d+)/g)].map(([, ms]) => Number(ms) / 3_600_000);
+    expect(hours.map(Math.round)).toEqual([24]);
+
+    await configure({ routes, sitePassword: "another horse" });
+    await reload();
+    expect(await visit("api.test")).toBe(401);
+  });
+
+  test("knows the owner of a closed site, also after a reload, until the key changes", async () => {
+    const close = async (key: string) => {
+      await copy("var/lib/closed/key", `key ${key}\n`);
+      await reload();
+    };
+    await start({ routes });
+    await close("first");
+    expect(await visit("api.test")).toBe(CLOSED);
+    expect(await visit("shop.test", { cookie: "open-site=first" })).toBe(200);
+    await reload();
+    expect(await visit("api.test")).toBe(200);
+    expect(await visit("api.test", { "user-agent": "another" })).toBe(CLOSED);
+    await close("second");
+    expect(await visit("api.test")).toBe(CLOSED);
+  });
+});
