@@ -74,6 +74,7 @@ export const rebuildWithoutCache = () =>
   beforeCreate(async ({ imageName, build }: ImageInputs) => {
     const { context, dockerfile, platform, args } = build;
     const warn = (message: string) => void pulumi.log.warn(message);
-    const options = { name: imageName, platform, args, isFresh: true, warn };
+    const built = args?.BASE_ID ? [args.BASE_ID] : [];
+    const options = { name: imageName, platform, args, isFresh: true, built, warn };
     await buildImage({ folder: context, dockerfile }, options);
   });

@@ -2,6 +2,7 @@
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { connectDocker, orGone } from "../lib/engine/connect";
+import { hasImage, isImageId } from "../lib/engine/image";
 import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../lib/engine/labels";
 import { endContainer } from "../lib/engine/remove";
 import { suffixOf } from "../lib/settings/nodeName";
@@ -25,6 +26,17 @@ export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step
   const found = await connectDocker().listContainers({ all: true, filters: { label } });
   const names = found.map(({ Labels }) => Labels[SPARE_LABEL]);
   return names.filter((name) => suffixOf(name) === suffix).sort();
+}
+
+/** @throws Error if the engine does not have the image of the new version, so that no node stops for it */
+export async function checkImage({ nodes }: Trial): Promise<void> {
+  const args = nodes.at(0)?.container as Unwrap<ContainerArgs> | ComposeNode | undefined;
+  const image = args && ("service" in args ? args.service.image : args.image);
+  if (!image || !isImageId(image) || (await hasImage(connectDocker(), image))) return;
+  throw new Error(
+    `the image of the new version, ${image}, was removed during the update, for example by another build with its name. ` +
+      "No node was replaced. To try again: npx pulumi up",
+  );
 }
 
 /** Like Promise.all, but an error waits for the other tasks, so that a recovery finds all their results. */

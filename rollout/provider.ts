@@ -7,7 +7,7 @@ import { endContainer } from "../lib/engine/remove";
 import { diffParts, listReplaced } from "../plugins/lab/diff";
 import { haproxyConfig } from "../plugins/lab/haproxyConfig";
 import { isUnknown, type ResourceType } from "../plugins/resourceType";
-import { listSpares, type Trial } from "./containers";
+import { checkImage, listSpares, type Trial } from "./containers";
 import type { RollingStepInputs, SpareNodesInputs } from "./inputs";
 import { namesOf, type Rollout, type Tools } from "./rollout";
 import { hasWaitingStage, resumeAfterPublish, Session } from "./session";
@@ -38,6 +38,7 @@ export const rollingStep: ResourceType<Group, { done: string }> = {
     const leaving = listLeaving(last, news);
     if (leaving.length > 0 || news.surplus) {
       const trial = chooseTrial(news, leaving);
+      if (leaving.length > 0) await checkImage(trial);
       const session = await Session.open(news, context, trial);
       if (news.surplus) await removeSurplus(news.surplus, session.connect(context.signal));
       if (leaving.length > 0) {

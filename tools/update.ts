@@ -16,8 +16,15 @@ async function updateImages(stack: string): Promise<void> {
   const images = site ? listReadyMade({ ...site, name: site.project }) : {};
   const before = await readIds(Object.values(images));
   const newer = new Set<string>();
+  const unchecked = new Set<string>();
   for (const [name, image] of Object.entries(images)) {
-    await pullAgain([image], { platform: site!.services[name].platform, warn: console.warn });
+    const { platform, pull_policy: policy } = site!.services[name];
+    if (policy === "never") continue;
+    const warn = (message: string) => {
+      console.warn(message);
+      unchecked.add(image);
+    };
+    await pullAgain([image], { platform, warn });
     const id = await readId(image);
     const isRefused = id && id === (await readId(nameRefused(image)));
     if (isRefused) await runDocker(["tag", before[image]!, image]);
@@ -38,7 +45,15 @@ async function updateImages(stack: string): Promise<void> {
     // This removes the lock if its update was interrupted.
     return repair(stack).catch(({ message }: Error) => console.log(message));
   }
-  console.log(newer.size > 0 ? `Updated to the new ${[...newer].join(", ")}` : "No newer images");
+  if (newer.size > 0) console.log(`Updated to the new ${[...newer].join(", ")}`);
+  // Only the exit code tells the owner of a timer that security updates do not arrive.
+  if (unchecked.size > 0) {
+    throw new Error(
+      `could not look for a newer ${[...unchecked].join(", ")}; the reason is above. For an image that you build or import ` +
+        "yourself, give its service `pull_policy: never` in the compose file. For one from a registry, try: docker compose pull",
+    );
+  }
+  if (newer.size === 0) console.log("No newer images");
 }
 
 export default command({

@@ -4,7 +4,7 @@
  * input makes every Docker provider create it again, and the preview shows that.
  */
 import { connectDocker } from "../engine/connect";
-import { hasImage } from "../engine/image";
+import { hasImage, isImageId } from "../engine/image";
 import { GENERATION_LABEL, PREVIOUS } from "../engine/labels";
 import type { Recorded } from "../plan/recorded";
 import { containersOf, type Topology } from "../plan/topology";
@@ -36,15 +36,23 @@ export function planContainerGenerations(
 }
 
 export async function planImageGenerations(
-  { images }: Topology,
-  { buildArgs }: Pick<Recorded, "buildArgs">,
+  { collector, images }: Topology,
+  { buildArgs, imageIds }: Pick<Recorded, "buildArgs" | "imageIds">,
 ): Promise<Generations> {
   const built = Object.values(images).filter((name) => buildArgs.has(name));
-  const entries = built.map(async (name) => {
-    // No container runs the base image, so `docker image prune --all` removes it. Only a build of another image needs it.
-    const needed = name === images.base ? images.ha : name;
-    const isMissing = !(await hasImage(connectDocker(), needed));
+  const gone = await Promise.all(built.map((name) => isGone(name, imageIds.get(name))));
+  const missing = built.filter((_, i) => gone[i]);
+  // `docker image prune --all` removes a base image that no container runs. Then only a build of another image needs it.
+  const needsBase = collector !== undefined || missing.some((name) => name !== images.base);
+  const entries = built.flatMap((name) => {
+    const isMissing = missing.includes(name) && (name !== images.base || needsBase);
     return toEntry(name, buildArgs.get(name)![GENERATION_ARGUMENT], isMissing);
   });
-  return Object.fromEntries((await Promise.all(entries)).flat());
+  return Object.fromEntries(entries);
+}
+
+/** The name is not enough: with the containerd image store, a build deletes the image whose name it takes. */
+async function isGone(name: string, id = ""): Promise<boolean> {
+  const docker = connectDocker();
+  return !(await hasImage(docker, name)) || (isImageId(id) && !(await hasImage(docker, id)));
 }

@@ -16,6 +16,7 @@ import { inspectHost } from "./inspectHost";
 import { isMocked } from "./isMocked";
 import { checkNeighbours } from "./neighbours";
 import { checkRoutes, listHiddenRoutes } from "./routes";
+import { listLostImages } from "./userImages";
 
 /** The common checks, in the order of their messages. */
 const CHECKS: Check[] = [checkEngine, checkConflicts, checkRoutes, checkHandMade, checkNeighbours];
@@ -59,6 +60,7 @@ export async function preflight(
       warnings.push(...(findings.warnings ?? []));
       warnings.push(...listHiddenRoutes(lab.config.subnet, host));
       warnings.push(...mentionAddress(lab, host));
+      warnings.push(...(await listLostImages(recorded)));
       const advice = "To remove the build cache, which all projects share: docker builder prune";
       const disk = (await host.cluster)?.disk;
       if (disk) warnings.push(`${disk} ${advice}`);

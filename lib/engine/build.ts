@@ -20,6 +20,8 @@ export interface BuildOptions {
   signal?: AbortSignal;
   /** Whether the build uses neither its cache nor old base images. */
   isFresh?: boolean;
+  /** Ids of the base images that this program built. No registry has newer ones. */
+  built?: string[];
   /** Called with a problem that does not stop the build. */
   warn?: (message: string) => void;
 }
@@ -48,7 +50,7 @@ export async function buildImage(
   const { platform, target, network, addHosts } = options;
   if (isFresh) {
     const bases = listBases(readFileSync(dockerfile, "utf8"), args);
-    await pullAgain(bases, { platform, signal, warn });
+    await pullAgain(bases, { built: options.built, platform, signal, warn });
   }
   const words = [
     "build",

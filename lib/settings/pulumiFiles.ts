@@ -11,11 +11,7 @@ export const STATE = ".pulumi-state";
 /** The Pulumi CLI's own folder, which the user's other projects share. */
 export const pulumiHome = process.env.PULUMI_HOME || join(homedir(), ".pulumi");
 
-/** Logs and other files of this package that all projects of a user share. */
-export const cache = join(
-  process.env.XDG_CACHE_HOME || join(homedir(), ".cache"),
-  "dynamic-scaling-lab",
-);
+export { cache } from "../engine/cache";
 
 /** The parts of Pulumi.yaml that this package reads. */
 export interface ProjectFile {

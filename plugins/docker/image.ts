@@ -18,6 +18,7 @@ interface Inputs extends Pick<Unwrap<ImageArgs>, "imageName" | "skipPush" | "bui
   };
 }
 
+/** The official provider builds for the machine on which it runs, too, and not for the engine's. */
 const platform = `linux/${process.arch === "x64" ? "amd64" : process.arch}`;
 
 const compared = compareInputs<Inputs>(
@@ -34,7 +35,10 @@ const compared = compareInputs<Inputs>(
   { "": { skipPush: false, buildOnPreview: false }, build: { context: ".", platform } },
 );
 
-/** An image that the engine builds and, unless `skipPush` is set, pushes to a registry. */
+/**
+ * An image that the engine builds and, unless `skipPush` is set, pushes to a registry. Like the official provider, it does not
+ * notice that the engine has lost the image; see lib/checks/generations.ts.
+ */
 export const image: ResourceType<Inputs> = {
   ...compared,
 
@@ -81,9 +85,10 @@ async function push(
   const answer = await connectDocker().getImage(imageName).push({ authconfig, abortSignal });
   let digest: string | undefined;
   let reason = "the engine gave no digest";
-  await followProgress(answer, ({ errorDetail, aux }: PushMessage) => {
+  await followProgress(answer, ({ errorDetail, aux, status = "" }: PushMessage) => {
     reason = errorDetail?.message ?? reason;
-    digest ??= aux?.Digest;
+    // With the containerd image store, only the text has the digest.
+    digest ??= aux?.Digest ?? /: digest: (sha256:\w+)/.exec(status)?.[1];
   });
   if (digest === undefined) throw new Error(`push of ${imageName} failed: ${reason}`);
   return `${imageName.replace(/:[^:/]+$/, "")}@${digest}`;
@@ -91,5 +96,6 @@ async function push(
 
 interface PushMessage {
   errorDetail?: { message: string };
+  status?: string;
   aux?: { Digest?: string };
 }

@@ -11,6 +11,7 @@ import { container } from "./container";
 import { image } from "./image";
 import { remoteImage } from "./remoteImage";
 import { network, secret, serviceConfig, volume } from "./stored";
+import { tag } from "./tag";
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports
 const { version } = require("@pulumi/docker/package.json") as { version: string };
@@ -37,6 +38,7 @@ export const plugin: ServerOptions = {
     // plugins/lab has taken it over. It can still be in a state.
     "docker:index/service:Service": swarmService,
     "docker:index/serviceConfig:ServiceConfig": serviceConfig,
+    "docker:index/tag:Tag": tag,
     "docker:index/volume:Volume": volume,
   },
 };

@@ -2,7 +2,7 @@ import type { RemoteImageArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { connectDocker } from "../../lib/engine/connect";
 import { runDocker } from "../../lib/engine/dockerCli";
-import { hasImage } from "../../lib/engine/image";
+import { hasImage, isImageId } from "../../lib/engine/image";
 import type { ResourceType } from "../resourceType";
 import { compareInputs } from "./resource";
 
@@ -11,8 +11,7 @@ type Inputs = Unwrap<RemoteImageArgs>;
 /** Gets an image from its registry, with the logins of Docker's CLI, if the engine does not have it. @returns whether it did that */
 export async function pullMissing(image: Inputs, signal?: AbortSignal): Promise<boolean> {
   const { name, platform, pullTriggers } = image;
-  // An id is in no registry.
-  const isLocal = name.startsWith("sha256:") || (await hasImage(connectDocker(), name));
+  const isLocal = isImageId(name) || (await hasImage(connectDocker(), name));
   if (isLocal && !pullTriggers) return false;
   await runDocker(["pull", ...(platform ? [`--platform=${platform}`] : []), name], { signal });
   return true;

@@ -6,10 +6,21 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { planImageGenerations } from "../../lib/checks/generations";
+import { listLostImages } from "../../lib/checks/userImages";
 import { readId } from "../../lib/compose/outdated";
+import { pullAgain } from "../../lib/engine/baseImages";
 import { readPlatform } from "../../lib/engine/connect";
+import { planTopology } from "../../lib/plan/planTopology";
+import { describeRecorded } from "../../lib/plan/recorded";
+import { image as dockerImage } from "../../plugins/docker/image";
+import { composeImage } from "../../plugins/lab/composeImage";
 import { gossipImage } from "../../plugins/lab/gossipImage";
+import { siteImage } from "../../plugins/lab/siteImage";
 import type { Context } from "../../plugins/resourceType";
+import { rollingStep } from "../../rollout/provider";
+import { LAB } from "../support/labConfig";
+import { Registry } from "../support/registry";
 
 const NAME = "e2e-image-types";
 const context = { log: () => undefined, signal: new AbortController().signal } as never as Context;
@@ -37,6 +48,12 @@ async function buildManually(name: string, ...options: string[]): Promise<string
   return (await readId(name))!;
 }
 
+/** Gives the name to another image. The classic store keeps the previous one until `docker image prune`. */
+async function loseImage(name: string, id: string): Promise<void> {
+  await buildManually(name, "--label=manual=true");
+  if (await readId(id)) docker("rmi", id);
+}
+
 test("the image with the gossip key takes the name, and the image of the nodes stays", async () => {
   const name = `${NAME}:dev`;
   const image = await buildManually(name);
@@ -48,4 +65,139 @@ test("the image with the gossip key takes the name, and the image of the nodes s
   expect(await readId(name)).toBe(outputs!.repoDigest);
   expect(docker("images", "--format={{.Tag}}", NAME)).toBe("dev");
   expect(await gossipImage.diff!(inputs, inputs)).toEqual({});
+});
+
+describe("an image that Compose builds", () => {
+  async function deploy() {
+    const inputs = await composeImage.check!(
+      {
+        build: { context: folder },
+        imageName: NAME,
+        __service: "web",
+        __project: NAME,
+        __folder: folder,
+      },
+      undefined,
+    );
+    return { inputs, outputs: (await composeImage.apply!(inputs, context))! };
+  }
+
+  test("is a new version only after a change of a file that it contains", async () => {
+    const first = await deploy();
+    write("README.md", "hello");
+    expect((await deploy()).outputs).toEqual(first.outputs);
+    write("app.txt", "2");
+    expect((await deploy()).outputs).not.toEqual(first.outputs);
+  });
+
+  test("is built again, with the same id, after a manual build has taken its name", async () => {
+    const { inputs, outputs } = await deploy();
+    const diff = () => composeImage.diff!(inputs, inputs, "web", outputs);
+    expect(await diff()).toEqual({});
+    await loseImage(NAME, outputs.repoDigest);
+    expect(await diff()).toEqual({ imageName: "update" });
+    expect((await deploy()).outputs).toEqual(outputs);
+    expect(await diff()).toEqual({});
+  });
+});
+
+describe("after a manual build has taken the name of a recorded image", () => {
+  const topology = planTopology({ ...LAB, stack: NAME });
+  const name = topology.images.ha;
+  const urn = "urn:pulumi:dev::shop::docker:index/image:Image::database";
+  let id: string;
+  const readState = (site?: string) => {
+    const outputs = { imageName: name, repoDigest: id };
+    return describeRecorded([{ urn, type: "docker:index/image:Image", outputs }], "dev", site);
+  };
+  beforeEach(async () => {
+    id = await buildManually(name);
+  });
+
+  test("the site builds its own image again", async () => {
+    expect(await planImageGenerations(topology, readState())).toEqual({});
+    await loseImage(name, id);
+    expect(await planImageGenerations(topology, readState())).toEqual({ [name]: 1 });
+  });
+
+  test("a site names the command that builds an image of your Pulumi program again", async () => {
+    expect(await listLostImages(readState("shop"))).toEqual([]);
+    await loseImage(name, id);
+    expect(await listLostImages(readState("shop"))).toEqual([
+      expect.stringContaining(`pulumi up --replace '${urn}'`),
+    ]);
+    await expect(siteImage.check!({ name: id }, undefined)).rejects.toThrow(`image: got ${id}`);
+  });
+
+  test.each([{ inPlace: true }, {}])("a rollout with %j does not begin", async (order) => {
+    await loseImage(name, id);
+    const container = { name: `${NAME}-s1`, image: id };
+    const step = {
+      balancer: `${NAME}-ha`,
+      versions: { s1: "new" },
+      __before: { s1: "old" },
+      __labId: NAME,
+      __arrived: [],
+      __containers: {},
+      __spares: { nodes: [{ name: "s1", container }], ...order },
+    };
+    await expect(rollingStep.apply!(step as never, context)).rejects.toThrow(
+      /was removed during the update.* No node was replaced\. To try again: npx pulumi up$/,
+    );
+  });
+});
+
+describe("with a registry", () => {
+  const versionOf = (version: number) =>
+    `FROM debian:trixie-slim\nLABEL test=${NAME} version=${version}\n`;
+  const readVersion = (name: string) =>
+    docker("image", "inspect", "--format={{.Config.Labels.version}}", name);
+  let registry: Registry;
+  beforeAll(async () => {
+    registry = await Registry.start(NAME);
+  });
+  afterAll(() => registry.end());
+
+  test("a push returns the name by which other engines pull this version", async () => {
+    const imageName = `${registry.address}/pushed:dev`;
+    const login = { server: registry.address, username: "user", password: "password" };
+    const dockerfile = join(folder, "Dockerfile");
+    const inputs = { imageName, registry: login, build: { context: folder, dockerfile } };
+    const { repoDigest } = (await dockerImage.apply!(inputs, context)) as { repoDigest: string };
+    expect(repoDigest).toMatch(/^127\.0\.0\.1:\d+\/pushed@sha256:\w{64}$/);
+    docker("pull", repoDigest);
+    expect(await readId(repoDigest)).toBe(await readId(imageName));
+  });
+
+  test("an image that was pulled gets each newer version", async () => {
+    const name = `${registry.address}/pulled`;
+    registry.push("pulled", versionOf(1));
+    docker("pull", name);
+    const warn = jest.fn();
+    for (const version of [2, 3]) {
+      registry.push("pulled", versionOf(version));
+      await pullAgain([name], { warn });
+      expect(warn.mock.calls).toEqual([]);
+      expect(readVersion(name)).toBe(String(version));
+    }
+  });
+
+  test.each(["built", "imported"])(
+    "an image that was %s stays, although the registry has its name",
+    async (origin) => {
+      const name = `${registry.address}/${origin}`;
+      registry.push(origin, versionOf(1));
+      if (origin === "built") {
+        await buildManually(name);
+      } else {
+        execFileSync("tar", ["--create", "--file=files.tar", "app.txt"], { cwd: folder });
+        docker("import", `--change=LABEL test=${NAME}`, join(folder, "files.tar"), name);
+      }
+      const id = await readId(name);
+      const warn = jest.fn();
+      await pullAgain([name], { warn });
+      expect(await readId(name)).toBe(id);
+      expect(JSON.stringify(warn.mock.calls)).not.toContain("docker pull");
+    },
+  );
 });

@@ -48,10 +48,13 @@ export class Registry {
     const name = `${this.address}/${image}`;
     writeFileSync(join(folder, "Dockerfile"), dockerfile);
     const before = docker("images", "--quiet", "--no-trunc", `${name}:latest`);
-    docker("build", "--quiet", "--tag", name, folder);
+    // With the containerd image store, a build would delete the image whose name it takes.
+    docker("build", "--quiet", "--tag", `${name}:next`, folder);
+    docker("tag", `${name}:next`, name);
     docker("push", "--quiet", name);
     if (before) docker("tag", before, name);
     else docker("rmi", name);
+    docker("rmi", `${name}:next`);
     rmSync(folder, { recursive: true });
   }
 

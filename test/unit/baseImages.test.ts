@@ -57,7 +57,7 @@ describe("`--replace` builds without the cache", () => {
   });
 
   const newStore = ["driver-type", "io.containerd.snapshotter.v1"];
-  const offline = /^the present debian stays in use, .*offline/;
+  const offline = /^the current debian stays in use, .*offline/;
   test.each<[string, string[], object, string, RegExp[]]>([
     ["pulls an image from a registry", ["Filesystem", "extfs"], {}, "pull build", [offline]],
     [
@@ -69,18 +69,18 @@ describe("`--replace` builds without the cache", () => {
     ],
     ["keeps an image that was built", newStore, { Identity: { Build: [{}] } }, "image build", []],
     [
-      "keeps an image whose origin the engine does not know",
+      "keeps an image whose origin neither the engine nor the registry confirms",
       newStore,
-      {},
-      "image build",
-      [/run: docker pull debian$/],
+      { Id: "sha256:1" },
+      "image buildx build",
+      [/may have been built or imported.*offline/],
     ],
   ])("and %s", async (_what, status, found, commands, warned) => {
     info.DriverStatus = [status];
     const calls = join(engine.folder, "calls");
     const script = `#!/bin/sh
 echo "$*" >>${calls}
-case $1 in pull) echo offline; exit 1 ;; image) echo '${JSON.stringify([found])}' ;; esac`;
+case $1 in pull | buildx) echo offline; exit 1 ;; image) echo '${JSON.stringify([found])}' ;; esac`;
     writeFileSync(calls, "");
     writeFileSync(join(engine.folder, "docker"), script);
     chmodSync(join(engine.folder, "docker"), 0o755);
@@ -91,7 +91,7 @@ case $1 in pull) echo offline; exit 1 ;; image) echo '${JSON.stringify([found])}
     const called = readFileSync(calls, "utf8").trim().split("\n");
     expect(called.map((it) => it.split(" ", 1)[0]).join(" ")).toBe(commands);
     expect(called.at(-1)).toContain("--no-cache");
-    expect(called.slice(0, -1).every((it) => it.endsWith(" debian"))).toBe(true);
+    expect(called.slice(0, -1).every((it) => / debian(@sha256:1)?$/.test(it))).toBe(true);
     expect(warnings).toEqual(warned.map((it) => expect.stringMatching(it) as string));
   });
 });

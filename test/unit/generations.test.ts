@@ -7,6 +7,7 @@ import { LAB } from "../support/labConfig";
 let mockImages: string[];
 jest.mock("../../lib/engine/connect", () => ({ connectDocker: () => ({}) }));
 jest.mock("../../lib/engine/image", () => ({
+  ...jest.requireActual<object>("../../lib/engine/image"),
   hasImage: async (_: unknown, name: string) => mockImages.includes(name),
 }));
 
@@ -30,17 +31,32 @@ test.each<[string, string[] | undefined, string[], number | undefined]>([
 });
 
 const { base, ha, webapp } = topology.images;
+const buildArgs = new Map<string, Record<string, string>>([
+  [base, {}],
+  [ha, { GENERATION: "2" }],
+  [webapp, {}],
+]);
+
 test.each([
   [[base, ha, webapp], { [ha]: 2 }],
   [[ha, webapp], { [ha]: 2 }],
   [[base, ha], { [ha]: 2, [webapp]: 1 }],
+  [[ha], { [base]: 1, [ha]: 2, [webapp]: 1 }],
   [[], { [base]: 1, [ha]: 3, [webapp]: 1 }],
 ])("the images on an engine that has only %j", async (present, generations) => {
   mockImages = present;
-  const buildArgs = new Map<string, Record<string, string>>([
-    [base, {}],
-    [ha, { GENERATION: "2" }],
-    [webapp, {}],
-  ]);
-  expect(await planImageGenerations(topology, { buildArgs })).toEqual(generations);
+  const recorded = { buildArgs, imageIds: new Map() };
+  expect(await planImageGenerations(topology, recorded)).toEqual(generations);
+});
+
+test.each([
+  ["the balancer's id", ha, "sha256:1", false, { [ha]: 3 }],
+  ["a digest in a registry", ha, "registry/ha@sha256:1", false, { [ha]: 2 }],
+  ["the id of a base that no container runs", base, "sha256:1", false, { [ha]: 2 }],
+  ["the id of the log collector's image", base, "sha256:1", true, { [base]: 1, [ha]: 2 }],
+])("an engine that has all names, but not %s", async (_what, name, id, centralLogs, expected) => {
+  mockImages = [base, ha, webapp];
+  const recorded = { buildArgs, imageIds: new Map([[name, id]]) };
+  const planned = planTopology({ ...LAB, centralLogs });
+  expect(await planImageGenerations(planned, recorded)).toEqual(expected);
 });

@@ -18,7 +18,10 @@ jest.mock("../../tools/stack/update", () => ({
   },
 }));
 jest.mock("../../lib/engine/baseImages", () => ({
-  pullAgain: async ([name]: string[]) => void (mockTags[name] = mockRemote[name]),
+  async pullAgain([name]: string[], { warn }: { warn: (message: string) => void }) {
+    if (mockRemote[name]) mockTags[name] = mockRemote[name];
+    else warn(`${name} cannot be pulled`);
+  },
 }));
 jest.mock("../../lib/engine/dockerCli", () => ({
   runDocker: async ([, from, to]: string[]) => void (mockTags[to] = mockTags[from] ?? from),
@@ -35,6 +38,7 @@ const mockServices = {
   web: { image: "shop" },
   api: { image: "127.0.0.1:5000/api:1" },
   db: { image: "db" },
+  imported: { image: "imported", pull_policy: "never" },
   own: { build: { context: "." } },
 };
 jest.mock("../../tools/stack/state", () => ({
@@ -93,6 +97,15 @@ test.each([
   mockError = undefined;
   await run();
   expect(mockDeployed).toMatchObject(NEXT);
+});
+
+test("if an image cannot be pulled, the others arrive, and the command fails", async () => {
+  jest.spyOn(console, "warn").mockImplementation();
+  delete mockRemote.db;
+  await expect(run()).rejects.toThrow(/^could not look for a newer db; .*pull_policy: never/);
+  expect(mockDeployed).toEqual({ ...NEXT, db: "db1" });
+  await expect(run()).rejects.toThrow();
+  expect(said).not.toContain("No newer images");
 });
 
 test("after a rollback, no new image arrives", async () => {

@@ -90,8 +90,7 @@ test("`update` brings a new version, restarts a node that hangs, and tries an im
   expect(await update()).toMatchObject(nothing);
   expect(await read()).toBe("3");
 
-  const { State } = await lab.container("s2").inspect();
-  process.kill(State.Pid, "SIGSTOP");
+  await lab.container("s2").kill({ signal: "SIGSTOP" });
   await eventually(async () => expect((await runningServers(lab)).s2).toContain("DOWN"));
   const { output: said } = await update();
   expect(said).toContain("restarts s2, because it does not answer any more");

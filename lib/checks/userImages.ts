@@ -1,0 +1,20 @@
+import { connectDocker } from "../engine/connect";
+import { hasImage, isImageId } from "../engine/image";
+import type { Recorded } from "../plan/recorded";
+
+/**
+ * Warns of each `docker.Image` of your Pulumi program that the engine has lost. No Docker provider notices that, and a site cannot
+ * change resources outside of itself. A refusal would also stop the update that builds the image again.
+ */
+export async function listLostImages({ userImages }: Pick<Recorded, "userImages">) {
+  const warnings: string[] = [];
+  for (const { id, name, urn } of userImages) {
+    if (!isImageId(id) || (await hasImage(connectDocker(), id))) continue;
+    warnings.push(
+      `the engine has lost the image that this program built as ${name}, for example to a \`docker build\` with this name. ` +
+        "An update that replaces a container with this image removes the container and then fails. " +
+        `To build the image again: pulumi up --replace '${urn}'`,
+    );
+  }
+  return warnings;
+}
