@@ -1,6 +1,7 @@
 /** Finds free ports and a free subnet for a temporary lab or a machine. */
 import { createHash } from "node:crypto";
 import type Docker from "dockerode";
+import { connectDocker } from "../engine/connect";
 import { overlaps } from "../settings/subnet";
 import { inspectMachine } from "./machine";
 
@@ -37,10 +38,16 @@ export function placeOf(name: string): number {
   return createHash("sha256").update(name).digest()[0];
 }
 
-/** Whether no program on the engine's machine uses one of the ports. */
+/** Whether no program and no container on the engine's machine uses one of the ports. */
 export async function isFree(ports: number[]): Promise<boolean> {
   const { refused } = await inspectMachine(ports.map((port) => ({ ip: "0.0.0.0", port })));
-  return Object.keys(refused).length === 0;
+  if (Object.keys(refused).length > 0) return false;
+  // An engine in a virtual machine has its listeners elsewhere. Before the set-up, there may be no engine.
+  const containers = await connectDocker()
+    .listContainers()
+    .catch(() => []);
+  const published = containers.flatMap(({ Ports }) => Ports ?? []);
+  return !published.some(({ PublicPort, Type }) => Type === "tcp" && ports.includes(PublicPort));
 }
 
 /**

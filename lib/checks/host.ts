@@ -2,6 +2,7 @@
 import { isIPv4 } from "node:net";
 import type { ClusterView } from "../haproxy/protocol/control";
 import type { Server } from "../engine/server";
+import type { System } from "../engine/system";
 import type { ContainerPlan } from "../engine/containerPlan";
 import type { DeclaredLab, Topology } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
@@ -18,6 +19,8 @@ export interface Host {
     source: string;
     /** Its machine, if that is not this computer. */
     server?: Server;
+    /** The system of this computer, if the engine runs in a virtual machine or a container on it. */
+    guestOf?: System;
     version: string;
     api: string;
     /** The lowest port of the host that a rootless engine can publish; undefined for other engines. */

@@ -6,10 +6,12 @@ import { BASE_IMAGE } from "../engine/image";
 import { parseListeners } from "../engine/listeners";
 import { runAside } from "../engine/runAside";
 import { findServer } from "../engine/server";
+import { findSystem } from "../engine/system";
 import { isLoopback } from "../engine/address";
 import { isInNetwork } from "../settings/subnet";
 import { collides, keyOf, type Host, type HostPort } from "./host";
 import { parseRoutes } from "./routes";
+import { findListeners } from "./tryPorts";
 
 export type Machine = Pick<Host, "refused" | "routes" | "neighbours" | "missing">;
 
@@ -36,7 +38,9 @@ print join "\\0", join("\\n", grep { !-e } @ARGV), @tables;`;
  * @throws if the engine cannot run the container
  */
 export async function inspectMachine(ports: HostPort[], files: string[] = []): Promise<Machine> {
-  if (findServer() === undefined) return readKernel(ports);
+  if (findServer() === undefined) {
+    return findSystem() === "macOS" ? { refused: await findListeners(ports) } : readKernel(ports);
+  }
   const options = ["--rm", "--network=host", "--userns=host", "--volume=/:/machine:ro"];
   const env = withSharedLogin(process.env);
   const run = ["docker", "run", ...options, BASE_IMAGE, "perl", "-e", SCRIPT, "--", ...files];

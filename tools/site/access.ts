@@ -1,6 +1,7 @@
 /** How other computers open what a server shows. */
-import { userInfo } from "node:os";
+import { networkInterfaces, userInfo } from "node:os";
 import { describeLogin, type Server } from "../../lib/engine/server";
+import { findSystem } from "../../lib/engine/system";
 import { isLoopback } from "../../lib/engine/address";
 import { readKernel } from "../../lib/checks/machine";
 
@@ -36,6 +37,12 @@ export function describeAccess(
 export function describeThisComputer(connection = process.env.SSH_CONNECTION): Partial<Server> {
   const [, , host, port] = connection?.split(" ") ?? [];
   if (host) return { host, login: describeLogin(host, port, userInfo().username) };
+  if (findSystem() === "macOS") {
+    const addresses = Object.values(networkInterfaces()).flatMap((list = []) => list);
+    return {
+      host: addresses.find(({ family, internal }) => family === "IPv4" && !internal)?.address,
+    };
+  }
   const { routes = [] } = readKernel();
   const way = routes.find(({ network }) => network === "0.0.0.0/0")?.interface;
   const own = routes.find((it) => it.interface === way && it.network.endsWith("/32"));

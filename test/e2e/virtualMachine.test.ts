@@ -1,0 +1,41 @@
+/** The checks of a real engine that has another host name than this computer, as that of Docker Desktop has. */
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { findFreeRun } from "../../lib/checks/freePlaces";
+import { inspectHost } from "../../lib/checks/inspectHost";
+import { checkPorts } from "../../lib/checks/oneEngine/checkPorts";
+import { planTopology } from "../../lib/plan/planTopology";
+import { describeRecorded } from "../../lib/plan/recorded";
+import { LAB } from "../support/labConfig";
+
+jest.mock("node:os", () => ({
+  ...jest.requireActual<object>("node:os"),
+  hostname: () => "laptop",
+}));
+
+test("the ports of other programs are refused before the update", async () => {
+  const httpPort = await findFreeRun("e2e-virtual-machine", 5);
+  const ports = {
+    httpPort,
+    statsPort: httpPort + 1,
+    adminPort: httpPort + 2,
+    nodePorts: httpPort + 3,
+  };
+  const config = { ...LAB, ...ports, adminAddress: "127.0.0.1", namePrefix: "e2e-vm-" };
+  const lab = { config, topology: planTopology(config) };
+  const check = async () => checkPorts(lab, await inspectHost(lab, describeRecorded([], "test")));
+  expect(await check()).toEqual([]);
+
+  const used = [ports.httpPort, ports.nodePorts + 1];
+  const programs = used.map((port) => createServer().listen(port, "127.0.0.1"));
+  try {
+    await Promise.all(programs.map((program) => once(program, "listening")));
+    expect(await check()).toEqual(
+      used.map((port): unknown =>
+        expect.stringContaining(`another program on this host has 127.0.0.1:${port};`),
+      ),
+    );
+  } finally {
+    for (const program of programs) program.close();
+  }
+});
