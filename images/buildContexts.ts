@@ -9,10 +9,12 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { dirname, join, relative, sep } from "node:path";
 import { buildSync, type BuildOptions } from "esbuild";
 import { isInline } from "../lib/checks/isInline";
-import { digestFiles } from "../lib/engine/buildFiles";
+import { digestFiles, listEntries } from "../lib/engine/buildFiles";
+import type { Ignored } from "../lib/engine/dockerignore";
+import { isStray } from "../lib/engine/strayFiles";
 import { refuse } from "../lib/settings/refuseIfAny";
 
 /** The folder of this program: a checkout or an installed package. */
@@ -80,13 +82,22 @@ export function prepareBuildContexts(): void {
       entryPoints: PROGRAMS,
       outdir: contexts,
     });
-    const filter = (path: string) => basename(path) !== "src";
-    for (const image of IMAGES) {
-      cpSync(join(__dirname, image), join(contexts, image), { recursive: true, filter });
-    }
+    for (const image of IMAGES) copyFiles(image);
     writeFileSync(record, sources);
   }
-  normalizeModes(contexts);
+  normalize(contexts);
+}
+
+const STRAY: Ignored = { has: isStray, hasExceptions: () => false };
+
+/** The programs in the images contain packages with the versions in package.json, so this file counts for each folder. */
+const sourcesIn = (folder: string) => ({ folder, dockerfile: join(program, "package.json") });
+
+/** Copies file by file, so that a folder with only a `.DS_Store` does not become a service of s6. */
+function copyFiles(image: string): void {
+  for (const { path, source } of listEntries(sourcesIn(join(__dirname, image)), "", STRAY)) {
+    if (!path.split(sep).includes("src")) cpSync(source, join(contexts, image, path));
+  }
 }
 
 /** Checks the changed sources of the bundled programs, because esbuild ignores types. Only a clone has the file tsconfig.json. */
@@ -95,23 +106,27 @@ function checkTypes(lastBuild: string): void {
   const built = statSync(lastBuild).mtimeMs;
   const changed = PROGRAMS.map((it) => dirname(it.in))
     .flatMap((folder) => readdirSync(join(program, folder)).map((name) => join(folder, name)))
-    .filter((file) => statSync(join(program, file)).mtimeMs > built);
+    .filter((file) => !isStray(file) && statSync(join(program, file)).mtimeMs > built);
   if (changed.length === 0) return;
   const args = [require.resolve("typescript/bin/tsc"), ...TYPE_OPTIONS.split(" "), ...changed];
   const { status, stdout } = spawnSync("node", args, { cwd: program, encoding: "utf8" });
   if (status !== 0) refuse(stdout.trimEnd());
 }
 
-/** The programs in the images contain parts of `lib`, and packages with the versions in package.json. */
+/** The programs in the images contain parts of `lib`. */
 const digestSources = () =>
   [join(program, "lib"), ...IMAGES.map((image) => join(__dirname, image))]
-    .map((folder) => digestFiles({ folder, dockerfile: join(program, "package.json") }))
+    .map((folder) => digestFiles(sourcesIn(folder), STRAY))
     .join("\n");
 
-/** Makes folders and scripts executable, and all other files not. */
-function normalizeModes(folder: string): void {
+/** Removes what a desktop or an editor has left here. Makes folders and scripts executable, and all other files not. */
+function normalize(folder: string): void {
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
+    if (isStray(relative(folder, path))) {
+      rmSync(path, { recursive: true, force: true });
+      continue;
+    }
     const isScript = entry.isFile() && readFileSync(path).subarray(0, 2).toString() === "#!";
     chmodSync(path, entry.isDirectory() || isScript ? 0o755 : 0o644);
   }

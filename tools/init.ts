@@ -3,6 +3,7 @@ import { basename, dirname, join, resolve } from "node:path";
 import { decodeText } from "../lib/text/decodeText";
 import { connectDocker } from "../lib/engine/connect";
 import { findServer } from "../lib/engine/server";
+import { isStray } from "../lib/engine/strayFiles";
 import { imageOf } from "../lib/compose/model";
 import { completeVolumes } from "../lib/compose/unnamed";
 import { findComposeFile, findFileName, hasCompose, readCompose } from "../lib/compose/read";
@@ -97,7 +98,7 @@ async function describeApp(port: string | undefined): Promise<Settings> {
   // The compose file also describes the database and the other services. It builds the Dockerfile.
   if (compose) return { app: compose, ...(asked && { appPort: asked }) };
   if (dockerfile === undefined) {
-    const other = readdirSync(".").find((file) => /compose.*\.ya?ml$/.test(file));
+    const other = readdirSync(".").find((file) => /compose.*\.ya?ml$/.test(file) && !isStray(file));
     const way = other ? `Write COMPOSE_FILE=${other} into .env` : "Add one of them";
     throw new UsageError(
       `${process.cwd()} has no compose.yaml and no Dockerfile. ${way}, then run: ${PROGRAM} init`,

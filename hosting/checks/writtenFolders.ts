@@ -8,6 +8,7 @@ import { basename, join, relative } from "node:path";
 import { listShared } from "../../lib/compose/sharedData";
 import { decodeText } from "../../lib/text/decodeText";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
+import { isStray } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../lib/checks/checkContext";
 import type { DeclaredLab } from "../../lib/checks/host";
 
@@ -54,14 +55,14 @@ const git = (folder: string, ...args: string[]) =>
 /** Whether git has a file of a folder, apart from those that only keep the folder, such as `.gitkeep`. */
 function isTracked(folder: string): boolean {
   const names = existsSync(folder) ? (git(folder, "ls-files").stdout ?? "").split("\n") : [];
-  return names.some((name) => /^[^.]/.test(basename(name)));
+  return names.some((name) => /^[^.]/.test(basename(name)) && !isStray(name));
 }
 
 /** Whether a folder certainly has no source files: it is empty, or git ignores new files in it. */
 export function isData({ path, files }: WrittenFolder): boolean {
   const folder = join(files.folder, path);
   try {
-    if (readdirSync(folder).every((name) => name.startsWith("."))) return true;
+    if (readdirSync(folder).every((name) => name.startsWith(".") || isStray(name))) return true;
   } catch {
     // It does not exist yet, or it belongs to the user of a container, such as a database.
     return true;

@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, posix, relative, resolve, sep } from "node:path";
 import type { ComposeApp } from "../compose/app";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../engine/dockerignore";
+import { isDesktopFile } from "../engine/strayFiles";
 import type { App } from "../plan/app";
 import type { DeclaredLab } from "./host";
 
@@ -25,7 +26,9 @@ export function listContexts({ folder, compose }: Sources): BuildFiles[] {
 /** In a project of the user, the folder has only links to the state. */
 const hasState = (folder: string) =>
   existsSync(folder) &&
-  readdirSync(folder, { withFileTypes: true }).some((entry) => !entry.isSymbolicLink());
+  readdirSync(folder, { withFileTypes: true }).some(
+    (entry) => !entry.isSymbolicLink() && !isDesktopFile(entry.name),
+  );
 
 export function checkContext({ topology: { app, stack } }: Pick<DeclaredLab, "topology">) {
   const [state, settings] = [".pulumi-state", `Pulumi.${stack}.yaml`];

@@ -4,6 +4,7 @@ import { basename, join, relative, resolve } from "node:path";
 import { decodeText } from "../text/decodeText";
 import { listNeeded, omit, type Build, type ComposeModel, type Service } from "./model";
 import { listNames } from "./nodeModel";
+import { isStray } from "../engine/strayFiles";
 import { ADDRESS, CONFIGURATION, GROUP, HARMLESS, INSTRUCTION, PATH, RULES } from "./proxyRules";
 import { baseOf, findPublished, findWebPort, isFront, isLabelled } from "./webService";
 
@@ -193,7 +194,8 @@ function readFiles(source: string, path: string): File[] {
   if (!CONFIGURATION.test(path)) return [];
   try {
     if (statSync(source).isFile()) return [{ path, place, text: decodeText(readFileSync(source)) }];
-    return readdirSync(source).flatMap((it) => readFiles(join(source, it), join(path, it)));
+    const names = readdirSync(source).filter((name) => !isStray(name));
+    return names.flatMap((name) => readFiles(join(source, name), join(path, name)));
   } catch {
     return [{ path, place, text: "unreadable" }];
   }

@@ -55,11 +55,11 @@ function formatMode(stats: Stats): string {
 }
 
 /** Calculates the same digest as the official plugin, so that changing the plugin does not build the images again. */
-export function digestFiles(files: BuildFiles): string {
+export function digestFiles(files: BuildFiles, ignored = readIgnored(files)): string {
   const digest = createHash("sha256");
   const add = (name: string, content: Buffer) => digest.update(name).update(content).update("\0");
   add("Dockerfile----------", digestFile(files.dockerfile));
-  for (const { path, source, stats } of listEntries(files)) {
+  for (const { path, source, stats } of listEntries(files, "", ignored)) {
     const text = stats.isSymbolicLink() ? followLink(source) : "";
     add(path + formatMode(stats), stats.isFile() ? digestFile(source) : digestText(text));
   }

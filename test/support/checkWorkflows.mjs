@@ -4,10 +4,12 @@ import process from "node:process";
 import { createLinter } from "actionlint";
 
 const folder = ".github/workflows";
-const workflows = readdirSync(folder).map((name) => {
-  const file = `${folder}/${name}`;
-  return [file, readFileSync(file, "utf8")];
-});
+const workflows = readdirSync(folder)
+  .filter((name) => /^\w.*\.yml$/.test(name))
+  .map((name) => {
+    const file = `${folder}/${name}`;
+    return [file, readFileSync(file, "utf8")];
+  });
 const [before, block] = readFileSync("docs/server.md", "utf8").split("```yaml\n");
 // With the empty lines, a message has the line number of the document.
 workflows.push(["docs/server.md", before.replace(/.+/g, "") + "\n" + block.split("```")[0]]);

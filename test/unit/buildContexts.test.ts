@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { buildSync } from "esbuild";
 import { BUNDLING } from "../../images/buildContexts";
+import { leaveFiles, listStrayFiles } from "../support/strayFiles";
 
 const original = resolve(__dirname, "../..");
 let folder: string;
@@ -36,6 +37,8 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
+const PREPARE = 'require("./images/buildContexts").prepareBuildContexts()';
+
 /** Clones the repository and prepares the build contexts. Returns the mode and the digest of every file. */
 function prepare(name: string, umask: string, ...options: string[]): Record<string, string> {
   const clone = join(folder, name);
@@ -46,10 +49,13 @@ function prepare(name: string, umask: string, ...options: string[]): Record<stri
     });
   shell('git clone "$@"', folder, ...options, "repository", name);
   symlinkSync(join(original, "node_modules"), join(clone, "node_modules"));
-  const script = 'require("./images/buildContexts").prepareBuildContexts()';
   const run = 'node --require ./typescript.cjs --eval "$1"';
   // The second run finds the folders complete, but with other modes.
-  shell(`${run} && chmod -R g+w images/dist && ${run}`, clone, script);
+  shell(`${run} && chmod -R g+w images/dist && ${run}`, clone, PREPARE);
+  return describeContexts(clone);
+}
+
+function describeContexts(clone: string): Record<string, string> {
   const contexts = join(clone, "images/dist");
   const entries = readdirSync(contexts, { recursive: true, withFileTypes: true });
   // Only this program reads the record of its sources.
@@ -72,6 +78,25 @@ test("the build contexts do not depend on the path, the umask or the line ending
   expect(Object.values(usual).filter((it) => !/^(40755|100755|100644) /.test(it))).toEqual([]);
   const options = ["--config", "core.autocrlf=true", "--config", "core.fileMode=false"];
   expect(prepare("with a space", "077", ...options)).toEqual(usual);
+});
+
+test("files of desktops and editors change no build context", () => {
+  const before = prepare("opened", "022");
+  const clone = join(folder, "opened");
+  const prepareAgain = () => {
+    const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
+    execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
+    return describeContexts(clone);
+  };
+  const folders = ["lib/haproxy/parts", "images/base", "images/ha/src", "images/dist/webapp"];
+  // Git leaves the folder of a removed service if it has such files.
+  const services = ["app", "removed"].map((name) => `images/webapp/rootfs/etc/s6/${name}`);
+  for (const path of [...folders, ...services])
+    leaveFiles(join(clone, path), listStrayFiles("main.ts"));
+  expect(prepareAgain()).toEqual(before);
+  // Now the contexts are written again.
+  writeFileSync(join(clone, "lib/unused.ts"), "");
+  expect(prepareAgain()).toEqual(before);
 });
 
 /** Bundles a program without writing it. */

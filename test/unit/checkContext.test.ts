@@ -35,9 +35,10 @@ test("an image must not contain the state, and the message names the line that e
   expect(check(".")).toEqual([]);
 });
 
-test("links to the state are allowed", () => {
+test("links to the state are allowed, also beside a file of the Finder", () => {
   rmSync(".pulumi-state/.pulumi", { recursive: true });
   symlinkSync("/elsewhere", ".pulumi-state/.pulumi");
+  writeFileSync(".pulumi-state/.DS_Store", "");
   expect(check(".")).toEqual(["Pulumi.*.yaml", ".git"]);
 });
 

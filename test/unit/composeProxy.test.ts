@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { ComposeModel, Service } from "../../lib/compose/model";
 import { findRivals, listTargets, readProxy } from "../../lib/compose/proxy";
 import { describeSite } from "../../tools/init/compose";
+import { leaveFiles, listStrayFiles } from "../support/strayFiles";
 
 const app: Service = { build: { context: "/shop" }, expose: [3000] };
 const ports = [{ target: 80, published: "80" }];
@@ -238,7 +239,8 @@ describe("a configuration in files", () => {
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  test("can be a mounted folder", () => {
+  test("can be a mounted folder, also with files of desktops and editors", () => {
+    leaveFiles(join(folder, "conf.d"), listStrayFiles("shop.conf"));
     const volumes = [{ type: "bind", source: join(folder, "conf.d"), target: "/etc/nginx/conf.d" }];
     expect(readProxy(nginx("", { configs: [], volumes }), "proxy")?.more).toEqual([]);
   });

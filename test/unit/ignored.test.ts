@@ -5,7 +5,10 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { Service } from "../../lib/compose/model";
 import { isData, listWritten } from "../../hosting/checks/writtenFolders";
+import { digestFiles } from "../../lib/engine/buildFiles";
+import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listIgnored } from "../../tools/init/ignored";
+import { leaveFiles, listStrayFiles } from "../support/strayFiles";
 
 const before = process.cwd();
 let root: string;
@@ -35,7 +38,18 @@ const mounting = (context: string, ...sources: string[]) => {
   return { compose: { model: { name: "shop", services: { web } } } };
 };
 
-const OWN = [".pulumi-state", "Pulumi.*.yaml", "node_modules", ".git"];
+const STRAY = STRAY_FILES.map((name) => `**/${name}`);
+const OWN = [".pulumi-state", "Pulumi.*.yaml", "node_modules", ".git", ...STRAY];
+
+test("with the lines of init, files of desktops and editors are no new version", () => {
+  write("Dockerfile", "FROM x\nCOPY . .\n");
+  write("src/app.py");
+  write(".dockerignore", listIgnored({ folder: "." }).get(".dockerignore")!.join("\n"));
+  const files = { folder: ".", dockerfile: "Dockerfile" };
+  const before = digestFiles(files);
+  for (const folder of [".", "src"]) leaveFiles(folder, listStrayFiles("app.py"));
+  expect(digestFiles(files)).toBe(before);
+});
 
 test("the lines are in the file that Docker reads", () => {
   expect(listIgnored({ folder: "." }).get(".dockerignore")).toEqual(OWN);
@@ -56,13 +70,14 @@ test("a build above the project leaves out the state of the project", () => {
   expect([...ignored.keys()]).toEqual([".gitignore", "../../.dockerignore"]);
   expect(ignored.get("../../.dockerignore")).toEqual([
     ...["apps/web/.pulumi-state", "apps/web/Pulumi.*.yaml", "apps/web/node_modules"],
-    ...["node_modules", ".git", "apps/web/uploads"],
+    ...["node_modules", ".git", ...STRAY, "apps/web/uploads"],
   ]);
 });
 
 test.each<[string, string, Record<string, string>, boolean | undefined]>([
   ["it does not exist yet", "uploads", {}, true],
   ["only .gitkeep is in it", "uploads", { "uploads/.gitkeep": "" }, true],
+  ["only Windows has written there", "uploads", { "uploads/Thumbs.db": "" }, true],
   ["git ignores it", "uploads", { "uploads/a.jpg": "", ".gitignore": "uploads/*\n" }, true],
   ["nobody knows what it is", "uploads", { "uploads/a.jpg": "" }, false],
   ["Docker ignores it", "uploads", { ".dockerignore": "uploads\n" }, undefined],

@@ -50,6 +50,7 @@ test("a compose file with another name is no reason to start from scratch", asyn
   const before = process.cwd();
   const folder = mkdtempSync(join(tmpdir(), "named-"));
   writeFileSync(join(folder, "docker-compose.production.yml"), "services: {}");
+  writeFileSync(join(folder, "._docker-compose.production.yml"), "");
   process.chdir(folder);
   const found = Promise.resolve(init.run({ yes: true }, []));
   await expect(found)

@@ -2,7 +2,8 @@ import fs, { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSy
 import { lstatSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { keepState } from "../../tools/launcher/keepState";
+import { keepState, listLocks } from "../../tools/launcher/keepState";
+import { leaveFiles, listDesktopFiles } from "../support/strayFiles";
 
 jest.mock("../../tools/setup/places", () => ({
   ...jest.requireActual<object>("../../tools/setup/places"),
@@ -43,6 +44,18 @@ test("a new project has its state in a folder that only the user can open", () =
   keepState(shop);
   expectKept();
   expect(readFileSync(join(outside, "passphrase"), "utf8")).toBe("secret");
+});
+
+test("the files of desktops are no locks, and are removed before Pulumi would read them", () => {
+  const stacks = inside(".pulumi/stacks/shop");
+  const locks = inside(".pulumi/locks/organization/shop/dev");
+  write(inside(STACK), "state");
+  write(join(stacks, "._stack.json"), "{}");
+  for (const folder of [stacks, locks]) leaveFiles(folder, listDesktopFiles("dev.json"));
+  expect(listLocks(inside())).toEqual([]);
+  keepState(shop);
+  expect(readdirSync(stacks).sort()).toEqual(["._stack.json", "dev.json"]);
+  expect(readdirSync(locks)).toEqual([]);
 });
 
 test("an existing state moves, and nothing is lost if the move is killed at any step", () => {

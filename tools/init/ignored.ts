@@ -2,6 +2,7 @@
 import { join, relative } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
+import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../lib/checks/checkContext";
 import { isData, listWritten } from "../../hosting/checks/writtenFolders";
 import { STATE } from "../setup/places";
@@ -11,6 +12,9 @@ const GIT_IGNORED = [`${STATE}/`, "node_modules/"];
 
 /** Lines that keep the same and everything that changes with each command or commit out of images. */
 export const DOCKER_IGNORED = [STATE, "Pulumi.*.yaml", "node_modules", ".git"];
+
+/** With `COPY . .`, opening a folder in the Finder or a file in an editor would be a new version. */
+const STRAY_IGNORED = STRAY_FILES.map((name) => `**/${name}`);
 
 /** What an ignore file needs. */
 export interface Completed {
@@ -54,10 +58,10 @@ export function listIgnored(app: Sources): Map<string, string[]> {
     if (project.startsWith("..")) continue;
     const own = [state, settings, packages].map((line) => join(project, line));
     // npm can also have put packages into the folder of the build.
-    add(findIgnoreFile(files), [...own, packages, commits]);
+    add(findIgnoreFile(files), [...own, packages, commits, ...STRAY_IGNORED]);
   }
   // For an image that the project builds later.
-  if (ignored.size === 1) add(".dockerignore", DOCKER_IGNORED);
+  if (ignored.size === 1) add(".dockerignore", [...DOCKER_IGNORED, ...STRAY_IGNORED]);
   for (const folder of listWritten(app).filter(isData)) {
     add(findIgnoreFile(folder.files), [folder.path]);
   }

@@ -6,6 +6,7 @@ import { cpSync, existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync } fr
 import { readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
 import { basename, dirname, join } from "node:path";
+import { isDesktopFile, removeDesktopFiles } from "../../lib/engine/strayFiles";
 import { isPackage, project, STATE } from "../setup/places";
 
 /**
@@ -17,8 +18,10 @@ import { isPackage, project, STATE } from "../setup/places";
 export function keepState(folder = project): string {
   const inside = join(folder, STATE);
   mkdirSync(inside, { recursive: true, mode: 0o700 });
-  if (!isPackage) return inside;
   const state = join(inside, ".pulumi");
+  // Pulumi takes them for locks and stacks, and fails to read them.
+  removeDesktopFiles(state);
+  if (!isPackage) return inside;
   if (!isLink(state)) {
     const moving = `${state}.moving`;
     // Continues a move that was killed.
@@ -64,7 +67,7 @@ function createFolder(name: string): string {
 export function listLocks(folder: string): string[] {
   const locks = join(folder, ".pulumi/locks");
   const found = existsSync(locks) ? readdirSync(locks, { recursive: true, encoding: "utf8" }) : [];
-  return found.filter((file) => file.endsWith(".json"));
+  return found.filter((file) => file.endsWith(".json") && !isDesktopFile(basename(file)));
 }
 
 const describeMissing = (folder: string) =>

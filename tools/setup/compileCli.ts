@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { isStray } from "../../lib/engine/strayFiles";
 import { CLI_VERSION, SMALL } from "../launcher/findCli";
 import { run } from "./programs";
 
@@ -67,7 +68,7 @@ function emptyModules(cwd: string): void {
 function leaveOutClouds(vendor: string): void {
   const small = join(MODULE, "small");
   for (const file of readdirSync(small, { recursive: true, encoding: "utf8" })) {
-    if (!file.endsWith(".go")) continue;
+    if (!file.endsWith(".go") || isStray(file)) continue;
     const folder = join(vendor, dirname(file));
     for (const name of readdirSync(folder)) if (name.endsWith(".go")) rmSync(join(folder, name));
     cpSync(join(small, file), join(vendor, file));
