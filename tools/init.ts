@@ -25,6 +25,7 @@ import {
   type Settings,
 } from "./init/files";
 import { completeIgnored, listIgnored } from "./init/ignored";
+import { findMissingSetting } from "./init/npmConfig";
 import { replaceFile } from "./stack/replaceFile";
 import { setUp } from "./setup";
 import { isPackage, program } from "./setup/places";
@@ -35,7 +36,7 @@ const OPTIONS = {
     about: "continues the site of a clone of this program, with its settings",
   },
   port: { value: "PORT", about: "port on which the application listens in its container" },
-  yes: { about: "changes ignore files without a question" },
+  yes: { about: "changes ignore files and .npmrc without a question" },
 } as const;
 
 async function init({ from, port, yes }: Values<typeof OPTIONS>): Promise<void> {
@@ -86,7 +87,10 @@ async function init({ from, port, yes }: Values<typeof OPTIONS>): Promise<void> 
     const files = continueLab(clone, folder).join(", ");
     console.log(`Copied from ${clone}: ${files}\nFrom now on, use only one of the two folders.`);
   }
-  for (const [file, lines] of listIgnored(sources)) await ignore(file, lines, yes);
+  for (const [file, lines] of listIgnored(sources)) await addLines(file, lines, "ignores", yes);
+  const setting = findMissingSetting(program);
+  if (setting)
+    await addLines(setting.file, [setting.line], "lets npm 12 install from git with", yes);
   console.log(`\nStart it with: ${PROGRAM} start`);
 }
 
@@ -164,8 +168,17 @@ function write(project: Project): void {
   }
 }
 
-/** Adds lines to an ignore file. An existing one changes only if the user agrees. */
-async function ignore(file: string, lines: readonly string[], isAgreed: boolean): Promise<void> {
+/**
+ * Adds the lines that a file lacks. An existing file changes only if the user agrees.
+ *
+ * @param effect what the file then does, in words that the lines follow
+ */
+async function addLines(
+  file: string,
+  lines: readonly string[],
+  effect: string,
+  isAgreed: boolean,
+): Promise<void> {
   const before = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
   const completed = completeIgnored(before, lines);
   if (completed === undefined) return;
@@ -173,9 +186,9 @@ async function ignore(file: string, lines: readonly string[], isAgreed: boolean)
   const question = added
     ? `Add ${added} to ${file}?`
     : `Convert ${file} to UTF-8, so that it works?`;
-  const isAllowed = before.length === 0 || isAgreed || (await confirm(question));
+  const isAllowed = before.length === 0 || isAgreed || (await confirm(fold(question)));
   if (isAllowed) replaceFile(file, completed.content);
-  const done = added ? `ignores ${added}` : "converted to UTF-8";
+  const done = added ? `${effect} ${added}` : "converted to UTF-8";
   const missing = added ? `add these lines yourself: ${added}` : "convert it to UTF-8 yourself";
   console.log(fold(`${file}: ${isAllowed ? done : `unchanged; ${missing}`}`));
 }

@@ -5,6 +5,9 @@ import { runAside, type AsideOptions } from "./runAside";
 /** How many lines of the output an error shows. */
 const OUTPUT_LINES = 25;
 
+const OMIT_DEV =
+  "If the Dockerfile also installs scaling-lab, a development package, use: npm ci --omit=dev";
+
 /** What helps if the output contains a text. */
 const HELP = {
   "buildx component is missing": "To install it: npx scaling-lab setup",
@@ -12,8 +15,8 @@ const HELP = {
     "If an image of the site was removed, build all of them again: npx pulumi up --replace '**Image::*'",
   DeadlineExceeded:
     "The engine did not answer in time, probably because the machine is busy. To continue with the steps that are done, run the same command again",
-  "spawn git ENOENT":
-    "If the Dockerfile also installs scaling-lab, a development package, use: npm ci --omit=dev",
+  "spawn git ENOENT": OMIT_DEV,
+  EALLOWGIT: OMIT_DEV,
 };
 
 export interface DockerCommand extends Pick<AsideOptions, "cwd" | "env" | "input" | "signal"> {
