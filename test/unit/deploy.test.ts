@@ -18,6 +18,9 @@ import { poll } from "../../lib/engine/poll";
 import { findOnPath } from "../../tools/setup/programs";
 import { listSteps, runsJob } from "../support/workflow";
 
+/** The scripts run on a Linux server, and need its flock, setsid and /proc. */
+const onLinux = process.platform === "linux" ? test : test.skip;
+
 let folder: string;
 const at = (...path: string[]) => join(folder, ...path);
 const git = (place: string, ...args: string[]) =>
@@ -86,7 +89,7 @@ const until = async (isTrue: () => boolean) =>
   expect(await poll(async () => isTrue(), Boolean, { everyMs: 50, withinMs: 20_000 })).toBe(true);
 const deployed = () => git("server", "log", "-1", "--format=%s");
 
-test("waits for another person, then brings the newest commit", async () => {
+onLinux("waits for another person, then brings the newest commit", async () => {
   push("second");
   const first = deploy("192.0.2.1");
   await until(() => deployed() === "second");
@@ -106,7 +109,7 @@ test("waits for another person, then brings the newest commit", async () => {
   expect(printed.stdout).toMatch(/\nDeploying \w+, "fourth"\nstarted .*\n$/);
 });
 
-test("installs changed packages, and ends as the start does", async () => {
+onLinux("installs changed packages, and ends as the start does", async () => {
   install("npx", "echo failed >&2; exit 3");
   writeFileSync(at("shop/package-lock.json"), "{ }");
   push("second");
@@ -115,7 +118,7 @@ test("installs changed packages, and ends as the start does", async () => {
   expect(printed.stdout).toMatch(/"second"\ninstalled\nfailed\n$/);
 });
 
-test("finishes although the connection ends", async () => {
+onLinux("finishes although the connection ends", async () => {
   push("second");
   const { child } = start("192.0.2.1", "deploy", []);
   await until(() => deployed() === "second");
@@ -128,7 +131,7 @@ test("finishes although the connection ends", async () => {
   expect(readFileSync(at("server/.git/deploy.log"), "utf8")).toMatch(/"second"\nstarted .*\n$/);
 });
 
-test("an older commit does not bring the site back", async () => {
+onLinux("an older commit does not bring the site back", async () => {
   writeFileSync(at("end"), "");
   const first = git("shop", "rev-parse", "HEAD");
   push("second");
@@ -141,7 +144,7 @@ test("an older commit does not bring the site back", async () => {
   );
 });
 
-test("waits while somebody runs Pulumi on the server", async () => {
+onLinux("waits while somebody runs Pulumi on the server", async () => {
   writeFileSync(at("end"), "");
   cpSync("/bin/sleep", at("bin/pulumi"));
   const pulumi = spawn(at("bin/pulumi"), ["60"]);
@@ -161,7 +164,7 @@ test("waits while somebody runs Pulumi on the server", async () => {
   expect(deployed()).toBe("second");
 });
 
-test("installs the packages in a new clone, with the Node.js of nvm", async () => {
+onLinux("installs the packages in a new clone, with the Node.js of nvm", async () => {
   writeFileSync(at("end"), "");
   rmSync(at("server/node_modules"), { recursive: true });
   // A folder with the programs that a server has without Node.js.
@@ -184,7 +187,7 @@ test("installs the packages in a new clone, with the Node.js of nvm", async () =
   expect(preview).toEqual([expect.stringContaining("pulumi preview"), "installed\n"]);
 });
 
-test.each([
+onLinux.each([
   ["server/.scaling-lab/deploy --stack server", "start --stack server"],
   ["~/server/.scaling-lab/deploy", "start"],
   ["server/.scaling-lab/deploy HEAD --stack server", "start --stack server"],
@@ -206,25 +209,28 @@ test.each([
   else expect(output).toMatch(new RegExp(`^started --no (scaling-lab|pulumi) ${started}$`, "m"));
 });
 
-test("previews a branch in a copy with the packages and the files that git ignores", async () => {
-  const show = 'pwd; cat page .env node_modules/package; echo "$*"';
-  writeFileSync(at("bin/npx"), `#!/bin/sh\n${show}\n`);
-  writeFileSync(at("server/node_modules/package"), "installed\n");
-  writeFileSync(at("server/.env"), "PASSWORD=a\n");
-  git("shop", "switch", "--quiet", "--create", "branch");
-  writeFileSync(at("shop/page"), "new\n");
-  commit("second");
-  const [output, error] = await run("192.0.2.1", "preview", ["branch", "--stack", "server"]);
-  const [place, ...lines] = output.trim().split("\n");
-  expect([basename(place), ...lines, error]).toEqual([
-    ...["server", "new", "PASSWORD=a", "installed"],
-    ...["--no pulumi preview --diff --non-interactive --stack server", ""],
-  ]);
-  expect(existsSync(place)).toBe(false);
-  expect(git("server", "status", "--short")).toBe("?? .env");
-});
+onLinux(
+  "previews a branch in a copy with the packages and the files that git ignores",
+  async () => {
+    const show = 'pwd; cat page .env node_modules/package; echo "$*"';
+    writeFileSync(at("bin/npx"), `#!/bin/sh\n${show}\n`);
+    writeFileSync(at("server/node_modules/package"), "installed\n");
+    writeFileSync(at("server/.env"), "PASSWORD=a\n");
+    git("shop", "switch", "--quiet", "--create", "branch");
+    writeFileSync(at("shop/page"), "new\n");
+    commit("second");
+    const [output, error] = await run("192.0.2.1", "preview", ["branch", "--stack", "server"]);
+    const [place, ...lines] = output.trim().split("\n");
+    expect([basename(place), ...lines, error]).toEqual([
+      ...["server", "new", "PASSWORD=a", "installed"],
+      ...["--no pulumi preview --diff --non-interactive --stack server", ""],
+    ]);
+    expect(existsSync(place)).toBe(false);
+    expect(git("server", "status", "--short")).toBe("?? .env");
+  },
+);
 
-test("deploys and previews the commit of a submodule", async () => {
+onLinux("deploys and previews the commit of a submodule", async () => {
   git(".", "clone", "--quiet", at("shop"), at("theme"));
   const change = (text: string) => {
     writeFileSync(at("theme/page"), text);
@@ -249,7 +255,7 @@ test("deploys and previews the commit of a submodule", async () => {
   expect((await run("192.0.2.1", "deploy", [], env))[0]).toMatch(/"third"\nnew$/);
 });
 
-test("previews with files of visitors, also if the branch removes their folder", async () => {
+onLinux("previews with files of visitors, also if the branch removes their folder", async () => {
   writeFileSync(at("bin/npx"), "#!/bin/sh\ncat uploads/*\n");
   mkdirSync(at("shop/uploads"));
   writeFileSync(at("shop/uploads/.gitkeep"), "");
@@ -263,7 +269,7 @@ test("previews with files of visitors, also if the branch removes their folder",
   expect([output, error]).toEqual(["Müller.pdf\n", ""]);
 });
 
-test("previews after a deployment that runs", async () => {
+onLinux("previews after a deployment that runs", async () => {
   push("second");
   const first = deploy("192.0.2.1");
   await until(() => deployed() === "second");
@@ -275,7 +281,7 @@ test("previews after a deployment that runs", async () => {
   expect(printed.stdout).toContain("started --no pulumi preview");
 });
 
-test("two previews at the same time show their own branches", async () => {
+onLinux("two previews at the same time show their own branches", async () => {
   writeFileSync(at("bin/npx"), "#!/bin/sh\ncat page\n");
   const branches = ["one", "two", "three", "four"];
   for (const name of branches) {
@@ -288,7 +294,7 @@ test("two previews at the same time show their own branches", async () => {
   expect(outputs).toEqual(branches.map((name) => [name, ""]));
 });
 
-test("the workflow of the document deploys a merge, and previews a pull request", async () => {
+onLinux("the workflow of the document deploys a merge, and previews a pull request", async () => {
   writeFileSync(at("end"), "");
   // Runs the command on this host, in the folder with the copy of the server.
   writeFileSync(at("bin/ssh"), `#!/bin/sh\nshift; cd "${at()}" && eval "$*"\n`);

@@ -17,7 +17,7 @@ import { delimiter, dirname, join } from "node:path";
 const SCRIPT = "dependencies.cjs";
 let checkout: string;
 beforeEach(() => {
-  checkout = mkdtempSync(join(tmpdir(), "dependencies-test-"));
+  checkout = realpathSync(mkdtempSync(join(tmpdir(), "dependencies-test-")));
   for (const folder of ["bin", "node_modules/.bin"]) {
     mkdirSync(join(checkout, folder), { recursive: true });
   }

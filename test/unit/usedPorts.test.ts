@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { createServer, type AddressInfo, type ListenOptions } from "node:net";
+import { createServer, type AddressInfo } from "node:net";
 import { describeRecorded } from "../../lib/plan/recorded";
 import { parseListeners } from "../../lib/engine/listeners";
 import { keyOf, type Host } from "../../lib/checks/host";
@@ -8,6 +8,7 @@ import { isOwnOf } from "../../lib/checks/inspectHost";
 import { checkEngine } from "../../lib/checks/checkEngine";
 import { checkPorts } from "../../lib/checks/oneEngine/checkPorts";
 import { readKernel } from "../../lib/checks/machine";
+import { findListeners } from "../../lib/checks/tryPorts";
 import { LAB_LABEL } from "../../lib/engine/labels";
 import { planTopology } from "../../lib/plan/planTopology";
 import { LAB } from "../support/labConfig";
@@ -35,27 +36,35 @@ test("the kernel's tables are read", () => {
   ]);
 });
 
-test.each<[string, ListenOptions, boolean]>([
-  ["the same address", { host: "127.0.0.1" }, true],
-  ["all addresses", { host: "0.0.0.0" }, true],
-  ["another address", { host: "127.0.0.2" }, false],
-  ["all addresses of IPv6 and IPv4", { host: "::" }, true],
-])("a listener is found without the right to open its port: %s", async (_, where, expected) => {
-  const server = createServer().listen({ port: 0, ...where });
-  await once(server, "listening");
-  const wanted = { ip: "127.0.0.1", port: (server.address() as AddressInfo).port };
-  try {
-    const { refused } = readKernel([wanted]);
-    expect(refused).toEqual(expected ? { [keyOf(wanted)]: "EADDRINUSE" } : {});
-  } finally {
-    server.close();
-  }
+const isLinux = process.platform === "linux";
+
+const WAYS: [string, typeof findListeners][] = [["by a connection", findListeners]];
+if (isLinux) WAYS.push(["in the tables of Linux", async (ports) => readKernel(ports).refused]);
+
+describe.each(WAYS)("a listener is found %s", (_, find) => {
+  test.each([
+    ["the same address", "127.0.0.1", true],
+    ["all addresses", "0.0.0.0", true],
+    // macOS has no second loopback address of IPv4.
+    ["another address", isLinux ? "127.0.0.2" : "::1", false],
+    ["all addresses of IPv6 and IPv4", "::", true],
+  ])("on %s", async (_, host, expected) => {
+    const server = createServer().listen({ port: 0, host });
+    await once(server, "listening");
+    const wanted = { ip: "127.0.0.1", port: (server.address() as AddressInfo).port };
+    try {
+      expect(await find([wanted])).toEqual(expected ? { [keyOf(wanted)]: "EADDRINUSE" } : {});
+    } finally {
+      server.close();
+    }
+  });
 });
 
 /** Prints whether the port in its argument is refused. */
 const AS_USER = `const { readKernel } = require("./lib/checks/machine");
 console.log(JSON.stringify(readKernel([{ ip: "127.0.0.1", port: Number(process.argv[1]) }]).refused))`;
-const ifRoot = process.getuid?.() === 0 ? test : test.skip;
+/** Only root on Linux can open such a port, and then drop the right to do so. */
+const ifRoot = isLinux && process.getuid?.() === 0 ? test : test.skip;
 
 ifRoot(
   "without the right to open a port below 1024, the program learns whether another program has it",
