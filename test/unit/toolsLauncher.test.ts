@@ -35,6 +35,7 @@ const original = join(__dirname, "../..");
 /** The files that the launcher needs. */
 const FILES = [
   ...[
+    "lib/engine/cache.ts",
     "lib/engine/strayFiles.ts",
     "lib/settings/pulumiFiles.ts",
     "lib/text/decodeText.ts",
