@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { connect, isIPv4 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { isLoopback } from "../engine/address";
+import { withSharedLogin } from "../engine/dockerCli";
 import { BASE_IMAGE } from "../engine/image";
 import { runAside } from "../engine/runAside";
 import { keyOf, type Host, type HostPort } from "./host";
@@ -57,7 +58,9 @@ export async function tryToPublish(wanted: HostPort[]): Promise<Refused> {
   if (ports.length === 0) return {};
   const options = ports.map((port) => `--publish=${keyOf(port)}:${port.port}`);
   try {
-    await runAside(["docker", "run", "--rm", ...options, BASE_IMAGE, "true"]);
+    await runAside(["docker", "run", "--rm", ...options, BASE_IMAGE, "true"], {
+      env: withSharedLogin(process.env),
+    });
     return {};
   } catch (error) {
     const { message } = error as Error;
