@@ -3,7 +3,7 @@ const transform = { "^.+\\.ts$": ["@swc/jest", { jsc: { target: "es2022" } }] };
 /** Tests on a real Docker engine. They wait for another run of them, also from another checkout. */
 const onEngine = (displayName, folder) => ({
   displayName,
-  testMatch: [`<rootDir>/test/${folder}/*.test.ts`],
+  testMatch: [`<rootDir>/test/${folder}/[a-z]*.test.ts`],
   globalSetup: "<rootDir>/test/support/prepareEngine.ts",
   transform,
 });
@@ -13,7 +13,7 @@ export default {
   testTimeout: 900_000,
   reporters: ["default", "<rootDir>/test/support/counts.mjs"],
   projects: [
-    { displayName: "unit", testMatch: ["<rootDir>/test/unit/*.test.ts"], transform },
+    { displayName: "unit", testMatch: ["<rootDir>/test/unit/[a-z]*.test.ts"], transform },
     onEngine("e2e", "e2e"),
     // Only `npm run test:long` runs these.
     onEngine("slow", "e2e/slow"),

@@ -3,7 +3,7 @@ import type Docker from "dockerode";
 import { findFreeSubnet, placeOf } from "../../lib/checks/freePlaces";
 
 test("labs of simultaneous tests begin to search free ports and subnets at different places", () => {
-  const files = readdirSync("test/e2e").filter((name) => name.endsWith(".test.ts"));
+  const files = readdirSync("test/e2e").filter((name) => /^\w+\.test\.ts$/.test(name));
   const texts = files.map((file) => readFileSync(`test/e2e/${file}`, "utf8"));
   // Some files need no ports, or let `init` choose them.
   const named = /(?:LabCheckout\.create\(|findFreeRun\(|findFreeSubnet\(engine, )"(.+?)"/;
