@@ -39,6 +39,11 @@ export interface Context {
   onExit: (work: () => Promise<unknown>) => () => void;
 }
 
+/** Options for lib/engine/lifecycle.ts that show a failed hook as a warning of the resource. */
+export const warnIn = ({ log }: Pick<Context, "log">) => ({
+  warn: (message: string) => log("warning", message),
+});
+
 /** One resource type. Its state has its inputs and outputs. Both are plain JSON; undefined properties are left out. */
 export interface ResourceType<Inputs extends object, Outputs extends object = object> {
   /**

@@ -4,12 +4,13 @@ import type { Unwrap } from "@pulumi/pulumi";
 import { connectDocker, orGone } from "../lib/engine/connect";
 import { hasImage, isImageId } from "../lib/engine/image";
 import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../lib/engine/labels";
+import { startAgain, stopContainer } from "../lib/engine/lifecycle";
 import { endContainer } from "../lib/engine/remove";
 import { suffixOf } from "../lib/settings/nodeName";
 import { container, create } from "../plugins/docker/container";
 import { startNode, type ComposeNode } from "../plugins/lab/composeNode";
 import { markTried } from "../plugins/present";
-import type { Context } from "../plugins/resourceType";
+import { warnIn, type Context } from "../plugins/resourceType";
 import { containerNameOf, type Spares, type Step } from "./inputs";
 import type { Containers, Ids } from "./rollout";
 
@@ -47,6 +48,7 @@ export async function finishAll<T>(tasks: Promise<T>[]): Promise<T[]> {
 
 export function connectContainers(step: Step, context: Context, trial?: Trial): Containers {
   const docker = connectDocker();
+  const options = warnIn(context);
   const current = (node: string) => docker.getContainer(containerNameOf(step, node));
   const parked = (node: string) => current(node + PREVIOUS);
   const forEach = (work: (node: string) => Promise<unknown>) => async (nodes: string[]) =>
@@ -64,27 +66,28 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
       return Object.fromEntries(await finishAll(started)) satisfies Ids;
     },
 
-    start: async (node) => void (await current(node).start()),
+    start: (node) => startAgain(current(node), options),
 
     remove: forEach(async (node) => {
       const found = await current(node).inspect().catch(orGone);
       // Somebody else can have taken the name of a spare node that could not be created.
-      if (found?.Config.Labels[LAB_LABEL] === step.__labId) await endContainer(current(node));
+      if (found?.Config.Labels[LAB_LABEL] === step.__labId)
+        await endContainer(current(node), options);
     }),
 
     park: forEach(async (node) => {
       const found = await current(node).inspect().catch(orGone);
-      if (found?.State.Running) await current(node).stop();
+      if (found?.State.Running) await stopContainer(current(node), options);
       if (found) await current(node).rename({ name: containerNameOf(step, node + PREVIOUS) });
     }),
 
     unpark: forEach(async (node) => {
       const found = await parked(node).inspect().catch(orGone);
       if (!found) return;
-      await endContainer(current(node));
+      await endContainer(current(node), options);
       const previous = docker.getContainer(found.Id);
       await previous.rename({ name: containerNameOf(step, node) });
-      await previous.start();
+      await startAgain(previous, options);
     }),
 
     discardParked: forEach((node) => endContainer(parked(node))),

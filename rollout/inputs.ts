@@ -1,6 +1,7 @@
 /** The inputs of the two resource types of a rollout. A preview does not show those that begin with two underscores. */
 import type * as pulumi from "@pulumi/pulumi";
 import type { ContainerNames } from "../lib/checks/host";
+import type { Hooks } from "../lib/engine/lifecycle";
 import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../lib/settings/version";
 
@@ -58,6 +59,8 @@ export interface SpareNodesInputs extends StepInputs {
   former?: string[];
   /** The balancer's image, which makes the health checks of a migration. */
   __probeImage?: pulumi.Input<string>;
+  /** The hooks of the service in the compose file, for the containers in `former`. */
+  __hooks?: pulumi.Input<Hooks>;
   /** Results of the other steps. */
   __steps: pulumi.Input<string>[];
 }

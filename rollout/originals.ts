@@ -1,11 +1,12 @@
 /** The containers that run a service for the user's `docker compose up`. They serve until the nodes can. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker, orGone } from "../lib/engine/connect";
+import { runHooks, startAgain, type Hooks, type LifecycleOptions } from "../lib/engine/lifecycle";
 import { poll } from "../lib/engine/poll";
 import { BALANCER_NAME, RELAY_NAME } from "../lib/plan/topology";
 import { isReachable, readListeners } from "../plugins/lab/listeners";
 import { probeNodes } from "../plugins/lab/probe";
-import type { Context } from "../plugins/resourceType";
+import { warnIn, type Context } from "../plugins/resourceType";
 import { finishAll } from "./containers";
 import { containerNameOf, type Step } from "./inputs";
 import type { Originals } from "./rollout";
@@ -17,17 +18,19 @@ const FINISH_MS = 1000;
 const restartedAlways = new Set<string>();
 
 export function connectOriginals(
-  step: Step & { __probeImage?: string },
+  step: Step & { __probeImage?: string; __hooks?: Hooks },
   context: Context,
 ): Originals {
   const { __appPort: appPort, __health: health, __probeImage: image = "", __suffix: suffix } = step;
   const docker = connectDocker();
+  const options = { hooks: step.__hooks, ...warnIn(context) };
   const isRunning = async (name: string) =>
     (await docker.getContainer(name).inspect().catch(orGone))?.State.Running ?? false;
   return {
     probe: (nodes, ids) => probeNodes({ nodes, health }, { ids, image }, context),
 
-    stop: async (names) => void (await finishAll(names.map((name) => stop(name, appPort)))),
+    stop: async (names) =>
+      void (await finishAll(names.map((name) => stop(name, appPort, options)))),
 
     async restore(names) {
       // The relay has the names and the other ports of the service. None of these containers has open requests.
@@ -38,7 +41,7 @@ export function connectOriginals(
       await finishAll(holders.map((name) => free(containerNameOf(step, name))));
       const start = async (name: string) => {
         const container = docker.getContainer(name);
-        if (!(await isRunning(name))) await container.start();
+        if (!(await isRunning(name))) await startAgain(container, options);
         if (restartedAlways.delete(name))
           await container.update({ RestartPolicy: { Name: "always" } });
       };
@@ -53,13 +56,14 @@ export function connectOriginals(
 }
 
 /** Stops a container until a person starts it, also if the machine restarts. */
-async function stop(name: string, appPort: number): Promise<void> {
+async function stop(name: string, appPort: number, options: LifecycleOptions): Promise<void> {
   const container = connectDocker().getContainer(name);
   const { Config, HostConfig } = await container.inspect();
   if (HostConfig.RestartPolicy?.Name === "always") {
     await container.update({ RestartPolicy: { Name: "unless-stopped" } });
     restartedAlways.add(name);
   }
+  await runHooks(container, "pre_stop", options);
   const over = new AbortController();
   const { signal } = over;
   // The user can have set a longer time in the compose file.

@@ -6,7 +6,7 @@ import { PREVIOUS } from "../lib/engine/labels";
 import { endContainer } from "../lib/engine/remove";
 import { diffParts, listReplaced } from "../plugins/lab/diff";
 import { haproxyConfig } from "../plugins/lab/haproxyConfig";
-import { isUnknown, type ResourceType } from "../plugins/resourceType";
+import { isUnknown, warnIn, type Context, type ResourceType } from "../plugins/resourceType";
 import { checkImage, listSpares, type Trial } from "./containers";
 import type { RollingStepInputs, SpareNodesInputs } from "./inputs";
 import { namesOf, type Rollout, type Tools } from "./rollout";
@@ -40,7 +40,7 @@ export const rollingStep: ResourceType<Group, { done: string }> = {
       const trial = chooseTrial(news, leaving);
       if (leaving.length > 0) await checkImage(trial);
       const session = await Session.open(news, context, trial);
-      if (news.surplus) await removeSurplus(news.surplus, session.connect(context.signal));
+      if (news.surplus) await removeSurplus(news.surplus, session.connect(context.signal), context);
       if (leaving.length > 0) {
         const previous = last ?? news;
         const parts = { ...(await session.prepare()), leaving, previousHealth: previous.__health };
@@ -126,13 +126,19 @@ function planFirstStage(rollout: Rollout, trial: Trial, news: Group, previous: G
 }
 
 /** Drains and removes the nodes that are not declared any more. Restores those that an interrupted update has left parked. */
-async function removeSurplus(surplus: Record<string, string>, { containers, say, traffic }: Tools) {
+async function removeSurplus(
+  surplus: Record<string, string>,
+  { containers, say, traffic }: Tools,
+  context: Context,
+) {
   const all = Object.keys(surplus);
   const parked = all.filter((name) => name.endsWith(PREVIOUS));
   await containers.unpark(parked.map((name) => name.slice(0, -PREVIOUS.length)));
   const names = all.filter((name) => !parked.includes(name));
   if (names.length === 0) return;
   await traffic.drain(names);
-  await Promise.all(names.map((name) => endContainer(connectDocker().getContainer(surplus[name]))));
+  const end = (name: string) =>
+    endContainer(connectDocker().getContainer(surplus[name]), warnIn(context));
+  await Promise.all(names.map(end));
   say(`removed ${names.join(", ")}`);
 }

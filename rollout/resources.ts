@@ -4,6 +4,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { FoundBackend, PlannedSite } from "../lib/checks/planSite";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { HAND_LABEL, SPARE_LABEL, type Label } from "../lib/engine/labels";
+import type { Hooks } from "../lib/engine/lifecycle";
 import { completeHealth } from "../lib/haproxy/proxySettings";
 import { readySeconds } from "../lib/plan/readySeconds";
 import type { Step } from "../lib/plan/update";
@@ -30,6 +31,8 @@ export interface Runner {
   adoptsTrial?: true;
   /** The image that checks the nodes before they replace containers of `docker compose up`. */
   probeImage?: pulumi.Input<string>;
+  /** The hooks of these containers. */
+  hooks?: pulumi.Input<Hooks>;
   /** Declares what has to be complete before a node is replaced. */
   prepare?(parent: pulumi.Resource): pulumi.Resource[];
 }
@@ -86,7 +89,7 @@ export function removeSpares(
   const inputs: SpareNodesInputs = {
     ...describeRoll(nodes, rollout),
     left: spares.left,
-    ...(former.length > 0 && { former, __probeImage: runner.probeImage }),
+    ...(former.length > 0 && { former, __probeImage: runner.probeImage, __hooks: runner.hooks }),
     __steps: steps,
   };
   const options = { seconds: limitRoll(rollout), ...opts };

@@ -60,6 +60,7 @@ export function describeComposeApp(
   const model = config.appProject ? separate(original, kindOf) : original;
   warnings.push(...mentionFiles(original, model));
   const service = model.services[name];
+  warnings.push(...mentionPreStart(name, service, config.nodeCount));
 
   const { texts, missing } = readTexts(file, model, service);
   const problems = [
@@ -158,6 +159,16 @@ export function refuseKeys(
     ...(network_mode ? [mode] : []),
     ...(cannotAdd ? [files] : []),
     ...single.map((key) => `${key}: ${reason}`),
+  ];
+}
+
+/** Compose runs `pre_start` once for all containers of a service, but to Compose, each node is a service of its own. */
+function mentionPreStart(name: string, { pre_start }: Service, nodeCount: number): string[] {
+  if (!pre_start || nodeCount === 1) return [];
+  return [
+    `app: ${name}: pre_start runs before each of the ${nodeCount} nodes, and for several at the same time; to run a command ` +
+      `once, such as a migration, move it into a service of its own, and add that to depends_on of ${name} with ` +
+      "`condition: service_completed_successfully`",
   ];
 }
 

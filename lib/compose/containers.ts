@@ -6,6 +6,7 @@ import { COMPOSE_LABEL, nodesOf } from "./nodeModel";
 
 const SERVICE_LABEL = "com.docker.compose.service";
 const ONE_OFF_LABEL = "com.docker.compose.oneoff";
+const HOOK_LABEL = "com.docker.compose.hook";
 
 /**
  * Filter of the engine for the containers of a project, or of one of its services.
@@ -18,6 +19,11 @@ export const ofProject = (project: string, service?: string) => ({
     `${ONE_OFF_LABEL}=False`,
     ...(service === undefined ? [] : [`${SERVICE_LABEL}=${service}`]),
   ],
+});
+
+/** Filter of the engine for the containers in which Compose runs the `pre_start` hooks of a service. */
+export const ofHooks = (project: string, service: string) => ({
+  label: [`${COMPOSE_LABEL}=${project}`, `${SERVICE_LABEL}=${service}`, HOOK_LABEL],
 });
 
 /** Name of the project's service that a container belongs to; undefined for all containers outside {@link ofProject}. */

@@ -1,4 +1,5 @@
 /** The part of Compose's normalized model that this program reads. All other keys stay as they are. */
+import type { Hooks } from "../engine/lifecycle";
 
 /** What `docker compose config --format json` prints, with single `$`. */
 export interface ComposeModel {
@@ -12,7 +13,7 @@ export interface ComposeModel {
   models?: Record<string, object>;
 }
 
-export interface Service {
+export interface Service extends Hooks {
   image?: string;
   build?: Build;
   command?: string[] | null;

@@ -2,6 +2,7 @@
 import type { LabConfig } from "../settings/labConfig";
 import { suffixOf } from "../settings/nodeName";
 import type { ContainerPlan } from "../engine/containerPlan";
+import type { Hooks } from "../engine/lifecycle";
 import {
   mapValues,
   omit,
@@ -121,6 +122,10 @@ export function describeNode(
     networks: { ...model.networks, [LAB_NETWORK]: { name: network, external: true } },
   };
 }
+
+/** The hooks that run in the containers of a service; undefined if it has none. */
+export const findHooks = ({ post_start, pre_stop }: Service): Hooks | undefined =>
+  post_start || pre_stop ? { post_start, pre_stop } : undefined;
 
 /** Whether other containers can call the web service: those of the same networks, also of other projects. */
 export function hasCallers({ networks, services }: ComposeModel, web: string): boolean {

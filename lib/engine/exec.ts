@@ -6,6 +6,11 @@ import { Lines, readPieces } from "./output";
 export interface ExecOptions {
   /** User name or id in the container; by default the image's user. */
   user?: string;
+  /** More variables, each as `NAME=value`. */
+  env?: string[];
+  /** By default, the container's working directory. */
+  folder?: string;
+  privileged?: boolean;
   stdin?: string | Buffer;
   /**
    * Leaves stdin open. The engine closes it when the connection ends, so the command notices that nobody waits any
@@ -33,11 +38,14 @@ export interface ExecResult {
 export async function runInContainer(
   container: Docker.Container,
   command: string[],
-  { user, stdin, keepsStdinOpen, onLine, signal }: ExecOptions = {},
+  { user, env, folder, privileged, stdin, keepsStdinOpen, onLine, signal }: ExecOptions = {},
 ): Promise<ExecResult> {
   const exec = await container.exec({
     Cmd: command,
     User: user,
+    Env: env,
+    WorkingDir: folder,
+    Privileged: privileged,
     AttachStdin: stdin !== undefined,
     AttachStdout: true,
     AttachStderr: true,

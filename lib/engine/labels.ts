@@ -21,6 +21,8 @@ export const GENERATION_LABEL = "dynamic-scaling-lab.generation";
 export const IMAGE_LABEL = "dynamic-scaling-lab.image";
 /** Key of the label with the version of the container that several sites share; see haproxy/entrance.ts. */
 export const ENTRANCE_LABEL = "dynamic-scaling-lab.entrance";
+/** Key of the label on a node with the hooks of its compose file, as JSON; see lifecycle.ts. */
+export const HOOKS_LABEL = "dynamic-scaling-lab.hooks";
 /** End of the name of a container that an update has stopped until the new one serves. */
 export const PREVIOUS = "-previous";
 

@@ -1,9 +1,10 @@
 /** Brings back what an update finds in a bad state, although nothing has changed for it. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker } from "../../lib/engine/connect";
+import { restartContainer, startAgain } from "../../lib/engine/lifecycle";
 import { askConfigurator } from "../../lib/haproxy/client";
 import { isHeld } from "../../lib/haproxy/protocol/control";
-import type { Context } from "../resourceType";
+import { warnIn, type Context } from "../resourceType";
 
 const LOOK_EVERY_MS = 1000;
 /** Many applications need a moment until they have a new connection to their database. */
@@ -19,7 +20,7 @@ export async function startStopped(containers: Record<string, string>, { log }: 
     const container = connectDocker().getContainer(containerName);
     const { State } = await container.inspect();
     if (State.Running && !State.Paused) return;
-    await (State.Paused ? container.unpause() : container.start());
+    await (State.Paused ? container.unpause() : startAgain(container, warnIn({ log })));
     log("info", `started ${name}, which was ${State.Status}`);
   };
   await Promise.all(Object.entries(containers).map(start));
@@ -56,7 +57,7 @@ export async function restartFailing(
       if (!State.Restarting && age < unchangedFor + 1) continue;
       left.delete(name);
       log("info", `restarts ${name}, because it does not answer any more`);
-      await container.restart();
+      await restartContainer(container, warnIn({ log }));
       restarted = { name, until: Date.now() + BACK_WITHIN_MS };
       break;
     }

@@ -1,10 +1,12 @@
 /** Nodes of a compose file on the real engine, with the real Docker Compose, but without a site around them. */
-import { mkdtempSync, rmSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findFreeSubnet } from "../../lib/checks/freePlaces";
 import type { ComposeModel, Service } from "../../lib/compose/model";
-import { describeNode, describeWebService } from "../../lib/compose/nodeModel";
+import { describeNode, describeWebService, findHooks } from "../../lib/compose/nodeModel";
+import { runCompose } from "../../lib/compose/run";
 import { findBoth } from "../../lib/compose/unnamed";
 import { connectDocker } from "../../lib/engine/connect";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
@@ -12,9 +14,11 @@ import { runInContainer } from "../../lib/engine/exec";
 import { LAB_LABEL, PROJECT_LABEL } from "../../lib/engine/labels";
 import { removeContainer } from "../../lib/engine/remove";
 import { composeNode, type ComposeNode } from "../../plugins/lab/composeNode";
+import { startStopped } from "../../plugins/lab/revive";
 import type { Context } from "../../plugins/resourceType";
 import { connectContainers } from "../../rollout/containers";
 import type { Step } from "../../rollout/inputs";
+import { connectOriginals } from "../../rollout/originals";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { complete } from "../../tools/setup/step";
 
@@ -107,3 +111,91 @@ test("a node replaces the container that an interrupted update has started in it
   expect(await readFiles()).toBe("333");
   expect(await listContainers()).toHaveLength(1);
 });
+
+test("a container that Compose has never started does not start without its secrets", async () => {
+  const services = { s1: { ...IDLE, container_name: s1.id, networks: { site: null } } };
+  const model = { name: SITE, services, networks: { site: { name: SITE, external: true } } };
+  await runCompose({ project: SITE, folder, model }, "create");
+  await expect(connectContainers(STEP, context).start("s1")).rejects.toThrow("has never run");
+});
+
+// Docker Desktop gives 1 s to a container without a setting.
+test.each<[Service, number]>([
+  [{}, 10],
+  [{ stop_grace_period: "1s" }, 1],
+])("a node with %j has a grace period of its own", async (keys, seconds) => {
+  await create(describeVersion("1", keys));
+  expect((await s1.inspect()).Config).toHaveProperty("StopTimeout", seconds);
+});
+
+/** Whether the installed Docker Compose knows a hook. It refuses a file with one that it does not know. */
+function knowsHook(key: string): boolean {
+  const input = JSON.stringify({ services: { web: { ...IDLE, [key]: [{ command: ["true"] }] } } });
+  return spawnSync("docker", ["compose", "-p", SITE, "-f", "-", "config"], { input }).status === 0;
+}
+
+(knowsHook("post_start") ? describe : describe.skip)("hooks", () => {
+  const FAILING = { command: ["sh", "-c", "echo no registry >&2; exit 3"] };
+
+  /** Hooks that write a line to a file of the test, with a word, the version and their user. */
+  function recordHooks(): Service {
+    chmodSync(folder, 0o777);
+    const record = (word: string) => ({
+      command: ["sh", "-c", 'echo "$WORD $VERSION $(whoami)" >> calls'],
+      user: "nobody",
+      working_dir: "/test",
+      environment: { WORD: word },
+    });
+    const volumes = [{ type: "bind", source: folder, target: "/test" }];
+    return { volumes, post_start: [record("start")], pre_stop: [record("stop")] };
+  }
+
+  function expectCalls(...calls: string[]) {
+    const lines = readFileSync(join(folder, "calls"), "utf8").trimEnd().split("\n");
+    expect(lines).toEqual(calls.map((call) => `${call} nobody`));
+  }
+
+  test("run once at each start and stop of a node, also when the previous version returns", async () => {
+    const id = await create(describeVersion("1", recordHooks()));
+    const containers = await tryInPlace(describeVersion("2", recordHooks()), "2");
+    await containers.unpark(["s1"]);
+    await s1.stop();
+    await startStopped({ s1: id }, context);
+    await composeNode.delete!(describeVersion("1"), { ...context, id });
+    expectCalls("start 1", "stop 1", "start 2", "stop 2", "start 1", "start 1", "stop 1");
+  });
+
+  test("run when a migration stops and restores an original container", async () => {
+    const keys = recordHooks();
+    const web = { ...IDLE, ...keys, environment: { VERSION: "0" }, networks: { site: null } };
+    const networks = { site: { name: SITE, external: true } };
+    const model = { name: SITE, services: { web }, networks };
+    await runCompose({ project: SITE, folder, model }, "up", "--detach");
+    const originals = connectOriginals({ ...STEP, __hooks: findHooks(keys) }, context);
+    await originals.stop([`${SITE}-web-1`]);
+    await originals.restore([`${SITE}-web-1`]);
+    expectCalls("start 0", "stop 0", "start 0");
+  });
+
+  test("a new node fails with its post_start", async () => {
+    await expect(create(describeVersion("1", { post_start: [FAILING] }))).rejects.toThrow("hook");
+  });
+
+  test("a node stops although its pre_stop fails, with a warning", async () => {
+    const id = await create(describeVersion("1", { pre_stop: [FAILING] }));
+    await composeNode.delete!(describeVersion("1"), { ...context, id });
+    const warning = `the pre_stop hook of ${s1.id} failed: exit code 3: no registry`;
+    expect(log).toHaveBeenCalledWith("warning", warning);
+    expect(await listContainers()).toEqual([]);
+  });
+});
+
+(knowsHook("pre_start") ? test : test.skip)(
+  "a failed pre_start leaves no container behind",
+  async () => {
+    const node = describeVersion("1", { pre_start: [{ command: ["false"] }] });
+    await expect(create(node)).rejects.toThrow("pre_start");
+    await connectContainers(STEP, context).remove(["s1"]);
+    expect(await listContainers()).toEqual([]);
+  },
+);

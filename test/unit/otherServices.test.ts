@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { mentionFormer } from "../../hosting/checks";
 import { planHosting } from "../../hosting/plan";
+import { describeComposeApp } from "../../lib/compose/app";
 import { splitProject } from "../../lib/compose/split";
 import { containersOf, serversOf } from "../../lib/plan/topology";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
@@ -95,6 +96,19 @@ describe("a service with more than the port of the balancer", () => {
     const { service, model } = read({}).app.compose!;
     expect(splitProject(model, [service]).after).toBeUndefined();
   });
+});
+
+test.each([
+  [1, []],
+  [2, [expect.stringMatching(/^app: web: pre_start runs before each of the 2 nodes.*depends_on/)]],
+])("with %d nodes, the warnings about pre_start", (nodeCount, expected) => {
+  const web = { image: "web", expose: [3000], pre_start: [{ command: ["migrate"] }] };
+  const model = { name: "shop", services: { web } };
+  const opened = { file: { folder }, model, warnings: [] } as unknown as Parameters<
+    typeof describeComposeApp
+  >[0];
+  const config = { ...LAB, appService: "web", nodeCount };
+  expect(describeComposeApp(opened, config, false).app.warnings).toEqual(expected);
 });
 
 test("the network of the host is refused before a port is asked for", () => {

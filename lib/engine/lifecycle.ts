@@ -1,0 +1,89 @@
+/**
+ * Starts and stops existing containers, with the hooks of their compose file.
+ *
+ * Docker Compose runs only the hooks of the model that it is given. A container that an update stops or restores has those of
+ * an earlier version, so each node has its own in a label.
+ */
+import type Docker from "dockerode";
+import { runInContainer } from "./exec";
+import { HOOKS_LABEL } from "./labels";
+
+/** A command that runs in a container, as in Compose's model. */
+export interface Hook {
+  command: string[];
+  user?: string;
+  privileged?: boolean;
+  working_dir?: string;
+  environment?: Record<string, string | null>;
+}
+
+export interface Hooks {
+  post_start?: Hook[];
+  pre_stop?: Hook[];
+}
+
+export interface LifecycleOptions {
+  /** By default, those in the container's label. */
+  hooks?: Hooks;
+  /** Gets the reason why a hook has failed. The container starts or stops all the same, because a recovery depends on that. */
+  warn?: (message: string) => void;
+}
+
+/** Longest wait for the hooks of one start or stop, unless the container's grace period is longer. */
+const HOOKS_WITHIN_S = 60;
+
+/** @throws if Docker Compose has created the container, but never started it. It can lack its secrets and configs then */
+export async function startAgain(container: Docker.Container, options: LifecycleOptions = {}) {
+  const { Config, Name, State } = await container.inspect();
+  if (State.Status === "created" && "com.docker.compose.config-hash" in Config.Labels) {
+    throw new Error(`${Name.slice(1)} has never run; to create it again: npx pulumi up`);
+  }
+  await container.start();
+  await runHooks(container, "post_start", options);
+}
+
+/** Stops a container with its grace period. */
+export async function stopContainer(container: Docker.Container, options: LifecycleOptions = {}) {
+  await runHooks(container, "pre_stop", options);
+  await container.stop();
+}
+
+export async function restartContainer(container: Docker.Container, options: LifecycleOptions) {
+  await runHooks(container, "pre_stop", options);
+  await container.restart();
+  await runHooks(container, "post_start", options);
+}
+
+/** Runs the hooks in their order, until one fails. Does nothing in a container that does not run. */
+export async function runHooks(
+  container: Docker.Container,
+  moment: keyof Hooks,
+  { hooks, warn }: LifecycleOptions,
+): Promise<void> {
+  const { Config, Name, State } = await container.inspect();
+  if (State.Status !== "running") return;
+  const all = hooks ?? (JSON.parse(Config.Labels[HOOKS_LABEL] ?? "{}") as Hooks);
+  const { StopTimeout = 0 } = Config as { StopTimeout?: number };
+  const seconds = Math.max(HOOKS_WITHIN_S, StopTimeout);
+  const signal = AbortSignal.timeout(seconds * 1000);
+  try {
+    for (const hook of all[moment] ?? []) await runHook(container, hook, signal);
+  } catch (error) {
+    const reason = signal.aborted
+      ? `it did not finish within ${seconds} s; for more time, raise stop_grace_period`
+      : (error as Error).message;
+    warn?.(`the ${moment} hook of ${Name.slice(1)} failed: ${reason}`);
+  }
+}
+
+async function runHook(container: Docker.Container, hook: Hook, signal: AbortSignal) {
+  const { command, environment = {}, privileged, user, working_dir: folder } = hook;
+  const env = Object.entries(environment).map(([name, value]) =>
+    value === null ? name : `${name}=${value}`,
+  );
+  const options = { env, folder, privileged, signal, user };
+  const { exitCode, stderr, stdout } = await runInContainer(container, command, options);
+  if (exitCode === 0) return;
+  const lastLine = (stderr || stdout).trim().split("\n").at(-1);
+  throw new Error(`exit code ${exitCode}${lastLine ? `: ${lastLine}` : ""}`);
+}
