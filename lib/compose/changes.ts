@@ -1,6 +1,7 @@
 /** What a change of the compose file means for parts that Docker Compose does not replace by itself. */
 import { isDeepStrictEqual } from "node:util";
 import type { ComposeModel, NamedPart, Service } from "./model";
+import { listChangedNetworks, listMembers, listNetworksOf } from "./networks";
 
 /** The names of the volumes whose settings have changed. Compose keeps such a volume, because its data would be lost. */
 export const listKept = (
@@ -42,7 +43,8 @@ export function countRestarts(
     last !== undefined &&
     ([news.stopped, news.outdated].some((names) => names?.includes(name)) ||
       last.images[name] !== news.images[name] ||
-      !isDeepStrictEqual(last.networks, news.networks) ||
+      listMembers(news, listChangedNetworks(last, news)).includes(name) ||
+      !isDeepStrictEqual(listNetworksOf(last, name), listNetworksOf(news, name)) ||
       !isDeepStrictEqual(last.services[name], news.services[name]));
   const needs = ofNodes.flatMap((service) => Object.entries(service?.depends_on ?? {}));
   const restarting = needs.filter(([name, { restart }]) => restart && name in news.services);

@@ -30,12 +30,15 @@ export interface Service extends Hooks {
   labels?: Record<string, string>;
   links?: string[];
   external_links?: string[];
+  network_mode?: string;
   ipc?: string;
   pid?: string;
   volumes_from?: string[];
   container_name?: string;
   platform?: string;
   pull_policy?: string;
+  /** A program that provides the service instead of a container. */
+  provider?: object;
   secrets?: FileReference[];
   configs?: FileReference[];
   deploy?: {

@@ -30,6 +30,16 @@ export function splitProject(model: ComposeModel, ofNodes: string[]): Split {
   };
 }
 
+/** The model with which `docker compose start` starts some services in their order, and none of the others that they need. */
+export function selectForStart(model: ComposeModel, names: string[]): ComposeModel {
+  const services = names.map((name) => {
+    // Compose derives dependencies from these keys. They only matter when it creates a container.
+    const service = omit(model.services[name], "ipc", "network_mode", "pid", "volumes_from");
+    return [name, keepNeeds(service, (needed) => names.includes(needed))] as const;
+  });
+  return { ...model, services: Object.fromEntries(services) };
+}
+
 /** Compose refuses a service that needs an unknown one. Its profiles are active, or it would not be in the model. */
 function keepNeeds(service: Service, isKept: (name: string) => boolean): Service {
   const needs = Object.entries(service.depends_on ?? {}).filter(([name]) => isKept(name));

@@ -1,15 +1,13 @@
 /** Runs the compose file in test/support/notes: a web service, a store with data, a migration and a worker. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findComposeFile, readCompose } from "../../lib/compose/read";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { complete } from "../../tools/setup/step";
 import { findFreeSubnet } from "../../lib/checks/freePlaces";
-import { runDocker } from "../../lib/engine/dockerCli";
 import { removeContainer } from "../../lib/engine/remove";
 import { addressAt } from "../../lib/settings/subnet";
-import { replaceNetworks } from "../../plugins/lab/composeNetworks";
 import { engine, LabCheckout, removeObjects } from "../support/checkout";
 import { get, inContainer, portOf } from "../support/observe";
 
@@ -93,52 +91,20 @@ test("with the state of a lost server, start builds and creates what is missing"
   expect(await get(portOf(lab, "httpPort"), "/lines")).toMatchObject({ status: 200 });
 });
 
-test("a node joins a network again that Docker Compose replaces", async () => {
-  const [Name, name] = ["e2e-compose-changed", "e2e-compose-member"];
-  const remove = async () => {
-    await engine
-      .getContainer(name)
-      .remove({ force: true })
-      .catch(() => undefined);
-    await engine
-      .getNetwork(Name)
-      .remove()
-      .catch(() => undefined);
-  };
-  await remove();
-  await engine.createNetwork({ Name });
-  const HostConfig = { NetworkMode: Name };
-  const EndpointsConfig = { [Name]: { Aliases: ["shop"] } };
-  const options = { name, HostConfig, NetworkingConfig: { EndpointsConfig } };
-  const Cmd = ["sleep", "infinity"];
-  const node = await engine.createContainer({ Image: "debian:trixie-slim", Cmd, ...options });
-  await node.start();
-  const find = async () => (await node.inspect()).NetworkSettings.Networks[Name];
-  const before = await find();
-  const warn = jest.fn();
-  try {
-    // Only newer versions of Compose do this.
-    const replace = async () => {
-      await runDocker(["network", "rm", Name]);
-      await runDocker(["network", "create", "--internal", Name]);
-    };
-    await replaceNetworks(replace, warn);
-    const after = await find();
-    expect(after.NetworkID).not.toBe(before.NetworkID);
-    expect(after.Aliases).toContain("shop");
-
-    // If the new network cannot be created, the node keeps the old one.
-    const fail = async () => {
-      await runDocker(["network", "rm", Name]);
-      throw new Error("wrong subnet");
-    };
-    await expect(replaceNetworks(fail, warn)).rejects.toThrow("wrong subnet");
-    expect(await engine.getNetwork(Name).inspect()).toMatchObject({ Internal: true });
-    expect((await find()).Aliases).toContain("shop");
-    expect(warn).not.toHaveBeenCalled();
-  } finally {
-    await remove();
-  }
+test("a changed network keeps all containers, and their names still resolve", async () => {
+  const filters = { network: [`${NEXT_PROJECT}_default`] };
+  const listIds = async () => (await engine.listContainers({ filters })).map(({ Id }) => Id).sort();
+  const before = await listIds();
+  const file = join(lab.folder, "test/support/notes/compose.yaml");
+  appendFileSync(file, "networks: { default: { labels: { owner: notes } } }\n");
+  const preview = () => lab.succeed("preview", "--stack", lab.stack);
+  expect(await preview()).toMatch(/replaces it and restarts migration, store[^]*restarts worker/);
+  await lab.up();
+  const { Labels } = await engine.getNetwork(`${NEXT_PROJECT}_default`).inspect();
+  expect(Labels).toMatchObject({ owner: "notes" });
+  expect(await listIds()).toEqual(before);
+  await inContainer(lab, "s1", "getent", "hosts", "store", "web", "worker");
+  expect(await preview()).not.toMatch(/to (update|replace)/);
 });
 
 test("files mean the same in the forms in which editors save them", () => {

@@ -7,8 +7,10 @@ import { refuseVersion } from "../../lib/compose/version";
 describe("the web service starts again", () => {
   const needs = (restart: boolean) => ({ condition: "service_started", required: true, restart });
   const web = { depends_on: { php: needs(true), db: needs(false) } };
+  const networks = { front: { name: "front" }, back: { name: "back" } };
   const last: Replaceable = {
-    services: { web, php: { image: "php" }, db: { image: "db" } },
+    services: { web, php: { image: "php", networks: { front: null } }, db: { image: "db" } },
+    networks,
     images: {},
   };
   test.each<[string, Partial<Replaceable>, object]>([
@@ -17,7 +19,21 @@ describe("the web service starts again", () => {
     ["if a new image was built", { images: { php: "sha256:2" } }, { php: 1 }],
     ["if a new image was pulled", { outdated: ["php"] }, { php: 1 }],
     ["if the service has stopped", { stopped: ["php"] }, { php: 1 }],
-    ["if a network changes", { networks: { default: { name: "x" } } }, { php: 1 }],
+    [
+      "if its network gets a new name",
+      { networks: { ...networks, front: { name: "x" } } },
+      { php: 1 },
+    ],
+    [
+      "if its network changes",
+      { networks: { ...networks, front: { name: "front", internal: true } } },
+      { php: 1 },
+    ],
+    [
+      "not if another network changes",
+      { networks: { ...networks, back: { name: "back", internal: true } } },
+      {},
+    ],
     ["not with a service without `restart`", { outdated: ["db"] }, {}],
   ])("%s", (_what, change, expected) => {
     expect(countRestarts([web], { ...last, ...change }, last)).toEqual(expected);
