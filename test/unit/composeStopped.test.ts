@@ -43,6 +43,11 @@ test.each([
   expect(listStopped(recorded, containers)).toEqual(expected);
 });
 
+test("a service that a provider runs has no container, and is not stopped", () => {
+  const provided = { ...services, queue: { provider: { type: "cloud" } } };
+  expect(listStopped({ ...recorded, services: provided }, [running, ...jobs])).toEqual([]);
+});
+
 test("a state of an earlier version does not say which services had ended", () => {
   const inputs = { services, __project: "shop", __web: "web" };
   const found = readRecordedServices([
