@@ -71,8 +71,8 @@ test("a service is outdated if the tag of its image names another one now", () =
   });
   const find = (containers: object[], nodes: object[]) => {
     const listed = { containers, nodes: { web: nodes } } as Parameters<typeof listOutdated>[1];
-    const ids = { shop: "2", postgres: "2", api: "2" };
-    return listOutdated({ name: "shop", services }, listed, ids);
+    const digests = { shop: ["2"], postgres: ["2", "amd64", "arm64"], api: ["2"] };
+    return listOutdated({ name: "shop", services }, listed, digests);
   };
   expect(find([container("db", "1")], [container("s1", "2"), container("s2", "1")])).toEqual([
     "web",
@@ -81,6 +81,9 @@ test("a service is outdated if the tag of its image names another one now", () =
   expect(find([container("db", "2"), container("worker", "1")], [])).toEqual([]);
   // With containerd's store, the engine and Compose can have different ids for one image.
   expect(find([container("db", "3", "2")], [])).toEqual([]);
+  // A new index has the same manifest for this platform, or another one.
+  expect(find([container("db", "1", "amd64")], [])).toEqual([]);
+  expect(find([container("db", "1", "earlier-amd64")], [])).toEqual(["db"]);
 });
 
 test("an error shows the reason and not the progress", () => {
