@@ -5,7 +5,7 @@
  */
 import type Docker from "dockerode";
 import { serviceOf } from "../../lib/compose/containers";
-import { mapValues, type ComposeModel } from "../../lib/compose/model";
+import { mapValues, omit, type ComposeModel } from "../../lib/compose/model";
 import { listDetached, listMembers, listOwnNetworks } from "../../lib/compose/networks";
 import { runCompose, type ComposeRun } from "../../lib/compose/run";
 import { selectForStart } from "../../lib/compose/split";
@@ -141,10 +141,18 @@ export async function reconnectMembers(project: string, warn: Warn): Promise<voi
   if (text === undefined) return;
   for (const { network, members } of JSON.parse(text) as Snapshot[]) {
     const exists = await docker.getNetwork(network.Name).inspect().catch(orGone);
-    if (!exists) await docker.createNetwork(network);
+    if (!exists) await restore(network);
     for (const member of members) await reconnect(network.Name, member, warn);
   }
   await volume.remove();
+}
+
+/** A new network can have taken the subnet or the name of the bridge. The engine then chooses others. */
+async function restore(network: Docker.NetworkCreateOptions): Promise<void> {
+  const docker = connectDocker();
+  await docker
+    .createNetwork(network)
+    .catch(() => docker.createNetwork(omit(network, "IPAM", "Options")));
 }
 
 async function reconnect(name: string, { id, endpoint }: Snapshot["members"][number], warn: Warn) {

@@ -25,6 +25,8 @@ type State = Parameters<NonNullable<typeof composeServices.apply>>[2];
 let state: State;
 let folder: string;
 let warnings: string[];
+/** The anonymous volume of the database. `docker compose down` keeps one that a container has inherited. */
+let data: string | undefined;
 
 const docker = (...words: string[]) =>
   execFileSync("docker", words, { cwd: folder, encoding: "utf8", stdio: "pipe" }).trim();
@@ -85,7 +87,7 @@ function removeAll(): void {
   spawnSync("docker", ["rm", "--force", NODE]);
   spawnSync("docker", ["compose", "--project-name", PROJECT, "down", "--volumes"], { cwd: "/" });
   spawnSync("docker", ["network", "rm", NETWORK, RENAMED]);
-  spawnSync("docker", ["volume", "rm", `${PROJECT}-network-change`]);
+  spawnSync("docker", ["volume", "rm", `${PROJECT}-network-change`, ...(data ? [data] : [])]);
 }
 
 beforeAll(() => complete(cliPlugins));
@@ -96,6 +98,7 @@ beforeEach(async () => {
   warnings = [];
   write({});
   await update();
+  data = (await inspect(DB)).Mounts[0].Name;
   docker("exec", DB, "sh", "-c", "echo kept > /data/rows");
   const place = [`--name=${NODE}`, `--network=${NETWORK}`, "--network-alias=web"];
   docker("run", "--detach", ...place, IMAGE, ...IDLE.command);
