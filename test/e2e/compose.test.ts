@@ -7,6 +7,7 @@ import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { complete } from "../../tools/setup/step";
 import { findFreeSubnet } from "../../lib/checks/freePlaces";
 import { removeContainer } from "../../lib/engine/remove";
+import { runAside } from "../../lib/engine/runAside";
 import { addressAt } from "../../lib/settings/subnet";
 import { engine, LabCheckout, removeObjects } from "../support/checkout";
 import { get, inContainer, portOf } from "../support/observe";
@@ -105,6 +106,28 @@ test("a changed network keeps all containers, and their names still resolve", as
   expect(await listIds()).toEqual(before);
   await inContainer(lab, "s1", "getent", "hosts", "store", "web", "worker");
   expect(await preview()).not.toMatch(/to (update|replace)/);
+});
+
+test("`docker compose up` finds no difference in a service that the update has started", async () => {
+  const folder = join(lab.folder, "test/support/notes");
+  // Pulumi carries the definition, and could lose its empty values.
+  const archive = {
+    image: "debian:trixie-slim",
+    entrypoint: [],
+    command: ["sh", "-c", "exec sleep $${FOREVER}"],
+    environment: ["FOREVER=infinity", "EMPTY=", "UNSET"],
+    volumes: ["./key.txt:/key:ro"],
+    secrets: [{ source: "key", mode: 0o440 }],
+    ulimits: { nofile: { soft: 2048, hard: 4096 } },
+    stop_grace_period: "0s",
+    logging: { driver: "json-file" },
+  };
+  writeFileSync(join(folder, "compose.override.yaml"), JSON.stringify({ services: { archive } }));
+  await lab.up();
+  const command = ["docker", "compose", "config", "--hash", "archive"];
+  const { Config } = await engine.getContainer(`${NEXT_PROJECT}-archive-1`).inspect();
+  const expected = await runAside(command, { cwd: folder });
+  expect(`archive ${Config.Labels["com.docker.compose.config-hash"]}`).toBe(expected.trim());
 });
 
 test("files mean the same in the forms in which editors save them", () => {
