@@ -176,10 +176,11 @@ test("HAProxy accepts lists with more items than a line can have words", async (
 
 describe("a host name of routes, to which browsers send no cookie,", () => {
   const routes = { api: "api.test" };
+  const BROWSER = { "user-agent": "a browser" };
 
   async function visit(host: string, headers = {}): Promise<number> {
     const port = await findPublished(PROXY_PORTS.http);
-    return (await get(port, "/", { host, "user-agent": "a browser", ...headers })).status;
+    return (await get(port, "/", { ...BROWSER, host, ...headers })).status;
   }
 
   /** Waits until the old worker has exited, so that only the new one can know a client. */
@@ -190,14 +191,29 @@ describe("a host name of routes, to which browsers send no cookie,", () => {
     });
   }
 
+  /** Reloads twice while a client sends requests without a pause. @returns the statuses that it got */
+  async function reloadDuringVisits(): Promise<number[]> {
+    const port = await findPublished(PROXY_PORTS.http);
+    const statuses = new Set<number>();
+    let isReloading = true;
+    const keepVisiting = async () => {
+      while (isReloading)
+        statuses.add((await get(port, "/", { ...BROWSER, host: "api.test" })).status);
+    };
+    const reloads = reload()
+      .then(reload)
+      .finally(() => (isReloading = false));
+    await Promise.all([reloads, keepVisiting(), keepVisiting(), keepVisiting()]);
+    return [...statuses];
+  }
+
   test("knows a visitor for a day, also after a reload, until the password changes", async () => {
     await start({ routes, sitePassword: "correct horse" });
     expect(await visit("api.test")).toBe(401);
     const authorization = `Basic ${btoa("visitor:correct horse")}`;
     expect(await visit("shop.test", { authorization })).toBe(200);
     expect(await visit("api.test")).toBe(200);
-    await reload();
-    await reload();
+    expect(await reloadDuringVisits()).toEqual([200]);
     expect(await visit("api.test")).toBe(200);
     expect(await visit("api.test", { "user-agent": "another" })).toBe(401);
     expect(await visit("shop.test")).toBe(401);
@@ -220,7 +236,7 @@ describe("a host name of routes, to which browsers send no cookie,", () => {
     await close("first");
     expect(await visit("api.test")).toBe(CLOSED);
     expect(await visit("shop.test", { cookie: "open-site=first" })).toBe(200);
-    await reload();
+    expect(await reloadDuringVisits()).toEqual([200]);
     expect(await visit("api.test")).toBe(200);
     expect(await visit("api.test", { "user-agent": "another" })).toBe(CLOSED);
     await close("second");
