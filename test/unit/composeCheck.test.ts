@@ -1,3 +1,4 @@
+import { listWritten } from "../../lib/engine/mounts";
 import { describeRecorded } from "../../lib/plan/recorded";
 import type { ComposeApp } from "../../lib/compose/app";
 import type { ComposeModel } from "../../lib/compose/model";
@@ -64,6 +65,33 @@ test.each([
 ])("%s does not prevent a start", (_, source, own, state) => {
   const holder = { ...listed("old-db-1", own), state, written: [source] };
   expect(check({ containers: [holder] })).toEqual([]);
+});
+
+describe("Docker Desktop reports another path for a mounted folder", () => {
+  const WSL = "/run/desktop/mnt/host/wsl/docker-desktop-bind-mounts/Ubuntu/4d9e3941";
+  const label = (kind: string, source: string) => ({
+    [`desktop.docker.io/${kind}/0/Source`]: "/home/ada/other",
+    [`desktop.docker.io/${kind}/0/Target`]: "/other",
+    [`desktop.docker.io/${kind}/1/Source`]: source,
+    [`desktop.docker.io/${kind}/1/Target`]: "/data",
+  });
+
+  test.each([
+    ["/home/ada/data", WSL, label("binds", "/home/ada/data")],
+    ["/home/ada/data", WSL, label("mounts", "/home/ada/data")],
+    ["/mnt/c/data", "/run/desktop/mnt/host/c/data", label("binds", "C:\\data")],
+    ["/Users/ada/data", "/host_mnt/Users/ada/data", {}],
+  ])("two databases in %s are refused, although the engine says %s", (source, Source, Labels) => {
+    const Mounts = [
+      { Type: "bind", Source, Destination: "/data", Mode: "", RW: true, Propagation: "" },
+    ];
+    const holder = { ...listed("old-db-1", false), written: listWritten({ Labels, Mounts }) };
+    const db = { volumes: [{ type: "bind", source, target: "/var/lib/mysql" }] };
+    const model = { ...MODEL, services: { ...MODEL.services, db } };
+    expect(check({ containers: [holder] }, [], model)).toEqual([
+      expect.stringContaining(`db would write to ${source} while old-db-1`),
+    ]);
+  });
 });
 
 test.each([
