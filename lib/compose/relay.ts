@@ -42,7 +42,8 @@ export function describeRelay(model: ComposeModel, web: string, published: Port[
     name: nodesOf(model.name),
     service: {
       entrypoint: ["haproxy", "-f", CONFIG.target],
-      user: "haproxy",
+      // The user `nobody`. Docker Compose 2.40.1 copies a config only into a container whose user is a number.
+      user: "65534",
       restart: "unless-stopped",
       cap_drop: ["ALL"],
       security_opt: ["no-new-privileges"],

@@ -15,6 +15,8 @@ const HELP = {
     "If an image of the site was removed, build all of them again: npx pulumi up --replace '**Image::*'",
   DeadlineExceeded:
     "The engine did not answer in time, probably because the machine is busy. To continue with the steps that are done, run the same command again",
+  "strconv.Atoi: parsing":
+    "Docker Compose 2.40.1 cannot copy secrets and configs into a container whose user has a name. If `docker compose version` prints this version, install a newer one",
   "spawn git ENOENT": OMIT_DEV,
   EALLOWGIT: OMIT_DEV,
 };

@@ -197,3 +197,7 @@ test("the relay passes on each TCP port once that the file or the image has", ()
   const bound = [...text.matchAll(/bind :(\d+)/g)].map(([, port]) => Number(port));
   expect(bound).toEqual([8000, 9000, 9001, 7000, 8443, 6000]);
 });
+
+test("the user of the relay is a number, as Docker Compose 2.40.1 needs it for a config", () => {
+  expect(describeRelay(MODEL, "web", []).service.user).toMatch(/^\d+$/);
+});

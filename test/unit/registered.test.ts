@@ -60,13 +60,13 @@ const CONFIGS: Record<string, [config: LabConfig, digest: string]> = {
     { ...LAB, app: join(FOLDER, "based"), centralLogs: true },
     "43818f2df7f3",
   ],
-  "compose file": [shop, "879f8771b411"],
-  routes: [routed, "13cd577cdae7"],
+  "compose file": [shop, "9ec964138641"],
+  routes: [routed, "429ddfdc34ef"],
   "public site with routes": [
     { ...routed, ...isPublic, centralLogs: true, nodeCount: 5 },
-    "4f8f28406604",
+    "b4e937a8e7c3",
   ],
-  "after a rollback": [{ ...shop, rollback }, "ff5d07d06360"],
+  "after a rollback": [{ ...shop, rollback }, "288d575fd245"],
   Swarm: [SWARM_LAB, "364c7be64ddd"],
   "Swarm with logs and secrets": [{ ...SWARM_LAB, ...all }, "41667e76072b"],
 };
