@@ -5,6 +5,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker } from "../engine/connect";
+import { BASE_IMAGE, hasImage } from "../engine/image";
 import { PROJECT_LABEL } from "../engine/labels";
 import { nodeOf, serviceOf } from "./containers";
 import type { ComposeModel, Service, Volume } from "./model";
@@ -63,9 +64,11 @@ export async function returnVolumes(project: string, service: string, node: stri
   const volumes = Object.entries(mounted).map(([target, source]) => {
     return { type: "volume", source, target };
   });
+  // A build can have deleted the node's image. The container never starts, so any image will do.
+  const image = (await hasImage(connectDocker(), last.ImageID)) ? last.ImageID : BASE_IMAGE;
   const model: ComposeModel = {
     name: project,
-    services: { [service]: { image: last.ImageID, network_mode: "none", volumes } },
+    services: { [service]: { image, network_mode: "none", volumes } },
     volumes: Object.fromEntries(volumes.map(({ source: name }) => [name, toExternal({ name })])),
   };
   await runCompose({ project, folder: "/", model }, "create", "--no-build");

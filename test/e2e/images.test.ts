@@ -8,9 +8,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planImageGenerations } from "../../lib/checks/generations";
 import { listLostImages } from "../../lib/checks/userImages";
+import { nodesOf } from "../../lib/compose/nodeModel";
 import { readId } from "../../lib/compose/outdated";
+import { returnVolumes } from "../../lib/compose/unnamed";
 import { pullAgain } from "../../lib/engine/baseImages";
 import { readPlatform } from "../../lib/engine/connect";
+import { PROJECT_LABEL } from "../../lib/engine/labels";
 import { planTopology } from "../../lib/plan/planTopology";
 import { describeRecorded } from "../../lib/plan/recorded";
 import { image as dockerImage } from "../../plugins/docker/image";
@@ -127,6 +130,25 @@ describe("after a manual build has taken the name of a recorded image", () => {
       expect.stringContaining(`pulumi up --replace '${urn}'`),
     ]);
     await expect(siteImage.check!({ name: id }, undefined)).rejects.toThrow(`image: got ${id}`);
+  });
+
+  test("the anonymous volumes of a node still return to Docker Compose", async () => {
+    const labels = [
+      `--label=${PROJECT_LABEL}=${NAME}`,
+      `--label=com.docker.compose.project=${nodesOf(NAME)}`,
+      "--label=com.docker.compose.service=s1",
+    ];
+    const node = docker("create", ...labels, "--volume=/data", id);
+    const readVolume = (container: string) =>
+      docker("inspect", "--format={{(index .Mounts 0).Name}}", container);
+    try {
+      await buildManually(name, "--label=manual=true");
+      await returnVolumes(NAME, "web", "s1");
+      expect(readVolume(`${NAME}-web-1`)).toBe(readVolume(node));
+    } finally {
+      docker("rm", "--force", `${NAME}-web-1`);
+      docker("rm", "--volumes", node);
+    }
   });
 
   test.each([{ inPlace: true }, {}])("a rollout with %j does not begin", async (order) => {
