@@ -4,7 +4,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findFreePorts } from "../../lib/checks/freePlaces";
+import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
+import { removeContainer } from "../../lib/engine/remove";
 
 const docker = (...words: string[]) => execFileSync("docker", words, { encoding: "utf8" }).trim();
 
@@ -31,13 +33,19 @@ export class Registry {
     writeFileSync(join(folder, "config.yml"), CONFIG);
     docker("build", "--quiet", "--tag", name, folder);
     rmSync(folder, { recursive: true });
+    // A test that was killed can have left it.
+    await removeContainer(connectDocker().getContainer(name));
     const { httpPort } = await findFreePorts(name);
     const address = `127.0.0.1:${httpPort}`;
     const serve = ["docker-registry", "serve", "/config.yml"];
     const options = ["--detach", `--name=${name}`, `--publish=${address}:5000`];
     docker("run", ...options, name, ...serve);
     const registry = new Registry(name, address);
-    const answers = async () => (await fetch(`http://${address}/v2/`).catch(() => undefined))?.ok;
+    // Docker closes connections until the registry listens, and Node's `fetch` can then wait without end.
+    const answers = async () => {
+      const signal = AbortSignal.timeout(2000);
+      return (await fetch(`http://${address}/v2/`, { signal }).catch(() => undefined))?.ok;
+    };
     await poll(answers, (ok) => ok === true, { everyMs: 200, withinMs: 60_000 });
     return registry;
   }
