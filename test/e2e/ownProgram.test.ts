@@ -70,6 +70,14 @@ test("one number scales it, and a new version loses no request", async () => {
   expect(await visit()).toBeGreaterThan(visits);
 });
 
+test("after a manual build with the name of its image, the database is replaced with its data", async () => {
+  const visits = await visit();
+  await run("docker build --label manual=true --tag e2e-own-database database");
+  await run("pulumi config set --secret password another-password && pulumi up");
+  expect(await visit()).toBeGreaterThan(visits);
+  await run("pulumi preview --expect-no-changes");
+});
+
 test("a broken version replaces nothing, and the message names the argument", async () => {
   const before = await listNodes();
   const text = user.read("index.ts");
