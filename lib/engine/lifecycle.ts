@@ -72,11 +72,15 @@ export async function runHooks(
     const reason = signal.aborted
       ? `it did not finish within ${seconds} s; for more time, raise stop_grace_period`
       : (error as Error).message;
-    warn?.(`the ${moment} hook of ${Name.slice(1)} failed: ${reason}`);
+    warn?.(formatHookFailure(moment, Name.slice(1), reason));
   }
 }
 
-async function runHook(container: Docker.Container, hook: Hook, signal: AbortSignal) {
+export const formatHookFailure = (moment: keyof Hooks, container: string, reason: string) =>
+  `the ${moment} hook of ${container} failed: ${reason}`;
+
+/** @throws if the command fails */
+export async function runHook(container: Docker.Container, hook: Hook, signal: AbortSignal) {
   const { command, environment = {}, privileged, user, working_dir: folder } = hook;
   const env = Object.entries(environment).map(([name, value]) =>
     value === null ? name : `${name}=${value}`,

@@ -128,13 +128,7 @@ test.each<[Service, number]>([
   expect((await s1.inspect()).Config).toHaveProperty("StopTimeout", seconds);
 });
 
-/** Whether the installed Docker Compose knows a hook. It refuses a file with one that it does not know. */
-function knowsHook(key: string): boolean {
-  const input = JSON.stringify({ services: { web: { ...IDLE, [key]: [{ command: ["true"] }] } } });
-  return spawnSync("docker", ["compose", "-p", SITE, "-f", "-", "config"], { input }).status === 0;
-}
-
-(knowsHook("post_start") ? describe : describe.skip)("hooks", () => {
+describe("hooks", () => {
   const FAILING = { command: ["sh", "-c", "echo no registry >&2; exit 3"] };
 
   /** Hooks that write a line to a file of the test, with a word, the version and their user. */
@@ -167,18 +161,25 @@ function knowsHook(key: string): boolean {
 
   test("run when a migration stops and restores an original container", async () => {
     const keys = recordHooks();
-    const web = { ...IDLE, ...keys, environment: { VERSION: "0" }, networks: { site: null } };
+    const web = {
+      ...IDLE,
+      volumes: keys.volumes,
+      environment: { VERSION: "0" },
+      networks: { site: null },
+    };
     const networks = { site: { name: SITE, external: true } };
     const model = { name: SITE, services: { web }, networks };
     await runCompose({ project: SITE, folder, model }, "up", "--detach");
     const originals = connectOriginals({ ...STEP, __hooks: findHooks(keys) }, context);
     await originals.stop([`${SITE}-web-1`]);
     await originals.restore([`${SITE}-web-1`]);
-    expectCalls("start 0", "stop 0", "start 0");
+    expectCalls("stop 0", "start 0");
   });
 
   test("a new node fails with its post_start", async () => {
-    await expect(create(describeVersion("1", { post_start: [FAILING] }))).rejects.toThrow("hook");
+    await expect(create(describeVersion("1", { post_start: [FAILING] }))).rejects.toThrow(
+      `the post_start hook of ${s1.id} failed: exit code 3: no registry`,
+    );
   });
 
   test("a node stops although its pre_stop fails, with a warning", async () => {
@@ -190,12 +191,17 @@ function knowsHook(key: string): boolean {
   });
 });
 
-(knowsHook("pre_start") ? test : test.skip)(
-  "a failed pre_start leaves no container behind",
-  async () => {
-    const node = describeVersion("1", { pre_start: [{ command: ["false"] }] });
-    await expect(create(node)).rejects.toThrow("pre_start");
-    await connectContainers(STEP, context).remove(["s1"]);
-    expect(await listContainers()).toEqual([]);
-  },
-);
+/** Whether the installed Docker Compose runs `pre_start`. An older one refuses a file with this key. */
+function knowsPreStart(): boolean {
+  const input = JSON.stringify({
+    services: { web: { ...IDLE, pre_start: [{ command: ["true"] }] } },
+  });
+  return spawnSync("docker", ["compose", "-p", SITE, "-f", "-", "config"], { input }).status === 0;
+}
+
+(knowsPreStart() ? test : test.skip)("a failed pre_start leaves no container behind", async () => {
+  const node = describeVersion("1", { pre_start: [{ command: ["false"] }] });
+  await expect(create(node)).rejects.toThrow("pre_start");
+  await connectContainers(STEP, context).remove(["s1"]);
+  expect(await listContainers()).toEqual([]);
+});
