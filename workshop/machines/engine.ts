@@ -18,8 +18,7 @@ export const buildEngineImage = () =>
  */
 export const ENGINE = {
   image: IMAGE,
-  cap_add: ["ALL"],
-  cap_drop: ["SYS_RESOURCE"],
+  cap_add: ["DAC_READ_SEARCH", "NET_ADMIN", "SYS_ADMIN", "SYS_NICE", "SYS_PTRACE"],
   security_opt: ["seccomp=unconfined", "apparmor=unconfined", "systempaths=unconfined"],
   cgroup: "host",
   stop_grace_period: "30s",
