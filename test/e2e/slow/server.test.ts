@@ -86,6 +86,18 @@ async function type(...command: Parameters<typeof start>): Promise<string> {
   return stdout + stderr;
 }
 
+/** Waits until a command has printed a text, or has exited. */
+function awaitOutput(running: ReturnType<typeof start>, text: string): Promise<unknown> {
+  let printed = "";
+  const isPrinted = new Promise((resolve) =>
+    running.child.stdout!.on("data", (chunk: string) => {
+      printed += chunk;
+      if (printed.includes(text)) resolve(true);
+    }),
+  );
+  return Promise.race([isPrinted, running]);
+}
+
 /** Types all commands below a heading of the document. */
 async function typeSection(heading: string): Promise<string> {
   const outputs: string[] = [];
@@ -213,20 +225,14 @@ test("if the preview of a pull request fails, the job fails, and its summary has
 });
 
 test("a deployment waits for Pulumi, and finishes although its connection has ended", async () => {
-  // It waits for the answer to its question.
   const byHand = start("ssh -tt me@server 'cd shop && npx pulumi up --stack server'");
-  const state = join(folder, "server", NAME, ".pulumi-state");
-  const isLocked = async () => listLocks(state).length > 0;
-  expect(await poll(isLocked, Boolean, { everyMs: 100, withinMs: 120_000 })).toBe(true);
+  // An earlier Ctrl-C would only cancel the preview, and Pulumi would then wait for the answer.
+  await awaitOutput(byHand, "Do you want to perform this update?");
+  expect(listLocks(join(folder, "server", NAME, ".pulumi-state"))).toHaveLength(1);
   await commit("fifth");
   await type("git push");
   const deployment = start("exec ssh me@server shop/.scaling-lab/deploy --stack server");
-  const waits = new Promise((resolve) =>
-    deployment.child.stdout!.on("data", (text: string) => {
-      if (text.includes("runs Pulumi here")) resolve(true);
-    }),
-  );
-  await Promise.race([waits, deployment]);
+  await awaitOutput(deployment, "runs Pulumi here");
   deployment.child.kill();
   await expect(deployment).rejects.toThrow();
   expect(await read()).toMatch(/^fourth\n/);
