@@ -65,18 +65,16 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
 
   unpark: ({ arriving }, { containers }) => containers.unpark(namesOf(arriving)),
 
-  async "switch back"({ originals: names = [] }, { originals, traffic }) {
+  async "switch back"({ originals: names = [] }, tools) {
     // Pulumi can have ended for a reason that does not concern this service.
-    const { serving } = await traffic.view().catch(() => ({ serving: [] }));
-    if (serving.length === 0) await originals.restore(names);
+    const serving = await listServing(tools).catch(() => []);
+    if (serving.length === 0) await tools.originals.restore(names);
   },
 };
 
 /** @throws Error if nodes served before the stage, and none of them serves now */
-async function restore(
-  { before, previousHealth: health }: Rollout,
-  { containers, traffic }: Tools,
-) {
+async function restore({ before, previousHealth: health }: Rollout, tools: Tools) {
+  const { containers, traffic } = tools;
   const wanted = before.serving.length > 0 ? before.serving : namesOf(before.declared);
   const declared = namesOf((await traffic.view()).declared);
   const started: string[] = [];
@@ -96,10 +94,17 @@ async function restore(
   await succeeds(traffic.admit(others, { health, seconds: 0 }));
   await succeeds(traffic.admit(awaited, { health }));
   if (before.serving.length === 0) return;
-  const isBack = async () => (await traffic.view()).serving.some((name) => wanted.includes(name));
+  const isBack = async () => (await listServing(tools)).some((name) => wanted.includes(name));
   if (!(await poll(isBack, Boolean, { everyMs: 200, withinMs: SERVING_WITHIN_MS }))) {
     throw new Error(`none of ${wanted.join(", ")} serves any more`);
   }
+}
+
+/** The nodes that serve. The balancer alone does not know, because it notices a stopped container only at a health check. */
+export async function listServing({ containers, traffic }: Tools): Promise<string[]> {
+  const { serving } = await traffic.view();
+  const found = await Promise.all(serving.map((name) => containers.inspect(name)));
+  return serving.filter((_, i) => found[i]?.isRunning);
 }
 
 const succeeds = (work: Promise<unknown>) =>

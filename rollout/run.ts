@@ -11,7 +11,7 @@ import {
   type Phase,
   type PulumiPhase,
 } from "./machine";
-import { explainWayBack, PHASES } from "./phases";
+import { explainWayBack, listServing, PHASES } from "./phases";
 import { CanaryFailure, namesOf, type Rollout, type Tools } from "./rollout";
 
 /** Returns tools whose waits end when the signal aborts. */
@@ -98,13 +98,11 @@ async function reportVersions(rollout: Rollout, { phase }: Failure, tools: Tools
 }
 
 /** The names of the nodes that serve. */
-async function groupByVersion({ ids, spares, stage }: Rollout, { containers, traffic }: Tools) {
+async function groupByVersion({ ids, spares, stage }: Rollout, tools: Tools) {
   const groups: Record<string, string[]> = {};
-  for (const name of (await traffic.view()).serving) {
-    const container = await containers.inspect(name);
-    // The health check notices a container that has just stopped only later.
-    if (!container?.isRunning) continue;
-    let version = container.id === ids[name] ? "new version" : "previous version";
+  for (const name of await listServing(tools)) {
+    const container = await tools.containers.inspect(name);
+    let version = container?.id === ids[name] ? "new version" : "previous version";
     if (spares.includes(name)) {
       version = isFirstStage(stage) ? "version of an interrupted update" : "new version";
     }

@@ -51,6 +51,13 @@ export class FakeSite {
     return [...this.declared].filter((name) => this.isHealthy(name));
   }
 
+  /** What the balancer takes for serving. It has not noticed yet that a container has stopped. */
+  private get reported(): string[] {
+    return [...this.declared].filter(
+      (name) => this.containers.has(name) && !this.containers.get(name)!.isBroken,
+    );
+  }
+
   /** Tools whose waits fail if the signal has aborted. */
   connect = (signal: AbortSignal): Tools => ({
     traffic: this.observed(this.traffic(signal)),
@@ -81,7 +88,7 @@ export class FakeSite {
       this.expectHealthy(namesOf(nodes));
     };
     return {
-      view: async () => ({ declared: [...this.declared].map(toNode), serving: this.serving }),
+      view: async () => ({ declared: [...this.declared].map(toNode), serving: this.reported }),
       admit,
       compare: admit,
       drain: async (nodes, { ids = {} } = {}) => {

@@ -259,3 +259,13 @@ test.each([
     new RegExp(`^${error.message}\n[^]*npx pulumi config set ${command}$`),
   );
 });
+
+test("a migration restores the original container, although the balancer has not noticed yet that the nodes are dead", async () => {
+  const { interruption, rollout, site } = begin(STARTS.migration);
+  const resume = await runStage(rollout, site.connect, interruption.signal);
+  site.declared.add("s1");
+  harm(site, () => true, { isRunning: false });
+  await expect(resume!("failure", new Error("s2 does not run"))).rejects.toThrow(
+    "Serving now: shop-web-1 (started by Docker Compose).",
+  );
+});
