@@ -71,7 +71,7 @@ const container = new docker.Container("mine", {
 });
 network.scope.apply((scope) => console.log("scope", scope));
 container.hostname.apply((hostname) => console.log("hostname", hostname));
-container.networkDatas.apply(([{ ipPrefixLength }]) => console.log("prefix", ipPrefixLength));
+container.networkDatas.apply(([{ ipPrefixLength }]) => console.log("prefix " + ipPrefixLength));
 $&`,
   );
   try {
