@@ -8,6 +8,7 @@ import { LanguageRuntimeService } from "@pulumi/pulumi/proto/language_grpc_pb";
 import * as language from "@pulumi/pulumi/proto/language_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Empty } from "google-protobuf/google/protobuf/empty_pb";
+import { passConnectionTest } from "./connectionTest";
 
 /** `runtime.options` in Pulumi.yaml. */
 interface RuntimeOptions {
@@ -96,7 +97,7 @@ server.addService(LanguageRuntimeService, {
 server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error, port) => {
   if (error) throw error;
   // Pulumi reads the port from the first line. With FORCE_COLOR, a number would be coloured.
-  console.log(String(port));
+  void passConnectionTest(port).then((forPulumi) => console.log(String(forPulumi)));
 });
 
 // When Pulumi is killed, only the end of stdin tells it.
