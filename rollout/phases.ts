@@ -52,9 +52,11 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
 
   restore,
 
-  async withdraw({ arriving, leaving, stage }, { containers, traffic }, isInterrupted) {
+  async withdraw({ arriving, leaving, stage }, tools, isInterrupted) {
+    const { containers, traffic } = tools;
     const names = namesOf(arriving);
-    const { declared, serving } = await traffic.view();
+    const { declared } = await traffic.view();
+    const serving = namesOf(await listServing(tools));
     const successors = leaving.filter((name) => serving.includes(name));
     const seconds = isInterrupted && stage === "stop-first" ? HURRIED_DRAIN_S : undefined;
     // After a failed canary check, the balancer has already sent the clients back.
@@ -94,17 +96,19 @@ async function restore({ before, previousHealth: health }: Rollout, tools: Tools
   await succeeds(traffic.admit(others, { health, seconds: 0 }));
   await succeeds(traffic.admit(awaited, { health }));
   if (before.serving.length === 0) return;
-  const isBack = async () => (await listServing(tools)).some((name) => wanted.includes(name));
+  const isBack = async () => (await listServing(tools)).some(({ name }) => wanted.includes(name));
   if (!(await poll(isBack, Boolean, { everyMs: 200, withinMs: SERVING_WITHIN_MS }))) {
     throw new Error(`none of ${wanted.join(", ")} serves any more`);
   }
 }
 
 /** The nodes that serve. The balancer alone does not know, because it notices a stopped container only at a health check. */
-export async function listServing({ containers, traffic }: Tools): Promise<string[]> {
+export async function listServing({ containers, traffic }: Tools) {
   const { serving } = await traffic.view();
   const found = await Promise.all(serving.map((name) => containers.inspect(name)));
-  return serving.filter((_, i) => found[i]?.isRunning);
+  return found.flatMap((container, i) =>
+    container?.isRunning ? [{ name: serving[i], id: container.id }] : [],
+  );
 }
 
 const succeeds = (work: Promise<unknown>) =>

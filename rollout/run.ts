@@ -100,9 +100,8 @@ async function reportVersions(rollout: Rollout, { phase }: Failure, tools: Tools
 /** The names of the nodes that serve. */
 async function groupByVersion({ ids, spares, stage }: Rollout, tools: Tools) {
   const groups: Record<string, string[]> = {};
-  for (const name of await listServing(tools)) {
-    const container = await tools.containers.inspect(name);
-    let version = container?.id === ids[name] ? "new version" : "previous version";
+  for (const { id, name } of await listServing(tools)) {
+    let version = id === ids[name] ? "new version" : "previous version";
     if (spares.includes(name)) {
       version = isFirstStage(stage) ? "version of an interrupted update" : "new version";
     }

@@ -28,6 +28,8 @@ export class FakeSite {
   readonly parked = new Map<string, FakeContainer>();
   /** Names of the nodes in the balancer. */
   readonly declared = new Set<string>();
+  /** The nodes that got the clients of the last drain. */
+  successors: string[] = [];
   isOriginalRunning = false;
   /** Called after each change. */
   onChange: () => void = () => undefined;
@@ -91,7 +93,8 @@ export class FakeSite {
       view: async () => ({ declared: [...this.declared].map(toNode), serving: this.reported }),
       admit,
       compare: admit,
-      drain: async (nodes, { ids = {} } = {}) => {
+      drain: async (nodes, { ids = {}, successors = [] } = {}) => {
+        this.successors = successors;
         for (const name of nodes) this.declared.delete(name);
         signal.throwIfAborted();
         this.expectHealthy(Object.keys(ids));

@@ -241,6 +241,18 @@ test("if the old nodes break during the drain, a failure keeps the spare nodes",
   );
 });
 
+test("the clients of withdrawn nodes do not move to a node that has just stopped", async () => {
+  const scene = begin(STARTS["start-first"]);
+  inject(scene, "canary", FAILURES["an error at its end"]);
+  const { withdraw } = PHASES;
+  jest.spyOn(PHASES, "withdraw").mockImplementation((...args) => {
+    harm(scene.site, (_, name) => name === "s1", { isRunning: false });
+    return withdraw(...args);
+  });
+  await messageOf(run(scene));
+  expect(scene.site.successors).toEqual(["s2"]);
+});
+
 test("a spare node of an interrupted update serves again if the next version fails", async () => {
   const scene = begin({ ...STARTS["start-first"], serving: { spare3: "new" } });
   inject(scene, "drain", FAILURES["the arriving nodes break"]);
