@@ -2,7 +2,7 @@
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { connectDocker, orGone } from "../lib/engine/connect";
-import { hasImage, isImageId } from "../lib/engine/image";
+import { isLostImage } from "../lib/engine/image";
 import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../lib/engine/labels";
 import { startAgain, stopContainer } from "../lib/engine/lifecycle";
 import { endContainer } from "../lib/engine/remove";
@@ -33,7 +33,7 @@ export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step
 export async function checkImage({ nodes }: Trial): Promise<void> {
   const args = nodes.at(0)?.container as Unwrap<ContainerArgs> | ComposeNode | undefined;
   const image = args && ("service" in args ? args.service.image : args.image);
-  if (!image || !isImageId(image) || (await hasImage(connectDocker(), image))) return;
+  if (!image || !(await isLostImage(connectDocker(), image))) return;
   throw new Error(
     `the image of the new version, ${image}, was removed during the update, for example by another build with its name. ` +
       "No node was replaced. To try again: npx pulumi up",

@@ -4,7 +4,7 @@
  * input makes every Docker provider create it again, and the preview shows that.
  */
 import { connectDocker } from "../engine/connect";
-import { hasImage, isImageId } from "../engine/image";
+import { hasImage, isLostImage } from "../engine/image";
 import { GENERATION_LABEL, PREVIOUS } from "../engine/labels";
 import type { Recorded } from "../plan/recorded";
 import { containersOf, type Topology } from "../plan/topology";
@@ -54,5 +54,5 @@ export async function planImageGenerations(
 /** The name is not enough: with the containerd image store, a build deletes the image whose name it takes. */
 async function isGone(name: string, id = ""): Promise<boolean> {
   const docker = connectDocker();
-  return !(await hasImage(docker, name)) || (isImageId(id) && !(await hasImage(docker, id)));
+  return !(await hasImage(docker, name)) || (await isLostImage(docker, id));
 }

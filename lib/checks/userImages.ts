@@ -1,5 +1,5 @@
 import { connectDocker } from "../engine/connect";
-import { hasImage, isImageId } from "../engine/image";
+import { isLostImage } from "../engine/image";
 import type { Recorded } from "../plan/recorded";
 
 /**
@@ -9,7 +9,7 @@ import type { Recorded } from "../plan/recorded";
 export async function listLostImages({ userImages }: Pick<Recorded, "userImages">) {
   const warnings: string[] = [];
   for (const { id, name, urn } of userImages) {
-    if (!isImageId(id) || (await hasImage(connectDocker(), id))) continue;
+    if (!(await isLostImage(connectDocker(), id))) continue;
     warnings.push(
       `the engine has lost the image that this program built as ${name}, for example to a \`docker build\` with this name. ` +
         "An update that replaces a container with this image removes the container and then fails. " +

@@ -11,8 +11,6 @@ export const STATE = ".pulumi-state";
 /** The Pulumi CLI's own folder, which the user's other projects share. */
 export const pulumiHome = process.env.PULUMI_HOME || join(homedir(), ".pulumi");
 
-export { cache } from "../engine/cache";
-
 /** The parts of Pulumi.yaml that this package reads. */
 export interface ProjectFile {
   name: string;

@@ -2,10 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
+import { cache } from "../../lib/engine/cache";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
 import { Interruption, runAside } from "../../lib/engine/runAside";
-import { cache, pulumiHome } from "../../lib/settings/pulumiFiles";
+import { pulumiHome } from "../../lib/settings/pulumiFiles";
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports
 const { version } = require("@pulumi/docker/package.json") as { version: string };

@@ -5,10 +5,12 @@ import { planTopology } from "../../lib/plan/planTopology";
 import { LAB } from "../support/labConfig";
 
 let mockImages: string[];
-jest.mock("../../lib/engine/connect", () => ({ connectDocker: () => ({}) }));
-jest.mock("../../lib/engine/image", () => ({
-  ...jest.requireActual<object>("../../lib/engine/image"),
-  hasImage: async (_: unknown, name: string) => mockImages.includes(name),
+jest.mock("../../lib/engine/connect", () => ({
+  connectDocker: () => ({
+    getImage: (name: string) => ({
+      inspect: async () => (mockImages.includes(name) ? {} : undefined),
+    }),
+  }),
 }));
 
 const topology = planTopology(LAB);

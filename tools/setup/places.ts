@@ -1,8 +1,8 @@
 /** Folders of this program, of the project and of the user. */
 import { existsSync } from "node:fs";
 import { join, sep } from "node:path";
+import { cache } from "../../lib/engine/cache";
 import {
-  cache,
   findProjectFolder,
   readStackFile,
   stackFileOf,
