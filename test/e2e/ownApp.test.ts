@@ -146,7 +146,7 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
   ];
 
   test.each(faults)(
-    "%s loses no request, except the POSTs on a node that Docker ends",
+    "%s loses no request, except POSTs and begun responses on a node that Docker ends",
     async (what, cause) => {
       const over = new AbortController();
       const sockets = program.packages ? openSockets(portOf(lab, "httpPort"), over.signal) : [];
@@ -170,7 +170,7 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
           `${opened.length} WebSockets, ${broken.length} failed`,
       );
       // Without an agent, `docker stop` also ends the application before the balancer knows.
-      const lost = what.startsWith("docker") ? result.lostGets : result.lost;
+      const lost = what.startsWith("docker") ? result.lostRetryable : result.lost;
       expect({ lost, broken }).toEqual({ lost: [], broken: [] });
     },
   );

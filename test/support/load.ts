@@ -49,6 +49,8 @@ export interface Exchange extends Result {
   method: "GET" | "POST";
   /** The id in the URL of a POST. */
   id?: string;
+  /** Whether the headers of a response with the expected status arrived, and then the connection broke. */
+  isTruncated?: boolean;
 }
 
 export interface LoadResult {
@@ -61,8 +63,10 @@ export interface LoadResult {
   sent: number;
   /** One line with the reason for each lost request. */
   lost: string[];
-  /** The same without the POSTs, for tests that kill a node. HAProxy never repeats a POST that was open there. */
+  /** The same without the POSTs. */
   lostGets: string[];
+  /** For tests that kill a node: only the GETs whose response had not begun. HAProxy can retry no other request. */
+  lostRetryable: string[];
 }
 
 /** Statistics of the requests with one shape and one method. Times are in ms. */
@@ -163,6 +167,9 @@ export function longestGap({ exchanges }: Pick<LoadResult, "exchanges">): number
   return answered.reduce((gap, at, i) => Math.max(gap, at - (answered[i - 1] ?? at)), 0);
 }
 
+const formatLoss = ({ at, isTruncated, lost, method, shape }: Exchange) =>
+  `${method} ${shape} at ${at.toFixed(0)} ms: ${lost}${isTruncated ? " in the body" : ""}`;
+
 /** Sends requests at a fixed rate, from its creation until `stop`. */
 class Load {
   private readonly began = performance.now();
@@ -207,12 +214,17 @@ class Load {
 
   result(): LoadResult {
     const exchanges = this.exchanges.sort((a, b) => a.at - b.at);
-    const lost = exchanges
-      .filter((one) => one.lost !== undefined)
-      .map((one) => `${one.method} ${one.shape} at ${one.at.toFixed(0)} ms: ${one.lost}`);
-    const lostGets = lost.filter((line) => line.startsWith("GET"));
-    const stalled = this.pauses.max / 1e6 - TICK_MS;
-    return { exchanges, began: this.clock, stalled, sent: exchanges.length, lost, lostGets };
+    const lost = exchanges.filter((one) => one.lost !== undefined);
+    const lostGets = lost.filter(({ method }) => method === "GET");
+    return {
+      exchanges,
+      began: this.clock,
+      stalled: this.pauses.max / 1e6 - TICK_MS,
+      sent: exchanges.length,
+      lost: lost.map(formatLoss),
+      lostGets: lostGets.map(formatLoss),
+      lostRetryable: lostGets.filter(({ isTruncated }) => !isTruncated).map(formatLoss),
+    };
   }
 
   private isOver = () => performance.now() - this.began > 1000 * MAX_SECONDS;
@@ -233,9 +245,13 @@ class Load {
     sent.on("error", () => undefined).end(id && "{}");
     try {
       const [response] = (await once(sent, "response")) as [http.IncomingMessage];
-      const body = await text(response);
       const { statusCode } = response;
-      if (statusCode !== (answers ?? OWN_ANSWERS)[method]) exchange.lost = `status ${statusCode}`;
+      const isExpected = statusCode === (answers ?? OWN_ANSWERS)[method];
+      const body = await text(response).catch((error: unknown) => {
+        exchange.isTruncated = isExpected;
+        throw error;
+      });
+      if (!isExpected) exchange.lost = `status ${statusCode}`;
       else if (id === undefined && !answers) {
         exchange.node = (JSON.parse(body) as { tag: string }).tag;
       }

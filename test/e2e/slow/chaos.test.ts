@@ -50,7 +50,7 @@ describe.each([1, 100])("answers after %i ms", (delayMs) => {
       );
       expect(repeated).toEqual([]);
       if (fault.outageMs === undefined)
-        expect(fault.killsNode ? load.lostGets : load.lost).toEqual([]);
+        expect(fault.killsNode ? load.lostRetryable : load.lost).toEqual([]);
       else expect(gap).toBeLessThan(fault.outageMs);
     } finally {
       witness.stop();
