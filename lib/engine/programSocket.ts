@@ -35,6 +35,8 @@ export function connectProgram(endpoint: Endpoint): Duplex {
   writable.pipe(stdin.on("error", () => undefined));
   stdout.pipe(readable, { end: false });
   const socket = Duplex.from({ readable, writable }).on("close", () => program.kill());
+  // Node's HTTP agent keeps an idle connection until it closes, and a call on this one would never get a response.
+  socket.on("end", () => socket.destroy());
   let problem = "";
   stderr.on("data", (text: Buffer) => (problem += text.toString()));
   program.on("error", (error) => socket.destroy(error));

@@ -28,9 +28,13 @@ export class FakeEngine {
     return engine;
   }
 
+  closeConnections(): void {
+    this.server.closeAllConnections();
+  }
+
   stop(): void {
     this.server.close();
-    this.server.closeAllConnections();
+    this.closeConnections();
     rmSync(this.folder, { recursive: true });
   }
 }

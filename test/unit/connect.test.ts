@@ -1,8 +1,10 @@
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import type { Agent } from "node:http";
 import { join } from "node:path";
 import type Docker from "dockerode";
 import { connectTo } from "../../lib/engine/connect";
 import { runDocker } from "../../lib/engine/dockerCli";
+import { poll } from "../../lib/engine/poll";
 import { FakeEngine } from "../support/fakeEngine";
 
 let engine: FakeEngine;
@@ -48,19 +50,40 @@ function writeSsh(address: string, script: string): Docker {
   return connect(address);
 }
 
+/** @returns a command that does what `docker system dial-stdio` does */
+function writeRelay(): string {
+  const relay = `const s = require("net").connect(${JSON.stringify(engine.socket)});
+    process.stdin.pipe(s).on("close", () => process.exit()).pipe(process.stdout);`;
+  writeFileSync(join(engine.folder, "relay.js"), relay);
+  return `${process.execPath} ${engine.folder}/relay.js`;
+}
+
 test("an engine at ssh:// is called through the program ssh, which serves several calls", async () => {
   engine = await FakeEngine.start("1.41", { "/info": [200, { Name: "far" }] });
-  const relay = `const s = require("net").connect(${JSON.stringify(engine.socket)}); process.stdin.pipe(s).pipe(process.stdout)`;
-  writeFileSync(join(engine.folder, "relay.js"), relay);
   const docker = writeSsh(
     "ssh://me@far.invalid:2222/run/docker.sock",
-    `echo "$@" >> ${engine.folder}/arguments\nexec ${process.execPath} ${engine.folder}/relay.js`,
+    `echo "$@" >> ${engine.folder}/arguments\nexec ${writeRelay()}`,
   );
   for (let i = 0; i < 3; i++) expect(await docker.info()).toEqual({ Name: "far" });
   expect(engine.connections).toBe(1);
   expect(readFileSync(join(engine.folder, "arguments"), "utf8")).toMatch(
     /^-o BatchMode=yes -o ControlMaster=auto .* -T -- ssh:\/\/me@far\.invalid:2222 docker --host 'unix:\/\/\/run\/docker\.sock' system dial-stdio\n$/,
   );
+});
+
+test("after a remote engine has closed an idle connection, the next call opens a new one", async () => {
+  engine = await FakeEngine.start("1.41", { "/info": [200, { Name: "far" }] });
+  const docker = writeSsh("ssh://far.invalid", `exec ${writeRelay()}`);
+  const { agent } = docker.modem as unknown as { agent: Agent };
+  const countIdle = async () => Object.keys(agent.freeSockets).length;
+  const awaitIdle = (count: number) =>
+    poll(countIdle, (idle) => idle === count, { everyMs: 20, withinMs: 20_000 });
+  await docker.info();
+  expect(await awaitIdle(1)).toBe(1);
+  engine.closeConnections();
+  expect(await awaitIdle(0)).toBe(0);
+  expect(await docker.info()).toEqual({ Name: "far" });
+  expect(engine.connections).toBe(2);
 });
 
 test("if ssh fails, the error has its message", async () => {
