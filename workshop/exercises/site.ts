@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
+import { poll } from "../../lib/engine/poll";
 import { findLab, requireBalancer } from "../../tools/site/lab";
 import { runAside } from "../../lib/engine/runAside";
 import { program } from "../../tools/setup/places";
@@ -11,6 +12,7 @@ export class NotYet extends Error {}
 
 /** Name of the node that a check adds for some seconds. */
 const EXTRA_NODE = "exercise";
+const LEFT_WITHIN_MS = 30_000;
 
 /** What the checks of the exercises can see and do. */
 export class RunningSite {
@@ -75,6 +77,10 @@ export class RunningSite {
       return await work();
     } finally {
       await node("remove");
+      // The next check reads this folder, and the balancer learns a moment later that the node has left.
+      const listFiles = () => this.run("ha", "ls", "/nodes");
+      const isGone = (files: string) => !files.includes(`${EXTRA_NODE}.yaml`);
+      await poll(listFiles, isGone, { everyMs: 200, withinMs: LEFT_WITHIN_MS });
     }
   }
 }
