@@ -141,7 +141,10 @@ describe("start-first", () => {
       expect(
         listLostApartFromKill(load, site.disturbedAt, isOutage ? BALANCER_BACK_MS : undefined),
       ).toEqual([]);
-      if (code !== 0) await site.expectTrueReport(output);
+      // Docker gets two seconds to restart a node. If the last drain ends within them, the next resource reports the node.
+      const isComplete = output.includes("removed spare1, spare2");
+      if (code !== 0 && isComplete) expect(output).toContain(`error: ${victim} does not run`);
+      else if (code !== 0) await site.expectTrueReport(output);
     }
     if (code !== 0) await expectCompletion(["s1", "s2"], victim);
   });
