@@ -36,12 +36,14 @@ export function planContainerGenerations(
 }
 
 export async function planImageGenerations(
-  { collector, images }: Topology,
+  { collector, images, registry }: Topology,
   { buildArgs, imageIds }: Pick<Recorded, "buildArgs" | "imageIds">,
 ): Promise<Generations> {
   const built = Object.values(images).filter((name) => buildArgs.has(name));
-  const gone = await Promise.all(built.map((name) => isGone(name, imageIds.get(name))));
-  const missing = built.filter((_, i) => gone[i]);
+  // A Swarm pulls its images from the registry, so an update also works through a manager that has not built them.
+  const local = registry ? [] : built;
+  const gone = await Promise.all(local.map((name) => isGone(name, imageIds.get(name))));
+  const missing = local.filter((_, i) => gone[i]);
   // `docker image prune --all` removes a base image that no container runs. Then only a build of another image needs it.
   const needsBase = collector !== undefined || missing.some((name) => name !== images.base);
   const entries = built.flatMap((name) => {

@@ -62,3 +62,10 @@ test.each([
   const planned = planTopology({ ...LAB, centralLogs });
   expect(await planImageGenerations(planned, recorded)).toEqual(expected);
 });
+
+test("the images of a Swarm keep their generations on a manager that has none of them", async () => {
+  mockImages = [];
+  const registry = { server: "registry.test", username: "lab", password: "secret" };
+  const recorded = { buildArgs, imageIds: new Map() };
+  expect(await planImageGenerations({ ...topology, registry }, recorded)).toEqual({ [ha]: 2 });
+});
