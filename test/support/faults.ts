@@ -117,11 +117,11 @@ async function repair(lab: LabCheckout): Promise<void> {
   await promisify(execFile)(process.execPath, args, { cwd: lab.folder });
 }
 
-/** The changed application answers health checks with 500 while this file exists. */
+/** The changed application returns 500 to health checks while this file exists. The script edits its minified bundle. */
 const SICK_FILE = "/tmp/sick";
 const SICK_APPLICATION = `
   const fs = require("node:fs"), file = "/opt/webapp/server.js";
-  const healthy = '() => ({ status: "ok" })';
+  const healthy = '()=>({status:"ok"})';
   const text = fs.readFileSync(file, "utf8");
   if (text.includes("${SICK_FILE}")) process.exit(0);
   if (!text.includes(healthy)) process.exit(1);
