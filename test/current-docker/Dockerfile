@@ -6,8 +6,7 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/*
 RUN useradd --create-home --shell /bin/bash --groups docker developer
 COPY daemon.json /etc/docker/
-COPY docker-buildx /usr/local/lib/docker/cli-plugins/
-RUN ln -s /opt/tools/bin/docker-compose /usr/local/lib/docker/cli-plugins/
+COPY docker-buildx docker-compose /usr/local/lib/docker/cli-plugins/
 COPY boot /usr/local/bin/
 ENV PATH=/opt/tools/bin:/opt/go/bin:$PATH NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt
 # With the containerd store, the official Docker provider builds only on Docker 28.3 or newer. So the tests use the fallback.
