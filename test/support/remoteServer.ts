@@ -84,5 +84,10 @@ exec ${findOnPath("ssh-keygen")} "$@"`,
     writeFileSync(join(bin, program), `#!/bin/sh\n${script}\n`);
     chmodSync(join(bin, program), 0o755);
   }
-  return remove;
+  return () => {
+    // The server's user is root, and has also written to the caches of this host's user.
+    const owner = `${process.getuid!()}:${process.getgid!()}`;
+    docker(["exec", name, "chown", "--recursive", owner, folder]);
+    remove();
+  };
 }

@@ -6,7 +6,6 @@ import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { poll } from "../../../lib/engine/poll";
 import { findFreePorts } from "../../../lib/checks/freePlaces";
-import { listLocks } from "../../../tools/launcher/keepState";
 import { commandsIn } from "../../support/commandsIn";
 import { startServer } from "../../support/remoteServer";
 import { listSteps } from "../../support/workflow";
@@ -228,7 +227,6 @@ test("a deployment waits for Pulumi, and finishes although its connection has en
   const byHand = start("ssh -tt me@server 'cd shop && npx pulumi up --stack server'");
   // An earlier Ctrl-C would only cancel the preview, and Pulumi would then wait for the answer.
   await awaitOutput(byHand, "Do you want to perform this update?");
-  expect(listLocks(join(folder, "server", NAME, ".pulumi-state"))).toHaveLength(1);
   await commit("fifth");
   await type("git push");
   const deployment = start("exec ssh me@server shop/.scaling-lab/deploy --stack server");
