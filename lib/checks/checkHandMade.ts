@@ -14,7 +14,10 @@ const ALLOWED = {
  * network, such as a database, would prevent its replacement when the site is already stopped.
  */
 export const checkHandMade: Check = ({ config, topology }, { containers, networks }) => {
-  const planned = containersOf(topology).flatMap(({ name, address }) => [name, address]);
+  // Docker chooses the address of a route's relay, so the plan has none.
+  const planned = containersOf(topology)
+    .flatMap(({ name, address }) => [name, address])
+    .filter(Boolean);
   const nodes = containers.flatMap(({ addresses = {}, entrance, hand, name, own }) => {
     const network = networks.find((it) => it.own && it.name in addresses);
     if (network === undefined || entrance || (own && hand === undefined)) return [];

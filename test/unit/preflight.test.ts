@@ -148,6 +148,14 @@ test.each<[string, Partial<LabConfig>, Partial<Host>]>([
   expect(findProblems(declared(change), { ...bare, ...host })).toEqual([]);
 });
 
+test("another container in the network is not in the way of a relay without a planned address", () => {
+  const lab = declared({});
+  const relay = { ...lab.topology.balancer, name: "ha-relay.store", address: "", ports: [] };
+  const topology = { ...lab.topology, relay: { ...relay, containerName: "x-ha-relay.store" } };
+  const database = { ...container("database", undefined), addresses: { "x-heig": "10.20.30.224" } };
+  expect(findProblems({ ...lab, topology }, { ...bare, ...withHandMade(database) })).toEqual([]);
+});
+
 test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
   [
     {},
