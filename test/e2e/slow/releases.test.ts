@@ -1,4 +1,5 @@
 /** Each released version deploys what it can run, and this version takes it over, with all that a user has added. */
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,6 +27,10 @@ import {
 import { Shop } from "../../support/shop";
 import { SwarmLab } from "../../support/swarmLab";
 
+const driver = execFileSync("docker", ["info", "--format={{.DriverStatus}}"], { encoding: "utf8" });
+/** The first release cannot build images on an engine with the containerd store, so no such engine has its site. */
+const ON_THIS_ENGINE = driver.includes("io.containerd.snapshotter") ? RELEASES.slice(1) : RELEASES;
+
 /** This version takes over a site under load, and replaces only what the last release would replace too. */
 async function takeOver(lab: LabCheckout, load?: LoadOptions): Promise<void> {
   const expectKept = await rememberContainers(lab);
@@ -33,7 +38,7 @@ async function takeOver(lab: LabCheckout, load?: LoadOptions): Promise<void> {
   await expectKept();
 }
 
-describe.each(RELEASES)("a lab of %s", (version) => {
+describe.each(ON_THIS_ENGINE)("a lab of %s", (version) => {
   let lab: LabCheckout;
   let released: LabCheckout;
   const deploy = async () => {
@@ -98,7 +103,7 @@ test.each(SITES)("a site with %s, of %s", async (last, version) => {
   try {
     await lab.configure("app", shop.compose);
     await released.up();
-    const load: LoadOptions = { answers: { GET: 200, POST: 501 } };
+    const load: LoadOptions = { answers: { GET: 200, POST: 200 } };
     let look = async () => (await get(portOf(lab, "httpPort"))).body;
     if (last !== "a compose file") {
       pebble = await Pebble.start(lab);
@@ -127,6 +132,9 @@ test.each(SITES)("a site with %s, of %s", async (last, version) => {
     }
     // Both services write a mark into their data when they start with an empty volume.
     const before = await look();
+    // The last release, whose preview is needed, refuses a site with routes if another container is in its network.
+    await pebble?.stop();
+    pebble = undefined;
     await takeOver(lab, load);
     expect(await look()).toBe(before);
   } finally {
@@ -175,7 +183,7 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
   }
 });
 
-test.each(RELEASES)("an application with only a Dockerfile, of %s", async (version) => {
+test.each(ON_THIS_ENGINE)("an application with only a Dockerfile, of %s", async (version) => {
   const lab = await LabCheckout.create("e2e-release-folder");
   try {
     const install = "apt-get update && apt-get install -y --no-install-recommends python3";
