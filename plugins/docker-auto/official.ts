@@ -27,14 +27,19 @@ export function findOfficial(): string | undefined {
   return folders.map((folder) => join(folder, PROGRAM)).find((file) => existsSync(file));
 }
 
+/** False if the user has switched downloads off, or if one has just failed. */
+export function mayDownload(): boolean {
+  const isOff = /^(1|true)$/i.test(process.env.PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION ?? "");
+  const failedAt = statSync(FAILED_DOWNLOAD, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  return !isOff && Date.now() >= failedAt + RETRY_AFTER_MS;
+}
+
 /**
  * @param cli Pulumi's
  * @returns the provider, unless the download fails or the user has switched downloads off
  */
 export async function downloadOfficial(cli: string): Promise<string | undefined> {
-  if (/^(1|true)$/i.test(process.env.PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION ?? "")) return;
-  const failedAt = statSync(FAILED_DOWNLOAD, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  if (Date.now() < failedAt + RETRY_AFTER_MS) return;
+  if (!mayDownload()) return;
   try {
     // In the project's folder, Pulumi would take the line in Pulumi.yaml for an installed provider.
     await runAside([cli, "plugin", "install", "resource", "docker", version], { cwd: "/" });

@@ -1,5 +1,5 @@
 import { findPluginPath, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { downloadOfficial, findOfficial } from "../../plugins/docker-auto/official";
+import { downloadOfficial, findOfficial, mayDownload } from "../../plugins/docker-auto/official";
 import { findCli } from "../launcher/findCli";
 import { project } from "./places";
 import { progress } from "./progress";
@@ -7,6 +7,6 @@ import { progress } from "./progress";
 /** Downloads the official Docker provider if the project would use it. If that fails, the first update names the fallback. */
 export async function provideDockerProvider(): Promise<void> {
   const isWanted = findPluginPath(readProjectFile(project), "docker")?.endsWith("docker-auto");
-  if (!isWanted || findOfficial()) return;
+  if (!isWanted || findOfficial() || !mayDownload()) return;
   await progress.during("Docker provider", "download", () => downloadOfficial(findCli()!));
 }
