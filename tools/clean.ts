@@ -8,6 +8,7 @@ import { certificateVolume } from "../lib/settings/certificate";
 import { ENTRANCE_LABEL, LAB_LABEL } from "../lib/engine/labels";
 import { imageNames } from "../lib/plan/topology";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
 import { chooseStack } from "./stack/stack";
 import { readConfig, writeConfig } from "./stack/stackConfig";
@@ -100,6 +101,11 @@ export default command({
   about: "Removes the site, its images and collected logs.",
   details:
     "Also removes the nodes added by hand. It asks first; without a terminal, it needs --yes.",
+  supports: {
+    ...EVERY_KIND,
+    program: { instead: "To remove one site, delete it from the program, then run: npx pulumi up" },
+  },
+  touches: ["site", "volumes", "settings", "state"],
   options: {
     yes: { about: "does not ask" },
     certificates: { about: "also removes the certificates for `domain` and their private keys" },

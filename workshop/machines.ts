@@ -130,6 +130,8 @@ export default command({
   details:
     "N or up makes what is missing and starts what is stopped. kill ends machine N at once, as if it lost its power. " +
     `start brings it back. down takes all away. There can be ${MOST_MACHINES} machines.`,
+  supports: "independent",
+  touches: ["temporary", "machine"],
   operands: "[N | up | kill N | start N | down | list]",
   options: {},
   async run(_, words) {
