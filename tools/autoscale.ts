@@ -9,6 +9,7 @@ import type { HaproxyConfigProperties } from "../plugins/lab/haproxyConfig";
 import { decide, type Moment } from "./autoscale/decide";
 import { readRule } from "./autoscale/options";
 import { command, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import type { Lab } from "./site/inventory";
 import { findLab, NoLab, requireBalancer } from "./site/lab";
 import { INTERRUPTIONS } from "../lib/engine/runAside";
@@ -160,6 +161,8 @@ export async function follow(
 export default command({
   about: "Changes the number of nodes with the load, until Ctrl-C.",
   details: "The nodes stay. Reads the load every two seconds. Needs the config key nodeCapacity.",
+  supports: EVERY_KIND,
+  touches: ["nodes", "settings", "state"],
   options: {
     min: { value: "NODES", about: "fewest nodes" },
     max: { value: "NODES", about: "most nodes" },

@@ -2,6 +2,7 @@ import { listReadyMade, readId, readIds } from "../lib/compose/outdated";
 import { pullAgain } from "../lib/engine/baseImages";
 import { runDocker } from "../lib/engine/dockerCli";
 import { command, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
 import { chooseStack } from "./stack/stack";
 import { readConfig } from "./stack/stackConfig";
@@ -59,6 +60,8 @@ async function updateImages(stack: string): Promise<void> {
 export default command({
   about: "Gets newer images for the compose file, and restarts nodes that hang.",
   details: "For a timer. If nodes do not serve with a new image, the present version stays.",
+  supports: EVERY_KIND,
+  touches: ["site", "state"],
   options: { stack: STACK },
   run: ({ stack }) => updateImages(chooseStack(stack)),
 });
