@@ -7,7 +7,7 @@ import { EVERY_KIND } from "./cli/scope";
 export default command({
   about: "Describes in Markdown what a commit changes in a deployed site.",
   details:
-    "Previews the head as if commit BASE were deployed. Nothing is created. " +
+    "Previews the head as if commit BASE were deployed. It runs the program of both commits, but no resource is created. " +
     "Exit codes: 0 no changes, 1 changes, 2 error.",
   supports: {
     ...EVERY_KIND,

@@ -84,6 +84,12 @@ To work on the Swarm:
 
 async function kill(number: number): Promise<void> {
   const name = nameMachine(number);
+  // Any other container can have this name while there is no such machine.
+  if (!(await listMachines()).some((machine) => machine.name === name)) {
+    throw new UsageError(
+      `kill: got ${number}, expected one of the machines that this command lists: npx scaling-lab machines`,
+    );
+  }
   await connectDocker().getContainer(name).kill();
   say(`Killed ${name}. The Swarm reports this within half a minute: npx scaling-lab machines`);
 }
