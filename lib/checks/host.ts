@@ -122,6 +122,8 @@ export interface BackendFindings {
   spares: SparePlan;
   /** See NodeModel. */
   volumes?: Record<string, string>;
+  /** The paths at which several nodes of a compose file may share a `VOLUME` of their image; undefined for other nodes. */
+  shareable?: string[] | "all";
 }
 
 /** What an engine has of a service before its first update. */
@@ -151,6 +153,8 @@ export interface Findings {
   stopped: string[];
   /** Names of its services for which the engine has a newer image; undefined on a Swarm. */
   outdated?: string[];
+  /** The records of anonymous volumes that are missing or outdated; see compose/volumeRecord.ts. */
+  volumeRecords?: Record<string, Record<string, string>>;
 }
 
 /** What an orchestrator finds if there is nothing. */
