@@ -13,6 +13,7 @@ import { planImageGenerations } from "./generations";
 import { NOTHING, type Check, type DeclaredLab, type Findings, type Program } from "./host";
 import type { Recorded } from "../plan/recorded";
 import { inspectHost } from "./inspectHost";
+import { lacksIpv6, mentionIpv6 } from "./ipv6";
 import { isMocked } from "./isMocked";
 import { checkNeighbours } from "./neighbours";
 import { checkRoutes, listHiddenRoutes } from "./routes";
@@ -56,10 +57,16 @@ export async function preflight(
         planImageGenerations(lab.topology, recorded),
       ]);
       const generations = { ...found.generations, ...images };
-      findings = { ...found, generations, isOpenToLocalNetwork: host.engine.isOpenToLocalNetwork };
+      const { isOpenToLocalNetwork } = host.engine;
+      findings = {
+        ...found,
+        generations,
+        isOpenToLocalNetwork,
+        lacksIpv6: lacksIpv6(host.refused),
+      };
       warnings.push(...(findings.warnings ?? []));
       warnings.push(...listHiddenRoutes(lab.config.subnet, host));
-      warnings.push(...mentionAddress(lab, host));
+      warnings.push(...mentionAddress(lab, host), ...mentionIpv6(lab, host));
       warnings.push(...(await listLostImages(recorded)));
       const advice = "To remove the build cache, which all projects share: docker builder prune";
       const disk = (await host.cluster)?.disk;

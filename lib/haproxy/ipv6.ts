@@ -4,15 +4,23 @@
  * arrive at ports of their own, where the balancer replaces their source address.
  */
 import { isLoopback } from "../engine/address";
+import type { PublishedPort } from "../engine/containerPlan";
 import { planAddresses } from "../settings/addressPlan";
 import type { LabConfig } from "../settings/labConfig";
 import { parsePublishAddress } from "../settings/publishAddress";
+import { PROXY_PORTS } from "./ports";
 
 /**
  * Ports inside the balancer's container. Without them, one port would have two bindings. The engine reports those in any order,
  * and the official Docker provider takes another order for a change that replaces the container.
  */
 export const IPV6_PORTS = { http: 6080, https: 6443 };
+
+/** The ports at which visitors use a scheme, with that of IPv4 first. */
+export const listVisitorPorts = (ports: PublishedPort[], scheme: keyof typeof IPV6_PORTS) =>
+  [PROXY_PORTS[scheme], IPV6_PORTS[scheme]].flatMap((port) =>
+    ports.filter(({ internal }) => internal === port),
+  );
 
 /** The source address of all IPv6 visitors. It is reserved (RFC 1112), so no host has it, and no private network contains it. */
 export const IPV6_CLIENT = "240.0.0.1";

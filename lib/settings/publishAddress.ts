@@ -42,6 +42,16 @@ export const expectPublishAddress = (text: string) =>
   listAddresses(text).length !== split(text).length &&
   `an IPv4 address of this host, an IPv6 address that is not link-local, or one of each, such as ${ALL_ADDRESSES} for all`;
 
+/**
+ * What a client opens for a published address. It cannot open one that stands for all.
+ *
+ * @param machine name or address of the machine with the engine
+ */
+export function chooseHost(address: string, machine = "127.0.0.1"): string {
+  if (address === ALL_IPV6) return machine === "127.0.0.1" ? "::1" : machine;
+  return address === ALL_IPV4 ? machine : address;
+}
+
 /** An address and a port as a URL and `docker run --publish` have them. */
 export const formatHostPort = (host: string, port: number) =>
   `${isIPv6(host) ? `[${host}]` : host}:${port}`;
