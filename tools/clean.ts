@@ -30,7 +30,8 @@ export async function clean(stack: string, more: string, way: string): Promise<v
   const state = await readState(stack);
   const { composeProject: project, ids, images, labId, release, services } = state;
   const hasData = more.includes("--volumes");
-  const data = hasData && project ? await listData(project) : [];
+  const findData = async () => (hasData && project ? listData(project, state.externalVolumes) : []);
+  const knownData = await findData();
   if (project && services && !hasData) {
     await returnVolumes(project, services.web, "s1");
     for (const name of services.others ?? []) await returnVolumes(project, name, `${name}.1`);
@@ -42,7 +43,7 @@ export async function clean(stack: string, more: string, way: string): Promise<v
   // The last resource of each update removes what the state does not have. The first update can have ended before it.
   if (labId && !ids.has("handMade")) await removeUnrecorded(docker, filters, ids);
   // The steps say how to remove what this command removes next.
-  const next = [...logs, ...keys, ...data];
+  const next = [...logs, ...keys, ...knownData];
   const say = (line: string) => {
     if (!next.some((name) => line.startsWith("kept ") && line.includes(name))) console.log(line);
   };
@@ -50,6 +51,8 @@ export async function clean(stack: string, more: string, way: string): Promise<v
     const advice = "The site is not removed completely. To continue, run";
     throw new Error(`${error.message}\n${advice}: ${way}`, { cause: error });
   });
+  // The removal of a site of an earlier version records its anonymous volumes.
+  const data = [...new Set([...knownData, ...(await findData())])];
   const left = data.length > 0 ? await listContainers(project!) : [];
   if (left.length > 0 && left.every(({ State }) => State !== "running"))
     await runCompose({ project: project!, folder: "/" }, "down");
