@@ -96,7 +96,12 @@ const explain = (stack: string) => async (error: Error) => {
 export default command({
   about: "Installs what is missing, deploys the site and shows its address.",
   details: "Repairs an interrupted update first.",
-  supports: { ...EVERY_KIND, program: { instead: "To deploy the program, run: npx pulumi up" } },
+  supports: {
+    ...EVERY_KIND,
+    program: {
+      instead: `To deploy the program, run: npx pulumi up\nFor a separate site beside it, run: ${PROGRAM} init`,
+    },
+  },
   touches: ["site", "state", "machine"],
   options: OPTIONS,
   run: start,

@@ -25,7 +25,7 @@ type ValueOf<T extends Option> = T extends { value: string }
   : boolean;
 export type Values<T extends Options> = { [Name in keyof T]: ValueOf<T[Name]> };
 
-export interface Command<T extends Options = Options> extends Partial<Scope> {
+export interface Command<T extends Options = Options> extends Scope {
   /** One sentence for the list of all commands. */
   about: string;
   /** More about it, for `--help`. */
@@ -70,8 +70,7 @@ export function describeUsage(name: string, declared: Command): string {
   ]);
   const usage = `usage: ${PROGRAM} ${name} ${rows.length > 0 ? "[OPTIONS] " : ""}${operands}`;
   const [, ...lines] = formatTable(["", ""], rows);
-  const scope = declared.supports && formatScope(declared as Scope);
-  return [usage.trimEnd(), `${about} ${details}`.trim(), lines.join("\n"), scope]
+  return [usage.trimEnd(), `${about} ${details}`.trim(), lines.join("\n"), formatScope(declared)]
     .filter(Boolean)
     .join("\n\n");
 }
