@@ -1,4 +1,5 @@
 /** Random projects, and random sequences of what their owners do. */
+import { createHash } from "node:crypto";
 import { LabCheckout } from "./checkout";
 import { FAULTS, type Traits } from "./shop";
 import { ShopSite, type Sequence } from "./shopSite";
@@ -12,7 +13,8 @@ const traits: fc.Arbitrary<Traits> = fc
     image: maybe<Traits>({ isBuilt: true }, { isPulled: true }),
     isUnnamed: maybe(true as const),
     data: maybe("volume" as const, "folder" as const, "unnamed" as const, "image" as const),
-    locks: maybe(true as const),
+    // Such a shop has one node, so most have no lock.
+    locks: fc.constantFrom(undefined, undefined, undefined, true as const),
     isSlow: maybe(true as const),
     store: maybe("started" as const, "healthy" as const, "restart" as const),
     keepsAddress: maybe(true as const),
@@ -119,8 +121,11 @@ const sequence = (rounds: number): fc.Arbitrary<Sequence> =>
   });
 
 /** The sequence of a seed. */
-export const sampleSequence = (seed: number, rounds: number): Sequence =>
-  fc.sample(fc.noBias(sequence(rounds)), { seed, numRuns: 1 })[0];
+export function sampleSequence(seed: number, rounds: number): Sequence {
+  // The first values of neighbouring seeds would be alike.
+  const scattered = createHash("sha256").update(String(seed)).digest().readInt32BE();
+  return fc.sample(fc.noBias(sequence(rounds)), { seed: scattered, numRuns: 1 })[0];
+}
 
 /** Runs a sequence on a new site in a new stack, and removes both. @throws with the step that failed */
 export async function runSequence(stack: string, { shop, steps }: Sequence): Promise<void> {
