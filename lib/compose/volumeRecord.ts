@@ -83,6 +83,7 @@ export async function writeRecord(
   const name = nameRecord(project, node);
   // The labels of a volume cannot change.
   if (node in records) await docker.getVolume(name).remove().catch(orGone);
+  if (Object.keys(volumes).length === 0) return;
   const labels = {
     [COMPOSE_LABEL]: project,
     [RECORD_LABEL]: node,

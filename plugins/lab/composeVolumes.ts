@@ -54,6 +54,14 @@ export function returnToCompose(inputs: VolumeInputs, name: string): Promise<voi
   return returnVolumes(project, name, firstNodeOf(name, web), image);
 }
 
+/** Removes the volumes that the compose file declares from the record of a service. A node alone does not show which they are. */
+export async function trimRecord(inputs: VolumeInputs, name: string): Promise<void> {
+  const { __project: project, __web: web } = inputs;
+  const { records } = await readVolumes(project, listDeclared(inputs));
+  const node = firstNodeOf(name, web);
+  await writeRecord(project, node, records[node] ?? {});
+}
+
 /** Returns the recorded volumes to those of some services whose containers were removed. Compose would create empty ones. */
 export async function restoreVolumes(inputs: VolumeInputs, names: string[]): Promise<void> {
   const { __project: project, __web: web } = inputs;

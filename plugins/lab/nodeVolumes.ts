@@ -1,10 +1,11 @@
 /** The anonymous volumes of a node. They get names and a record, so the next container of the node finds its data again. */
+import type Docker from "dockerode";
+import { nodeOf } from "../../lib/compose/containers";
 import type { NamedPart, Volume } from "../../lib/compose/model";
 import { COMPOSE_LABEL, toExternal, type NodeModel } from "../../lib/compose/nodeModel";
 import { isScratch } from "../../lib/compose/sharedData";
 import {
   completeVolumes,
-  listDeclared,
   listNodes,
   listUnnamed,
   nameVolume,
@@ -22,7 +23,8 @@ const toFirst = (name: string) => name.replace(/\d+$/, "1");
 
 /** Creates the volumes that a node lacks. @returns all its mounts, and the volumes that its model has to declare for them */
 export async function nameVolumes(node: Node) {
-  const project = toLabelMap(node.labels)[PROJECT_LABEL];
+  const labels = toLabelMap(node.labels);
+  const project = labels[PROJECT_LABEL];
   const all = await completeVolumes(node.service, node.service.image!);
   const isAnonymous = ({ source, type }: Volume) => type === "volume" && !source;
   const paths = all.filter(isAnonymous).map(({ target }) => target);
@@ -36,7 +38,7 @@ export async function nameVolumes(node: Node) {
   const withData = Object.entries(names)
     .map(([path, name]) => [toMountPath(path), name] as const)
     .filter(([path]) => !isScratch(path));
-  if (withData.length > 0 && isRecorded(node)) {
+  if (withData.length > 0 && isRecorded(node.__service, labels)) {
     const volumes = { ...node.__volumes, ...Object.fromEntries(withData) };
     await writeRecord(project, node.__service, volumes);
   }
@@ -67,17 +69,20 @@ async function chooseNames(node: Node, project: string, paths: string[]): Promis
   return Object.fromEntries(paths.map((path) => [path, choose(path)]));
 }
 
-/** Whether the record of a service is that of this node. */
-const isRecorded = ({ __service: name, labels }: Node) =>
-  keepsVolumes(toLabelMap(labels)) && name === toFirst(name);
+/** Whether the record of a service is that of this node. @param name of the node in the site */
+const isRecorded = (name: string, labels: Record<string, string>) =>
+  keepsVolumes(labels) && name === toFirst(name);
 
-/** Completes the record before a node is removed. The nodes of earlier versions have none. @param id of its container */
-export async function recordLeaving(node: Node, id: string): Promise<void> {
-  if (!isRecorded(node)) return;
-  const project = toLabelMap(node.labels)[PROJECT_LABEL];
-  const container = (await listNodes(project)).find(({ Id }) => Id === id);
-  const volumes = await readVolumes(project, listDeclared(node));
-  const mounted = listUnnamed(container, volumes);
-  if (Object.keys(mounted).length === 0) return;
-  await writeRecord(project, node.__service, { ...mounted, ...volumes.records[node.__service] });
+/** Completes the records before the containers of a site are removed. The nodes of earlier versions have none. */
+export async function recordNodes(containers: Docker.ContainerInfo[]): Promise<void> {
+  for (const container of containers) {
+    const project = container.Labels[PROJECT_LABEL];
+    const name = project && nodeOf(container, project);
+    if (!name || !isRecorded(name, container.Labels)) continue;
+    const volumes = await readVolumes(project);
+    await writeRecord(project, name, {
+      ...listUnnamed(container, volumes),
+      ...volumes.records[name],
+    });
+  }
 }
