@@ -3,6 +3,7 @@ import { isPretended } from "../engine/pretend";
 import { listWarnings } from "../settings/readConfig";
 import { refuseIfAny } from "../settings/refuseIfAny";
 import { nameArguments } from "../settings/siteArguments";
+import { checkAccess, checkClosed } from "./checkAccess";
 import { checkConflicts } from "./checkConflicts";
 import { checkDockerProvider } from "./checkDockerProvider";
 import { checkEngine } from "./checkEngine";
@@ -40,6 +41,10 @@ export async function preflight(
   const warnings = listWarnings(lab.config);
   let findings = NOTHING;
   try {
+    const { proxy } = lab.topology.balancer;
+    const access = checkAccess(lab.config, proxy);
+    problems.push(...access.problems);
+    warnings.push(...access.warnings);
     const files = program.readFiles?.(lab);
     problems.push(...(files?.problems ?? []));
     warnings.push(...(files?.warnings ?? []));
@@ -71,6 +76,7 @@ export async function preflight(
       const advice = "To remove the build cache, which all projects share: docker builder prune";
       const disk = (await host.cluster)?.disk;
       if (disk) warnings.push(`${disk} ${advice}`);
+      if ((await host.cluster)?.closedSince) problems.push(...checkClosed(proxy, recorded));
       problems.push(...findProblems(lab, host), ...findings.problems);
       problems.push(...faults, ...(await providerProblems));
     }
