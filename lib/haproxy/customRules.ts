@@ -97,6 +97,11 @@ export function listIneffective(lines: ArrangedLines): [line: string, expected: 
       "track-sc0, track-sc1 or track-sc2, because the balancer uses the other counters",
     ],
     [
+      listStatements(lines.exemptions, lines.frontend),
+      /^stats\s+(enable|uri)\b/,
+      "this line after `backend`, because the frontend would show the statistics to everybody while the site is closed",
+    ],
+    [
       listStatements(lines.exemptions),
       /^http-request\s+(return|use-service|cache-use)\b/,
       "this rule after the last `http-request allow`, because it would respond without asking for sitePassword",

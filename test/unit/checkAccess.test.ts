@@ -60,6 +60,7 @@ test.each<[string, Partial<LabConfig>, string]>([
   [BY_ADDRESS, { ...SWARM_LAB, publishMode: "ingress" }, "routing mesh"],
   ["tcp-request connection reject", { domain: "a.test", sharePorts: true }, "the shared proxy"],
   ["tcp-request content reject", {}, "has accepted the request before"],
+  ["stats uri /stats", {}, "while the site is closed"],
   ["http-request track-sc4 src", {}, "the other counters"],
   ["http-request return string secret\nhttp-request allow", PASSWORD, "after the last"],
 ])("%j with %j is refused", (lines, change, reason) => {
