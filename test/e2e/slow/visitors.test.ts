@@ -9,6 +9,8 @@ import { eventually, identity, portOf, visit } from "../../support/observe";
 import { buildProxies } from "../../support/proxyImages";
 
 const PROJECT = "e2e-visitors-shop";
+/** Creating a lab removes the images whose names begin with that of its stack. */
+const IMAGES = "proxies-of-e2e-visitors";
 const PASSWORD = "correct horse";
 const LOGIN = { authorization: `Basic ${btoa(`visitor:${PASSWORD}`)}` };
 const APP = `listen app
@@ -31,7 +33,7 @@ const statusOf = async (path: string, headers = {}) =>
 
 /** @param location a further one of nginx @param workers names of services that call the web service */
 function writeProject(location = "", workers = ["worker"]): void {
-  const quick = { image: `${PROJECT}.test/tools`, stop_grace_period: "0s" };
+  const quick = { image: `${IMAGES}/tools`, pull_policy: "never", stop_grace_period: "0s" };
   const services = {
     web: {
       ...quick,
@@ -41,7 +43,7 @@ function writeProject(location = "", workers = ["worker"]): void {
     },
     nginx: {
       ...quick,
-      image: `${PROJECT}.test/nginx`,
+      image: `${IMAGES}/nginx`,
       command: ["nginx", "-g", "daemon off;"],
       depends_on: ["web"],
       ports: [`127.0.0.1:${proxyPort()}:443`],
@@ -67,7 +69,7 @@ const NAMES_NGINX = {
 };
 
 beforeAll(async () => {
-  removeImages = await buildProxies(`${PROJECT}.test`, ["tools", "nginx"]);
+  removeImages = await buildProxies(IMAGES, ["tools", "nginx"]);
   lab = await LabCheckout.create("e2e-visitors");
   const files = { "app.cfg": APP, "lines.cfg": LINES, "site.pem": makeCertificate("shop.test") };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
