@@ -69,7 +69,7 @@ function describeEntrance(
   names: string[],
   ip: string,
 ): EntranceInputs {
-  const { address, proxy } = balancer;
+  const { address, ports, proxy } = balancer;
   const ipv6 = isIPv4(ip) ? undefined : proxy.ipv6;
   return {
     names,
@@ -79,10 +79,12 @@ function describeEntrance(
     address,
     gateway: ipv6?.client || proxy.gateway,
     network: { name: network.name, address: ipv6?.entrance ?? proxy.entrance },
-    __ports: [
-      { internal: PROXY_PORTS.http, external: config.httpPort, ip },
-      { internal: PROXY_PORTS.https, external: config.httpsPort, ip },
-    ],
+    // The shared proxy has the usual ports for both families.
+    __ports: (["http", "https"] as const).flatMap((scheme) =>
+      listVisitorPorts(ports, scheme)
+        .filter((port) => port.ip === ip)
+        .map((port) => ({ ...port, internal: PROXY_PORTS[scheme] })),
+    ),
     __balancer: balancer.containerName,
     __image: image,
   };
