@@ -17,6 +17,7 @@ import { imageNames } from "../lib/plan/topology";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
+import { listMarks } from "./site/imageMarks";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import { chooseStack } from "./stack/stack";
 import { readConfig, writeConfig } from "./stack/stackConfig";
@@ -28,7 +29,7 @@ import { listRecordedTags } from "../plugins/lab/release";
 export async function clean(stack: string, more: string, way: string): Promise<void> {
   await repair(stack);
   const state = await readState(stack);
-  const { composeProject: project, ids, images, labId, release, services } = state;
+  const { composeProject: project, ids, images, labId, services } = state;
   const hasData = more.includes("--volumes");
   const findData = async () => (hasData && project ? listData(project, state.externalVolumes) : []);
   const knownData = await findData();
@@ -60,7 +61,7 @@ export async function clean(stack: string, more: string, way: string): Promise<v
   if (readConfig(stack, "rollback")) writeConfig(stack, "rollback", undefined);
   const { base, ha } = imageNames({ namePrefix: "", stack });
   // After a rollback, only the release has the images of the application.
-  const versions = release?.__imageName ? [release.__imageName, ...listRecordedTags(release)] : [];
+  const versions = await listVersionTags(stack, state);
   let isShared = false;
   for (const tag of [...versions, ...images]) {
     // Another checkout with the same images has its balancer from them. It needs the base image too, which is the last one.
@@ -103,6 +104,15 @@ async function refuseOthers(stack: string): Promise<void> {
     `stack ${stack} also has ${formatResources(others)}, which clean would delete with the site, so nothing was changed. ` +
       `To delete everything else, run: npx pulumi destroy --stack ${stack} ${excluded}`,
   );
+}
+
+/** The tags of the application's versions, and those with which `update` marks images. */
+async function listVersionTags(stack: string, { release }: Recorded): Promise<string[]> {
+  if (!release?.__imageName) return [];
+  const { __imageName: name } = release;
+  // A prefix in the settings that is not deployed can be that of another site.
+  const namePrefix = name.slice(0, -imageNames({ namePrefix: "", stack }).webapp.length);
+  return [name, ...listRecordedTags(release), ...(await listMarks({ namePrefix, stack }))];
 }
 
 async function removeUnrecorded(

@@ -29,6 +29,7 @@ jest.mock("../../lib/engine/connect", () => ({
       stop: async () => undefined,
     }),
     getNetwork: part,
+    listImages: async () => [],
     listVolumes: async ({ filters }: { filters: { label: string[] } }) => ({
       Volumes: (mockVolumes[filters.label[0]] ?? []).map((Name) => ({ Name })),
     }),
