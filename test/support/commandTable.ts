@@ -13,6 +13,8 @@ export interface Call {
   code?: number;
   /** Whether it runs until Ctrl-C, which it gets when it has printed that. */
   isEndless?: boolean;
+  /** What the user does before Ctrl-C. @param said the text that `says` has matched */
+  use?: (said: string) => Promise<unknown>;
 }
 
 export type Cell = Call | "refused";
@@ -26,6 +28,13 @@ interface Row {
 /** A command that takes many minutes. */
 interface Skipped {
   reason: string;
+}
+
+/** The live page has found the site when it sends its first event. */
+async function readFirstEvent(url: string): Promise<void> {
+  const events = (await fetch(`${url}events`)).body!.getReader();
+  await events.read();
+  await events.cancel();
 }
 
 const NO_PREVIOUS = { args: ["--yes"], says: /has no previous version/, code: 1 };
@@ -44,7 +53,7 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
   setup: { calls: [{ says: /^/ }] },
   status: { calls: [{ says: /1 of 1 nodes serve/ }] },
   logs: { calls: [{ says: / ha\S* +\S/ }] },
-  live: { calls: [{ says: /http:\/\/127\.0\.0\.1:\d+/, isEndless: true }] },
+  live: { calls: [{ says: /http:\/\/127\.0\.0\.1:\d+\//, isEndless: true, use: readFirstEvent }] },
   run: { calls: [{ args: ["echo", "in a node"], says: /in a node/ }] },
   node: {
     calls: [

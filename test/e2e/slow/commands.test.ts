@@ -168,17 +168,26 @@ function readStateFile(folder: string): string {
   return readFileSync(join(stacks, readdirSync(stacks)[0], `${NAME}.json`), "utf8");
 }
 
-async function run({ env, folder, program }: Project, args: string[], { isEndless, says }: Call) {
+async function run({ env, folder, program }: Project, args: string[], call: Call) {
   const child = spawn(program, args, { cwd: folder, env, stdio: ["ignore", "pipe", "pipe"] });
   let output = "";
+  let ending: Promise<unknown> | undefined;
+  const end = async (said: string) => {
+    try {
+      await call.use?.(said);
+    } finally {
+      child.kill("SIGINT");
+    }
+  };
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding("utf8").on("data", (text: string) => {
       output += text;
       // The autoscaler reports a failed update, and continues.
-      const isOver = says.test(output) || /nodes; .*\n/.test(output);
-      if (isEndless && isOver && !child.killed) child.kill("SIGINT");
+      const [said] = call.says.exec(output) ?? /nodes; .*\n/.exec(output) ?? [];
+      if (call.isEndless && said) ending ??= end(said);
     });
   }
   const [code] = (await once(child, "close")) as [number | null];
+  await ending;
   return { code, output };
 }
