@@ -238,6 +238,23 @@ async function apply({ closed, hasNodes, lines = "", password }: Rules): Promise
   expect(await runInContainer(balancer, ["sh", "-c", RESTART])).toMatchObject({ exitCode: 0 });
 }
 
+const SEND = `my $cli = IO::Socket::UNIX->new("/run/haproxy/admin.sock") or die;
+  print $cli "$ARGV[0]\\n"; print <$cli>`;
+
+/** As `close` and `open` do, without a reload. */
+async function setClosed(isClosed: boolean): Promise<void> {
+  const map = "/var/lib/closed/key";
+  const command = isClosed ? `add map ${map} key secret` : `clear map ${map}`;
+  const { stdout } = await runInContainer(balancer, [
+    "perl",
+    "-MIO::Socket::UNIX",
+    "-e",
+    SEND,
+    command,
+  ]);
+  expect(stdout).toBe("\n");
+}
+
 interface Response {
   status: number;
   body: string;
@@ -434,11 +451,19 @@ test("`http-request allow` exempts a path from the password, and nothing else", 
 });
 
 test("a closed site shows its page everywhere, except to the owner and to other services", async () => {
-  await apply({ closed: true, lines: WEBHOOK, password: true });
+  await apply({ lines: WEBHOOK, password: true });
+  await setClosed(true);
   for (const page of ["/", "/webhook", "/canned"]) await expectPage("closed", page);
   await expectStatus(303, "/?open=secret");
   await expectStatus(200, "/", { cookie: "open-site=secret" });
   await expectCallsToPass("/");
+});
+
+test("a site that has been reloaded while it was closed needs its password when it opens", async () => {
+  await apply({ closed: true, password: true });
+  await expectPage("closed", "/");
+  await setClosed(false);
+  await expectStatus(401, "/");
 });
 
 test("the certificate authority gets its response despite all rules", async () => {
