@@ -2,7 +2,7 @@
 import { poll } from "../lib/engine/poll";
 import { suffixOf } from "../lib/settings/nodeName";
 import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
-import { namesOf, type Rollout, type Tools } from "./rollout";
+import { namesOf, type Rollout, type Tools, type View } from "./rollout";
 
 /** @param isInterrupted whether Pulumi is ending, so that little time is left */
 type Work = (rollout: Rollout, tools: Tools, isInterrupted: boolean) => Promise<void>;
@@ -55,12 +55,12 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
   async withdraw({ arriving, leaving, stage }, tools, isInterrupted) {
     const { containers, traffic } = tools;
     const names = namesOf(arriving);
-    const { declared } = await traffic.view();
-    const serving = namesOf(await listServing(tools));
+    const view = await traffic.view();
+    const serving = namesOf(await listServing(tools, view));
     const successors = leaving.filter((name) => serving.includes(name));
     const seconds = isInterrupted && stage === "stop-first" ? HURRIED_DRAIN_S : undefined;
     // After a failed canary check, the balancer has already sent the clients back.
-    const inUse = namesOf(declared).filter((name) => names.includes(name));
+    const inUse = namesOf(view.declared).filter((name) => names.includes(name));
     await traffic.drain(inUse, { successors, seconds });
     if (stage === "start-first") await containers.remove(names);
   },
@@ -103,8 +103,8 @@ async function restore({ before, previousHealth: health }: Rollout, tools: Tools
 }
 
 /** The nodes that serve. The balancer alone does not know, because it notices a stopped container only at a health check. */
-export async function listServing({ containers, traffic }: Tools) {
-  const { serving } = await traffic.view();
+export async function listServing({ containers, traffic }: Tools, view?: View) {
+  const { serving } = view ?? (await traffic.view());
   const found = await Promise.all(serving.map((name) => containers.inspect(name)));
   return found.flatMap((container, i) =>
     container?.isRunning ? [{ name: serving[i], id: container.id }] : [],
