@@ -16,6 +16,13 @@ export async function waitForOtherRuns(engine: string): Promise<void> {
   const lock = join(tmpdir(), `e2e-${key.slice(0, 12)}.sock`);
   // The connections of waiting processes must not keep this process alive.
   const server = createServer((socket) => socket.unref().on("error", () => undefined)).unref();
+  // An owner that is exiting can accept one more connection, and is still the same run.
+  let isAnnounced = false;
+  const announce = () => {
+    if (!isAnnounced)
+      console.error("Another run of the end-to-end tests is active. Waiting for it.");
+    isAnnounced = true;
+  };
   for (;;) {
     server.listen(lock);
     try {
@@ -24,15 +31,13 @@ export async function waitForOtherRuns(engine: string): Promise<void> {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     }
-    await waitForOwner(lock);
+    await waitForOwner(lock, announce);
   }
 }
 
-function waitForOwner(lock: string): Promise<void> {
+function waitForOwner(lock: string, onConnect: () => void): Promise<void> {
   return new Promise((resolve) => {
-    connect(lock, () =>
-      console.error("Another run of the end-to-end tests is active. Waiting for it."),
-    )
+    connect(lock, onConnect)
       .on("error", ({ code }: NodeJS.ErrnoException) => {
         // The file remains after its process has exited.
         if (code === "ECONNREFUSED") rmSync(lock, { force: true });
