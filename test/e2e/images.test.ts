@@ -93,6 +93,28 @@ describe("an image that Compose builds", () => {
     expect((await deploy()).outputs).not.toEqual(first.outputs);
   });
 
+  test("keeps the container that `docker compose up` created, until its content changes", async () => {
+    const web = { build: ".", image: NAME, command: "sleep 600", init: true, network_mode: "none" };
+    write("compose.yaml", JSON.stringify({ name: NAME, services: { web } }));
+    const compose = (...words: string[]) =>
+      docker("compose", "--project-directory", folder, ...words);
+    const up = () => {
+      compose("up", "--detach");
+      return compose("ps", "--quiet");
+    };
+    try {
+      const original = up();
+      await deploy();
+      expect(up()).toBe(original);
+      write("app.txt", "2");
+      await deploy();
+      expect(up()).not.toBe(original);
+      expect(docker("images", "--quiet", "dynamic-scaling-lab-held")).toBe("");
+    } finally {
+      compose("down");
+    }
+  });
+
   test("is built again, with the same id, after a manual build has taken its name", async () => {
     const { inputs, outputs } = await deploy();
     const diff = () => composeImage.diff!(inputs, inputs, "web", outputs);
