@@ -32,10 +32,12 @@ export async function startStopped(containers: Record<string, string>, { log }: 
  *
  * @param balancer id of its container
  * @param nodes ids of the containers by node name
+ * @param restarting contains the id of a container while it restarts
  */
 export async function restartFailing(
   balancer: string,
   nodes: Record<string, string>,
+  restarting: Set<string>,
   signal: AbortSignal,
   { log }: Log,
 ): Promise<void> {
@@ -57,7 +59,10 @@ export async function restartFailing(
       if (!State.Restarting && age < unchangedFor + 1) continue;
       left.delete(name);
       log("info", `restarts ${name}, because it does not answer any more`);
-      await restartContainer(container, warnIn({ log }));
+      restarting.add(container.id);
+      await restartContainer(container, warnIn({ log })).finally(() =>
+        restarting.delete(container.id),
+      );
       restarted = { name, until: Date.now() + BACK_WITHIN_MS };
       break;
     }

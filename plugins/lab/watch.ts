@@ -38,6 +38,8 @@ export interface Awaited {
   isTrial?: boolean;
   /** Whether a Swarm replaces containers that end. */
   isOnSwarm?: boolean;
+  /** Ids of the containers that the update is restarting. A busy engine shows them as exited for some seconds. */
+  restarting?: Set<string>;
 }
 
 /** Looks at the containers while an update waits for them. Many applications need several attempts to start. */
@@ -90,7 +92,11 @@ export class Watch {
 
   private async lookAtState(info: Docker.ContainerInfo): Promise<void> {
     const { Id, State } = info;
-    if (State === "running" || this.awaited.isOnSwarm) return void this.stoppedAt.delete(Id);
+    const { isOnSwarm, restarting } = this.awaited;
+    if (State === "running" || isOnSwarm || restarting?.has(Id)) {
+      this.stoppedAt.delete(Id);
+      return;
+    }
     if (!this.stoppedAt.has(Id)) this.stoppedAt.set(Id, Date.now());
     const name = this.awaited.names[Id];
     if (STOPPED_STATES.includes(State)) {

@@ -56,6 +56,16 @@ test("the error names the process of a node that keeps ending, and has its last 
   );
 });
 
+test("a node that the update restarts counts as stopped only after the restart", async () => {
+  mockState = "exited";
+  const restarting = new Set(["1"]);
+  const awaited = { names: { 1: "s1" }, appPort: 80, isTrial: true, restarting };
+  const watch = new Watch(awaited, { log: () => undefined, urn: "" });
+  await expect(watch.follow(AbortSignal.timeout(3000))).rejects.toThrow("aborted");
+  restarting.clear();
+  await expect(watch.follow(new AbortController().signal)).rejects.toThrow("s1 has stopped");
+});
+
 const dns = { address: "127.0.0.11", port: 40000 };
 const gossip = { address: "0.0.0.0", port: 7946 };
 const at = (address: string, port: number) => ({ address, port });
