@@ -1,11 +1,21 @@
+import { relative } from "node:path";
 import process from "node:process";
 
-/** A jest reporter that ends with the line `N passed, N failed`. `.ci/run` reads this line. */
+/** A jest reporter that ends with the names of the failed tests and the line `N passed, N failed`. `.ci/run` reads both. */
 export default class Counts {
-  onRunComplete(_contexts, { numPassedTests, numFailedTests, numRuntimeErrorTestSuites }) {
-    // A test file that fails before its first test also counts as a failure.
-    process.stdout.write(
-      `${numPassedTests} passed, ${numFailedTests + numRuntimeErrorTestSuites} failed\n`,
-    );
+  onRunComplete(_contexts, { numPassedTests, testResults }) {
+    const failed = testResults.flatMap(listFailures);
+    for (const name of failed) process.stdout.write(`Failed test: ${name}\n`);
+    process.stdout.write(`${numPassedTests} passed, ${failed.length} failed\n`);
   }
+}
+
+function listFailures({ testExecError, testFilePath, testResults }) {
+  const file = relative("", testFilePath);
+  const failed = testResults.filter(({ status }) => status === "failed");
+  // A test file that fails outside its tests also counts as a failure.
+  return [
+    ...failed.map(({ fullName }) => `${file}: ${fullName}`),
+    ...(testExecError ? [file] : []),
+  ];
 }

@@ -15,6 +15,7 @@ function writeProgram(path: string, passed: number, failed: number, code: number
   const lines = [
     "#!/bin/sh",
     'test -t 0 && test -t 1 && echo "terminal: $*"',
+    failed > 0 ? "echo 'Failed test: stops'" : "",
     String.raw`printf 'Time: 7 s\033[?2026l\033[999D\033[K${passed} passed, ${failed} failed\n'`,
     "printf notice",
     `exit ${code}`,
@@ -28,8 +29,8 @@ const onLinux = process.platform === "linux" ? test : test.skip;
 
 onLinux.each([
   { own: [0, 0], current: [0, 0], status: 0, last: "47 passed, 0 failed" },
-  { own: [2, 3], current: [0, 0], status: 3, last: "47 passed, 2 failed" },
-  { own: [0, 0], current: [1, 1], status: 1, last: "47 passed, 1 failed" },
+  { own: [2, 3], current: [0, 0], status: 3, last: "Failed test: stops\n47 passed, 2 failed" },
+  { own: [0, 0], current: [1, 1], status: 1, last: "Failed test: stops\n47 passed, 1 failed" },
   // The linter has failed.
   { own: [0, 1], current: [0, 0], status: 1, last: "47 passed, 1 failed" },
 ])(".ci/run tests on both engines in a terminal: %j", ({ own, current, status, last }) => {
