@@ -1,6 +1,7 @@
 /**
  * The program of docs/your-program.md as it was released: without plugins in Pulumi.yaml, and without `typescript`. No step from
- * there to plain `pulumi` and the official provider may replace its database, or anything else.
+ * there to plain `pulumi` and the official provider may replace its database, or anything else. Only a newer version of the
+ * package replaces the balancer, whose image it changes.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -35,11 +36,18 @@ async function listObjects(): Promise<string[]> {
   ].sort();
 }
 
-async function expectKept(pulumi: string): Promise<void> {
+/** @param replaced the only container that may be replaced */
+async function expectKept(pulumi: string, replaced?: string): Promise<void> {
   const visits = await visit();
-  expect(await user.run(`${pulumi} preview`)).not.toMatch(/replace|delete/);
+  const preview = await user.run(`${pulumi} preview`);
+  const removals = [...preview.matchAll(/^ [-+ ]{2} \S+:\S+ (\S+) (?:replace|delete)/gm)];
+  expect([...new Set(removals.map(([, name]) => name))]).toEqual(replaced ? [replaced] : []);
   await user.run(`${pulumi} up`);
-  expect(await listObjects()).toEqual(before);
+  const after = await listObjects();
+  const changed = before.filter((object) => !after.includes(object));
+  expect(changed).toEqual(replaced ? [expect.stringContaining(`${replaced} `)] : []);
+  expect(after).toHaveLength(before.length);
+  before = after;
   expect(await visit()).toBeGreaterThan(visits);
 }
 
@@ -67,7 +75,7 @@ afterAll(async () => {
 test("this version continues it with `npx pulumi`, without a change of its files", async () => {
   expect(before.filter((name) => name.includes("database"))).toHaveLength(2);
   await user.run(`npm install "${user.pack()}"`);
-  await expectKept("npx pulumi");
+  await expectKept("npx pulumi", `${NAME}-ha`);
 });
 
 test("plain `pulumi` continues it with the Pulumi.yaml of the manual", async () => {

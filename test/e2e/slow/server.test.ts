@@ -227,6 +227,8 @@ test("a deployment waits for Pulumi, and finishes although its connection has en
   const byHand = start("ssh -tt me@server 'cd shop && npx pulumi up --stack server'");
   // An earlier Ctrl-C would only cancel the preview, and Pulumi would then wait for the answer.
   await awaitOutput(byHand, "Do you want to perform this update?");
+  const locks = await type("ssh me@server find shop/.pulumi-state/.pulumi/locks -type f");
+  expect(locks.match(/\.json$/gm)).toHaveLength(1);
   await commit("fifth");
   await type("git push");
   const deployment = start("exec ssh me@server shop/.scaling-lab/deploy --stack server");
