@@ -117,7 +117,11 @@ describe("start-first", () => {
     ...(["canary", "drain", "verify"] as const).map((phase) => [phase, "Ctrl-C"] as const),
     ["publish", "ha"] as const,
   ];
-  beforeAll(() => site.lab.configure("compareSeconds", 8));
+  beforeAll(async () => {
+    await site.lab.configure("compareSeconds", 8);
+    // With `-t`, no earlier test has deployed the site.
+    await site.lab.up();
+  });
 
   test.each(cases)("%s: %s", async (phase, victim) => {
     site.change(undefined, START_MS);
