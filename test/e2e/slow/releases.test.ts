@@ -175,9 +175,9 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
     expect(await listVolumes()).toEqual(volumes);
     expect((await engine.getContainer(store).inspect()).State.Running).toBe(true);
     expect(await lab.run("rollback", "--yes")).toMatchObject({ code: 0 });
-    // The migration ran once for each version.
+    // The migration ran once for each version. The other lines are the POSTs of the load.
     const { body } = await get(portOf(lab, "httpPort"), "/lines");
-    expect(body).toBe("migration\n".repeat(2));
+    expect(body).toMatch(/^migration\n(\{\}\n)+migration\n(\{\}\n)*$/);
   } finally {
     await lab.remove(project);
   }
