@@ -70,28 +70,31 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
 /**
  * Expects that all lost requests belong to one short interruption. Beside other tests, everything takes longer, so the limit
  * is then a part of the whole update's duration.
+ *
+ * @param relays number of relays that are replaced before the balancer, if requests depend on calls between services
  */
-export function expectOneInterruption(load: LoadResult): void {
+export function expectOneInterruption(load: LoadResult, relays = 0): void {
   const { from, until } = whenClosed(load);
   const interrupted = Math.round(Math.max(longestGap(load), until - from) - load.stalled);
   const duration = Math.round(load.exchanges.at(-1)!.at);
   console.log(
     `${load.lost.length} of ${load.sent} requests lost in ${interrupted} of ${duration} ms`,
   );
-  expect(interrupted).toBeLessThan(LONG ? REPLACED_MS : duration / 2);
+  expect(interrupted).toBeLessThan(LONG ? REPLACED_MS * (1 + relays) : duration / 2);
+  if (LONG) expect(longestGap(load) - load.stalled).toBeLessThan(REPLACED_MS);
 }
 
 /** Updates a lab under load. No request may be lost, unless the update replaces the balancer. */
 export async function expectShortInterruption(
   lab: LabCheckout,
   update: () => Promise<unknown>,
-  options?: LoadOptions,
+  { relays, ...options }: LoadOptions & { relays?: number } = {},
 ): Promise<void> {
   const balancer = async () => (await lab.container("ha").inspect()).Id;
   const before = await balancer();
   const load = await underLoad(lab, async () => void (await update()), options);
   if ((await balancer()) === before) expect(load.lost).toEqual([]);
-  else expectOneInterruption(load);
+  else expectOneInterruption(load, relays);
 }
 
 /**

@@ -32,7 +32,7 @@ const driver = execFileSync("docker", ["info", "--format={{.DriverStatus}}"], { 
 const ON_THIS_ENGINE = driver.includes("io.containerd.snapshotter") ? RELEASES.slice(1) : RELEASES;
 
 /** This version takes over a site under load, and replaces only what the last release would replace too. */
-async function takeOver(lab: LabCheckout, load?: LoadOptions): Promise<void> {
+async function takeOver(lab: LabCheckout, load?: LoadOptions & { relays?: number }): Promise<void> {
   const expectKept = await rememberContainers(lab);
   await expectShortInterruption(lab, () => lab.up(), load);
   await expectKept();
@@ -135,7 +135,8 @@ test.each(SITES)("a site with %s, of %s", async (last, version) => {
     // The last release, whose preview is needed, refuses a site with routes if another container is in its network.
     await pebble?.stop();
     pebble = undefined;
-    await takeOver(lab, load);
+    // With a route, the web service reaches the store through a relay; see docs/reference.md.
+    await takeOver(lab, { ...load, relays: last === "routes" ? 2 : 0 });
     expect(await look()).toBe(before);
   } finally {
     await pebble?.stop();
