@@ -153,6 +153,8 @@ export class NestedEngine implements LabHost {
     const variables = Object.entries({ ...env, DOCKER_HOST: this.dockerHost });
     return runAside([
       ...["docker", "run", "--rm", "--pid=host", `--network=container:${this.name}`],
+      // For a user who is not root, Chromium's sandbox creates namespaces.
+      "--cap-add=SYS_ADMIN",
       ...["--volume=/:/host", "--entrypoint=chroot", BASE_IMAGE],
       ...[`--userspec=${process.getuid!()}:${process.getgid!()}`, "/host"],
       ...["env", "--ignore-environment", `--chdir=${process.cwd()}`],
