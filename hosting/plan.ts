@@ -1,4 +1,5 @@
 import { listPorts } from "../lib/compose/relay";
+import { findVisitorPaths } from "../lib/compose/visitorPaths";
 import { OTHER_RELAY_PORTS, RELAY_PORT } from "../lib/haproxy/ports";
 import { completeHealth } from "../lib/haproxy/proxySettings";
 import { planAddresses } from "../lib/settings/addressPlan";
@@ -55,9 +56,23 @@ export function planHosting(
   const others = routed.map(({ app, relayPort, service }) => {
     return { suffix: `.${service}`, health: completeHealth(app.health), relayPort };
   });
-  const balancer = { ...site.balancer, proxy: { ...site.balancer.proxy, relayPort, others } };
+  const proxy = {
+    ...site.balancer.proxy,
+    relayPort,
+    others,
+    ...planVisitorPaths(site, routed),
+  };
+  const balancer = { ...site.balancer, proxy };
   const drainTimeout = chooseDrainTimeout(config, [site, ...routed]);
   return { ...site, balancer, ...(hasRelay && { relay }), relayPort, routed, drainTimeout };
+}
+
+/** A compose file always has `gaps`, so `close` can tell its site from one that an earlier version has deployed. */
+function planVisitorPaths({ app, balancer, config }: Topology, routed: Backend[]) {
+  if (!app.compose) return {};
+  const served = [app.compose, ...routed.map((it) => it.app.compose!)];
+  const paths = findVisitorPaths(app.compose.model, served, config);
+  return { ...paths, gaps: [...(balancer.proxy.gaps ?? []), ...paths.gaps] };
 }
 
 /** `drainTimeout` decides if the user has set it. Otherwise, requests have at least the time that `docker compose stop` gives them. */

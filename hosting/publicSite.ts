@@ -1,4 +1,5 @@
 /** What a public site has beside the lab: certificates, alerts, and ports that it can share with other sites. */
+import { isIPv4 } from "node:net";
 import * as pulumi from "@pulumi/pulumi";
 import { HaproxyConfig, hashFor } from "../components/haproxyConfig";
 import { LoadBalancer } from "../components/loadBalancer";
@@ -6,7 +7,8 @@ import type { Site } from "../components/site";
 import type { Nodes } from "../components/webapp";
 import { STACK_LABEL } from "../lib/engine/labels";
 import { ENTRANCE_VERSION, entranceOf } from "../lib/haproxy/entrance";
-import { isForVisitors } from "../lib/haproxy/ports";
+import { listVisitorPorts } from "../lib/haproxy/ipv6";
+import { PROXY_PORTS } from "../lib/haproxy/ports";
 import { certificateVolume } from "../lib/settings/certificate";
 import type { EntranceInputs } from "../plugins/lab/entrance";
 import { LabResource } from "../plugins/lab/labResource";
@@ -20,24 +22,26 @@ export function declareBalancer(
 ): HaproxyConfig {
   const { config, found, topology } = site;
   const { ports, proxy } = topology.balancer;
+  const forVisitors = [...listVisitorPorts(ports, "http"), ...listVisitorPorts(ports, "https")];
   const open = (names: string[], parent: pulumi.Resource) =>
-    new LabResource("Entrance", "entrance", site, describeEntrance(site, image, names), {
-      parent,
-      dependsOn: nodes.last,
+    listVisitorPorts(ports, "http").map(({ ip }) => {
+      const name = isIPv4(ip) ? "entrance" : "entrance-ipv6";
+      const inputs = describeEntrance(site, image, names, ip);
+      return new LabResource("Entrance", name, site, inputs, { parent, dependsOn: nodes.last });
     });
   const balancer = new LoadBalancer("balancer", {
     ...{ site, image, nodes },
     transform: (container) => ({
       ...container,
       // The entrance has the ports for visitors.
-      ports: config.sharePorts ? ports.filter((it) => !isForVisitors(it)) : ports,
+      ports: config.sharePorts ? ports.filter((it) => !forVisitors.includes(it)) : ports,
       mounts: [...container.mounts, ...(config.domain ? [describeCertificates(site)] : [])],
     }),
     // It returns the ports to this site before the balancer needs them.
-    prepare: (parent) => (found.leavesEntrance ? [open([], parent)] : []),
+    prepare: (parent) => (found.leavesEntrance ? open([], parent) : []),
   });
   // It gets the ports as soon as the balancer leaves them. Visitors then wait there for the next one.
-  const after = config.sharePorts ? [open(proxy.names, balancer)] : [];
+  const after = config.sharePorts ? open(proxy.names, balancer) : [];
   const { alertUrl: url, domain, sitePassword, stack, tlsCertificate } = config;
   const more = {
     ...(sitePassword && { sitePasswordHash: hashFor(site, sitePassword) }),
@@ -58,21 +62,29 @@ const describeCertificates = ({ config }: Site) => ({
   volumeOptions: { labels: [{ label: STACK_LABEL, value: config.stack }] },
 });
 
+/** @param ip the address of the host at which it has the ports */
 function describeEntrance(
   { config, network, topology: { balancer } }: Site,
   image: pulumi.Input<string>,
   names: string[],
+  ip: string,
 ): EntranceInputs {
   const { address, ports, proxy } = balancer;
+  const ipv6 = isIPv4(ip) ? undefined : proxy.ipv6;
   return {
     names,
-    container: entranceOf(config),
+    container: entranceOf(config, ip),
     version: ENTRANCE_VERSION,
     title: `${balancer.containerName} of stack ${config.stack}`,
     address,
-    gateway: proxy.gateway,
-    network: { name: network.name, address: proxy.entrance },
-    __ports: ports.filter(isForVisitors),
+    gateway: ipv6?.client || proxy.gateway,
+    network: { name: network.name, address: ipv6?.entrance ?? proxy.entrance },
+    // The shared proxy has the usual ports for both families.
+    __ports: (["http", "https"] as const).flatMap((scheme) =>
+      listVisitorPorts(ports, scheme)
+        .filter((port) => port.ip === ip)
+        .map((port) => ({ ...port, internal: PROXY_PORTS[scheme] })),
+    ),
     __balancer: balancer.containerName,
     __image: image,
   };

@@ -1,6 +1,7 @@
 /** The containers of a rollout on the Docker engine. */
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
+import type Docker from "dockerode";
 import { connectDocker, orGone } from "../lib/engine/connect";
 import { isLostImage } from "../lib/engine/image";
 import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../lib/engine/labels";
@@ -51,6 +52,11 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
   const options = warnIn(context);
   const current = (node: string) => docker.getContainer(containerNameOf(step, node));
   const parked = (node: string) => current(node + PREVIOUS);
+  /** Somebody else can have taken the name of a spare node or of a parked one. */
+  const findOwn = async (container: Docker.Container) => {
+    const found = await container.inspect().catch(orGone);
+    return found?.Config.Labels[LAB_LABEL] === step.__labId ? found : undefined;
+  };
   const forEach = (work: (node: string) => Promise<unknown>) => async (nodes: string[]) =>
     void (await finishAll(nodes.map(work)));
   return {
@@ -69,10 +75,7 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
     start: (node) => startAgain(current(node), options),
 
     remove: forEach(async (node) => {
-      const found = await current(node).inspect().catch(orGone);
-      // Somebody else can have taken the name of a spare node that could not be created.
-      if (found?.Config.Labels[LAB_LABEL] === step.__labId)
-        await endContainer(current(node), options);
+      if (await findOwn(current(node))) await endContainer(current(node), options);
     }),
 
     park: forEach(async (node) => {
@@ -82,7 +85,7 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
     }),
 
     unpark: forEach(async (node) => {
-      const found = await parked(node).inspect().catch(orGone);
+      const found = await findOwn(parked(node));
       if (!found) return;
       await endContainer(current(node), options);
       const previous = docker.getContainer(found.Id);
@@ -90,7 +93,9 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
       await startAgain(previous, options);
     }),
 
-    discardParked: forEach((node) => endContainer(parked(node))),
+    discardParked: forEach(async (node) => {
+      if (await findOwn(parked(node))) await endContainer(parked(node));
+    }),
   };
 }
 

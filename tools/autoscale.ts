@@ -1,71 +1,36 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { DEFAULTS } from "../lib/settings/labConfig";
 import { connectDocker } from "../lib/engine/connect";
 import { runInContainer } from "../lib/engine/exec";
 import { askConfigurator } from "../lib/haproxy/client";
-import { renderHaproxyConfig } from "../lib/haproxy/render";
-import type { HaproxyConfigProperties } from "../plugins/lab/haproxyConfig";
 import { decide, type Moment } from "./autoscale/decide";
 import { readRule } from "./autoscale/options";
+import { isScalingStep } from "./autoscale/steps";
 import { command, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import type { Lab } from "./site/inventory";
 import { findLab, NoLab, requireBalancer } from "./site/lab";
 import { INTERRUPTIONS } from "../lib/engine/runAside";
+import { applyLimited, previewLimited } from "./stack/limitedUpdate";
 import { chooseStack } from "./stack/stack";
 import { readConfig, writeConfig } from "./stack/stackConfig";
 import { readAddresses, readState } from "./stack/state";
-import { preview, update } from "./stack/update";
 
 const READ_EVERY_MS = 1000;
-/** Those of two days. */
+/** The readings of two days. */
 const MOST_MOMENTS = 172_800;
 /** Pause after a failed or refused update. */
 const RETRY_AFTER_MS = 30_000;
 /** The lab counts as gone if its load cannot be read for so long and it has no containers. */
 const SILENT_MS = 10_000;
 
-/** Resources that may change if only the number of nodes changes. */
-const EXPECTED = [
-  /(Container|ComposeNode|Service)::(.+-)?s\d+$/,
-  /HaproxyConfig::(.+-)?haproxy\.cfg$/,
-  // The first step of an update removes surplus nodes.
-  /(RollingStep::(.+-)?group1|SpareNodes::(.+-)?spare)$/,
-  /^.*pulumi:Stack::/,
-];
+/** The autoscaler deploys no image, and starts no service of a compose file. */
+const NO_SERVICES = { outdated: [], selected: [] };
 
-type Inputs = Partial<HaproxyConfigProperties>;
-
-/** Whether haproxy.cfg changes only because there are other nodes. The template can also print their number. */
-function hasOnlyOtherNodes(
-  before: Inputs = {},
-  { __declaration: now, text }: Inputs = {},
-): boolean {
-  const { __declaration: last } = before;
-  return !last || !now || renderHaproxyConfig(last.template, last.settings, now.nodes) === text;
-}
-
-/** @returns whether an update would change something @throws Error if that is more than the nodes */
-async function checkChanges(stack: string): Promise<boolean> {
-  const others = new Set<string>();
-  let hasChanges = false;
-  const look = ({ resourcePreEvent }: EngineEvent) => {
-    if (resourcePreEvent === undefined) return;
-    const { op, urn, old, new: now } = resourcePreEvent.metadata;
-    // More nodes can be in more groups.
-    const isGroup = op !== "update" && urn.includes("RollingStep::");
-    const isExpected =
-      isGroup ||
-      (EXPECTED.some((it) => it.test(urn)) && hasOnlyOtherNodes(old?.inputs, now?.inputs));
-    hasChanges ||= op !== "same";
-    if (op !== "same" && !isExpected) others.add(urn.split("::").at(-1)!);
-  };
-  await preview(stack, look);
-  if (others.size === 0) return hasChanges;
-  throw new Error(
-    `refused, because an update would also change ${[...others].join(", ")}; ` +
-      "deploy that first with npx pulumi up, and start the autoscaler again",
-  );
+/** @returns whether an update would change something @throws Error if that is more than the number of nodes */
+async function checkChanges(stack: string, site?: string): Promise<boolean> {
+  const present = (await findLab(stack)).containers.map(({ name }) => name);
+  return previewLimited(stack, NO_SERVICES, (step) => isScalingStep(step, { present, site }));
 }
 
 /**
@@ -96,13 +61,15 @@ export async function follow(
   isDryRun: boolean,
   signal: AbortSignal,
 ): Promise<void> {
+  const { site } = await readState(stack);
   let nodes = Number(readConfig(stack, key) ?? (await readAddresses(stack)).nodeNames.length);
   /** Whether the last update has failed. It can have changed some of the nodes. */
   let isIncomplete = false;
   const scale = async (count: number) => {
     const before = writeConfig(stack, key, String(count));
     try {
-      if (!(await checkChanges(stack))) throw new Error(`the program does not use ${key}`);
+      const hasChanges = await checkChanges(stack, site);
+      if (!hasChanges && !isIncomplete) throw new Error(`the program does not use ${key}`);
     } catch (error) {
       writeConfig(stack, key, before);
       throw error;
@@ -110,7 +77,7 @@ export async function follow(
     nodes = count;
     isIncomplete = true;
     // Ctrl-C ends the autoscaler after the update, so that the state is complete.
-    await update(stack, () => undefined, new AbortController().signal);
+    await applyLimited(stack, NO_SERVICES, () => undefined, new AbortController().signal);
     isIncomplete = false;
   };
   const say = async (line: string) => {
@@ -122,7 +89,7 @@ export async function follow(
       )
       .catch(() => undefined);
   };
-  await checkChanges(stack);
+  await checkChanges(stack, site);
   console.log(`The autoscaler begins with ${nodes} nodes.`);
   const moments: Moment[] = [];
   let [knownAt, waitUntil, said] = [Date.now(), 0, ""];
@@ -160,6 +127,8 @@ export async function follow(
 export default command({
   about: "Changes the number of nodes with the load, until Ctrl-C.",
   details: "The nodes stay. Reads the load every two seconds. Needs the config key nodeCapacity.",
+  supports: EVERY_KIND,
+  touches: ["nodes", "settings", "state"],
   options: {
     min: { value: "NODES", about: "fewest nodes" },
     max: { value: "NODES", about: "most nodes" },

@@ -5,22 +5,34 @@ import { listData, returnVolumes } from "../lib/compose/unnamed";
 import { connectDocker } from "../lib/engine/connect";
 import { endListed } from "../lib/engine/remove";
 import { certificateVolume } from "../lib/settings/certificate";
-import { ENTRANCE_LABEL, LAB_LABEL } from "../lib/engine/labels";
+import {
+  ENTRANCE_LABEL,
+  LAB_LABEL,
+  ROLE_LABEL,
+  STACK_LABEL,
+  toLabelMap,
+} from "../lib/engine/labels";
+import type { Recorded } from "../lib/plan/recorded";
 import { imageNames } from "../lib/plan/topology";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
+import { listMarks } from "./site/imageMarks";
+import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import { chooseStack } from "./stack/stack";
 import { readConfig, writeConfig } from "./stack/stackConfig";
-import { readState } from "./stack/state";
+import { readResources, readState } from "./stack/state";
 import { destroy } from "./stack/update";
-import { listNames } from "../plugins/lab/release";
+import { listRecordedTags } from "../plugins/lab/release";
 
 /** @param more options that remove more, such as `--volumes` @param way the command that continues after an interruption */
 export async function clean(stack: string, more: string, way: string): Promise<void> {
   await repair(stack);
-  const { composeProject: project, ids, images, labId, services } = await readState(stack);
+  const state = await readState(stack);
+  const { composeProject: project, ids, images, labId, services } = state;
   const hasData = more.includes("--volumes");
-  const data = hasData && project ? await listData(project) : [];
+  const findData = async () => (hasData && project ? listData(project, state.externalVolumes) : []);
+  const knownData = await findData();
   if (project && services && !hasData) {
     await returnVolumes(project, services.web, "s1");
     for (const name of services.others ?? []) await returnVolumes(project, name, `${name}.1`);
@@ -28,27 +40,28 @@ export async function clean(stack: string, more: string, way: string): Promise<v
   const docker = connectDocker();
   const filters = { label: [`${LAB_LABEL}=${labId}`] };
   const logs = (await docker.listVolumes({ filters })).Volumes.map(({ Name }) => Name);
-  const namePrefix = `${(readConfig(stack, "namePrefix") ?? "") as string}`;
-  const keys = more.includes("--certificates") ? [certificateVolume(namePrefix)] : [];
+  const keys = more.includes("--certificates") ? await listCertificates(docker, stack, state) : [];
   // The last resource of each update removes what the state does not have. The first update can have ended before it.
   if (labId && !ids.has("handMade")) await removeUnrecorded(docker, filters, ids);
   // The steps say how to remove what this command removes next.
-  const next = [...logs, ...keys, ...data];
+  const next = [...logs, ...keys, ...knownData];
   const say = (line: string) => {
     if (!next.some((name) => line.startsWith("kept ") && line.includes(name))) console.log(line);
   };
   await destroy(stack, say).catch((error: Error) => {
-    const state = "The site is not removed completely. To continue, run";
-    throw new Error(`${error.message}\n${state}: ${way}`, { cause: error });
+    const advice = "The site is not removed completely. To continue, run";
+    throw new Error(`${error.message}\n${advice}: ${way}`, { cause: error });
   });
+  // The removal of a site of an earlier version records its anonymous volumes.
+  const data = [...new Set([...knownData, ...(await findData())])];
   const left = data.length > 0 ? await listContainers(project!) : [];
   if (left.length > 0 && left.every(({ State }) => State !== "running"))
     await runCompose({ project: project!, folder: "/" }, "down");
   // The version is among the images that go now.
   if (readConfig(stack, "rollback")) writeConfig(stack, "rollback", undefined);
-  const { base, ha, webapp } = imageNames({ namePrefix, stack });
-  // After a rollback, the state does not have the images of the application.
-  const versions = labId ? [webapp, ...(await listNames(webapp))] : [];
+  const { base, ha } = imageNames({ namePrefix: "", stack });
+  // After a rollback, only the release has the images of the application.
+  const versions = await listVersionTags(stack, state);
   let isShared = false;
   for (const tag of [...versions, ...images]) {
     // Another checkout with the same images has its balancer from them. It needs the base image too, which is the last one.
@@ -64,6 +77,42 @@ export async function clean(stack: string, more: string, way: string): Promise<v
   })) {
     for (const name of names) await remove(docker.getVolume(name), `${what} in volume ${name}`);
   }
+}
+
+/** The volume that the balancer mounts. The state forgets it in `pulumi destroy`, so the label of the stack counts too. */
+async function listCertificates(docker: Docker, stack: string, { labels, mounts }: Recorded) {
+  const isBalancer = (name: string) => toLabelMap(labels.get(name))[ROLE_LABEL] === "balancer";
+  const mounted = [...mounts]
+    .filter(([name]) => isBalancer(name))
+    .flatMap(([, own]) => own.flatMap(({ source }) => source ?? []))
+    .filter((source) => source.endsWith(certificateVolume("")));
+  const namePrefix = (readConfig(stack, "namePrefix") ?? "") as string;
+  const { Volumes } = await docker.listVolumes({ filters: { label: [`${STACK_LABEL}=${stack}`] } });
+  const labelled = Volumes.map(({ Name }) => Name).filter(
+    (name) => name === certificateVolume(namePrefix),
+  );
+  return [...new Set([...mounted, ...labelled])];
+}
+
+/** @throws if the user has added resources to the program that `pulumi destroy` would delete with the site */
+async function refuseOthers(stack: string): Promise<void> {
+  const resources = await readResources(stack);
+  const others = resources.filter((resource) => isForeign(resource) || isUserVolume(resource));
+  if (others.length === 0) return;
+  const excluded = others.map(({ urn }) => `--exclude '${urn}'`).join(" ");
+  throw new Error(
+    `stack ${stack} also has ${formatResources(others)}, which clean would delete with the site, so nothing was changed. ` +
+      `To delete everything else, run: npx pulumi destroy --stack ${stack} ${excluded}`,
+  );
+}
+
+/** The tags of the application's versions, and those with which `update` marks images. */
+async function listVersionTags(stack: string, { release }: Recorded): Promise<string[]> {
+  if (!release?.__imageName) return [];
+  const { __imageName: name } = release;
+  // A prefix in the settings that is not deployed can be that of another site.
+  const namePrefix = name.slice(0, -imageNames({ namePrefix: "", stack }).webapp.length);
+  return [name, ...listRecordedTags(release), ...(await listMarks({ namePrefix, stack }))];
 }
 
 async function removeUnrecorded(
@@ -100,6 +149,11 @@ export default command({
   about: "Removes the site, its images and collected logs.",
   details:
     "Also removes the nodes added by hand. It asks first; without a terminal, it needs --yes.",
+  supports: {
+    ...EVERY_KIND,
+    program: { instead: "To remove one site, delete it from the program, then run: npx pulumi up" },
+  },
+  touches: ["site", "volumes", "settings", "state"],
   options: {
     yes: { about: "does not ask" },
     certificates: { about: "also removes the certificates for `domain` and their private keys" },
@@ -108,6 +162,7 @@ export default command({
   },
   async run({ certificates, volumes, yes, stack: asked }) {
     const stack = chooseStack(asked);
+    await refuseOthers(stack);
     const more = `${certificates ? " --certificates" : ""}${volumes ? " --volumes" : ""}`;
     const way = `${PROGRAM} clean --yes${more} --stack ${stack}`;
     const keys = certificates ? ", certificates" : "";

@@ -13,19 +13,12 @@ import type { Sources } from "../lib/checks/checkContext";
 import { findFreePorts, findFreeSubnet, isFree } from "../lib/checks/freePlaces";
 import { ask, command, confirm, PROGRAM, UsageError, type Values } from "./cli/command";
 import { readWhole } from "./cli/readWhole";
-import { describeSite } from "./init/compose";
+import { chooseSite } from "./init/chooseSite";
 import { checkClone, continueLab } from "./init/continueLab";
-import { readProjectFile } from "../lib/settings/pulumiFiles";
-import {
-  describeFiles,
-  fold,
-  isLabProject,
-  listExposed,
-  type Project,
-  type Settings,
-} from "./init/files";
+import { describeFiles, fold, listExposed, type Project, type Settings } from "./init/files";
 import { completeIgnored, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
+import { runsPackageProgram } from "./stack/kind";
 import { replaceFile } from "./stack/replaceFile";
 import { setUp } from "./setup";
 import { isPackage, program } from "./setup/places";
@@ -36,10 +29,11 @@ const OPTIONS = {
     about: "continues the site of a clone of this program, with its settings",
   },
   port: { value: "PORT", about: "port on which the application listens in its container" },
+  service: { value: "NAME", about: "service of the compose file that is your application" },
   yes: { about: "changes ignore files and .npmrc without a question" },
 } as const;
 
-async function init({ from, port, yes }: Values<typeof OPTIONS>): Promise<void> {
+async function init({ from, port, service: wanted, yes }: Values<typeof OPTIONS>): Promise<void> {
   const folder = process.cwd();
   if (!isPackage) {
     throw new UsageError(
@@ -47,7 +41,7 @@ async function init({ from, port, yes }: Values<typeof OPTIONS>): Promise<void> 
         `make a package with npm pack, and install it there: npm install --save-dev PACKAGE`,
     );
   }
-  if (existsSync("Pulumi.yaml") && !isLabProject(readProjectFile(folder))) {
+  if (existsSync("Pulumi.yaml") && !runsPackageProgram(folder)) {
     const compose = findFileName(".");
     const app = compose ? `include: [../${compose}]` : "services: { web: { build: .. } }";
     const text = `name: ${basename(folder).toLowerCase()}\\n${app}\\n`;
@@ -59,6 +53,11 @@ async function init({ from, port, yes }: Values<typeof OPTIONS>): Promise<void> 
   if (existsSync("Pulumi.yaml")) {
     throw new UsageError(`${folder} has a Pulumi.yaml already; start it with: ${PROGRAM} start`);
   }
+  if (wanted !== undefined && (from !== undefined || !findFileName("."))) {
+    throw new UsageError(
+      `--service: got ${wanted}, expected this option only with a compose file, and without --from`,
+    );
+  }
   let sources: Sources = { folder: "." };
   if (from === undefined) {
     const name = basename(folder).replace(/[^\w.-]+/g, "-");
@@ -69,13 +68,7 @@ async function init({ from, port, yes }: Values<typeof OPTIONS>): Promise<void> 
     const model = file && readCompose(file).model;
     for (const [key, service] of Object.entries(model?.services ?? {}))
       service.allVolumes = await completeVolumes(service, imageOf(model!, key, service));
-    let site = model && describeSite(model);
-    const names = site?.candidates?.join(", ");
-    const answer = names && (await ask(`Which service do visitors open: ${names}? `));
-    if (answer) {
-      if (!model?.services[answer]) throw new UsageError(`got ${answer}, expected one of ${names}`);
-      site = describeSite(model, answer);
-    }
+    const site = model && (await chooseSite(model, wanted, yes));
     if (model) sources = { compose: { model } };
     const place = await findPlace(name, site?.settings);
     // The user's port wins.
@@ -197,6 +190,8 @@ export default command({
   about: "Creates the files for your own application in this folder.",
   details:
     "Finds compose.yaml or the Dockerfile, and chooses free names, ports and a subnet. Replaces no file.",
+  supports: "independent",
+  touches: ["files", "machine"],
   options: OPTIONS,
   run: init,
 });

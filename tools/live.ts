@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { describeAccess, describeThisComputer } from "./site/access";
 import { command, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { readWhole } from "./cli/readWhole";
 import { sendDuring, type Exchange } from "./live/load";
 import type { Picture } from "./live/recorder";
@@ -90,6 +91,8 @@ export async function serveLive(
 export default command({
   about: "Serves a page that shows the traffic, the nodes and each update.",
   details: "Ctrl-C ends it.",
+  supports: EVERY_KIND,
+  touches: [],
   options: {
     port: { value: "PORT", about: "the page's port; without it, a free one" },
     stack: STACK,

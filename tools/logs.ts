@@ -8,6 +8,7 @@ import { readTimedLines } from "../lib/engine/logs";
 import { isMap, type YAMLMap } from "yaml";
 import { suffixOf } from "../lib/settings/nodeName";
 import { command, STACK, UsageError, type Values } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import type { Lab, LabContainer } from "./site/inventory";
 import { findLab } from "./site/lab";
 import { chooseStack } from "./stack/stack";
@@ -259,6 +260,8 @@ async function showLogs(values: Values<typeof OPTIONS>): Promise<void> {
 export default command({
   about: "Shows the last log lines of all containers, ordered by time.",
   details: "Lines about health checks are left out.",
+  supports: EVERY_KIND,
+  touches: [],
   options: OPTIONS,
   run: showLogs,
 });

@@ -1,9 +1,17 @@
 import { command, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { askBalancer } from "./close";
 import { chooseStack } from "./stack/stack";
 
 export default command({
   about: "Opens a closed site again.",
+  supports: {
+    ...EVERY_KIND,
+    swarm: {
+      instead: "Its site cannot be closed. If visitors get errors, run: npx scaling-lab status",
+    },
+  },
+  touches: ["balancer"],
   options: { stack: STACK },
   async run({ stack }) {
     await askBalancer(chooseStack(stack), { do: "open" });

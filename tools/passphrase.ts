@@ -4,6 +4,7 @@ import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readProjectFile, readStackFile } from "../lib/settings/pulumiFiles";
 import { command } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { keepState, listLocks } from "./launcher/keepState";
 import { hasLogin, hasUserSetup } from "./launcher/userSetup";
 import { replaceFile } from "./stack/replaceFile";
@@ -89,6 +90,8 @@ export default command({
   details:
     "Creates the passphrase in .pulumi-state/passphrase, where `npx pulumi` reads it. Git ignores the file, so keep a " +
     "copy: without it, nobody can read the secrets.",
+  supports: EVERY_KIND,
+  touches: ["settings", "state", "files"],
   options: {},
   run: createPassphrase,
 });

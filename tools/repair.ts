@@ -1,8 +1,9 @@
 import { hostname } from "node:os";
 import { command, confirm, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { askPulumi, runPulumi } from "./stack/runPulumi";
 import { chooseStack } from "./stack/stack";
-import { readState } from "./stack/state";
+import { readState, requireOwnPending } from "./stack/state";
 
 /** How Pulumi's file backend names the process that has locked a stack. */
 const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
@@ -44,6 +45,7 @@ async function allowUnlocking(error: Error, stack: string, isForced: boolean): P
 }
 
 async function refresh(stack: string): Promise<void> {
+  await requireOwnPending(stack);
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
   const output = await askPulumi(["refresh", ...options, "--stack", stack]);
   const isSame = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
@@ -63,6 +65,8 @@ export default command({
   details:
     "The site continues to serve. Unlocks the stack, and updates the state to what the engine has. The next update takes over " +
     "or replaces what the interrupted one has created.",
+  supports: EVERY_KIND,
+  touches: ["state"],
   options: {
     yes: { about: "unlocks the stack without a question, also if another update may still run" },
     stack: STACK,

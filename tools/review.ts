@@ -2,12 +2,20 @@ import { writeFileSync } from "node:fs";
 import { describeReview } from "./review/markdown";
 import { previewOnBase } from "./review/preview";
 import { command, UsageError } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 
 export default command({
   about: "Describes in Markdown what a commit changes in a deployed site.",
   details:
-    "Previews the head as if commit BASE were deployed. Nothing is created. " +
+    "Previews the head as if commit BASE were deployed. It runs the program of both commits, but no resource is created. " +
     "Exit codes: 0 no changes, 1 changes, 2 error.",
+  supports: {
+    ...EVERY_KIND,
+    program: {
+      instead: "To see what a commit changes, check it out, then run: npx pulumi preview --diff",
+    },
+  },
+  touches: ["files"],
   operands: "BASE",
   options: {
     head: { value: "REF", about: "commit to preview; by default the files of this checkout" },

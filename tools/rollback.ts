@@ -5,6 +5,7 @@ import type { Recorded } from "../lib/plan/recorded";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { imagesOf, listChanged, type Images, type Version } from "../lib/settings/version";
 import { ask, command, confirm, STACK } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { toShortId } from "./site/inventory";
 import { runPulumi } from "./stack/runPulumi";
 import { chooseStack } from "./stack/stack";
@@ -82,10 +83,6 @@ async function previewWith(settings: string, options: string[]): Promise<void> {
 
 async function rollBack(stack: string, isAgreed: boolean): Promise<number> {
   const state = await readState(stack);
-  if (state.site) {
-    const way = "set the earlier image there, then run: npx pulumi up";
-    throw new Error(`the program names the version of ${state.site}; to return, ${way}`);
-  }
   const pinned = readConfig(stack, "rollback") as string | undefined;
   const versions = listVersions(state, pinned ? (JSON.parse(pinned) as Version) : undefined);
   if (versions.length === 0) {
@@ -120,6 +117,11 @@ export default command({
     "Lets you choose in a terminal; with --yes, it is the previous one. First shows a preview and asks. Environment " +
     "variables and secrets stay as they are configured now. The site keeps this version until you run: " +
     "npx pulumi config rm rollback && npx pulumi up",
+  supports: {
+    ...EVERY_KIND,
+    program: { instead: "Set the earlier image in the program, then run: npx pulumi up" },
+  },
+  touches: ["site", "settings", "state"],
   options: { yes: { about: "does not ask" }, stack: STACK },
   run: ({ yes, stack }) => rollBack(chooseStack(stack), yes),
 });

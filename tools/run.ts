@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { command, STACK, UsageError } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { readCluster } from "../lib/checks/readCluster";
 import { findLab, requireBalancer } from "./site/lab";
 import { chooseStack } from "./stack/stack";
@@ -47,6 +48,8 @@ export default command({
   details:
     "It has the version, the variables, the files and the networks of the node, also after a rollback. An update that replaces " +
     "the node ends the command. The exit code is that of the command.",
+  supports: EVERY_KIND,
+  touches: ["nodes"],
   operands: "COMMAND…",
   endsWithCommand: true,
   options: {

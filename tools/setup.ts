@@ -33,6 +33,8 @@ export default command({
   about: "Installs what is missing, and deploys nothing.",
   details:
     "That is a Docker engine with its plugins, the base image, the Pulumi CLI and its Docker provider.",
+  supports: "independent",
+  touches: ["machine"],
   options: {},
   run: () => setUp(),
 });

@@ -1,22 +1,19 @@
-import { existsSync } from "node:fs";
-import { join } from "node:path";
 import { styleText } from "node:util";
 import { Interruption } from "../lib/engine/runAside";
 import { findServer } from "../lib/engine/server";
 import { describeClosed } from "../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../lib/settings/labConfig";
-import { readProjectFile } from "../lib/settings/pulumiFiles";
 import { describeAccess, describeThisComputer } from "./site/access";
 import type { LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
 import { repair } from "./repair";
 import { readPulumi, runPulumi } from "./stack/runPulumi";
 import { setUp } from "./setup";
-import { isLabProject } from "./init/files";
 import { suffixOf } from "../lib/settings/nodeName";
 import { ROLLOUT_STOPPED } from "../rollout/run";
-import { FIRST_STACK, isPackage, project } from "./setup/places";
+import { FIRST_STACK } from "./setup/places";
 import { command, PROGRAM, STACK, type Values } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { update } from "./stack/update";
 import { chooseFrom, createStack, listStacks } from "./stack/stack";
 import { readConfig } from "./stack/stackConfig";
@@ -60,10 +57,6 @@ const OPTIONS = {
 } as const;
 
 async function start({ stack: asked, verbose }: Values<typeof OPTIONS>): Promise<void> {
-  const file = join(project, "Pulumi.yaml");
-  if (isPackage && existsSync(file) && !isLabProject(readProjectFile(project))) {
-    throw new Error(`${file} belongs to another program; first run: ${PROGRAM} init`);
-  }
   await setUp(asked ?? FIRST_STACK);
   const stacks = listStacks();
   const stack = chooseFrom(stacks, asked, true);
@@ -103,6 +96,13 @@ const explain = (stack: string) => async (error: Error) => {
 export default command({
   about: "Installs what is missing, deploys the site and shows its address.",
   details: "Repairs an interrupted update first.",
+  supports: {
+    ...EVERY_KIND,
+    program: {
+      instead: `To deploy the program, run: npx pulumi up\nFor a separate site beside it, run: ${PROGRAM} init`,
+    },
+  },
+  touches: ["site", "state", "machine"],
   options: OPTIONS,
   run: start,
 });

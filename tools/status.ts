@@ -2,6 +2,7 @@ import { styleText } from "node:util";
 import { describeClosed } from "../lib/haproxy/protocol/control";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { command, STACK, UsageError } from "./cli/command";
+import { EVERY_KIND } from "./cli/scope";
 import { NO_GOSSIP, type LabModel, type LabNode } from "./site/siteModel";
 import { followLab, readModel } from "./site/observe";
 import { chooseStack } from "./stack/stack";
@@ -75,6 +76,8 @@ export default command({
   about: "Shows the nodes, and each problem with the command that helps.",
   details:
     "Exit codes: 0 all nodes serve, 1 there are problems or nodes that still start, 3 the site could not be read.",
+  supports: EVERY_KIND,
+  touches: [],
   options: {
     details: { about: "what each part of the site says about each node" },
     watch: { about: "show changes until Ctrl-C" },

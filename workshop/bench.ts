@@ -130,6 +130,8 @@ export default command({
   about: "Compares durations with those of Docker Compose and of an empty Pulumi program.",
   details:
     "All are measured in one run, because durations depend on the machine. Takes about 10 minutes, and prints a table.",
+  supports: "independent",
+  touches: ["temporary", "machine"],
   options: {},
   async run() {
     // There are not enough free ports for all nodes.

@@ -103,6 +103,8 @@ export function toHtml(attempt: Attempt, i: number): string {
 export default command({
   about: "Sends the traffic of sales to your rule of the autoscaler, and shows its bill.",
   details: "The rule is in workshop/rule.ts. report/blackfriday.html compares your attempts.",
+  supports: "independent",
+  touches: ["temporary", "files", "machine"],
   options: {
     seconds: { value: "SECONDS", about: "duration of the traffic, from 60; default 180" },
     seed: { value: "TEXT", about: "another text means other traffic; default 1" },

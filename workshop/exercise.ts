@@ -8,6 +8,10 @@ import { EXERCISES } from "./exercises/checks";
 import { readExercise, readProgress, saveProgress, type Progress } from "./exercises/progress";
 import { NotYet, RunningSite } from "./exercises/site";
 
+const NEEDS_LAB = {
+  instead: "The exercises need the lab of the course. Name its stack with: --stack NAME",
+};
+
 const ALL = [...EXERCISES.keys()];
 const isRepair = (number: number) => readExercise(number).questions.length === 0;
 
@@ -74,6 +78,8 @@ export default command({
   details:
     "The exercises are in docs/lab.md. In a terminal, the check of one exercise also asks what you predict, and explains the " +
     "solution. Exit codes: 0 solved, 1 not yet, 3 the site could not be read.",
+  supports: { lab: true, compose: NEEDS_LAB, program: NEEDS_LAB, swarm: NEEDS_LAB },
+  touches: ["site", "state", "files"],
   operands: "[TASK]",
   options: {
     hint: { about: "shows the hints of an exercise, one after the other" },

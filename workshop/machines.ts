@@ -84,6 +84,12 @@ To work on the Swarm:
 
 async function kill(number: number): Promise<void> {
   const name = nameMachine(number);
+  // Any other container can have this name while there is no such machine.
+  if (!(await listMachines()).some((machine) => machine.name === name)) {
+    throw new UsageError(
+      `kill: got ${number}, expected one of the machines that this command lists: npx scaling-lab machines`,
+    );
+  }
   await connectDocker().getContainer(name).kill();
   say(`Killed ${name}. The Swarm reports this within half a minute: npx scaling-lab machines`);
 }
@@ -130,6 +136,8 @@ export default command({
   details:
     "N or up makes what is missing and starts what is stopped. kill ends machine N at once, as if it lost its power. " +
     `start brings it back. down takes all away. There can be ${MOST_MACHINES} machines.`,
+  supports: "independent",
+  touches: ["temporary", "machine"],
   operands: "[N | up | kill N | start N | down | list]",
   options: {},
   async run(_, words) {

@@ -3,11 +3,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { browserStep, openBrowser } from "./browser";
 import { sendDuring } from "../tools/live/load";
 import { command, STACK } from "../tools/cli/command";
+import { EVERY_KIND } from "../tools/cli/scope";
 import { serveLive } from "../tools/live";
-import { readPulumi } from "../tools/stack/runPulumi";
 import { program } from "../tools/setup/places";
 import { complete } from "../tools/setup/step";
 import { chooseStack } from "../tools/stack/stack";
+import { readAddresses } from "../tools/stack/state";
 
 const FOLDER = join(program, "docs", "images");
 const VIEWPORT = { width: 1280, height: 760 };
@@ -16,7 +17,7 @@ const SECONDS = 600;
 
 async function makePictures(stack: string): Promise<void> {
   await complete(browserStep);
-  const { url } = readPulumi("stack", "output", "--stack", stack) as { url: string };
+  const { url } = await readAddresses(stack);
   const end = new AbortController();
   let serving: Promise<void> | undefined;
   const live = new Promise<string>((resolve, reject) => {
@@ -45,6 +46,8 @@ export default command({
   about: "Makes the pictures of the live page in docs/images.",
   details:
     "Sends requests to the running site for ten minutes. An update in this time appears in the pictures.",
+  supports: EVERY_KIND,
+  touches: ["files", "machine"],
   options: { stack: STACK },
   run: ({ stack }) => makePictures(chooseStack(stack)),
 });

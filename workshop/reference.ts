@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import type { Setting } from "../lib/settings/settingKinds";
 import { SETTINGS } from "../lib/settings/settings";
 import { COMMANDS, loadCommand } from "../tools/cli/commands";
+import { ALL_KINDS, KINDS, listUnsupported, TARGETS, type Scope } from "../tools/cli/scope";
 
 const settings: [key: string, Setting<unknown>][] = Object.entries(SETTINGS);
 
@@ -49,7 +50,12 @@ export function writeTables(text: string): string {
     ]);
   const keys = [tableOf(false), "Only for a Swarm:", tableOf(true)].join("\n\n");
   const withKeys = replacePart(text, "lib/settings/settings.ts", keys);
-  const commands = [describeCommands(false), "Only in a clone:", describeCommands(true)];
+  const commands = [
+    describeCommands(false),
+    "Only in a clone:",
+    describeCommands(true),
+    formatLegend(),
+  ];
   return replacePart(withKeys, "the files of the commands", commands.join("\n\n"));
 }
 
@@ -57,8 +63,31 @@ export function writeTables(text: string): string {
 function describeCommands(ofClone: boolean): string {
   const chosen = Object.entries(COMMANDS)
     .filter(([, file]) => /\/workshop\/\w+\.ts$/.test(file) === ofClone)
-    .map(([name]) => [`\`${name}\``, loadCommand(name).about]);
-  return toTable([["Command", "Effect"], ...chosen]);
+    .map(([name]) => [
+      `\`${name}\``,
+      loadCommand(name).about,
+      ...formatScopeCells(loadCommand(name)),
+    ]);
+  return toTable([["Command", "Effect", "Supports", "May change"], ...chosen]);
+}
+
+function formatScopeCells(scope: Scope): string[] {
+  const unsupported = listUnsupported(scope);
+  const supported = ALL_KINDS.filter((kind) => !unsupported.includes(kind));
+  const kinds = unsupported.length === 0 ? "all" : supported.join(", ");
+  return [
+    scope.supports === "independent" ? "needs no site" : kinds,
+    scope.touches.join(", ") || "nothing",
+  ];
+}
+
+/** Explains the words in the columns of {@link formatScopeCells}. */
+function formatLegend(): string {
+  const list = (words: Record<string, string>) =>
+    Object.entries(words)
+      .map(([word, meaning]) => `\`${word}\` (${meaning})`)
+      .join(", ");
+  return `Kinds of project: ${list(KINDS)}.\n\nWhat a command may change: ${list(TARGETS)}.`;
 }
 
 /** A long address would make the column too wide, so its description says what it is. */

@@ -40,20 +40,27 @@ export async function withSite<T>(
   settings: Settings,
   work: (site: TemporarySite, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
+  // A state of its own, so that a new clone still creates its first stack by itself.
+  const folder = join(project, STATE, stack);
+  if (existsSync(settingsOf(stack)) && !existsSync(folder)) {
+    throw new Error(
+      `this command needs the stack name ${stack} for a temporary site, but ${settingsOf(stack)} exists. ` +
+        `Rename that stack with: npx pulumi stack rename NAME --stack ${stack}`,
+    );
+  }
   await setUp();
   const interruption = new AbortController();
   const { signal } = interruption;
   const stop = () => interruption.abort(new Error("Interrupted. The lab was removed."));
   for (const name of INTERRUPTIONS) process.on(name, stop);
-  // A state of its own, so that a new clone still creates its first stack by itself.
-  const folder = join(project, STATE, stack);
   const own = { PULUMI_BACKEND_URL: pathToFileURL(folder).href, PULUMI_CONFIG_PASSPHRASE: "" };
   Object.assign(process.env, own);
   const remove = async () => {
     const isThere = (readPulumi("stack", "ls") as object[]).length > 0;
     // If it is interrupted, the same command begins with it.
     if (isThere) await clean(stack, "", [PROGRAM, ...process.argv.slice(2)].join(" "));
-    for (const path of [folder, settingsOf(stack)]) rmSync(path, { recursive: true, force: true });
+    // The folder goes last, because it shows that the settings are those of a temporary site.
+    for (const path of [settingsOf(stack), folder]) rmSync(path, { recursive: true, force: true });
   };
   // An earlier command was killed.
   if (existsSync(folder)) await remove();

@@ -1,30 +1,11 @@
-/** Finds the data of a site, and what would stay behind. */
+/** Finds data that would stay behind. */
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
 import { list } from "../../lib/checks/messages";
 import { isScratch } from "../../lib/compose/sharedData";
-import { findBoth, listData, listUnnamed, nameVolume } from "../../lib/compose/unnamed";
+import { listData } from "../../lib/compose/unnamed";
 import { connectDocker } from "../../lib/engine/connect";
-import type { Backend } from "../../lib/plan/topology";
-
-/** Finds the volumes of a service that have no name. Its first node takes over those of the user's container. */
-export async function findVolumes(
-  { app: { compose }, nodes: [{ containerName, name }], service: route }: Backend,
-  { recorded }: Pick<Host, "recorded">,
-): Promise<Record<string, string>> {
-  if (!compose) return {};
-  const { web, others = [] } = recorded.services ?? {};
-  const { model, service } = compose;
-  const hasRun = route ? others.includes(route) : web === service;
-  const [node, own] = await findBoth(model.name, service, name);
-  // The node of the site can have run another service.
-  if (node && (hasRun || route || !web)) return listUnnamed(node);
-  // If a person has removed the node, its volumes are newer than the user's container.
-  const newer = hasRun ? await listData(model.name) : [];
-  const isOld = (path: string) => newer.includes(nameVolume(model.name, containerName, path));
-  return Object.fromEntries(Object.entries(listUnnamed(own)).filter(([path]) => !isOld(path)));
-}
 
 /** Refuses a project whose folder got another name, because Docker Compose would give it new volumes. */
 export async function checkName({ config, topology }: DeclaredLab, { recorded }: Host) {

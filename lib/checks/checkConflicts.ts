@@ -1,7 +1,9 @@
 import { refusal } from "../settings/labConfig";
+import { parsePublishAddress } from "../settings/publishAddress";
 import { overlaps } from "../settings/subnet";
 import { containersOf } from "../plan/topology";
 import type { Check } from "./host";
+import { checkIpv6 } from "./ipv6";
 import { attribute, FREE_PREFIX, refuseHeld } from "./messages";
 
 /** Finds what has a subnet, a name or an address that the site needs. */
@@ -29,7 +31,8 @@ export const checkConflicts: Check = ({ config, topology }, { containers, networ
     ...refuseHeld(config, "subnet", "a subnet that no other Docker network overlaps", overlapping),
     ...refuseHeld(config, "namePrefix", FREE_PREFIX, namesakes),
     ...(["publishAddress", "adminAddress"] as const)
-      .filter((key) => missing.includes(config[key]))
+      .filter((key) => missing.includes(parsePublishAddress(config[key]).ipv4 ?? ""))
       .map((key) => refusal(config, key, "an IPv4 address of this host, or 0.0.0.0 for all")),
+    ...checkIpv6(config, refused),
   ];
 };

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import type Docker from "dockerode";
 import { connectDocker } from "../engine/connect";
+import { ALL_IPV4, ALL_IPV6 } from "../settings/publishAddress";
 import { overlaps } from "../settings/subnet";
 import { inspectMachine } from "./machine";
 
@@ -40,8 +41,9 @@ export function placeOf(name: string): number {
 
 /** Whether no program and no container on the engine's machine uses one of the ports. */
 export async function isFree(ports: number[]): Promise<boolean> {
-  const { refused } = await inspectMachine(ports.map((port) => ({ ip: "0.0.0.0", port })));
-  if (Object.keys(refused).length > 0) return false;
+  const wanted = [ALL_IPV4, ALL_IPV6].flatMap((ip) => ports.map((port) => ({ ip, port })));
+  const { refused } = await inspectMachine(wanted);
+  if (Object.values(refused).includes("EADDRINUSE")) return false;
   // An engine in a virtual machine has its listeners elsewhere. Before the set-up, there may be no engine.
   const containers = await connectDocker()
     .listContainers()

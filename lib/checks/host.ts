@@ -6,6 +6,7 @@ import type { System } from "../engine/system";
 import type { ContainerPlan } from "../engine/containerPlan";
 import type { DeclaredLab, Topology } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
+import { ALL_IPV4, ALL_IPV6, formatHostPort } from "../settings/publishAddress";
 import type { Recorded } from "../plan/recorded";
 
 export type { DeclaredLab };
@@ -83,18 +84,21 @@ export interface HostPort {
 /** Looks for one kind of conflict. @returns a text for each problem */
 export type Check = (lab: DeclaredLab, host: Host) => string[];
 
-const EVERY_ADDRESS = "0.0.0.0";
-
 /** Whether two programs cannot listen on these ports at the same time. */
 export function collides(a: HostPort, b: HostPort): boolean {
   const addresses = [a.ip, b.ip];
-  const isOnAll = addresses.includes(EVERY_ADDRESS) && addresses.every((ip) => isIPv4(ip));
+  // Docker opens a socket for each family.
+  const isOnAll =
+    isIPv4(a.ip) === isIPv4(b.ip) && addresses.some((ip) => ip === ALL_IPV4 || ip === ALL_IPV6);
   return a.port === b.port && (a.ip === b.ip || isOnAll);
 }
 
+/** The code in `refused` of an IPv4 port that a program has on `::`. Such a socket usually has both families, but Docker's do not. */
+export const IN_USE_ON_IPV6 = "EADDRINUSE6";
+
 /** The key of a port in `refused` of {@link Host}. */
 export function keyOf({ ip, port }: HostPort): string {
-  return `${ip}:${port}`;
+  return formatHostPort(ip, port);
 }
 
 /** Names of containers on the engine, by their names in the lab. */
@@ -122,6 +126,8 @@ export interface BackendFindings {
   spares: SparePlan;
   /** See NodeModel. */
   volumes?: Record<string, string>;
+  /** The paths at which several nodes of a compose file may share a `VOLUME` of their image; undefined for other nodes. */
+  shareable?: string[] | "all";
 }
 
 /** What an engine has of a service before its first update. */
@@ -137,6 +143,8 @@ export interface Findings {
   leavesEntrance?: boolean;
   /** As in `engine` of {@link Host}. */
   isOpenToLocalNetwork?: boolean;
+  /** Whether the kernel of the engine's machine has no IPv6; see ipv6.ts. */
+  lacksIpv6?: boolean;
   /** What it has of each backend, in the order of `backendsOf`. */
   backends: BackendFindings[];
   /** Containers that the update has to bring back: they do not run, or their node does not serve. */
@@ -151,6 +159,8 @@ export interface Findings {
   stopped: string[];
   /** Names of its services for which the engine has a newer image; undefined on a Swarm. */
   outdated?: string[];
+  /** The records of anonymous volumes that are missing or outdated; see compose/volumeRecord.ts. */
+  volumeRecords?: Record<string, Record<string, string>>;
 }
 
 /** What an orchestrator finds if there is nothing. */

@@ -8,8 +8,9 @@ import { runAside } from "../engine/runAside";
 import { findServer } from "../engine/server";
 import { findSystem } from "../engine/system";
 import { isLoopback } from "../engine/address";
+import { ALL_IPV4, ALL_IPV6, parsePublishAddress } from "../settings/publishAddress";
 import { isInNetwork } from "../settings/subnet";
-import { collides, keyOf, type Host, type HostPort } from "./host";
+import { collides, IN_USE_ON_IPV6, keyOf, type Host, type HostPort } from "./host";
 import { parseRoutes } from "./routes";
 import { findListeners } from "./tryPorts";
 
@@ -21,12 +22,15 @@ const TABLES = [
   "/proc/net/fib_trie",
   "/proc/sys/net/ipv4/neigh/default/gc_thresh3",
   "/proc/sys/net/ipv4/ip_nonlocal_bind",
-  ...["/proc/net/tcp", "/proc/net/tcp6"],
+  "/proc/net/tcp",
+  "/proc/net/tcp6",
+  "/proc/net/if_inet6",
+  "/proc/sys/net/ipv6/ip_nonlocal_bind",
 ];
 
 /** Prints the paths that do not exist, and what the kernel says. */
 const SCRIPT = `
-my @tables = map { local (@ARGV, $/) = $_; -e ? <> : "" } qw(${TABLES.join(" ")});
+my @tables = map { local (@ARGV, $/) = $_; -e ? join("", <>) : "" } qw(${TABLES.join(" ")});
 chroot "/machine";
 print join "\\0", join("\\n", grep { !-e } @ARGV), @tables;`;
 
@@ -55,21 +59,30 @@ export function readKernel(ports: HostPort[] = []): Machine {
 
 /** @param answer output of {@link SCRIPT} */
 export function parseAnswer(answer: string, ports: HostPort[]): Machine {
-  const [missing, table, addresses, neighbours, anywhere, ...sockets] = answer.split("\0");
+  const [missing, table, addresses, neighbours, anywhere, tcp, ...ipv6Tables] = answer.split("\0");
+  const [tcp6 = "", addresses6 = "", anywhere6] = ipv6Tables;
   const routes = parseRoutes(table);
   const local = [...addresses.matchAll(/\|-- (\S+)\n +\/32 host LOCAL/g)];
   const own = [...new Set(local.map(([, address]) => address))];
-  // A program that listens on all IPv6 addresses usually has those of IPv4 too.
-  const toIPv4 = (ip: string) => (ip === "::" ? "0.0.0.0" : ip);
-  const listeners = parseListeners(sockets.join("\n"));
-  const isThere = (ip: string) =>
-    ip === "0.0.0.0" || isLoopback(ip) || !isIPv4(ip) || own.includes(ip) || own.length === 0;
-  const refuse = ({ ip: address, port }: HostPort) => {
-    const ip = toIPv4(address);
-    const isUsed = listeners.some((it) =>
-      collides({ ip: toIPv4(it.address), port: it.port }, { ip, port }),
-    );
-    return isUsed ? "EADDRINUSE" : isThere(ip) || Number(anywhere) ? "" : "EADDRNOTAVAIL";
+  const own6 = parseIpv6Addresses(addresses6);
+  const listeners = parseListeners(`${tcp}\n${tcp6}`);
+  const isUsed = (wanted: HostPort) =>
+    listeners.some(({ address, port }) => collides({ ip: address, port }, wanted));
+  const canBind = (ip: string) =>
+    isIPv4(ip)
+      ? ip === ALL_IPV4 ||
+        isLoopback(ip) ||
+        own.includes(ip) ||
+        own.length === 0 ||
+        Number(anywhere)
+      : ip === ALL_IPV6 || own6.includes(ip) || Number(anywhere6);
+  const refuse = ({ ip, port }: HostPort) => {
+    if (isUsed({ ip, port })) return "EADDRINUSE";
+    // Without the kernel's tables, nothing is known.
+    if (!isIPv4(ip) && tcp6 === "") return tcp === "" ? "" : "EAFNOSUPPORT";
+    if (!canBind(ip)) return "EADDRNOTAVAIL";
+    const isOnAll = listeners.some((it) => it.address === ALL_IPV6 && it.port === port);
+    return isOnAll ? IN_USE_ON_IPV6 : "";
   };
   return {
     refused: Object.fromEntries(
@@ -86,3 +99,9 @@ export function parseAnswer(answer: string, ports: HostPort[]): Machine {
     neighbours: Number(neighbours) || undefined,
   };
 }
+
+/** @param table content of /proc/net/if_inet6, whose lines begin with an address without colons */
+const parseIpv6Addresses = (table: string): string[] =>
+  (table.match(/^[0-9a-f]{32}/gm) ?? []).flatMap(
+    (hex) => parsePublishAddress(hex.match(/.{4}/g)!.join(":")).ipv6 ?? [],
+  );

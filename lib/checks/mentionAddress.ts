@@ -1,5 +1,7 @@
 import { DEFAULTS } from "../settings/labConfig";
 import { isLoopback } from "../engine/address";
+import { listVisitorPorts } from "../haproxy/ipv6";
+import { ALL_ADDRESSES } from "../settings/publishAddress";
 import type { Check } from "./host";
 
 /**
@@ -12,14 +14,15 @@ export const mentionAddress: Check = ({ config, topology }, { containers, engine
   const { containerName, ports } = topology.balancer;
   const before = containers.find(({ name, own }) => own && name === containerName)?.ports ?? [];
   const isThere = before.some(({ ip, port }) => port === httpsPort && isLoopback(ip));
+  const isClosed = listVisitorPorts(ports, "http").every(({ ip }) => isLoopback(ip));
   const isMoving =
     httpPort !== DEFAULTS.httpPort && before.some(({ port }) => port === DEFAULTS.httpPort);
   const warnings: [applies: boolean, text: string][] = [
     [
-      isLoopback(ports[0].ip) && (server !== undefined || (domain !== "" && !isThere)),
+      isClosed && (server !== undefined || (domain !== "" && !isThere)),
       `publishAddress: ${server ? `only ${server.host} itself` : "after this update, only this machine"} can open ` +
         `the site at ${publishAddress}; to open it to everybody: ` +
-        `npx pulumi config set publishAddress 0.0.0.0 --stack ${stack}`,
+        `npx pulumi config set publishAddress ${ALL_ADDRESSES} --stack ${stack}`,
     ],
     [
       domain !== "" && isMoving,

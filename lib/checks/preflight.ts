@@ -3,6 +3,7 @@ import { isPretended } from "../engine/pretend";
 import { listWarnings } from "../settings/readConfig";
 import { refuseIfAny } from "../settings/refuseIfAny";
 import { nameArguments } from "../settings/siteArguments";
+import { checkAccess, checkClosed } from "./checkAccess";
 import { checkConflicts } from "./checkConflicts";
 import { checkDockerProvider } from "./checkDockerProvider";
 import { checkEngine } from "./checkEngine";
@@ -13,6 +14,7 @@ import { planImageGenerations } from "./generations";
 import { NOTHING, type Check, type DeclaredLab, type Findings, type Program } from "./host";
 import type { Recorded } from "../plan/recorded";
 import { inspectHost } from "./inspectHost";
+import { lacksIpv6, mentionIpv6 } from "./ipv6";
 import { isMocked } from "./isMocked";
 import { checkNeighbours } from "./neighbours";
 import { checkRoutes, listHiddenRoutes } from "./routes";
@@ -39,6 +41,10 @@ export async function preflight(
   const warnings = listWarnings(lab.config);
   let findings = NOTHING;
   try {
+    const { proxy } = lab.topology.balancer;
+    const access = checkAccess(lab.config, proxy);
+    problems.push(...access.problems);
+    warnings.push(...access.warnings);
     const files = program.readFiles?.(lab);
     problems.push(...(files?.problems ?? []));
     warnings.push(...(files?.warnings ?? []));
@@ -56,14 +62,21 @@ export async function preflight(
         planImageGenerations(lab.topology, recorded),
       ]);
       const generations = { ...found.generations, ...images };
-      findings = { ...found, generations, isOpenToLocalNetwork: host.engine.isOpenToLocalNetwork };
+      const { isOpenToLocalNetwork } = host.engine;
+      findings = {
+        ...found,
+        generations,
+        isOpenToLocalNetwork,
+        lacksIpv6: lacksIpv6(host.refused),
+      };
       warnings.push(...(findings.warnings ?? []));
       warnings.push(...listHiddenRoutes(lab.config.subnet, host));
-      warnings.push(...mentionAddress(lab, host));
+      warnings.push(...mentionAddress(lab, host), ...mentionIpv6(lab, host));
       warnings.push(...(await listLostImages(recorded)));
       const advice = "To remove the build cache, which all projects share: docker builder prune";
       const disk = (await host.cluster)?.disk;
       if (disk) warnings.push(`${disk} ${advice}`);
+      if ((await host.cluster)?.closedSince) problems.push(...checkClosed(proxy, recorded));
       problems.push(...findProblems(lab, host), ...findings.problems);
       problems.push(...faults, ...(await providerProblems));
     }

@@ -1,11 +1,12 @@
 /** Finds ports that cannot be published by trying them, where no table of a Linux kernel tells. */
 import { once } from "node:events";
-import { connect, isIPv4 } from "node:net";
+import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
 import { isLoopback } from "../engine/address";
 import { withSharedLogin } from "../engine/dockerCli";
 import { BASE_IMAGE } from "../engine/image";
 import { runAside } from "../engine/runAside";
+import { chooseHost } from "../settings/publishAddress";
 import { keyOf, type Host, type HostPort } from "./host";
 
 type Refused = Host["refused"];
@@ -20,7 +21,7 @@ const ACCEPTS_WITHIN_MS = 1_000;
 export async function findListeners(ports: HostPort[]): Promise<Refused> {
   const own = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
   const accepts = async ({ ip, port }: HostPort) => {
-    const host = ip === "0.0.0.0" ? "127.0.0.1" : ip;
+    const host = chooseHost(ip);
     if (!isLoopback(host) && !own.some(({ address }) => address === host)) return false;
     const socket = connect(port, host);
     try {
@@ -43,6 +44,7 @@ const REASONS: [text: RegExp, code: string | undefined][] = [
   [/port is already allocated/, undefined],
   [/address already in use|Only one usage of each socket address/, "EADDRINUSE"],
   [/assign requested address|address is not valid in its context/, "EADDRNOTAVAIL"],
+  [/address family not supported/i, "EAFNOSUPPORT"],
   // Docker Desktop begins all its refusals with the last words.
   [/permission denied|ports are not available/i, "EACCES"],
 ];
@@ -53,8 +55,7 @@ const REASONS: [text: RegExp, code: string | undefined][] = [
  *
  * @throws if the container fails for another reason
  */
-export async function tryToPublish(wanted: HostPort[]): Promise<Refused> {
-  const ports = wanted.filter(({ ip }) => isIPv4(ip));
+export async function tryToPublish(ports: HostPort[]): Promise<Refused> {
   if (ports.length === 0) return {};
   const options = ports.map((port) => `--publish=${keyOf(port)}:${port.port}`);
   try {
@@ -64,7 +65,7 @@ export async function tryToPublish(wanted: HostPort[]): Promise<Refused> {
     return {};
   } catch (error) {
     const { message } = error as Error;
-    const named: string[] = message.match(/\d+(\.\d+){3}:\d+/g) ?? [];
+    const named: string[] = message.match(/(\d+(\.\d+){3}|\[[\da-f:]+\]):\d+/g) ?? [];
     const failed = ports.map(keyOf).find((key) => named.includes(key));
     const reason = REASONS.find(([text]) => text.test(message));
     if (failed === undefined || reason === undefined) throw error;

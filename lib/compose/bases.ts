@@ -7,11 +7,20 @@ import { imageOf, mapValues, type Build, type ComposeModel } from "./model";
 /** How BuildKit names an image as an additional context. */
 const IMAGE = "docker-image://";
 
+/** The Dockerfile of a build; empty if it is missing. */
+export function readDockerfileOf({
+  context,
+  dockerfile = "Dockerfile",
+  dockerfile_inline,
+}: Build): string {
+  const path = resolve(context, dockerfile);
+  return dockerfile_inline ?? (existsSync(path) ? readFileSync(path, "utf8") : "");
+}
+
 /** The names of the images from which a build starts or copies. */
 export function listBasesOf(build: Build): string[] {
-  const { additional_contexts: contexts = {}, args, context, dockerfile = "Dockerfile" } = build;
-  const path = resolve(context, dockerfile);
-  const text = build.dockerfile_inline ?? (existsSync(path) ? readFileSync(path, "utf8") : "");
+  const { additional_contexts: contexts = {}, args } = build;
+  const text = readDockerfileOf(build);
   const named = Object.values(contexts).filter((source) => source.startsWith(IMAGE));
   return [
     // An additional context wins over an image with its name.

@@ -128,6 +128,10 @@ export const listOthers = (model: ComposeModel): object => {
   return Object.fromEntries(parts);
 };
 
+/** Names of the volumes that a project uses, but does not own. */
+export const listExternal = ({ volumes = {} }: Pick<ComposeModel, "volumes">): string[] =>
+  Object.values(volumes).flatMap(({ external, name }) => (external ? [name] : []));
+
 /** The services that a service needs, directly or through others. */
 export function listNeeded({ services }: Pick<ComposeModel, "services">, name: string): string[] {
   const found = new Set<string>();

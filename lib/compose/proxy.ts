@@ -5,7 +5,16 @@ import { decodeText } from "../text/decodeText";
 import { listNeeded, omit, type Build, type ComposeModel, type Service } from "./model";
 import { listNames } from "./nodeModel";
 import { isStray } from "../engine/strayFiles";
-import { ADDRESS, CONFIGURATION, GROUP, HARMLESS, INSTRUCTION, PATH, RULES } from "./proxyRules";
+import {
+  ADDRESS,
+  CONFIGURATION,
+  GROUP,
+  HARMLESS,
+  INSTRUCTION,
+  NGINX_FILES,
+  PATH,
+  RULES,
+} from "./proxyRules";
 import { baseOf, findPublished, findWebPort, isFront, isLabelled } from "./webService";
 
 export interface Proxy {
@@ -16,13 +25,13 @@ export interface Proxy {
 }
 
 /** A statement, an instruction, a flag, a label or a mounted path. */
-interface Line {
+export interface Line {
   place: string;
   text: string;
 }
 
 /** A file of the proxy's container. */
-interface File extends Line {
+export interface File extends Line {
   path: string;
 }
 
@@ -61,7 +70,7 @@ export function readProxy(model: ComposeModel, name: string): Proxy | undefined 
   const match = ({ text }: Line) => rules.known.map((it) => it.exec(text)).find((it) => it);
   const isRead = ({ path }: File) => rules.files.test(path);
   const files = listFiles(model, name).filter(isRead);
-  const hasPage = image.includes("nginx") && showsPage(model, name, steps, files);
+  const hasPage = image.includes("nginx") && showsImagePage(model, name);
   const lines = [
     ...listTraits(model, name),
     ...(image.endsWith("traefik") ? listLabels(model, name) : []),
@@ -141,7 +150,7 @@ function listTraits(model: ComposeModel, name: string): Line[] {
 }
 
 /** What the labels tell Traefik. */
-const listLabels = ({ services }: ComposeModel, name: string): Line[] =>
+export const listLabels = ({ services }: ComposeModel, name: string): Line[] =>
   Object.entries(services).flatMap(([key, service]) => {
     const labels = Object.entries(service.labels ?? {}).map(([it, value]) => `${it}=${value}`);
     const port =
@@ -167,7 +176,7 @@ const listCopied = (service: Service): File[] =>
       : [];
   });
 
-function listFiles(model: ComposeModel, name: string): File[] {
+export function listFiles(model: ComposeModel, name: string): File[] {
   const { configs = [], volumes = [] } = model.services[name];
   return [
     ...listCopied(model.services[name]),
@@ -180,13 +189,18 @@ function listFiles(model: ComposeModel, name: string): File[] {
 }
 
 /** Whether the image of nginx shows a page of its own, because nothing replaces its default.conf. */
-function showsPage(model: ComposeModel, name: string, steps: Line[], files: File[]): boolean {
+export function showsImagePage(model: ComposeModel, name: string): boolean {
+  const steps = listSteps(model.services[name]);
+  const files = listFiles(model, name).filter(({ path }) => NGINX_FILES.test(path));
   const mounted = model.services[name].volumes?.map(({ target }) => target) ?? [];
   const paths = [...mounted, ...steps.map(({ text }) => text), ...files.map(({ path }) => path)];
   const main = files.find(({ path }) => path.startsWith("/etc/nginx/nginx.conf"));
   const replaced = /^\/etc\/nginx(\/conf\.d)?\/?$|conf\.d\/\*$|\/default\.conf(\.template)?$/;
   return main?.text.includes("conf.d") !== false && !paths.some((path) => replaced.test(path));
 }
+
+/** The text of a file that cannot be read. */
+export const UNREADABLE = "unreadable";
 
 /** The files of a mounted file or folder. */
 function readFiles(source: string, path: string): File[] {
@@ -197,7 +211,7 @@ function readFiles(source: string, path: string): File[] {
     const names = readdirSync(source).filter((name) => !isStray(name));
     return names.flatMap((name) => readFiles(join(source, name), join(path, name)));
   } catch {
-    return [{ path, place, text: "unreadable" }];
+    return [{ path, place, text: UNREADABLE }];
   }
 }
 

@@ -12,10 +12,12 @@ const TARGET = "(?<host>[\\w.-]+)(:(?<port>\\d+))?";
 /** The balancer waits for 10 minutes. */
 const TIME = "(\\d{1,2}s?|[1-5]\\d\\ds?|600s?|\\dm|10m)";
 
+export const NGINX_FILES = /^\/etc\/nginx\/.*\.(conf|template)$/;
+
 export const RULES: Rules[] = [
   {
     image: /(^|\/)nginx(-unprivileged)?$/,
-    files: /^\/etc\/nginx\/.*\.(conf|template)$/,
+    files: NGINX_FILES,
     known: [
       /^(\/etc\/nginx(\/.*)?|nginx -g '?daemon off;'?)$/,
       /^(events|http|server|location [/\w.-]+|upstream (?<upstream>\S+)) \{$/,

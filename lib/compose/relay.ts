@@ -5,6 +5,8 @@
  * The balancer itself cannot join these networks: after a restart, Docker publishes the ports of a container through the
  * first of its networks in alphabetical order.
  */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { LOGGING } from "../engine/containerPlan";
 import { mapValues, type ComposeModel, type Port, type Service } from "./model";
 import { aliasOfNodes, listNames, nodesOf, toExternal, type NodeModel } from "./nodeModel";
@@ -24,9 +26,15 @@ export interface RelayPlan {
   others: number[];
   /** Whether a network of the web service has IPv6. */
   hasIpv6: boolean;
+  /**
+   * Present if visitors can come through the relay, which then names each caller to the balancer. `nodes` is a regular
+   * expression for the names of the site's nodes.
+   */
+  visitors?: { nodes: string };
 }
 
 const CONFIG = { source: "haproxy.cfg", target: "/etc/relay.cfg" };
+const SCRIPT = { source: "nameCaller.lua", target: "/etc/nameCaller.lua" };
 
 /**
  * The relay as Docker Compose runs it, without the content of its haproxy.cfg.
@@ -34,7 +42,12 @@ const CONFIG = { source: "haproxy.cfg", target: "/etc/relay.cfg" };
  * @param web name of the service that the nodes run
  * @param published the ports of the host that lead to it
  */
-export function describeRelay(model: ComposeModel, web: string, published: Port[]): NodeModel {
+export function describeRelay(
+  model: ComposeModel,
+  web: string,
+  published: Port[],
+  hasVisitors = false,
+): NodeModel {
   const { labels = {}, networks = {} } = model.services[web];
   const names = listNames(model, web);
   const [network, ...others] = Object.keys(networks).map((key) => model.networks![key].name);
@@ -54,7 +67,7 @@ export function describeRelay(model: ComposeModel, web: string, published: Port[
       networks: mapValues(networks, (settings) => {
         return { aliases: [...names, ...(settings?.aliases ?? [])] };
       }),
-      configs: [CONFIG],
+      configs: hasVisitors ? [CONFIG, SCRIPT] : [CONFIG],
       ...(published.length > 0 && { ports: published }),
       ...(isLabelled(model.services[web]) && {
         // Without these, Traefik could take another port, or the address in the site's network.
@@ -79,9 +92,56 @@ function readRange(text: string): number[] {
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }
 
+/** The files of the relay, as the `configs` of a compose file. */
+export const renderConfigs = (plan: RelayPlan, exposed: number[]) => ({
+  [CONFIG.source]: { content: renderRelay(plan, exposed) },
+  ...(plan.visitors && {
+    [SCRIPT.source]: { content: readFileSync(join(__dirname, SCRIPT.source), "utf8") },
+  }),
+});
+
+const FOR_SERVICES = `  # gRPC and other protocols without HTTP/1 go to the nodes directly, because the balancer does not know them.
+  acl http2 req.payload(0,4) -m str "PRI "
+  tcp-request inspect-delay 1d
+  tcp-request content switch-mode http if HTTP !http2
+  use_backend balancer if HTTP !http2
+  default_backend nodes
+`;
+
+/** The rules of the frontend if its callers can be visitors. */
+function renderForVisitors({ address, relay }: RelayPlan["balancer"], nodes: string): string {
+  return `  # Only HTTP/2 and binary protocols go to the nodes directly. A visitor cannot make a proxy begin a connection like that,
+  # but could make it send a request that HAProxy does not accept as HTTP.
+  acl is-direct req.payload(0,14) -m str "PRI * HTTP/2.0"
+  acl is-direct req.payload(0,1) -m reg [^[:graph:][:space:]]
+  tcp-request inspect-delay 1d
+  tcp-request content accept if is-direct
+  tcp-request content lua.name-caller unless { var(sess.caller) -m found }
+  tcp-request content switch-mode http
+  use_backend nodes if is-direct
+  # New nodes can need this service before the balancer has a port for it. All other callers wait for that port.
+  use_backend balancer if { var(sess.caller) -m reg '${nodes}' }
+  default_backend visitors
+
+backend visitors
+${FORWARDING}  http-request set-header x-relay-caller %[var(sess.caller,unknown)]
+  server relay ${address}:${relay}
+`;
+}
+
+const FORWARDING = `  mode http
+  option forwardfor if-none
+  # Each request gets a new connection. While the balancer restarts, requests wait for up to 30 s.
+  option http-server-close
+  timeout connect 250ms
+  retries 120
+  retry-on conn-failure empty-response
+  http-request disable-l7-retry unless METH_GET
+`;
+
 /** @param exposed the TCP ports that the web service's image exposes */
 export function renderRelay(plan: RelayPlan, exposed: number[]): string {
-  const { port, balancer, name, node, others, hasIpv6 } = plan;
+  const { port, balancer, name, node, others, hasIpv6, visitors } = plan;
   const { address, http, relay } = balancer;
   const bind = (it: number) => `  bind :${it}\n${hasIpv6 ? `  bind :::${it} v6only\n` : ""}`;
   const tcp = [...new Set([...others, ...exposed])].filter((it) => it !== port);
@@ -93,7 +153,7 @@ export function renderRelay(plan: RelayPlan, exposed: number[]): string {
   # As in the balancer.
   tune.bufsize 32768
   tune.http.maxhdr 1000
-
+${visitors ? `  lua-load ${SCRIPT.target}\n` : ""}
 defaults
   mode tcp
   log global
@@ -111,23 +171,9 @@ resolvers docker
   hold valid 1s
 
 frontend web
-${bind(port)}  # gRPC and other protocols without HTTP/1 go to the nodes directly, because the balancer does not know them.
-  acl http2 req.payload(0,4) -m str "PRI "
-  tcp-request inspect-delay 1d
-  tcp-request content switch-mode http if HTTP !http2
-  use_backend balancer if HTTP !http2
-  default_backend nodes
-
+${bind(port)}${visitors ? renderForVisitors(balancer, visitors.nodes) : FOR_SERVICES}
 backend balancer
-  mode http
-  option forwardfor if-none
-  # Each request gets a new connection. While the balancer restarts, requests wait for up to 30 s.
-  option http-server-close
-  timeout connect 250ms
-  retries 120
-  retry-on conn-failure empty-response
-  http-request disable-l7-retry unless METH_GET
-  # The balancer of an earlier version has no port for the relay until its update ends. Later, the first server never
+${FORWARDING}  # The balancer of an earlier version has no port for the relay until its update ends. Later, the first server never
   # counts as down.
   server relay ${address}:${relay} check inter 1s rise 1 fall 1000000000
   server ${http ? `visitors ${address}:${http}` : `first ${node}:${port}`} backup

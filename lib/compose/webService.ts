@@ -2,6 +2,7 @@
 import { isLoopback } from "../engine/address";
 import { listBasesOf } from "./bases";
 import { listNeeded, type ComposeModel, type Port, type Service } from "./model";
+import { startsProxy } from "./startsProxy";
 
 /** Matches the last part of an image's name, without its tag. */
 const named = (names: string) => new RegExp(`(^|[/-])(${names})$`);
@@ -19,14 +20,15 @@ const ADMIN_TOOL = named(
 const NOT_PROPOSED = named(
   "chroma|qdrant|weaviate|milvus|meilisearch|typesense|couchdb|cockroach|surrealdb|dynamodb-local|solr|questdb|" +
     "jaegertracing/all-in-one|zipkin|pgweb|dozzle|kafka-ui|kafdrop|cloudbeaver|dbgate|smtp4dev|fluent(d|-bit)|" +
-    "opentelemetry-collector(-contrib)?|cloudflared|logstash",
+    "opentelemetry-collector(-contrib)?|cloudflared|logstash|whoami|swagger-ui|flower|bull-board|" +
+    "redis-insight|phppgadmin|phpredisadmin|phpldapadmin|mongoku|inbucket|mailcrab|cadvisor|alertmanager|netdata",
 );
 const PROXIES = "nginx|nginx-unprivileged|traefik|caddy|haproxy|httpd|apache|envoy|openresty";
 const PROXY = named(PROXIES);
 /** Images with a proxy that a new site keeps in front. */
 const FRONT = named(`${PROXIES}|nginx-proxy|nginx-certbot|angie`);
 const FOR_PROXY = /^(traefik\.|caddy$|VIRTUAL_HOST$)/;
-const API_NAME = /(^|[-_.])(api|backend|worker)$/;
+export const API_NAME = /(^|[-_.])(api|backend|worker)$/;
 const WEB_NAME = /(^|[-_.])(web|frontend|front|client|ui|www|site|nginx|proxy)$/;
 
 /** Ports of databases, directories, queues, mail servers, shells, debuggers and test reports. */
@@ -78,7 +80,9 @@ function listPossible(model: Pick<ComposeModel, "services">): string[] {
       return image && image === services[name].image && !command && webPorts(other).length > 0;
     });
   const names = Object.keys(services).filter((name) => !isHelper(name));
-  const others = [[DATA, NOT_PROPOSED, ADMIN_TOOL], [DATA, NOT_PROPOSED], [DATA]];
+  const applications = names.filter((name) => !isAuxiliary(name, services[name]));
+  if (applications.length > 0) return applications;
+  const others = [[DATA, NOT_PROPOSED], [DATA]];
   return (
     others
       .map((kinds) => names.filter((name) => !kinds.some((it) => it.test(baseOf(services[name])))))
@@ -129,7 +133,12 @@ export const isPublic = (service: Service) =>
   !isFinished(service, [DATA, ADMIN_TOOL, NOT_PROPOSED]) &&
   webPorts(service).some(({ host_ip = "", published }) => published && !isLoopback(host_ip));
 
-export const isFront = (service: Service) => FRONT.test(baseOf(service));
+/** Whether a service is a database or an administrator's tool. A tool that the project builds can have only its name. */
+export const isAuxiliary = (name: string, service: Service) =>
+  DATA.test(baseOf(service)) ||
+  [ADMIN_TOOL, NOT_PROPOSED].some((kind) => kind.test(baseOf(service)) || kind.test(name));
+
+export const isFront = (service: Service) => FRONT.test(baseOf(service)) || startsProxy(service);
 
 /** The image of a service. If the project builds it, the only one on which it is based: several can contain anything. */
 export function baseOf({ build, image = "" }: Service): string {

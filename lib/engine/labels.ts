@@ -23,6 +23,9 @@ export const IMAGE_LABEL = "dynamic-scaling-lab.image";
 export const ENTRANCE_LABEL = "dynamic-scaling-lab.entrance";
 /** Key of the label on a node with the hooks of its compose file, as JSON; see lifecycle.ts. */
 export const HOOKS_LABEL = "dynamic-scaling-lab.hooks";
+/** Keys of the labels on a record of anonymous volumes: whose they are, and their names as JSON; see compose/volumeRecord.ts. */
+export const RECORD_LABEL = "dynamic-scaling-lab.record";
+export const VOLUMES_LABEL = "dynamic-scaling-lab.volumes";
 /** End of the name of a container that an update has stopped until the new one serves. */
 export const PREVIOUS = "-previous";
 

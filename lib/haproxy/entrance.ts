@@ -4,8 +4,12 @@
  *
  * It joins the network of each site. Docker publishes its ports through the network whose name comes first in the alphabet, so
  * its own one begins with `0`: otherwise, visitors would be interrupted whenever a site comes or goes.
+ *
+ * IPv6 has an entrance of its own. So sites with and without IPv6 share their ports, and no site opens another one on IPv6.
  */
+import { isIPv4 } from "node:net";
 import type { LabConfig } from "../settings/labConfig";
+import { ALL_IPV4, ALL_IPV6, listAddresses } from "../settings/publishAddress";
 import { PROXY_PORTS } from "./ports";
 
 /** A higher number replaces the container, which interrupts all sites. */
@@ -14,10 +18,22 @@ export const ENTRANCE_VERSION = 2;
 /** Folder with a file for each site. */
 export const SITES = "/var/lib/sites";
 
-/** Name of the container and of its volume. Sites with other ports have another entrance. */
-export function entranceOf({ httpPort, httpsPort, publishAddress }: LabConfig): string {
-  const place = publishAddress === "0.0.0.0" ? "" : `${publishAddress}-`;
-  return `sites-${place}${httpPort}-${httpsPort}`;
+/**
+ * Name of the container and of its volume. Sites with other ports have another entrance.
+ *
+ * @param address one of `publishAddress`; by default, the first
+ */
+export function entranceOf(
+  { httpPort, httpsPort, publishAddress }: LabConfig,
+  address = listAddresses(publishAddress)[0],
+): string {
+  return `sites-${formatPlace(address)}${httpPort}-${httpsPort}`;
+}
+
+function formatPlace(address: string): string {
+  if (isIPv4(address)) return address === ALL_IPV4 ? "" : `${address}-`;
+  // Docker's names have no colons.
+  return address === ALL_IPV6 ? "ipv6-" : `ipv6-${address.replaceAll(":", "-")}-`;
 }
 
 export const networkOf = (entrance: string) => `0-${entrance}`;
@@ -29,7 +45,7 @@ export interface SharedSite {
   names: string[];
   /** Address of the balancer in the site's network. */
   address: string;
-  /** Address that visitors have there if Docker hides theirs. The balancer has no limit for it. */
+  /** Address that visitors have there if Docker hides theirs. */
   gateway: string;
   /** The site's network, and the address of the entrance there. */
   network: { name: string; address: string };

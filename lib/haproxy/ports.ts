@@ -1,9 +1,6 @@
 /** Ports inside the balancer's container. At `closed`, the configurator has the page of a closed site for HAProxy. */
 export const PROXY_PORTS = { http: 80, https: 443, stats: 1936, admin: 9999, closed: 8503 };
 
-export const isForVisitors = ({ internal }: { internal: number }) =>
-  internal === PROXY_PORTS.http || internal === PROXY_PORTS.https;
-
 /** Port of the balancer for the relay; see compose/relay.ts. */
 export const RELAY_PORT = 8080;
 

@@ -8,7 +8,8 @@ import { addressAt, parseCidr } from "./subnet";
  *     .2        the log collector
  *     .3        the relay
  *     .4        the entrance, if several sites share their ports
- *     .5-.10    reserved for infrastructure
+ *     .5        the same for IPv6
+ *     .6-.10    reserved for infrastructure
  *     .11-…     web nodes in order, skipping .42; the last free ones for spare nodes during an update
  *     .42       the balancer
  *     last 1/8  the range from which Docker assigns addresses, also for nodes added by hand
@@ -19,6 +20,7 @@ const GATEWAY = 1;
 const COLLECTOR = 2;
 const RELAY = 3;
 const ENTRANCE = 4;
+const IPV6_ENTRANCE = 5;
 const FIRST_NODE = 11;
 const BALANCER = 42;
 const DOCKERS_SHARE = 8;
@@ -80,6 +82,7 @@ export function planAddresses(subnet: string) {
     collector: at(COLLECTOR),
     relay: at(RELAY),
     entrance: at(ENTRANCE),
+    ipv6Entrance: at(IPV6_ENTRANCE),
     balancer: at(BALANCER),
     node,
     mostNodes,

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findFreeSubnet } from "../../lib/checks/freePlaces";
 import { readCompose } from "../../lib/compose/read";
+import { nameRecord } from "../../lib/compose/volumeRecord";
 import { connectDocker } from "../../lib/engine/connect";
 import { composeServices } from "../../plugins/lab/composeServices";
 import type { Context } from "../../plugins/resourceType";
@@ -22,6 +23,8 @@ const IDLE = { image: IMAGE, command: ["sleep", "infinity"], stop_grace_period: 
 const CHANGED = { labels: { owner: "shop" } };
 
 type State = Parameters<NonNullable<typeof composeServices.apply>>[2];
+const RECORD = nameRecord(PROJECT, "db.1");
+
 let state: State;
 let folder: string;
 let warnings: string[];
@@ -79,7 +82,7 @@ function expectConnected(): void {
   expect(docker("exec", DB, "cat", "/data/rows")).toBe("kept");
   docker("exec", NODE, "getent", "hosts", "db", "database");
   docker("exec", DB, "getent", "hosts", "web");
-  expect(docker("volume", "ls", "--quiet", `--filter=name=${PROJECT}`)).toBe("");
+  expect(docker("volume", "ls", "--quiet", `--filter=name=${PROJECT}`)).toBe(RECORD);
   expect(warnings).toEqual([]);
 }
 
@@ -87,7 +90,13 @@ function removeAll(): void {
   spawnSync("docker", ["rm", "--force", NODE]);
   spawnSync("docker", ["compose", "--project-name", PROJECT, "down", "--volumes"], { cwd: "/" });
   spawnSync("docker", ["network", "rm", NETWORK, RENAMED]);
-  spawnSync("docker", ["volume", "rm", `${PROJECT}-network-change`, ...(data ? [data] : [])]);
+  spawnSync("docker", [
+    "volume",
+    "rm",
+    `${PROJECT}-network-change`,
+    RECORD,
+    ...(data ? [data] : []),
+  ]);
 }
 
 beforeAll(() => complete(cliPlugins));

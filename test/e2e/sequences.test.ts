@@ -2,7 +2,6 @@
  * Projects of people go through sequences of changes, faults and updates. After each update, the right version serves on
  * every node, only the previewed containers have changed, and the data is there.
  */
-import { LabCheckout } from "../support/checkout";
 import { runSequence } from "../support/shopSequences";
 import type { Sequence } from "../support/shopSite";
 
@@ -30,13 +29,7 @@ const SEQUENCES: Sequence[] = [
   },
 ];
 
-let lab: LabCheckout;
-beforeAll(async () => {
-  lab = await LabCheckout.create("e2e-seq");
-});
-afterAll(() => lab.remove());
-
 // The name of a test can be pasted into the list.
-test.each(SEQUENCES.map((it) => [JSON.stringify(it), it] as const))("%s", async (_name, it) => {
-  await runSequence(lab, it);
-});
+test.each(SEQUENCES.map((it) => [JSON.stringify(it), it] as const))("%s", (_name, sequence) =>
+  runSequence("e2e-seq", sequence),
+);

@@ -223,7 +223,7 @@ export class LabCheckout {
 
   /** Removes the lab and the copy, even after a failed test. @param projects Compose projects that it has run, with their data */
   async remove(...projects: string[]): Promise<void> {
-    const volumes = await Promise.all(projects.map(listData));
+    const volumes = await Promise.all(projects.map((project) => listData(project)));
     try {
       // `removeObjects` does not remove the services, secrets and configs of a Swarm, and the services of a compose file.
       if (this.host.dockerHost || projects.length > 0) {

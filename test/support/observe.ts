@@ -22,9 +22,10 @@ export function get(
   port: number,
   path = "/",
   headers: Record<string, string> = {},
+  host = "127.0.0.1",
 ): Promise<{ status: number; body: string }> {
   return new Promise((resolve, reject) => {
-    const sent = request({ host: "127.0.0.1", port, path, headers, agent: false, timeout: 30_000 });
+    const sent = request({ host, port, path, headers, agent: false, timeout: 30_000 });
     sent.on("timeout", () => sent.destroy(new Error("no answer within 10 s")));
     sent.on("error", reject).on("response", (response) => {
       let body = "";
@@ -36,9 +37,9 @@ export function get(
 }
 
 /** Opens a page of a site on this host by HTTPS. @returns also the serial number of the certificate */
-export const visit = (port: number, name: string, path = "/", headers = {}) =>
+export const visit = (port: number, name: string, path = "/", headers = {}, host = "127.0.0.1") =>
   new Promise<{ status: number; body: string; certificate: string }>((resolve, reject) => {
-    const place = { host: "127.0.0.1", port, path, servername: name, timeout: 30_000 };
+    const place = { host, port, path, servername: name, timeout: 30_000 };
     const options = { ...place, headers: { ...headers, host: name }, agent: false };
     const sent = getSecure({ ...options, rejectUnauthorized: false }, (answer) => {
       const { serialNumber: certificate } = (answer.socket as TLSSocket).getPeerCertificate();

@@ -41,29 +41,51 @@ export class Registry {
     const options = ["--detach", `--name=${name}`, `--publish=${address}:5000`];
     docker("run", ...options, name, ...serve);
     const registry = new Registry(name, address);
-    // Docker closes connections until the registry listens, and Node's `fetch` can then wait without end.
-    const answers = async () => {
-      const signal = AbortSignal.timeout(2000);
-      return (await fetch(`http://${address}/v2/`, { signal }).catch(() => undefined))?.ok;
-    };
-    await poll(answers, (ok) => ok === true, { everyMs: 200, withinMs: 60_000 });
+    await registry.awaitReady();
     return registry;
   }
 
-  /** Builds an image, pushes it, and leaves the engine as it was, so that only a pull brings it. */
-  push(image: string, dockerfile: string): void {
+  /**
+   * Builds an image, pushes it, and leaves the engine as it was, so that only a pull brings it.
+   *
+   * @param image its repository, with a tag or without
+   * @returns its digest
+   */
+  push(image: string, dockerfile: string): string {
     const folder = mkdtempSync(join(tmpdir(), "pushed-"));
-    const name = `${this.address}/${image}`;
+    const [repository, tag = "latest"] = image.split(":");
+    const [name, next] = [tag, "next"].map((it) => `${this.address}/${repository}:${it}`);
     writeFileSync(join(folder, "Dockerfile"), dockerfile);
-    const before = docker("images", "--quiet", "--no-trunc", `${name}:latest`);
+    const before = docker("images", "--quiet", "--no-trunc", name);
     // With the containerd image store, a build would delete the image whose name it takes.
-    docker("build", "--quiet", "--tag", `${name}:next`, folder);
-    docker("tag", `${name}:next`, name);
-    docker("push", "--quiet", name);
+    docker("build", "--quiet", "--tag", next, folder);
+    docker("tag", next, name);
+    const [, digest] = /digest: (\S+)/.exec(docker("push", name))!;
     if (before) docker("tag", before, name);
     else docker("rmi", name);
-    docker("rmi", `${name}:next`);
+    docker("rmi", next);
     rmSync(folder, { recursive: true });
+    return digest;
+  }
+
+  /** Lets every pull fail during some work. */
+  async whileDown<T>(work: () => Promise<T>): Promise<T> {
+    docker("stop", "-t", "0", this.name);
+    try {
+      return await work();
+    } finally {
+      docker("start", this.name);
+      await this.awaitReady();
+    }
+  }
+
+  private async awaitReady(): Promise<void> {
+    // Docker closes connections until the registry listens, and Node's `fetch` can then wait without end.
+    const responds = async () => {
+      const signal = AbortSignal.timeout(2000);
+      return (await fetch(`http://${this.address}/v2/`, { signal }).catch(() => undefined))?.ok;
+    };
+    await poll(responds, (ok) => ok === true, { everyMs: 200, withinMs: 60_000 });
   }
 
   end(): void {

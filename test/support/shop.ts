@@ -1,4 +1,5 @@
 /** A small project as people have it: a web service, and beside it a store with data and a worker. */
+import { execFileSync, spawnSync } from "node:child_process";
 import {
   chmodSync,
   existsSync,
@@ -10,13 +11,18 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { mapValues } from "../../lib/compose/model";
 import { makeCertificate } from "./certificate";
+import type { Registry } from "./registry";
 
 /** What the projects differ in. Everything that is not set is absent. */
 export interface Traits {
-  nodeCount: number;
+  /** The number of nodes that the owner has set. */
+  nodeCount?: number;
   /** Whether the web service has an image of its own, instead of a ready-made one. */
   isBuilt?: true;
+  /** Whether a registry has the image of the web service, with each of its versions. */
+  isPulled?: true;
   /** Whether the compose file has no name, so that the project has that of its folder. */
   isUnnamed?: true;
   /**
@@ -38,6 +44,12 @@ export interface Traits {
   isPublic?: true;
   /** Whether nginx has the site's port in the compose file, or another one with a certificate. */
   proxy?: "http" | "https";
+  /** Whether visitors also arrive by IPv6. */
+  hasIpv6?: true;
+  /** Whether the owner sets a password or a custom rule at times. */
+  isGuarded?: true;
+  /** Whether the web service reads external volumes. */
+  hasExternalVolumes?: true;
 }
 
 /** A service beside the web service. */
@@ -85,6 +97,11 @@ export class Shop {
   isUnnamed: boolean;
   /** Version of each service. The person changes it. */
   readonly versions = { web: "1", store: "1", worker: "1" };
+  /** Whether the image of the web service has `VOLUME /data`. */
+  hasImageVolume: boolean;
+  /** The version of the web service that the registry has. */
+  published = "1";
+  private registry?: Registry;
 
   /**
    * @param name of the Compose project
@@ -97,13 +114,50 @@ export class Shop {
   ) {
     this.others = OTHERS.filter((other) => traits[other]);
     this.isUnnamed = traits.isUnnamed ?? false;
+    this.hasImageVolume = traits.data === "image";
     this.folder = join(mkdtempSync(join(tmpdir(), "shop-")), name);
     mkdirSync(join(this.folder, "data"), { recursive: true });
     // The person who runs the tests can remove what root writes there.
     chmodSync(join(this.folder, "data"), 0o777);
     writeFileSync(join(this.folder, "program.pl"), PROGRAM);
     writeFileSync(join(this.folder, ".dockerignore"), "data\n");
-    this.change("web", "1");
+    this.write();
+  }
+
+  /** Their names by key. One name looks like that of a node's volume, the other like that of a volume of the project. */
+  get externalVolumes() {
+    return { media: `${this.name}-s3-media`, archive: `${this.name}_archive` };
+  }
+
+  /** Name of a service's container in the user's project. */
+  containerOf(service: string): string {
+    return `${this.name}-${service}-1`;
+  }
+
+  /** Publishes the first version. The engine does not have its image yet. */
+  useRegistry(registry: Registry): void {
+    this.registry = registry;
+    this.publish(this.versions.web);
+    this.write();
+  }
+
+  /** Pushes a version of the web service to the registry, as a pipeline on another machine does. */
+  publish(version: string): void {
+    this.registry!.push(this.name, this.describeImage(version));
+    this.published = version;
+  }
+
+  /** The version of the web service that `up` deploys. With a registry, that is the image which was pulled last. */
+  readWebVersion(): string {
+    if (!this.registry) return this.versions.web;
+    const command = ["image", "inspect", "--format={{.Config.Env}}", this.pulledImage];
+    const { stdout } = spawnSync("docker", command, { encoding: "utf8" });
+    return /VERSION=([\w-]+)/.exec(stdout)?.[1] ?? this.published;
+  }
+
+  addImageVolume(): void {
+    this.hasImageVolume = true;
+    this.write();
   }
 
   /** Image of the proxy. Its name tells the program that it contains nginx. */
@@ -125,40 +179,70 @@ export class Shop {
   /** Writes the project's name into the compose file. */
   keepName(): void {
     this.isUnnamed = false;
-    this.change("web", this.versions.web);
+    this.write();
   }
 
   change(service: "web" | Other, version: string): void {
     this.versions[service] = version;
-    const { data, isBuilt, proxy, store, worker } = this.traits;
-    const dockerfile = [
-      ...[`FROM ${IMAGE}`, "COPY program.pl /", `ENV VERSION=${this.versions.web}`],
-      ...(data === "image" ? ["VOLUME /data"] : []),
-    ];
-    writeFileSync(join(this.folder, "Dockerfile"), dockerfile.join("\n"));
+    if (service === "web" && this.registry) {
+      this.publish(version);
+      execFileSync("docker", ["pull", "--quiet", this.pulledImage]);
+    }
+    this.write();
+  }
+
+  remove(): void {
+    this.registry?.end();
+    rmSync(dirname(this.folder), { recursive: true });
+  }
+
+  private get pulledImage(): string {
+    return `${this.registry!.address}/${this.name}`;
+  }
+
+  private describeImage(version: string): string {
+    return [
+      `FROM ${IMAGE}`,
+      ...(this.traits.isBuilt ? ["COPY program.pl /"] : []),
+      `ENV VERSION=${version}`,
+      ...(this.hasImageVolume ? ["VOLUME /data"] : []),
+    ].join("\n");
+  }
+
+  private write(): void {
+    const { hasExternalVolumes, isBuilt, proxy, store, worker } = this.traits;
+    writeFileSync(join(this.folder, "Dockerfile"), this.describeImage(this.versions.web));
     const all = {
-      web: { ...this.describeWeb(), ...(isBuilt && { image: undefined, build: "." }) },
+      web: {
+        ...this.describeWeb(),
+        ...(isBuilt && { image: undefined, build: "." }),
+        ...(this.registry && { image: this.pulledImage, pull_policy: undefined }),
+      },
       ...(store && { store: this.describeStore() }),
       ...(worker && {
         worker: { ...this.run("worker"), depends_on: worker === "after" ? ["web"] : [] },
       }),
       ...(proxy && { proxy: this.describeProxy(proxy) }),
     };
-    const volumes = { uploads: {}, goods: {} };
+    const external = mapValues(this.externalVolumes, (name) => ({ name, external: true }));
+    const volumes = { uploads: {}, goods: {}, ...(hasExternalVolumes && external) };
     const model = { ...(!this.isUnnamed && { name: this.name }), services: all, volumes };
     // YAML contains JSON.
     writeFileSync(this.compose, JSON.stringify(model, undefined, 2));
   }
 
-  remove(): void {
-    rmSync(dirname(this.folder), { recursive: true });
+  /** `update` asks only the test's own registry for images. */
+  private get pullPolicy() {
+    return this.traits.isPulled && { pull_policy: "never" };
   }
 
   private run(service: "web" | Other, environment = {}) {
     const isBuilt = service === "web" && this.traits.isBuilt;
-    const version = isBuilt ? {} : { VERSION: this.versions[service] };
+    const isInImage = isBuilt || (service === "web" && this.traits.isPulled);
+    const version = isInImage ? {} : { VERSION: this.versions[service] };
     return {
       image: IMAGE,
+      ...this.pullPolicy,
       command: ["perl", "/program.pl"],
       environment: { ...version, ...(this.traits.isSlow && { SLOW: "1" }), ...environment },
       volumes: isBuilt ? [] : ["./program.pl:/program.pl:ro"],
@@ -166,7 +250,7 @@ export class Shop {
   }
 
   private describeWeb() {
-    const { data, keepsAddress, locks, store } = this.traits;
+    const { data, hasExternalVolumes, keepsAddress, locks, store } = this.traits;
     const service = this.run("web", {
       ...(locks && { LOCKS: "1" }),
       ...(store && { STORE: "store" }),
@@ -179,6 +263,7 @@ export class Shop {
       ports: ["8000"],
       volumes: [
         ...service.volumes,
+        ...(hasExternalVolumes ? ["media:/media:ro", "archive:/archive:ro"] : []),
         ...(data && data !== "image"
           ? [{ volume: "uploads:/data", folder: "./data:/data", unnamed: "/data" }[data]]
           : []),
@@ -212,6 +297,7 @@ export class Shop {
     if (isSecure && !existsSync(certificate)) writeFileSync(certificate, makeCertificate());
     return {
       image: this.nginx,
+      ...this.pullPolicy,
       ports: [`127.0.0.1:${this.proxyPort}:${isSecure ? 443 : 80}`],
       volumes: [
         "./site.conf:/etc/nginx/conf.d/default.conf:ro",

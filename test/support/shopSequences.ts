@@ -1,5 +1,6 @@
 /** Random projects, and random sequences of what their owners do. */
-import type { LabCheckout } from "./checkout";
+import { createHash } from "node:crypto";
+import { LabCheckout } from "./checkout";
 import { FAULTS, type Traits } from "./shop";
 import { ShopSite, type Sequence } from "./shopSite";
 import { fc } from "./random";
@@ -8,61 +9,83 @@ const maybe = <T>(...values: T[]) => fc.constantFrom(undefined, ...values);
 
 const traits: fc.Arbitrary<Traits> = fc
   .record({
-    nodeCount: fc.constantFrom(1, 2, 3),
-    isBuilt: maybe(true as const),
+    nodeCount: maybe(1, 2, 3),
+    image: maybe<Traits>({ isBuilt: true }, { isPulled: true }),
     isUnnamed: maybe(true as const),
     data: maybe("volume" as const, "folder" as const, "unnamed" as const, "image" as const),
-    locks: maybe(true as const),
+    // Such a shop has one node, so most have no lock.
+    locks: fc.constantFrom(undefined, undefined, undefined, true as const),
     isSlow: maybe(true as const),
     store: maybe("started" as const, "healthy" as const, "restart" as const),
     keepsAddress: maybe(true as const),
     worker: maybe("after" as const, "beside" as const),
-    way: maybe(
-      { isPublic: true as const },
-      { proxy: "http" as const },
-      { proxy: "https" as const },
-    ),
+    way: maybe<Traits>({ isPublic: true }, { proxy: "http" }, { proxy: "https" }),
+    hasIpv6: maybe(true as const),
+    isGuarded: maybe(true as const),
   })
-  .map(({ locks, keepsAddress, nodeCount, way, ...others }) => {
-    const isLocked = others.data && locks;
-    return {
-      ...{ ...others, ...way },
-      ...(others.data === "image" && { isBuilt: true as const }),
-      // The first nodes of such a site start together, and would all fill the empty volume.
-      nodeCount: isLocked || others.data === "image" ? 1 : nodeCount,
-      ...(isLocked && { locks }),
-      // If two services get new containers, they can exchange their addresses, also with Docker Compose alone.
-      ...(others.store && !others.worker && keepsAddress && { keepsAddress }),
-    };
-  });
+  .map(({ image, keepsAddress, locks, way, ...others }) => ({
+    ...others,
+    ...way,
+    ...(image ?? (others.data === "image" && { isBuilt: true as const })),
+    ...(others.data && locks && { locks, nodeCount: 1 }),
+    // If two services get new containers, they can exchange their addresses, also with Docker Compose alone.
+    ...(others.store && !others.worker && keepsAddress && { keepsAddress }),
+  }));
+
+const COUNTS = ["1", "2", "3"];
+
+/** One word of each list. */
+const join = (...parts: string[][]) =>
+  fc.tuple(...parts.map((part) => fc.constantFrom(...part))).map((words) => words.join(" "));
+
+/** Steps with their weight. The owner of a shop takes them only if the condition holds. */
+type Choice = [weight: number, steps: fc.Arbitrary<string>, condition?: boolean];
+
+function choose(...choices: Choice[]): fc.Arbitrary<string> {
+  const possible = choices.filter(([, , condition = true]) => condition);
+  return fc.oneof(...possible.map(([weight, arbitrary]) => ({ weight, arbitrary })));
+}
 
 /** What a person does between two updates. */
-function listSteps({ isPublic, store, worker }: Traits): fc.Arbitrary<string> {
+function listChanges(shop: Traits): fc.Arbitrary<string> {
+  const { data, isBuilt, isGuarded, isPublic, store, worker } = shop;
   const others = [...(store ? ["store"] : []), ...(worker ? ["worker"] : [])];
   const containers = ["s1", "s2", "s3", "ha", ...(others.length > 0 ? ["ha-relay"] : [])];
-  const commands = ["stop", "kill", "restart", "rm -f"];
-  const join = (...parts: string[][]) =>
-    fc.tuple(...parts.map((part) => fc.constantFrom(...part))).map((words) => words.join(" "));
-  return fc.oneof(
-    { weight: 4, arbitrary: fc.constant("change web") },
-    { weight: 3, arbitrary: join(["change web"], [...FAULTS]) },
-    { weight: 2, arbitrary: fc.constant("undo") },
-    { weight: 4, arbitrary: join(["nodeCount"], ["1", "2", "3"]) },
-    { weight: 4, arbitrary: join(["docker"], commands, containers) },
-    { weight: 3, arbitrary: fc.constantFrom("move", "restore", "close", "open") },
-    ...(isPublic ? [{ weight: 4, arbitrary: join(["sharePorts"], ["true", "false"]) }] : []),
-    ...(store
-      ? [{ weight: 3, arbitrary: fc.constantFrom("route store /store", "route store") }]
-      : []),
-    ...(others.length === 0
-      ? []
-      : [
-          { weight: 3, arbitrary: join(["change"], others) },
-          { weight: 3, arbitrary: join(["docker compose"], ["stop", "restart", "rm -fs"], others) },
-          { weight: 1, arbitrary: join(["docker compose"], ["up --detach", "stop", "down"]) },
-        ]),
+  const choices: Choice[] = [
+    [4, fc.constant("change web")],
+    [3, join(["change web"], [...FAULTS])],
+    [2, fc.constant("undo")],
+    [4, join(["nodeCount"], COUNTS)],
+    [4, join(["docker"], ["stop", "kill", "restart", "rm -f"], containers)],
+    [2, fc.constantFrom("docker rm -f s1", "docker compose rm --force web")],
+    [2, fc.constantFrom("move", "restore")],
+    [5, fc.constantFrom("clean", "clean --volumes", "destroy")],
+    [2, join(["docker compose"], ["up --detach", "stop", "down"])],
+    [8, fc.constant("VOLUME"), isBuilt === true && !data],
+    [8, join(["password", "deny"], ["on", "on", "off"]), isGuarded === true],
+    [4, join(["sharePorts"], ["true", "false"]), isPublic === true],
+    [3, fc.constantFrom("route store /store", "route store"), store !== undefined],
+  ];
+  if (others.length === 0) return choose(...choices);
+  return choose(
+    ...choices,
+    [3, join(["change"], others)],
+    [3, join(["docker compose"], ["stop", "restart", "rm -fs"], others)],
   );
 }
+
+/** Commands that can come at any time, also while a change is not deployed. A comma separates two steps. */
+const listCommands = ({ isPulled, locks }: Traits) =>
+  choose(
+    [8, fc.constant("")],
+    [2, fc.constantFrom("close", "close", "open")],
+    [2, join(["autoscale"], COUNTS), !locks],
+    [
+      8,
+      fc.constantFrom("update", "publish,update", "publish,update", "publish ends,update"),
+      isPulled === true,
+    ],
+  ).map((steps) => steps.split(",").filter(Boolean));
 
 const update: fc.Arbitrary<string[]> = fc.oneof(
   { weight: 8, arbitrary: fc.constant<string[]>(["up"]) },
@@ -77,28 +100,47 @@ const update: fc.Arbitrary<string[]> = fc.oneof(
   },
 );
 
-const sequence = (length: number): fc.Arbitrary<Sequence> =>
-  traits.chain((shop) =>
-    fc
-      .array(fc.tuple(listSteps(shop), update), { minLength: length, maxLength: length })
-      .map((pairs) => ["up", ...pairs.flatMap(([step, then]) => [step, ...then]), "up"])
-      .map((steps) => ({ shop, steps })),
-  );
+/** A site is new, or comes from Docker Compose. It can have its rules from the beginning. */
+const listBeginnings = ({ isGuarded }: Traits) =>
+  fc
+    .tuple(
+      fc.subarray(["docker compose up --detach"]),
+      fc.subarray(isGuarded ? ["password on", "deny on"] : []),
+    )
+    .map((parts) => [...parts.flat(), "up"]);
 
-export const sampleSequences = (count: number, length: number): Sequence[] =>
-  fc.sample(fc.noBias(sequence(length)), count);
+/** @param rounds how many changes the owner makes */
+const sequence = (rounds: number): fc.Arbitrary<Sequence> =>
+  traits.chain((shop) => {
+    const commands = listCommands(shop);
+    const round = fc.tuple(commands, listChanges(shop), commands, update);
+    return fc
+      .tuple(listBeginnings(shop), fc.array(round, { minLength: rounds, maxLength: rounds }))
+      .map((parts) => parts.flat(3))
+      .map((steps) => ({ shop, steps: steps.at(-1) === "up" ? steps : [...steps, "up"] }));
+  });
 
-/** Runs a sequence on a new site, and removes it. @throws with the step that failed */
-export async function runSequence(lab: LabCheckout, { shop, steps }: Sequence): Promise<void> {
+/** The sequence of a seed. */
+export function sampleSequence(seed: number, rounds: number): Sequence {
+  // The first values of neighbouring seeds would be alike.
+  const scattered = createHash("sha256").update(String(seed)).digest().readInt32BE();
+  return fc.sample(fc.noBias(sequence(rounds)), { seed: scattered, numRuns: 1 })[0];
+}
+
+/** Runs a sequence on a new site in a new stack, and removes both. @throws with the step that failed */
+export async function runSequence(stack: string, { shop, steps }: Sequence): Promise<void> {
+  const lab = await LabCheckout.create(stack);
   const site = new ShopSite(lab, shop);
-  await site.open();
   try {
+    await site.open();
     for (const [i, step] of steps.entries()) {
       await site.take(step).catch((error: Error) => {
         throw new Error(`step ${i + 1}, ${step}: ${error.message}`, { cause: error });
       });
     }
+    await site.finish();
   } finally {
     await site.remove();
+    await lab.remove();
   }
 }

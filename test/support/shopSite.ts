@@ -1,18 +1,20 @@
-/** Does with the site of a {@link Shop} what its owner does, and checks after each update what the product promises. */
-import { deepStrictEqual, match, ok } from "node:assert";
-import { execFile, execFileSync } from "node:child_process";
+/** Does with the site of a {@link Shop} what its owner does, and checks after each step what the product promises. */
+import { deepStrictEqual, ok } from "node:assert";
+import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { nameOf } from "../../lib/engine/containerName";
-import { poll } from "../../lib/engine/poll";
-import { STACK_LABEL } from "../../lib/engine/labels";
-import type { LabCheckout } from "./checkout";
-import { makeCertificate } from "./certificate";
-import { configOnDisk, get, names, portOf, runningServers, visit } from "./observe";
+import { DEFAULTS } from "../../lib/settings/labConfig";
+import { readConfig } from "../../tools/stack/stackConfig";
+import type { LabCheckout, Outcome } from "./checkout";
+import { configOnDisk, listContainers, names, runningServers } from "./observe";
+import { Registry } from "./registry";
 import { Shop, type Other, type Traits } from "./shop";
+import { Bystanders } from "./shopBystanders";
+import { autoscaleTo, interruptUpdate } from "./shopCommands";
+import { ShopData } from "./shopData";
 import { updateWithPreview, type Preview } from "./shopPreview";
+import { Visitors } from "./shopVisitors";
 
 const run = promisify(execFile);
 
@@ -22,101 +24,168 @@ export interface Sequence {
   steps: string[];
 }
 
-/** Host name of public sites. */
-const DOMAIN = "shop.test";
-const DOCKERFILE = `FROM debian:trixie-slim
+const NGINX = `FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends nginx && rm /etc/nginx/sites-enabled/*
 CMD ["nginx", "-g", "daemon off;"]
 `;
 
+/** Prints the status line of a call from another service to the web service. */
+const CALL_WEB = `use IO::Socket::INET; my $web = IO::Socket::INET->new("web:8000") or die;
+print $web "GET /internal HTTP/1.0\\r\\n\\r\\n"; print scalar <$web>`;
+
+/** The steps after which the site still is what the files and settings say, if it was before. */
+const HARMLESS = ["publish", "update", "autoscale", "close", "open"];
+
 /** Id of each container by its name. The names are those of the lab and of the compose file. */
 type Ids = Record<string, string>;
 
+const isNode = (name: string) => /^(s|spare)\d+$/.test(name);
+const isBroken = (version: string) => version.includes("-");
+
 export class ShopSite {
   private readonly shop: Shop;
-  private nodeCount = 0;
+  private readonly visitors: Visitors;
+  private readonly data: ShopData;
+  private readonly bystanders: Bystanders;
+  /** The state after the first update. */
+  private readonly backup: string;
   private lastVersion = 1;
   /** The version that served after the last update that ended with 0. */
   private served = "1";
-  /** What the services wrote into their data at their first start. */
-  private marks?: string[];
+  /** Whether an update has ended with 0 since the site was last removed. */
   private isDeployed = false;
+  /** Whether nothing has happened since then that needs another `up`. */
+  private isSettled = false;
   /** Whether the state is older than the site. */
   private isRestored = false;
-  /** Services to which a route leads. */
-  private readonly routed = new Set<string>();
-  /** Of a closed site. */
-  private key?: string;
-  /** The state after the first update. */
-  private readonly backup: string;
-  private readonly httpsPort: number;
-  private readonly proxyPort: number;
+  /** Of a `VOLUME` that the image has gained: whether no update can have accepted it, or one can have. */
+  private gainedVolume?: "new" | "tried";
 
   constructor(
     private readonly lab: LabCheckout,
     traits: Traits,
   ) {
     this.backup = join(lab.folder, "backup");
-    this.httpsPort = portOf(lab, "nodePorts") + 19;
-    this.proxyPort = traits.proxy === "https" ? this.httpsPort - 1 : portOf(lab, "httpPort");
-    this.shop = new Shop(`${lab.stack}-shop`, traits, this.proxyPort);
+    this.visitors = new Visitors(lab, traits);
+    const all = { ...traits, hasExternalVolumes: true } as const;
+    this.shop = new Shop(`${lab.stack}-shop`, all, this.visitors.proxyPort);
+    this.data = new ShopData(this.shop);
+    this.bystanders = new Bystanders(this.shop, String(lab.config.namePrefix));
   }
 
   async open(): Promise<void> {
-    const { isPublic, nodeCount, proxy } = this.shop.traits;
-    const settings = { appService: "web", domain: isPublic ? DOMAIN : "", sharePorts: "false" };
-    const place = { app: this.shop.compose, httpsPort: this.httpsPort };
-    for (const [key, value] of Object.entries({ ...settings, ...place })) {
-      await this.lab.configure(key, value);
-    }
-    if (isPublic) await this.lab.configureSecret("tlsCertificate", makeCertificate(DOMAIN));
-    if (proxy)
-      execFileSync("docker", ["build", "--quiet", "--tag", this.shop.nginx, "-"], {
-        input: DOCKERFILE,
-      });
-    await this.take(`nodeCount ${nodeCount}`);
+    const { lab, shop } = this;
+    const { isPulled, nodeCount, proxy } = shop.traits;
+    await this.removeProject();
+    await this.bystanders.create();
+    const settings = { app: shop.compose, appService: "web", nodeCapacity: 50 };
+    for (const [key, value] of Object.entries(settings)) await lab.configure(key, value);
+    if (nodeCount) await lab.configure("nodeCount", nodeCount);
+    await this.visitors.configure();
+    if (proxy) execFileSync("docker", ["build", "-q", "--tag", shop.nginx, "-"], { input: NGINX });
+    if (isPulled) shop.useRegistry(await Registry.start(lab.stack));
   }
 
-  /** @param step see {@link listSteps} */
+  /** @param step see shopSequences.ts */
   async take(step: string): Promise<void> {
     const [word, ...rest] = step.split(" ");
-    if (word === "up" || word === "start") await this.update(word);
-    else if (word === "docker") await this.useDocker(rest);
-    else if (word === "clean") await this.clean();
-    else if (word === "undo") this.shop.change("web", this.served);
-    else if (word === "change") {
-      const [service, fault] = rest;
-      const version = [++this.lastVersion, ...(fault ? [fault] : [])].join("-");
-      this.shop.change(service as "web" | Other, version);
-    } else if (word === "nodeCount") {
-      this.nodeCount = Number(rest[0]);
-      await this.lab.configure(word, this.nodeCount);
-    } else if (word === "sharePorts") await this.lab.configure(word, rest[0]);
-    else if (word === "route") await this.lead(rest[0], rest[1]);
-    else if (word === "move") await this.move();
-    else if (word === "close" || word === "open") await this.close(word);
-    else if (word === "restore") this.restore();
-    else await this.interrupt(word as NodeJS.Signals, Number(rest[0]));
+    this.isSettled &&= HARMLESS.includes(word);
+    await this.dispatch(word, rest);
+    await this.bystanders.expectUnchanged();
   }
 
-  /** Lets a path lead to a service, or no longer. */
-  private async lead(service: string, path?: string): Promise<void> {
-    if (!path && !this.routed.has(service)) return;
-    const args = path
-      ? ["set", "--path", `routes.${service}`, path]
-      : ["rm", "--path", `routes.${service}`];
-    await this.lab.succeed("config", ...args, "--stack", this.lab.stack);
-    if (path) this.routed.add(service);
-    else this.routed.delete(service);
+  /** Removes the site as its owner would, and expects that nothing of it is left. */
+  async finish(): Promise<void> {
+    await this.take("docker compose stop web");
+    await this.take("clean --volumes");
   }
 
-  /** The folder gets another name. If the project had its name, an update would start an empty one, so it refuses. */
+  /** Removes what the sequence has on the engine, also after a failure. */
+  async remove(): Promise<void> {
+    await this.removeProject();
+    this.bystanders.remove();
+    this.shop.remove();
+  }
+
+  private async removeProject(): Promise<void> {
+    const volumes = await this.data.listOwned();
+    const containers = (await listContainers(this.lab)).map(({ id }) => id);
+    spawnSync("docker", ["rm", "--force", "--volumes", ...containers]);
+    spawnSync("docker", ["network", "rm", `${this.shop.name}_default`]);
+    spawnSync("docker", ["volume", "rm", ...volumes]);
+  }
+
+  private dispatch(word: string, rest: string[]): Promise<unknown> | void {
+    const { lab, shop, visitors } = this;
+    const [first, second] = rest;
+    switch (word) {
+      case "up":
+      case "start":
+        return this.deploy(word);
+      case "SIGINT":
+      case "SIGKILL":
+        return this.interrupt(word, Number(first));
+      case "update":
+        return this.updateImages();
+      case "autoscale":
+        return this.autoscale(Number(first));
+      case "clean":
+        return this.takeDown(() => lab.run("clean", "--yes", ...rest), first === "--volumes");
+      case "destroy":
+        return this.takeDown(() => lab.pulumi("destroy", "--yes", "--stack", lab.stack));
+      case "docker":
+        return this.useDocker(rest);
+      case "change":
+        return shop.change(first as "web" | Other, this.nextVersion(second));
+      case "publish":
+        return shop.publish(this.nextVersion(first));
+      case "undo":
+        return shop.change("web", this.served);
+      case "VOLUME":
+        if (!shop.hasImageVolume) this.gainedVolume = "new";
+        return shop.addImageVolume();
+      case "nodeCount":
+      case "sharePorts":
+        return lab.configure(word, first);
+      case "route":
+        return visitors.setRoute(first, second);
+      case "password":
+        return visitors.setPassword(first === "on");
+      case "deny":
+        return visitors.setDenyRule(first === "on");
+      case "close":
+      case "open":
+        return this.close(word === "close");
+      case "move":
+        return this.move();
+      case "restore":
+        return this.restore();
+      default:
+        throw new Error(`there is no step ${word}`);
+    }
+  }
+
+  private nextVersion(fault?: string): string {
+    return [++this.lastVersion, ...(fault ? [fault] : [])].join("-");
+  }
+
+  /** Undefined while the owner has not chosen a number of nodes. */
+  private get chosenCount(): number | undefined {
+    const value = readConfig(this.lab.stack, "nodeCount", this.lab.folder);
+    return value === undefined ? undefined : Number(value);
+  }
+
+  private get nodeCount(): number {
+    return this.chosenCount ?? DEFAULTS.nodeCount;
+  }
+
+  /** The folder gets another name. If the project had its name, an update would begin without its data, so it refuses. */
   private async move(): Promise<void> {
     const hadName = !this.shop.isUnnamed;
     this.shop.move();
     await this.lab.configure("app", this.shop.compose);
     if (hadName) return;
-    if (this.isDeployed) {
+    if (this.isDeployed && (await this.data.listOwned()).length > 0) {
       const { code, output } = await this.lab.pulumi("up", "--yes", "--stack", this.lab.stack);
       ok(
         code !== 0 && output.includes(`name: ${this.shop.name}`),
@@ -126,10 +195,11 @@ export class ShopSite {
     this.shop.keepName();
   }
 
-  /** This can fail because the balancer does not run. */
-  private async close(command: "close" | "open"): Promise<void> {
-    const { code, output } = await this.lab.run(command);
-    if (code === 0) this.key = /\?open=(\S+)/.exec(output)?.[1];
+  private async close(isClosed: boolean): Promise<void> {
+    const isDone = await this.visitors.setClosed(isClosed);
+    if (!this.isSettled) return;
+    ok(isDone, "the command has failed");
+    await this.visitors.expectRules();
   }
 
   private get state(): string {
@@ -143,127 +213,200 @@ export class ShopSite {
     this.isRestored = true;
   }
 
-  /** Removes everything, and expects that nothing is left. */
-  async remove(): Promise<void> {
-    await this.clean("--volumes").finally(() => this.shop.remove());
-    rmSync(this.backup, { recursive: true, force: true });
-    for (const service of this.routed) await this.lead(service);
-    if (this.shop.traits.isPublic) {
-      await this.lab.succeed("config", "rm", "tlsCertificate", "--stack", this.lab.stack);
+  private async takeDown(command: () => Promise<Outcome>, removesData = false): Promise<void> {
+    const isRunning = ({ state }: { state: string }) => ["running", "restarting"].includes(state);
+    const before = await listContainers(this.lab);
+    // The services stay while `docker compose up` runs the web service too.
+    const isComposeUp = before.some((it) => it.name === "web" && isRunning(it));
+    const hadSite = (await this.lab.succeed("stack", "export", "-s", this.lab.stack)).includes(
+      "lab:index:ComposeProject",
+    );
+    const { code, output } = await command();
+    ok(code === 0, `the command ended with ${code}:\n${output}`);
+    const services = ["web", "proxy", ...this.shop.others];
+    const mayStay = (it: (typeof before)[number]) =>
+      services.includes(it.name) && (isComposeUp || !hadSite || !(removesData || isRunning(it)));
+    const left = (await listContainers(this.lab)).filter((it) => !mayStay(it));
+    deepStrictEqual(left, [], `containers are left:\n${output}`);
+    if (removesData && hadSite) {
+      // Docker keeps the volumes of containers that exist, so the owner removes these first.
+      if (isComposeUp) await this.removeProject();
+      await this.data.expectRemoved();
     }
-    deepStrictEqual(await this.listContainers(), {}, "clean has left containers");
-  }
-
-  private async clean(...options: string[]): Promise<void> {
-    const { code, output } = await this.lab.run("clean", "--yes", ...options);
-    ok(code === 0, `clean ended with ${code}:\n${output}`);
     this.isDeployed = false;
+    this.isRestored = false;
+    this.visitors.discardKey();
+    // The next site has another id.
+    rmSync(this.backup, { recursive: true, force: true });
   }
 
   /** Runs a command that can fail, for example because its container is gone. */
   private async useDocker(args: string[]): Promise<void> {
-    const prefix = String(this.lab.config.namePrefix);
+    const { data, lab, shop } = this;
+    const prefix = String(lab.config.namePrefix);
     const real = args.map((it) => (/^(s\d|ha|ha-relay)$/.test(it) ? prefix + it : it));
-    await run("docker", real, { cwd: this.shop.folder }).catch(() => undefined);
-    if (args.includes("up") && !this.isDeployed) await this.expectData();
+    const isUp = args.includes("up");
+    const present = (await listContainers(lab)).map(({ name }) => name);
+    const missing = isUp ? data.services.filter((it) => !present.includes(it)) : [];
+    for (const service of missing) data.noteNewContainer(service);
+    const isDone = await run("docker", real, { cwd: shop.folder }).then(Boolean, () => false);
+    // Before the site and after it, Docker Compose has the data.
+    if (!isUp || !isDone || this.isDeployed || data.hasDiverged) return;
+    if (isBroken(shop.readWebVersion()) || this.gainedVolume) return;
+    for (const service of data.services) await data.expectInOriginal(service);
   }
 
-  /** Expects that the services have their data when Docker Compose runs them all, before the site or after it. */
-  private async expectData(): Promise<void> {
-    const read = async (service: string) => {
-      const command = ["compose", "exec", "-T", service, "cat", "/data/mark"];
-      return (await run("docker", command, { cwd: this.shop.folder })).stdout;
-    };
-    const services = ["web", ...this.shop.others.filter((it) => it === "store")];
-    const marks = await poll(
-      () => Promise.all(services.map(read)).catch(() => undefined),
-      (it) => it !== undefined && it.every(Boolean),
-      { everyMs: 200, withinMs: 20_000 },
-    );
-    this.marks ??= marks;
-    deepStrictEqual(marks, this.marks, "Docker Compose does not find the data");
-  }
-
-  private async update(command: "up" | "start"): Promise<void> {
-    const { traits, versions } = this.shop;
-    const [before, ids] = [await this.ask(), await this.listContainers()];
+  /** Runs `up` or `start`. After a refusal that is right, the owner follows its advice. */
+  private async deploy(command: "up" | "start"): Promise<void> {
+    const { lab, shop, visitors } = this;
+    const [before, ids] = [await visitors.ask(), await this.listIds()];
+    const version = shop.readWebVersion();
     // Several nodes cannot lock the same data.
-    const canServe = !versions.web.includes("-") && !(traits.locks && this.nodeCount > 1);
-    await this.lab.configure("readyTimeout", canServe ? 60 : 8);
+    const canServe = !isBroken(version) && !(shop.traits.locks && this.nodeCount > 1);
+    await lab.configure("readyTimeout", canServe ? 60 : 8);
     // `start` repairs the state first, so it has no preview of all its changes.
     const { code, output, preview } =
       command === "up"
-        ? await updateWithPreview(this.lab)
-        : { ...(await this.lab.run("start", "--verbose")), preview: undefined };
-    try {
-      deepStrictEqual(code === 0, canServe, `${command} ended with ${code}`);
-      if (canServe) {
-        await this.expectServing();
+        ? await updateWithPreview(lab)
+        : { ...(await lab.run("start", "--verbose")), preview: undefined };
+    const isRefused = await withOutput(output, async () => {
+      const hasFollowed = code !== 0 && (await this.followAdvice(output));
+      if (!hasFollowed) {
+        ok(this.expectsRefusal() !== "always", "nodes share a VOLUME that nobody has accepted");
+        deepStrictEqual(code === 0, canServe, `${command} ended with ${code}`);
+      }
+      if (code === 0) {
+        await this.expectServing(version);
         // The preview does not show what the program takes over.
         if (preview && !this.isRestored) await this.expectPreviewed(preview, ids);
-        this.isRestored = false;
-        this.served = versions.web;
-        this.isDeployed = true;
-        if (!existsSync(this.backup)) cpSync(this.state, this.backup, { recursive: true });
-      } else if (before) {
-        deepStrictEqual((await this.ask())?.[0], before[0], "the last good version is away");
+      } else if (before && !(hasFollowed && this.data.hasDiverged)) {
+        deepStrictEqual((await visitors.ask())?.[0], before[0], "the last good version is away");
       }
-    } catch (error) {
-      throw new Error(`${(error as Error).message}\n${output}`, { cause: error });
+      return hasFollowed;
+    });
+    if (isRefused) return this.deploy(command);
+    this.gainedVolume &&= code === 0 ? undefined : "tried";
+    if (code !== 0) return;
+    this.isRestored = false;
+    this.isDeployed = true;
+    this.isSettled = true;
+    if (!existsSync(this.backup)) cpSync(this.state, this.backup, { recursive: true });
+  }
+
+  /** Whether an update has to refuse the number of nodes because of a `VOLUME`. */
+  private expectsRefusal(): "always" | "perhaps" | "never" {
+    if (!this.shop.hasImageVolume || this.nodeCount === 1) return "never";
+    if (this.chosenCount === undefined) return "always";
+    if (!this.gainedVolume) return "never";
+    return this.gainedVolume === "new" && this.isDeployed ? "always" : "perhaps";
+  }
+
+  /** @returns false if the output has no refusal that a sequence provokes */
+  private async followAdvice(output: string): Promise<boolean> {
+    const [, container] = /has another volume .* docker rm --force (\S+);/.exec(output) ?? [];
+    if (container) {
+      ok(this.data.hasDiverged, "the container has the volume of the site");
+      await run("docker", ["rm", "--force", container]);
+      return true;
     }
+    if (!/has VOLUME \/data.* config set nodeCount 1/.test(output)) return false;
+    ok(this.expectsRefusal() !== "never", "the owner has accepted the VOLUME");
+    await this.lab.configure("nodeCount", 1);
+    return true;
   }
 
-  /** @returns version and mark of the web service, then of the store; undefined if the site does not serve */
-  private async ask(): Promise<string[] | undefined> {
-    const answer = await this.visit(this.key && `open-site=${this.key}`).catch(() => undefined);
-    return answer?.status === 200 ? answer.body.split(" ") : undefined;
+  /** Interrupts an update. The site continues with the old or the new version. */
+  private async interrupt(signal: NodeJS.Signals, lines: number): Promise<void> {
+    const before = await this.visitors.ask();
+    const output = await interruptUpdate(this.lab, signal, lines);
+    this.gainedVolume &&= "tried";
+    if (!before) return;
+    const [version = "none"] = (await this.visitors.ask()) ?? [];
+    const message = `${version} answers after an interruption:\n${output}`;
+    ok([before[0], this.shop.readWebVersion()].includes(version), message);
   }
 
-  private visit(cookie = "", path = "/") {
-    if (this.shop.traits.isPublic) return visit(this.httpsPort, DOMAIN, path, { cookie });
-    return get(portOf(this.lab, "httpPort"), path, { cookie });
+  /** `update` brings a good image to the nodes, and changes nothing else. */
+  private async updateImages(): Promise<void> {
+    const { published } = this.shop;
+    const [before, running] = [await this.visitors.ask(), await this.listIds("running")];
+    const { code, output } = await this.lab.run("update");
+    await withOutput(output, async () => {
+      const after = await this.listIds("running");
+      deepStrictEqual(withoutNodes(after), withoutNodes(running), "other containers have changed");
+      const started = Object.keys(after).filter((name) => !(name in running));
+      deepStrictEqual(started, [], "update has started containers");
+      if (this.isSettled) {
+        ok(code === 0 || isBroken(published), `update ended with ${code}`);
+        // The owner of a closed site can be making a backup.
+        const isKept = isBroken(published) || this.visitors.isClosed;
+        await this.expectServing(isKept ? this.served : published);
+      } else if (before) {
+        const [version = "none"] = (await this.visitors.ask()) ?? [];
+        ok([before[0], published].includes(version), `${version} answers after the update`);
+      }
+    });
   }
 
-  private async expectServing(): Promise<void> {
-    const { others, traits, versions } = this.shop;
-    const nodes = names(this.nodeCount);
+  /** The autoscaler adds and removes nodes, and changes nothing else. */
+  private async autoscale(count: number): Promise<void> {
+    const [before, running] = [await this.visitors.ask(), await this.listIds("running")];
+    // Without a load to read, it would only wait.
+    if (!before || !("ha" in running)) return;
+    const output = await autoscaleTo(this.lab, count);
+    await withOutput(output, async () => {
+      const after = await this.listIds("running");
+      deepStrictEqual(withoutNodes(after), withoutNodes(running), "other containers have changed");
+      const replaced = Object.keys(after).filter(
+        (it) => it in running && running[it] !== after[it],
+      );
+      deepStrictEqual(replaced, [], "the autoscaler has replaced nodes");
+      if (this.isSettled) {
+        deepStrictEqual(this.nodeCount, count, "the autoscaler has not scaled");
+        await this.expectServing(this.served);
+      } else {
+        deepStrictEqual((await this.visitors.ask())?.[0], before[0], "another version answers");
+      }
+    });
+  }
+
+  private async expectServing(version: string): Promise<void> {
+    const { data, nodeCount, shop, visitors } = this;
+    const { others, traits, versions } = shop;
+    const nodes = names(nodeCount);
     const wanted = Object.fromEntries(nodes.map((name) => [name, "UP L7OK"]));
     deepStrictEqual(await runningServers(this.lab), wanted, "not every node serves");
     const beside = [...others, ...(traits.proxy === "https" ? ["proxy"] : [])];
-    const asNodes = beside.map((name) => (this.routed.has(name) ? `${name}.1` : name));
-    const containers = Object.keys(await this.listContainers("running"));
+    const asNodes = beside.map((name) => (visitors.routed.has(name) ? `${name}.1` : name));
+    const running = await this.listIds("running");
+    const containers = Object.keys(running);
     const relays = containers.filter((name) => name.startsWith("ha-relay"));
-    const isCalled = beside.some((name) => !this.routed.has(name));
+    const isCalled = beside.some((name) => !visitors.routed.has(name));
     if (isCalled) ok(relays.includes("ha-relay"), "other containers cannot call the web service");
     deepStrictEqual(containers.sort(), ["ha", ...relays, ...nodes, ...asNodes].sort());
-    await this.expectWays();
+    await visitors.expectRules();
+    if (traits.worker) {
+      const { stdout } = await run("docker", ["exec", running.worker, "perl", "-e", CALL_WEB]);
+      ok(stdout.includes(" 200 "), `a rule for visitors has stopped the worker: ${stdout}`);
+    }
+    if (visitors.routed.has("store")) {
+      const [found] = (await visitors.ask("/store")) ?? [];
+      deepStrictEqual(found, versions.store, "the route leads elsewhere");
+    }
     // Each node gets a request.
-    for (let i = 0; i < 2 * this.nodeCount; i++) {
-      const [web, mark, store, goods] = (await this.ask()) ?? [];
-      const expected = [versions.web, others.includes("store") ? versions.store : undefined];
+    for (let i = 0; i < 2 * nodeCount; i++) {
+      const [web, mark, store, goods] = (await visitors.ask()) ?? [];
+      const expected = [version, traits.store && versions.store];
       deepStrictEqual([web, store], expected, "another version answers");
-      const marks = [mark, ...(goods ? [goods] : [])];
-      this.marks ??= marks;
-      deepStrictEqual(marks, this.marks, "the data is not that of the first start");
-      for (const it of marks) match(it, /^(none|\d+\.)$/, "several containers filled the data");
+      data.expectMark("web", mark);
+      data.expectMark("store", goods);
     }
-  }
-
-  /** Expects that visitors reach the site as the owner wants it, and only then. */
-  private async expectWays(): Promise<void> {
-    if (this.key) deepStrictEqual((await this.visit()).status, 503, "the site is not closed");
-    if (this.routed.has("store")) {
-      const { body } = await this.visit(this.key && `open-site=${this.key}`, "/store");
-      deepStrictEqual(body.split(" ")[0], this.shop.versions.store, "the route leads elsewhere");
-    }
-    if (this.shop.traits.proxy === "https") {
-      const { status } = await visit(this.proxyPort, "localhost");
-      deepStrictEqual(status, 200, "the proxy does not reach the site");
-    }
+    await data.noteVolumes(Object.values(running));
+    this.served = version;
   }
 
   private async expectPreviewed(preview: Preview, before: Ids): Promise<void> {
-    const after = await this.listContainers();
+    const after = await this.listIds();
     const all = Object.keys({ ...before, ...after });
     // The spare nodes that an interrupted update has left have no line of their own.
     const isChanged = (name: string) => before[name] !== after[name] && !name.startsWith("spare");
@@ -274,8 +417,8 @@ export class ShopSite {
       (!this.isDeployed && name in before);
     const named = [...preview.changed, ...preview.started];
     const isNamed = (name: string) => named.includes(name) && (isChanged(name) || !mayStay(name));
-    const message = "the preview named other containers";
-    deepStrictEqual(all.filter(isChanged), all.filter(isNamed), message);
+    const [changed, previewed] = [isChanged, isNamed].map((it) => all.filter(it).join(", "));
+    ok(changed === previewed, `the preview named ${previewed}, but ${changed} have changed`);
     deepStrictEqual(
       await configOnDisk(this.lab),
       preview.text,
@@ -284,49 +427,25 @@ export class ShopSite {
   }
 
   /** Lists all containers of the site and of the project, except the one that `docker compose up` starts for the web service. */
-  private async listContainers(state?: string): Promise<Ids> {
-    const { config, host, stack } = this.lab;
-    const list = (label: string) =>
-      host.engine.listContainers({ all: true, filters: { label: [label] } });
-    const own = await list(`${STACK_LABEL}=${stack}`);
-    const others = await list(`com.docker.compose.project=${this.shop.name}`);
-    const entries = [...own, ...others].flatMap((container) => {
-      const name = nameOf(container).replace(String(config.namePrefix), "");
-      const short = name.replace(/^shop-(.*)-1$/, "$1");
-      const isWanted = !state || container.State === state;
-      return isWanted && short !== "web" ? [[short, container.Id]] : [];
-    });
-    return Object.fromEntries(entries) as Ids;
-  }
-
-  /** Interrupts an update after some lines of its progress. The site continues with the old or the new version. */
-  private async interrupt(signal: NodeJS.Signals, lines: number): Promise<void> {
-    const before = await this.ask();
-    const update = this.lab.startUpdate("pipe");
-    let output = "";
-    let isSent = false;
-    update.stdout!.on("data", (text: Buffer) => {
-      output += text.toString();
-      // Pulumi has its lock for some milliseconds longer than it handles signals.
-      const isOver = output.includes("Duration:");
-      if (isSent || isOver || output.split("\n").length <= lines) return;
-      isSent = true;
-      process.kill(-update.pid!, signal);
-    });
-    await new Promise((resolve) => update.on("exit", resolve));
-    // The processes of the group can need longer than the one that was started.
-    while (isAlive(-update.pid!)) await delay(50);
-    if (!before) return;
-    const [version = "none"] = (await this.ask()) ?? [];
-    const message = `${version} answers after an interruption:\n${output}`;
-    ok([before[0], this.shop.versions.web].includes(version), message);
+  private async listIds(state?: "running"): Promise<Ids> {
+    const all = await listContainers(this.lab);
+    // A container that keeps crashing is `restarting` between its starts.
+    const isWanted = (it: string) => !state || it === state || it === "restarting";
+    const wanted = all.filter((it) => it.name !== "web" && isWanted(it.state));
+    return Object.fromEntries(wanted.map(({ id, name }) => [name, id]));
   }
 }
 
-function isAlive(pid: number): boolean {
+const withoutNodes = (ids: Ids) =>
+  Object.entries(ids)
+    .filter(([name]) => !isNode(name))
+    .sort();
+
+/** Adds the output of a command to the error of a check. */
+async function withOutput<T>(output: string, check: () => Promise<T>): Promise<T> {
   try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
+    return await check();
+  } catch (error) {
+    throw new Error(`${(error as Error).message}\n${output}`, { cause: error });
   }
 }

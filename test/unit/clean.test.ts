@@ -1,11 +1,17 @@
 import cleanCommand from "../../tools/clean";
+import type { StoredResource } from "../../tools/stack/ownership";
 import { writeConfig } from "../../tools/stack/stackConfig";
 import { destroy } from "../../tools/stack/update";
 
 const removed: string[] = [];
 /** Names of images and volumes that a container uses. */
 let used: string[] = [];
-const VERSIONS = ["dev.current", "dev.previous", "dev.previous5.api"];
+const VERSIONS = ["dev.current", "dev.previous", "dev.previous.api"];
+/** Volumes by the label that a filter can ask for. */
+let mockVolumes: Record<string, string[]>;
+let mockPrefix: string;
+let mockResources: StoredResource[];
+let mockMounts: Map<string, { source: string }[]>;
 const part = (name: string) => ({
   remove: async () => {
     if (used.includes(name)) throw Object.assign(new Error("in use"), { statusCode: 409 });
@@ -23,21 +29,30 @@ jest.mock("../../lib/engine/connect", () => ({
       stop: async () => undefined,
     }),
     getNetwork: part,
-    listVolumes: async () => ({ Volumes: [{ Name: "logs" }] }),
+    listImages: async () => [],
+    listVolumes: async ({ filters }: { filters: { label: string[] } }) => ({
+      Volumes: (mockVolumes[filters.label[0]] ?? []).map((Name) => ({ Name })),
+    }),
     getImage: part,
-    listImages: async () => [{ RepoTags: VERSIONS.map((it) => `shop-lab-webapp:${it}`) }],
     getVolume: part,
   }),
 }));
 jest.mock("../../tools/repair", () => ({ repair: async () => undefined }));
 jest.mock("../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
 jest.mock("../../tools/stack/stackConfig", () => ({
-  readConfig: (_stack: string, key: string) => ({ namePrefix: "shop-", rollback: "{}" })[key],
+  readConfig: (_stack: string, key: string) => ({ namePrefix: mockPrefix, rollback: "{}" })[key],
   writeConfig: jest.fn(),
 }));
 const mockIds = new Set<string>();
 jest.mock("../../tools/stack/state", () => ({
+  readResources: async () => mockResources,
   readState: async () => ({
+    labels: new Map([["shop-ha", [{ label: "dynamic-scaling-lab.role", value: "balancer" }]]]),
+    mounts: mockMounts,
+    release: {
+      __imageName: "shop-lab-webapp:dev",
+      __previous: { image: "1", services: { api: { image: "2" } } },
+    },
     ids: mockIds,
     labId: "1f",
     images: ["webapp", "ha", "base"].map((image) => `shop-lab-${image}:dev`),
@@ -51,6 +66,14 @@ const clean = (options: object) =>
 beforeEach(() => {
   removed.length = 0;
   used = [];
+  mockPrefix = "shop-";
+  mockResources = [];
+  mockMounts = new Map();
+  mockVolumes = {
+    "dynamic-scaling-lab.id=1f": ["logs"],
+    "dynamic-scaling-lab.stack=dev": ["shop-heig-certificates"],
+  };
+  jest.mocked(destroy).mockClear();
   mockIds.clear();
   for (const id of ["recorded", "handMade"]) mockIds.add(id);
   jest.spyOn(console, "log").mockImplementation();
@@ -95,6 +118,26 @@ test("certificates stay, unless the user removes them", async () => {
   await clean({ certificates: true });
   expect(removed).toContain("shop-heig-certificates");
 });
+
+test("a namePrefix that is not deployed does not lead clean to the images and certificates of another site", async () => {
+  mockPrefix = "blog-";
+  mockMounts.set("shop-ha", [{ source: "shop-heig-closed" }, { source: "shop-heig-certificates" }]);
+  mockMounts.set("mail", [{ source: "blog-heig-certificates" }]);
+  await clean({ certificates: true });
+  expect(removed.filter((name) => name.startsWith("blog-"))).toEqual([]);
+  expect(removed).toContain("shop-heig-certificates");
+  expect(removed).toContain("shop-lab-webapp:dev.previous");
+});
+
+test.each(["aws:route53/record:Record", "docker:index/volume:Volume"])(
+  "clean refuses a stack to which the user has added a %s",
+  async (type) => {
+    const urn = `urn:pulumi:dev::lab::${type}::keep`;
+    mockResources = [{ urn, type, custom: true }];
+    await expect(clean({})).rejects.toThrow(`npx pulumi destroy --stack dev --exclude '${urn}'`);
+    expect(destroy).not.toHaveBeenCalled();
+  },
+);
 
 test("an image in use stays, and the others go", async () => {
   used = ["shop-lab-webapp:dev.current"];

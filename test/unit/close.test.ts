@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { closeSite, readOutagePage } from "../../images/ha/src/closed";
 import { paths } from "../../images/ha/src/paths";
-import { readPage } from "../../tools/close";
+import type { Gap } from "../../lib/haproxy/gaps";
+import { readPage, requireAllPaths } from "../../tools/close";
 
 type Mocks = typeof import("../support/configuratorMocks");
 jest.mock("../../images/ha/src/paths", () =>
@@ -37,4 +38,36 @@ test("while no node serves, visitors get the owner's page, unless HAProxy has no
   expect(await readOutagePage()).toBe("own");
   await closeSite({ do: "close", page: "a".repeat(30_001) });
   expect(await readOutagePage()).toBe("plain");
+});
+
+describe("close, and close --if-down,", () => {
+  const refusals = (recorded: object) =>
+    [false, true].map((isForOutage) => {
+      try {
+        requireAllPaths(recorded, isForOutage);
+        return "";
+      } catch (error) {
+        return (error as Error).message;
+      }
+    });
+  const NAMED = expect.stringMatching(/^nothing was changed.*\n {2}a path\n/) as string;
+
+  test.each<[Gap["kind"], string[]]>([
+    ["bypass", [NAMED, ""]],
+    ["page", [NAMED, NAMED]],
+    ["address", ["", ""]],
+  ])("on a site with a gap of the kind %s", (kind, expected) => {
+    expect(refusals({ proxy: { gaps: [{ kind, text: "a path" }] } })).toEqual(expected);
+  });
+
+  test("need an update first if an earlier version has deployed a proxy", () => {
+    const ports = [{ target: 80, published: "80" }];
+    const site = (other: object) => ({
+      proxy: {},
+      services: { web: "web", services: { web: { image: "web", ports }, other } },
+    });
+    const update = expect.stringMatching(/through other .*npx pulumi up$/) as string;
+    expect(refusals(site({ image: "nginx", ports }))).toEqual([update, update]);
+    expect(refusals(site({ image: "postgres" }))).toEqual(["", ""]);
+  });
 });

@@ -2,19 +2,12 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
-import type { ProjectFile } from "../../lib/settings/pulumiFiles";
 import type { Service } from "../../lib/compose/model";
 import { findWebPort } from "../../lib/compose/webService";
 import init from "../../tools/init";
 import { describeSite } from "../../tools/init/compose";
 import { checkClone, continueLab } from "../../tools/init/continueLab";
-import {
-  describeFiles,
-  fold,
-  isLabProject,
-  listExposed,
-  type Settings,
-} from "../../tools/init/files";
+import { describeFiles, fold, listExposed, type Settings } from "../../tools/init/files";
 import { completeIgnored } from "../../tools/init/ignored";
 
 // As in an installed package.
@@ -29,8 +22,6 @@ const DEPENDS = { condition: "service_started", required: true };
 test("the files hand over to the package, and Pulumi finds its plugins beside them", () => {
   const files = describeFiles("lab", { name: "shop", settings: { app: ".", appPort: 80 } });
   const read = (path: string) => files.find((file) => file.path === path)!.text;
-  expect(isLabProject(parse(read("Pulumi.yaml")) as ProjectFile)).toBe(true);
-  expect(isLabProject({ name: "scaling-lab", main: "index.ts" })).toBe(false);
   const { main, plugins } = parse(read("Pulumi.yaml")) as {
     main: string;
     plugins: { providers: { name: string; path: string }[] };
@@ -102,7 +93,7 @@ test.each<[string, Service, Settings]>([
   [
     "port, address and number",
     { ports: [{ target: 80, published: "80" }], scale: 3 },
-    { appService: "web", nodeCount: 3, httpPort: 80, publishAddress: "0.0.0.0", nodePorts: 0 },
+    { appService: "web", nodeCount: 3, httpPort: 80, publishAddress: "0.0.0.0,::", nodePorts: 0 },
   ],
   [
     "a port that only this host can open",

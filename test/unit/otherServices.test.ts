@@ -135,7 +135,8 @@ test("visitors reach the more exact place, and names get certificates", () => {
   const { proxy } = topology.balancer;
   expect(proxy.domain).toBe("example.com api.example.com");
   const text = renderHaproxyConfig(readTemplate(), proxy, serversOf(topology));
-  expect(text.match(/use_backend nodes.*/g)).toEqual([
+  const [forVisitors] = text.split("\nfrontend relay");
+  expect(forVisitors.match(/use_backend nodes.*/g)).toEqual([
     "use_backend nodes.api if { req.hdr(host),host_only -i api.example.com }",
     "use_backend nodes.admin if { path,concat(/) -m beg /api/admin/ }",
     "use_backend nodes.api if { path,concat(/) -m beg /api/ }",
@@ -146,8 +147,8 @@ test("a service can get other paths than visitors use", () => {
   const topology = plan({ routes: { api: "/api -> /, /v1.5 -> /v2", admin: "/admin" } });
   const text = renderHaproxyConfig(readTemplate(), topology.balancer.proxy, serversOf(topology));
   expect(text.match(/replace-path.*/g)).toEqual([
-    "replace-path ^/v1[.]5/?(.*) /v2/\\1 if { var(txn.path),concat(/) -m beg /v1.5/ }",
-    "replace-path ^/api/?(.*) /\\1 if { var(txn.path),concat(/) -m beg /api/ }",
+    "replace-path ^/v1[.]5/?(.*) /v2/\\1 if { var(txn.route) -m int 1 }",
+    "replace-path ^/api/?(.*) /\\1 if { var(txn.route) -m int 2 }",
   ]);
 });
 

@@ -57,7 +57,7 @@ test("a warning says what an update would take from visitors, and the command th
   const [open, own] = ["0.0.0.0", "127.0.0.1"].map((ip) => [80, 443].map((port) => ({ ip, port })));
   expect(warn(closed, ...open)).toEqual([
     "publishAddress: after this update, only this machine can open the site at 127.0.0.1; " +
-      "to open it to everybody: npx pulumi config set publishAddress 0.0.0.0 --stack dev",
+      "to open it to everybody: npx pulumi config set publishAddress 0.0.0.0,:: --stack dev",
   ]);
   expect(warn(closed, ...own)).toEqual([]);
   expect(warn({ ...closed, domain: "" }, ...open)).toEqual([]);

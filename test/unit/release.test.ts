@@ -40,6 +40,9 @@ jest.mock("../../lib/engine/connect", () => {
   };
 });
 
+/** Tags of the stacks `dev.x` and `dev.previous3`, and one that a person has given. */
+const OF_OTHERS = ["shop:dev.x.previous.api", "shop:dev.previous3", "shop:dev.current.backup"];
+
 type State = NonNullable<Parameters<NonNullable<typeof release.apply>>[2]>;
 
 async function deploy(version: string, last?: State, api?: string): Promise<State> {
@@ -75,7 +78,7 @@ test("the last five versions stay, and of the rest only what somebody uses or ha
 
 test("a version is what served together, and its images have names as long as their routes", async () => {
   mockImages.clear();
-  mockImages.set("x", ["shop:dev.x", "shop:dev.x.previous.api"]);
+  mockImages.set("x", [...OF_OTHERS]);
   let state = await deploy("web1");
   state = await deploy("web2", state, "api1");
   state = await deploy("web2", state, "api2");
@@ -83,14 +86,14 @@ test("a version is what served together, and its images have names as long as th
   expect(images.flat()).toEqual(["web2", "api1", "web1", undefined]);
   const names = () => Object.fromEntries([...mockImages].filter(([, own]) => own.length > 0));
   expect(names()).toEqual({
-    ...{ x: ["shop:dev.x", "shop:dev.x.previous.api"], web1: ["shop:dev.previous2"] },
+    ...{ x: [...OF_OTHERS], web1: ["shop:dev.previous2"] },
     ...{ web2: ["shop:dev.current", "shop:dev.previous"] },
     ...{ api1: ["shop:dev.previous.api"], api2: ["shop:dev.current.api"] },
   });
 
   state = await deploy("web2", state);
   expect(names()).toEqual({
-    ...{ x: ["shop:dev.x", "shop:dev.x.previous.api"] },
+    ...{ x: [...OF_OTHERS] },
     ...{ web1: ["shop:dev.previous"], web2: ["shop:dev.current"] },
   });
   await release.delete!(state, {} as Context);

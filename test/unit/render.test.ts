@@ -144,12 +144,12 @@ test.each<[string, Partial<LabConfig>, string | RegExp]>([
     { ...PUBLIC, sitePassword: "correct horse" },
     /return status 200 .*txn\.proof[^]*\n {2}http-request auth realm site/,
   ],
-  ["a client has a limit of connections", PUBLIC, "reject if { sc1_conn_cur gt 1000 }"],
-  ["a client has a limit of requests", PUBLIC, "deny_status 429 if { sc2_conn_cur gt 1000 }"],
+  ["a client has a limit of connections", PUBLIC, "reject if { sc_conn_cur(7) gt 1000 }"],
+  ["a client has a limit of requests", PUBLIC, "deny_status 429 if { sc_conn_cur(8) gt 1000 }"],
   [
     "inner clients have no limits",
     PUBLIC,
-    /(track-sc[12] .* { src 10\.20\.30\.0\/24 } or in-trustedProxies\n[^]*){2}/,
+    /(track-sc[78] .* { src 10\.20\.30\.0\/24 } or in-trustedProxies\n[^]*){2}/,
   ],
   ["browsers remember HTTPS", PUBLIC, "set-header strict-transport-security max-age="],
   [

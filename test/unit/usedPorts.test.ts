@@ -53,7 +53,8 @@ describe.each(WAYS)("a listener is found %s", (_, find) => {
     await once(server, "listening");
     const wanted = { ip: "127.0.0.1", port: (server.address() as AddressInfo).port };
     try {
-      expect(await find([wanted])).toEqual(expected ? { [keyOf(wanted)]: "EADDRINUSE" } : {});
+      const inUse = { [keyOf(wanted)]: expect.stringMatching(/^EADDRINUSE/) as string };
+      expect(await find([wanted])).toEqual(expected ? inUse : {});
     } finally {
       server.close();
     }

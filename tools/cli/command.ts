@@ -1,9 +1,10 @@
 /**
- * How a command is declared: what it does, its options and its function. `--help`, the parser and the table in
- * docs/reference.md come from this one declaration.
+ * How a command is declared: what it does, its scope, its options and its function. `--help`, the parser, the dispatcher's
+ * refusals and the table in docs/reference.md come from this one declaration.
  */
 import { createInterface } from "node:readline/promises";
 import { parseArgs } from "node:util";
+import { formatScope, type Scope } from "./scope";
 import { formatTable } from "./table";
 
 /** An option without `value` is a switch. */
@@ -24,7 +25,7 @@ type ValueOf<T extends Option> = T extends { value: string }
   : boolean;
 export type Values<T extends Options> = { [Name in keyof T]: ValueOf<T[Name]> };
 
-export interface Command<T extends Options = Options> {
+export interface Command<T extends Options = Options> extends Scope {
   /** One sentence for the list of all commands. */
   about: string;
   /** More about it, for `--help`. */
@@ -69,7 +70,7 @@ export function describeUsage(name: string, declared: Command): string {
   ]);
   const usage = `usage: ${PROGRAM} ${name} ${rows.length > 0 ? "[OPTIONS] " : ""}${operands}`;
   const [, ...lines] = formatTable(["", ""], rows);
-  return [usage.trimEnd(), `${about} ${details}`.trim(), lines.join("\n")]
+  return [usage.trimEnd(), `${about} ${details}`.trim(), lines.join("\n"), formatScope(declared)]
     .filter(Boolean)
     .join("\n\n");
 }

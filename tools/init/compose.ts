@@ -9,6 +9,7 @@ import {
   chooseWebService,
   findPublished,
   findWebPort,
+  isAuxiliary,
   isLabelled,
   isPublic,
   isTcp,
@@ -16,6 +17,9 @@ import {
   listOtherPorts,
 } from "../../lib/compose/webService";
 import { isLoopback } from "../../lib/engine/address";
+import { ALL_ADDRESSES } from "../../lib/settings/publishAddress";
+import { joinAddresses } from "./addresses";
+import { chooseBehind, findProxyOf } from "./behindProxy";
 import type { Settings } from "./files";
 
 export interface Site {
@@ -25,25 +29,60 @@ export interface Site {
   notes: string[];
   /** The services among which the user has to choose. */
   candidates?: string[];
+  /** The proxy in front of these. An update would take it for the web service, so the choice cannot wait. */
+  proxy?: string;
 }
 
-/** @param answer the web service that the user has chosen */
-export function describeSite(model: ComposeModel, answer?: string): Site {
-  const chosen = answer ? { service: answer } : chooseWebService(model, true);
-  if (!("service" in chosen)) return describeChoice(model, chosen.candidates);
-  const { service: entry } = chosen;
+/**
+ * @param answer the web service that the user has chosen
+ * @param defaultAddress where the engine publishes a port without an address
+ */
+export function describeSite(
+  model: ComposeModel,
+  answer?: string,
+  defaultAddress = ALL_ADDRESSES,
+): Site {
+  if (answer)
+    return describeService(model, findProxyOf(model, answer) ?? answer, answer, defaultAddress);
+  const entry = chooseWebService(model, true);
+  if ("candidates" in entry) {
+    const choices = entry.candidates.map((name) => chooseBehind(model, name));
+    const candidates = choices.flatMap((it) => ("service" in it ? it.service : it.candidates));
+    return describeChoice(model, [...new Set(candidates)], defaultAddress);
+  }
+  const chosen = chooseBehind(model, entry.service);
+  if ("service" in chosen)
+    return describeService(model, entry.service, chosen.service, defaultAddress);
+  return { settings: {}, notes: [], candidates: chosen.candidates, proxy: entry.service };
+}
+
+/**
+ * @param entry the service at whose port visitors arrive
+ * @param name the service that the nodes run: the same, or one to which it leads
+ */
+function describeService(
+  model: ComposeModel,
+  entry: string,
+  name: string,
+  defaultAddress: string,
+): Site {
   const proxy = readProxy(model, entry);
   const targets = listTargets(model, entry);
-  const isReplaced = proxy?.more.length === 0 && targets.some((it) => it.service === proxy.service);
-  const behind = targets.find(({ service }) => !isReplaced || service === proxy.service);
+  const behind = targets.find(({ service }) => service === name);
+  const isReplaced = behind !== undefined && proxy?.more.length === 0 && proxy.service === name;
   const paths = new Map(targets.map(({ path, service }) => [service, path]));
-  const name = behind?.service ?? entry;
   const service = model.services[name];
   const front = isReplaced ? model.services[entry] : service;
   const open = findPublished(front) ?? front.ports?.find((it) => isTcp(it) && it.published);
   const port = open && !isTls(open) ? open : undefined;
-  const others = isReplaced ? [] : listOtherPorts(service).filter((it) => it !== port && isTcp(it));
-  const publishAddress = port?.host_ip ?? "0.0.0.0";
+  // A compose file names a port once for each of its addresses.
+  const bindings = (front.ports ?? []).filter(
+    (it) => isTcp(it) && it.published === port?.published && it.target === port?.target,
+  );
+  const others = isReplaced
+    ? []
+    : listOtherPorts(service).filter((it) => !bindings.includes(it) && isTcp(it));
+  const { notes: closing, publishAddress } = joinAddresses(bindings, defaultAddress);
   const copies = describeCopies(model, [name]);
   const kept = {
     ...copies.settings,
@@ -68,6 +107,7 @@ export function describeSite(model: ComposeModel, answer?: string): Site {
     },
     notes: [
       ...(list.length > 0 ? [`As with Docker Compose: ${list.join(", ")}`] : []),
+      ...closing,
       ...copies.notes,
       ...(isReplaced
         ? [
@@ -91,11 +131,11 @@ export function describeSite(model: ComposeModel, answer?: string): Site {
 }
 
 /** The user still has to choose one of the candidates. */
-function describeChoice(model: ComposeModel, candidates: string[]): Site {
+function describeChoice(model: ComposeModel, candidates: string[], defaultAddress: string): Site {
   const { notes, settings } = describeCopies(model, candidates);
   const [first] = candidates;
   if (!first) return { notes, settings };
-  const commands = Object.entries(describeSite(model, first).settings).map(
+  const commands = Object.entries(describeSite(model, first, defaultAddress).settings).map(
     ([key, value]) => `  npx pulumi config set ${key} ${value}`,
   );
   const choice = `Several services can be the one that visitors open: ${candidates.join(", ")}. To choose ${first}:`;
@@ -114,6 +154,7 @@ function proposeRoutes(model: ComposeModel, known: string[], paths: Map<string, 
     (name) =>
       !known.includes(name) &&
       (paths.has(name) || (isPublic(services[name]) && !isLabelled(services[name]))) &&
+      !isAuxiliary(name, services[name]) &&
       !findDatabaseFolder(model, name),
   );
   if (names.length === 0) return [];

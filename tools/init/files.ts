@@ -3,7 +3,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { PUBLIC_SALT } from "../../lib/settings/passphrase";
-import type { ProjectFile } from "../../lib/settings/pulumiFiles";
 import { STATE } from "../setup/places";
 
 /** Settings that differ from the defaults. */
@@ -85,12 +84,6 @@ exec "$folder/node_modules/${packageName}/plugins/${plugin}/pulumi-resource-${pl
 /** Breaks long lines at spaces, so that they fit into a terminal with 80 columns. Commands stay whole. */
 export const fold = (text: string): string =>
   text.replace(/^(?! *npx ).{81,}$/gm, (line) => line.match(/\S.{0,77}(?= |$)|\S+/g)!.join("\n  "));
-
-/** Whether a Pulumi.yaml starts the plugins of this program. The user's program can have any name. */
-export function isLabProject({ main = "", plugins }: ProjectFile): boolean {
-  const paths = plugins?.providers?.map(({ path }) => path) ?? [];
-  return [main, ...paths].some((path) => path.includes("scaling-lab"));
-}
 
 /**
  * The TCP ports that the image of a Dockerfile exposes. Its last stage counts, and others only if that one exposes none. A

@@ -2,11 +2,12 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { FIRST_STACK } from "../setup/places";
 import { askPulumi } from "../stack/runPulumi";
 import { toPlainText } from "../stack/update";
+import { parseEvents } from "./events";
 import type { Findings } from "./markdown";
+import { pretendDeployment, type Pulumi } from "./pretend";
 import { findVersion, openVersion, type Version } from "./version";
 
 /**
@@ -14,7 +15,8 @@ import { findVersion, openVersion, type Version } from "./version";
  * resources, so the names and ports can be those of a site that runs.
  *
  * @param head a reference; without it, the present files of this project
- * @throws Error if there is no such commit; Error with Pulumi's output if a version has an error
+ * @throws Error if there is no such commit; if the base has resources that cannot be pretended; with Pulumi's
+ * output if a version has an error
  */
 export async function previewOnBase(
   base: string,
@@ -34,21 +36,22 @@ export async function previewOnBase(
     // Without it, the CLI does not have the option `--event-log`.
     PULUMI_DEBUG_COMMANDS: "true",
   };
-  const run = async (version: Version, ...command: string[]) => {
+  const open = async (version: Version): Promise<Pulumi> => {
     say(`reading ${version.name}`);
     const { cwd, settings } = openVersion(version, folder, say);
-    const pulumi = (...words: string[]) => {
+    const pulumi = async (...words: string[]) => {
       const options = ["--stack", FIRST_STACK, "--non-interactive", "--color", "never"];
-      return askPulumi([...words, ...options], { cwd, env });
+      const output = await askPulumi([...words, ...options], { cwd, env });
+      return output.replaceAll(cwd, ".");
     };
     if (version === before) await pulumi("stack", "init", "--no-select");
     await pulumi("config", "set-all", "--json", settings);
-    const output = await pulumi(...command, "--suppress-progress");
-    return output.replaceAll(cwd, ".");
+    return pulumi;
   };
   try {
-    await run(before, "up", "--yes", "--skip-preview");
-    const text = await run(after, "preview", "--diff", "--event-log", events);
+    await pretendDeployment(before, await open(before), join(folder, "base-events"));
+    const pulumi = await open(after);
+    const text = await pulumi("preview", "--diff", "--suppress-progress", "--event-log", events);
     return { base: before, head: after, text, ...readEvents(readFileSync(events, "utf8")) };
   } finally {
     rmSync(folder, { recursive: true, force: true });
@@ -57,10 +60,7 @@ export async function previewOnBase(
 
 /** @param lines a JSON object in each line */
 export function readEvents(lines: string): Omit<Findings, "base" | "head" | "text"> {
-  const events = lines
-    .trimEnd()
-    .split("\n")
-    .map((line) => JSON.parse(line) as EngineEvent);
+  const events = parseEvents(lines);
   const steps = events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata ?? []);
   const config = steps.find(({ type }) => type.endsWith("HaproxyConfig"));
   const [before, after] = [config?.old, config?.new].map((it) => String(it?.inputs.text ?? ""));

@@ -1,8 +1,10 @@
 /** How other computers open what a server shows. */
+import { isIPv6 } from "node:net";
 import { networkInterfaces, userInfo } from "node:os";
 import { describeLogin, type Server } from "../../lib/engine/server";
 import { findSystem } from "../../lib/engine/system";
 import { isLoopback } from "../../lib/engine/address";
+import { ALL_IPV4, parsePublishAddress } from "../../lib/settings/publishAddress";
 import { readKernel } from "../../lib/checks/machine";
 
 /** Ports below it need special rights on the user's computer. */
@@ -20,9 +22,12 @@ export function describeAccess(
 ): string[] {
   const { hostname, port: given } = new URL(url);
   if (!isLoopback(hostname)) return [];
-  if (publishAddress === "0.0.0.0") {
-    return host ? [`From other computers: ${url.replace(hostname, host)}`] : [];
+  const { ipv4, ipv6 } = parsePublishAddress(publishAddress);
+  if (ipv4 === ALL_IPV4) {
+    const name = host && isIPv6(host) ? `[${host}]` : host;
+    return name ? [`From other computers: ${url.replace(hostname, name)}`] : [];
   }
+  if (ipv6 && !isLoopback(ipv6)) return ["Other computers can open it only by IPv6."];
   if (!login) return [];
   const port = Number(given || 80);
   const near = port < FIRST_OPEN_PORT ? port + 8000 : port;

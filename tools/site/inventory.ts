@@ -13,6 +13,7 @@ import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engin
 import { COLLECTOR_NAME } from "../../lib/plan/topology";
 import type { Role } from "../../lib/engine/containerPlan";
 import type { Recorded } from "../../lib/plan/recorded";
+import { listRefused, type RefusedImage } from "./imageMarks";
 
 /** One container of the lab, running or not. */
 export interface LabContainer {
@@ -68,6 +69,8 @@ export interface Lab {
   web?: string;
   /** Names of those that should run, but do not. */
   stopped?: string[];
+  /** The newer images that `update` does not deploy, because nodes have failed with them. */
+  refused?: RefusedImage[];
   /** The container that collects the log lines of the others, with `centralLogs`. */
   collector?: LabContainer;
   /** The containers through which the other services call the nodes. */
@@ -96,14 +99,18 @@ export async function inspectLab(stack: string, state: Recorded): Promise<Lab | 
   if (network === undefined) return undefined;
   const others = recorded ? listServices(containers, recorded) : [];
   const stopped = recorded ? listStopped(recorded, containers) : [];
-  const entrance = containers.find((it) => nameOf(it) === state.entrance);
-  if (entrance) others.push({ ...describeContainer(entrance), name: state.entrance! });
-  if (state.entrance && entrance?.State !== "running") stopped.push(state.entrance);
+  for (const name of state.entrances ?? []) {
+    const entrance = containers.find((it) => nameOf(it) === name);
+    if (entrance) others.push({ ...describeContainer(entrance), name });
+    if (entrance?.State !== "running") stopped.push(name);
+  }
+  const namePrefix = prefixOf(network.Name);
   const lab = {
     ...toLab({ id, stack }, network, containers),
     web: recorded?.web,
     services: others,
     stopped,
+    ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),
   };
   if (network.Driver !== "overlay") return lab;
   // Without the jobs that only pull images.

@@ -4,6 +4,7 @@ import { sortNodes } from "../../lib/haproxy/render";
 import { RELAY_NAME, STOP_SECONDS } from "../../lib/plan/topology";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { commandToRepair, judgeBalancer, judgeNode, type Judgement } from "./judge";
+import { commandToRetry, formatRefused } from "./imageMarks";
 import type { Lab, LabContainer } from "./inventory";
 
 /** A web node or a balancer. */
@@ -130,6 +131,7 @@ function listProblems(
     const command = state === "paused" ? `docker unpause ${containerName}` : look;
     report(`${name} is not well: ${status}.`, command);
   }
+  for (const image of lab.refused ?? []) report(formatRefused(image), commandToRetry(stack));
   return problems;
 }
 

@@ -23,17 +23,16 @@ export const destroy = (stack: string, say: (line: string) => void) =>
   readEvents(["destroy", "--yes", "--skip-preview", "--stack", stack], describeSteps(say));
 
 /**
- * Runs `pulumi preview`.
+ * Runs a command of the CLI, and passes on its events.
  *
+ * @param variables are added to its environment
  * @throws with the errors of all resources
  */
-export const preview = (stack: string, look: (event: EngineEvent) => void) =>
-  readEvents(["preview", "--stack", stack], look);
-
-async function readEvents(
+export async function readEvents(
   command: string[],
   look: (event: EngineEvent) => void,
   signal?: AbortSignal,
+  variables: Record<string, string> = {},
 ): Promise<void> {
   const errors = new Set<string>();
   const take = (line: string) => {
@@ -45,7 +44,7 @@ async function readEvents(
     if (severity === "error" && !NOISE.test(message)) errors.add(toPlainText(message));
   };
   // Without this variable, a preview has a summary instead of events.
-  const env = { ...process.env, PULUMI_ENABLE_STREAMING_JSON_PREVIEW: "true" };
+  const env = { ...process.env, ...variables, PULUMI_ENABLE_STREAMING_JSON_PREVIEW: "true" };
   try {
     await askPulumi([...command, "--json"], { env, take, signal });
   } catch (error) {

@@ -1,6 +1,7 @@
 import { connectDocker } from "../../engine/connect";
 import { hasImage } from "../../engine/image";
 import { backendsOf } from "../../plan/topology";
+import { readUnattended } from "../../plan/unattended";
 import { commandToLeaveRollback } from "../../settings/labConfig";
 import { planContainerGenerations } from "../generations";
 import { NOTHING, type DeclaredLab, type Findings, type Host } from "../host";
@@ -22,6 +23,8 @@ export async function inspectEngine(
     ...NOTHING,
     problems: [...checkPorts(lab, others), ...(await checkRollback(lab))],
     ...findWaiting(lab, host, await host.cluster),
+    // The owner may have stopped these containers on purpose.
+    ...(readUnattended() && { waiting: {} }),
     generations: planContainerGenerations(lab.topology, host),
     backends: backendsOf(lab.topology).map((backend) => ({
       running: listRunning(backend, host),

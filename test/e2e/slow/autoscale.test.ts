@@ -4,6 +4,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { watchConfigurator } from "../../../lib/haproxy/client";
 import type { WatchReply } from "../../../lib/haproxy/protocol/watch";
+import { autoscaleTo } from "../../support/autoscaler";
 import { LabCheckout } from "../../support/checkout";
 import { underLoad } from "../../support/load";
 import { eventually, names, portOf, runningServers } from "../../support/observe";
@@ -109,7 +110,22 @@ test("the autoscaler refuses an update that would change more than the number of
   } finally {
     child.kill("SIGINT");
     await ended;
+    await lab.succeed("config", "rm", "serverTimeout", "--stack", lab.stack);
   }
+});
+
+test.each([
+  ["appEnv.A", "b", "s1"],
+  ["nodeMemory", "300", "s1"],
+  ["drainTimeout", "7", "haproxy.cfg"],
+])("the autoscaler does not deploy %s", async (key, value, changed) => {
+  const config = (...words: string[]) =>
+    lab.succeed("config", ...words, "--path", "--stack", lab.stack);
+  await config("set", key, value);
+  const output = await autoscaleTo(lab, 3);
+  await config("rm", key);
+  expect(output).toMatch(new RegExp(`refused, .* would also change .*${changed}`));
+  expect(Object.keys(await runningServers(lab))).toEqual(names(2));
 });
 
 test("if too many requests wait, the balancer answers 503 with the header retry-after", async () => {

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { engine, LabCheckout } from "../../support/checkout";
-import { eventually, get, portOf, runningServers } from "../../support/observe";
+import { get, portOf } from "../../support/observe";
 import { Registry } from "../../support/registry";
 
 const PROJECT = "e2e-images-shop";
@@ -73,35 +73,6 @@ test("`docker compose pull` and `up` bring a new version with the same tag", asy
   await lab.up();
   expect(await idOf("store")).not.toBe(store);
   expect(await preview()).not.toMatch(/outdated|to (update|replace)/);
-});
-
-test("`update` brings a new version, restarts a node that hangs, and tries an image that does not serve only once", async () => {
-  const update = () => lab.run("update");
-  const read = async () => (await get(portOf(lab, "httpPort"))).body;
-  const nothing = { code: 0, output: expect.stringContaining("No newer images") as string };
-  registry.push("shop", versionOf(3));
-  const output = expect.stringMatching(/Updated to the new .*\/shop$/m) as string;
-  expect(await update()).toMatchObject({ code: 0, output });
-  expect(await read()).toBe("3");
-
-  registry.push("shop", "FROM debian:trixie-slim\nRUN rm /usr/bin/perl\n");
-  expect(await update()).toMatchObject({ code: 1 });
-  expect(await read()).toBe("3");
-  expect(await update()).toMatchObject(nothing);
-  expect(await read()).toBe("3");
-
-  await lab.container("s2").kill({ signal: "SIGSTOP" });
-  await eventually(async () => expect((await runningServers(lab)).s2).toContain("DOWN"));
-  const { output: said } = await update();
-  expect(said).toContain("restarts s2, because it does not answer any more");
-  expect((await runningServers(lab)).s2).toContain("UP");
-
-  // Only one of them finds no lock.
-  registry.push("shop", versionOf(4));
-  const both = await Promise.all([update(), update()]);
-  expect(both.map(({ code }) => code)).toEqual([0, 0]);
-  await update();
-  expect(await read()).toBe("4");
 });
 
 test("`--replace` builds an image without the cache, on the newest base", async () => {

@@ -1,10 +1,11 @@
 /** `npx scaling-lab review` in a copy of this checkout that has its own git history. */
 import { execFile, execFileSync } from "node:child_process";
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { LAB_LABEL } from "../../../lib/engine/labels";
 import { engine, LabCheckout } from "../../support/checkout";
+import { declareOther, withOtherProvider } from "../../support/otherProvider";
 
 /** Nobody here can decrypt the secrets, and Docker's own network has the subnet. */
 const SETTINGS = `config:
@@ -65,7 +66,8 @@ function edit(file: string, from: string, to: string): void {
 
 async function review(...args: string[]) {
   const command = ["tools/pulumi/bin/scaling-lab", "review", ...args];
-  const options = { cwd: lab.folder, maxBuffer: 2 ** 26 };
+  const env = { ...process.env, PATH: withOtherProvider() };
+  const options = { cwd: lab.folder, env, maxBuffer: 2 ** 26 };
   const running = promisify(execFile)(process.execPath, command, options);
   const ended = await running.catch((error: unknown) => error);
   const { code = 0, stdout, stderr } = ended as { code?: number; stdout: string; stderr: string };
@@ -122,6 +124,35 @@ test.each(Object.entries(CHANGES))("a change of %s", async (_, { base, change, t
   expect(code).toBe(title === "haproxy.cfg unchanged" ? 0 : 1);
   const filters = { label: [`${LAB_LABEL}=review`] };
   expect(await engine.listContainers({ all: true, filters })).toEqual([]);
+});
+
+describe("a base with more than the package's program", () => {
+  const inFolder = (file: string) => join(lab.folder, ".git", file);
+  const commit = (code: string) => {
+    git("checkout", "--quiet", "-B", "more", "lab");
+    appendFileSync(join(lab.folder, "index.ts"), code);
+    git("commit", "--quiet", "--all", "--message=more");
+    git("checkout", "--quiet", "lab");
+  };
+  const IN_UPDATE = 'if (!require("@pulumi/pulumi").runtime.isDryRun())';
+
+  test("a site component is refused before its program runs as an update", async () => {
+    const site = 'new (require("@pulumi/pulumi").ComponentResource)("lab:index:Lab", "shop");';
+    const made = inFolder("made");
+    commit(`${site}\n${IN_UPDATE} require("node:fs").writeFileSync("${made}", "");\n`);
+    const { code, said } = await review("more");
+    expect(existsSync(made)).toBe(false);
+    expect(said).toContain("the program of more declares shop (lab:index:Lab)");
+    expect(code).toBe(2);
+  });
+
+  test("a resource of another provider that no preview shows is not created", async () => {
+    const log = inFolder("other.log");
+    commit(`${IN_UPDATE} ${declareOther(log)}`);
+    const { code, said } = await review("more");
+    expect(existsSync(log)).toBe(false);
+    expect({ code, said }).toMatchObject({ code: 0 });
+  });
 });
 
 test.each([

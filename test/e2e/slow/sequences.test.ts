@@ -1,13 +1,8 @@
-/**
- * Random sequences of what people do with their projects. They are the same in every run; the variable SEED selects
- * others. Those that failed earlier are in test/e2e/sequences.test.ts.
- */
-import { LabCheckout } from "../../support/checkout";
-import { runSequence, sampleSequences } from "../../support/shopSequences";
+/** Sequences for what the random ones of randomSequences.test.ts meet only by chance. */
+import { runSequence } from "../../support/shopSequences";
 import type { Sequence } from "../../support/shopSite";
 
-/** Each way in which visitors reach a site, and each event that the other sequences meet only by chance. */
-const WAYS: Sequence[] = [
+const SEQUENCES: Sequence[] = [
   {
     shop: { nodeCount: 1, data: "volume", store: "started", isUnnamed: true },
     steps: [
@@ -31,15 +26,57 @@ const WAYS: Sequence[] = [
     shop: { nodeCount: 2, store: "started", proxy: "https" },
     steps: ["docker compose up --detach", "up", "change web", "up", "restore", "up"],
   },
+  {
+    // Only the records know the anonymous volumes of the web service and the store.
+    shop: { nodeCount: 1, data: "unnamed", store: "started" },
+    steps: [
+      "docker compose up --detach",
+      "up",
+      "docker compose rm --stop --force web store",
+      "docker rm -f s1",
+      "up",
+      "destroy",
+      "docker compose down",
+      "up",
+      "destroy",
+      "docker compose up --detach",
+      "up",
+    ],
+  },
+  {
+    // The first update pulls an image with a VOLUME, and the owner has not set nodeCount.
+    shop: { data: "image", isPulled: true },
+    steps: ["up", "nodeCount 2", "up", "clean --volumes", "up"],
+  },
+  {
+    shop: { nodeCount: 2, isBuilt: true },
+    steps: ["up", "VOLUME", "up", "nodeCount 2", "up"],
+  },
+  {
+    shop: { nodeCount: 1, isPulled: true, worker: "beside" },
+    steps: [
+      "up",
+      "publish ends",
+      "update",
+      "publish",
+      "update",
+      "autoscale 2",
+      "docker compose stop worker",
+      "change worker",
+      "update",
+      "autoscale 1",
+      "clean",
+      "update",
+      "up",
+    ],
+  },
+  {
+    shop: { store: "started", worker: "after", proxy: "https", hasIpv6: true, isGuarded: true },
+    steps: ["password on", "deny on", "route store /store", "up", "close", "open"],
+  },
 ];
 
-let lab: LabCheckout;
-beforeAll(async () => {
-  lab = await LabCheckout.create("e2e-seeds");
-});
-afterAll(() => lab.remove());
-
-const sequences = [...WAYS, ...sampleSequences(12, 6)];
-test.each(sequences.map((it) => [JSON.stringify(it), it] as const))("%s", async (_name, it) => {
-  await runSequence(lab, it);
-});
+// The name of a test can be pasted into the list.
+test.each(SEQUENCES.map((it) => [JSON.stringify(it), it] as const))("%s", (_name, sequence) =>
+  runSequence("e2e-ways", sequence),
+);

@@ -1,6 +1,7 @@
 /** The lab on a Swarm of three machines: scaling, faults under load and invalid configuration. */
 import { runInContainer } from "../../../lib/engine/exec";
 import { connectMachine, type Machine } from "../../../workshop/machines/project";
+import { autoscaleTo } from "../../support/autoscaler";
 import { engine as outer } from "../../support/checkout";
 import { describeLoad, whenClosed, type LoadResult } from "../../support/load";
 import { findTask, renewRegistryPassword } from "../../support/machines";
@@ -106,6 +107,23 @@ test("scaling 2 → 3 → 10 → 2 loses no request and does not restart the oth
   await withoutLoss(() => swarm.scale(2));
   await swarm.awaitAgreement();
   expect(await swarm.readTasks()).toEqual(before);
+});
+
+test("the autoscaler adds and removes a node, and does not deploy a setting", async () => {
+  const { lab } = swarm;
+  const config = (...words: string[]) =>
+    lab.succeed("config", ...words, "--path", "--stack", lab.stack);
+  await lab.configure("nodeCapacity", 500);
+  await lab.up();
+  const before = await swarm.readTasks();
+  await config("set", "appEnv.A", "b");
+  expect(await autoscaleTo(lab, 3)).toMatch(/refused, .* would also change .*s1/);
+  await config("rm", "appEnv.A");
+  expect(await autoscaleTo(lab, 3)).toContain("2 → 3 nodes; done in");
+  expect(await autoscaleTo(lab, 2)).toContain("3 → 2 nodes; done in");
+  expect(await swarm.readTasks()).toEqual(before);
+  await config("rm", "nodeCapacity");
+  await lab.up();
 });
 
 test.each(SWARM_FAULTS)("$name: the other engines lose no request", async (fault) => {

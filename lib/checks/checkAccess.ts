@@ -1,0 +1,66 @@
+/** Refuses a password or a custom rule that would not hold on every path of visitors. */
+import { classifyRules, listIneffective, listNeeds } from "../haproxy/customRules";
+import { formatGaps, type Hidden } from "../haproxy/gaps";
+import type { ProxySettings } from "../haproxy/proxySettings";
+import type { Recorded } from "../plan/recorded";
+import { refusal, type LabConfig } from "../settings/labConfig";
+
+const NEEDS: Record<Hidden, string> = {
+  address: "the client's address",
+  host: "the host name",
+  path: "the path",
+  tls: "the client's TLS connection or port",
+  connection: "the client's connection",
+  session: "the client's connection",
+};
+
+/** The other words of a custom line can be secret. */
+const shorten = (line: string) => `\`${line.split(/\s+/, 2).join(" ")} …\``;
+
+export function checkAccess(
+  config: LabConfig,
+  { gaps = [], ownLines }: Pick<ProxySettings, "gaps" | "ownLines">,
+): { problems: string[]; warnings: string[] } {
+  const refuseLines = (expected: string) => refusal(config, "haproxyLines", expected);
+  const bypasses = formatGaps(gaps, "bypass");
+  const rules = bypasses ? classifyRules(ownLines) : "none";
+  const because = `because visitors can bypass the balancer:${bypasses}`;
+  const needs = listNeeds(ownLines).flatMap(([need, line]) => {
+    const paths = formatGaps(gaps, need);
+    const expected = `no rule on ${NEEDS[need]}, such as ${shorten(line)}, because it would not hold for all visitors:`;
+    return paths ? refuseLines(expected + paths) : [];
+  });
+  const problems = [
+    ...needs,
+    ...listIneffective(ownLines).map(([line, expected]) =>
+      refuseLines(`instead of ${shorten(line)}: ${expected}`),
+    ),
+  ];
+  const warnings: string[] = [];
+  if (rules === "restricting")
+    problems.unshift(refuseLines(`no rule that can keep visitors out, ${because}`));
+  if (rules === "harmless")
+    warnings.push(`haproxyLines: some visitors miss these rules, ${because}`);
+  if (config.sitePassword) {
+    const logins = formatGaps(gaps, "login");
+    if (bypasses) problems.unshift(refusal(config, "sitePassword", `nothing, ${because}`));
+    if (logins) warnings.push(`sitePassword: visitors may be unable to log in:${logins}`);
+  }
+  return { problems, warnings };
+}
+
+/** Refuses an update that would open a path into a closed site. */
+export function checkClosed(
+  { gaps = [] }: Pick<ProxySettings, "gaps">,
+  { proxy, services }: Pick<Recorded, "proxy" | "services">,
+): string[] {
+  // Earlier versions have not recorded the gaps of a compose file.
+  const mayBeOpen = proxy?.gaps ? formatGaps(proxy.gaps, "bypass") !== "" : services !== undefined;
+  const bypasses = mayBeOpen ? "" : formatGaps(gaps, "bypass");
+  const help = "to accept that, first run: npx scaling-lab open";
+  return bypasses
+    ? [
+        `the site is closed, but after this update visitors could bypass the balancer; ${help}${bypasses}`,
+      ]
+    : [];
+}

@@ -1,0 +1,60 @@
+/** Compares the IPv6 address of a site with its machine, and with what is published there now. */
+import { isIPv4 } from "node:net";
+import { listVisitorPorts } from "../haproxy/ipv6";
+import { isLoopback } from "../engine/address";
+import type { Topology } from "../plan/topology";
+import { refusal, type LabConfig } from "../settings/labConfig";
+import { ALL_IPV6, parsePublishAddress } from "../settings/publishAddress";
+import { keyOf, type Check, type Host } from "./host";
+
+/** Whether the kernel cannot open IPv6 sockets at all. */
+export const lacksIpv6 = (refused: Host["refused"]) =>
+  Object.values(refused).includes("EAFNOSUPPORT");
+
+/** The plan for such a machine. Docker does the same with a port that has no address. */
+export function withoutIpv6(topology: Topology): Topology {
+  const { balancer } = topology;
+  const ports = balancer.ports.filter(({ ip }) => isIPv4(ip));
+  return { ...topology, balancer: { ...balancer, ports } };
+}
+
+/** Refuses an address that the machine lacks. `::` beside an IPv4 address can also stand for none. */
+export function checkIpv6(config: LabConfig, refused: Host["refused"]): string[] {
+  const { ipv4, ipv6 } = parsePublishAddress(config.publishAddress);
+  if (ipv6 === undefined || (ipv6 === ALL_IPV6 && ipv4 !== undefined)) return [];
+  const code = refused[keyOf({ ip: ipv6, port: config.httpPort })];
+  if (code !== "EADDRNOTAVAIL" && code !== "EAFNOSUPPORT") return [];
+  const lacking = code === "EAFNOSUPPORT" ? "IPv6" : `address ${ipv6}`;
+  const command = `npx pulumi config set publishAddress ${ipv4 ?? "127.0.0.1"} --stack ${config.stack}`;
+  const help = config.site ? "" : `; to use only IPv4: ${command}`;
+  return [
+    refusal(config, "publishAddress", `addresses of this host, which has no ${lacking}${help}`),
+  ];
+}
+
+/** Warns if IPv6 visitors cannot reach the site after this update, although the settings or a container say that they can. */
+export const mentionIpv6: Check = ({ config, topology }, { containers, refused }) => {
+  const { ipv4, ipv6 } = parsePublishAddress(config.publishAddress);
+  if (config.orchestrator === "swarm") return [];
+  if (ipv6 !== undefined) {
+    const text = `publishAddress: this host has no IPv6, so the site is only on ${ipv4}`;
+    return lacksIpv6(refused) ? [text] : [];
+  }
+  // Any container that has a port of the site gives it up. Otherwise, the update is refused.
+  const planned = (["http", "https"] as const)
+    .flatMap((scheme) => listVisitorPorts(topology.balancer.ports, scheme))
+    .map(({ external }) => external);
+  const closing = containers
+    .filter(
+      ({ entrance, ports }) =>
+        !entrance && ports.some(({ ip, port }) => isIPv4(ip) && planned.includes(port)),
+    )
+    .flatMap(({ ports }) => ports)
+    .find(({ ip, port }) => !isIPv4(ip) && planned.includes(port));
+  // A site that the user closes to other computers must not get the advice to open it.
+  if (closing === undefined || (isLoopback(ipv4!) && !isLoopback(closing.ip))) return [];
+  return [
+    `publishAddress: after this update, nobody can open the site at ${keyOf(closing)}; to keep IPv6: ` +
+      `npx pulumi config set publishAddress ${ipv4},${closing.ip} --stack ${config.stack}`,
+  ];
+};

@@ -1,0 +1,197 @@
+/**
+ * Every command with every kind of project. After each call, only what the command declares has changed, and nothing of the
+ * bystanders: another site, containers, volumes, an image tag, and a resource of another provider.
+ * `--testNamePattern "^compose"` runs one kind.
+ */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { runInContainer } from "../../../lib/engine/exec";
+import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
+import { ALL_KINDS, findAlternative, type Kind, type Target } from "../../../tools/cli/scope";
+import { createBystanders, readInventory, type Inventory } from "../../support/bystanders";
+import { engine, LabCheckout } from "../../support/checkout";
+import {
+  BESIDE_THE_SITE,
+  CREATE_PROJECT,
+  git,
+  NAME,
+  type Project,
+} from "../../support/commandProjects";
+import { argumentsOf, COMMAND_TABLE, listCells, type Call } from "../../support/commandTable";
+import { get, portOf } from "../../support/observe";
+
+/** An installed package does not have the commands in workshop/. */
+const isAvailable = (name: string, kind: Kind) =>
+  kind !== "program" || !/\/workshop\/\w+\.ts$/.test(COMMANDS[name]);
+
+let otherSite: LabCheckout;
+beforeAll(async () => {
+  otherSite = await LabCheckout.create(`other-${NAME}`);
+  await otherSite.scale(1);
+});
+afterAll(() => otherSite.remove());
+
+describe.each(ALL_KINDS)("%s", (kind) => {
+  let project: Project;
+  let removeBystanders: () => Promise<void>;
+  /** Their keys in an inventory. */
+  let bystanders: string[];
+
+  const readEngines = async () => ({
+    ...(await readInventory(engine, `other-${NAME}`)),
+    ...(await readInventory(project.engine, NAME)),
+  });
+
+  beforeAll(async () => {
+    project = await CREATE_PROJECT[kind]();
+    removeBystanders = await createBystanders(project.engine, NAME);
+    const first = await readEngines();
+    await project.prepare();
+    const isBeside = (key: string) => BESIDE_THE_SITE.some((name) => key.includes(name));
+    bystanders = Object.keys(await readEngines()).filter((key) => key in first || isBeside(key));
+  });
+  afterAll(async () => {
+    try {
+      await project.pulumi("destroy", "--yes", "--skip-preview");
+      await removeBystanders();
+    } finally {
+      await project.remove();
+    }
+  });
+
+  /** Everything that a command could change, each part under the name with which a command declares it. */
+  async function observe() {
+    const all = Object.entries(await readEngines());
+    const own = all.filter(([key]) => !bystanders.includes(key));
+    const isNode = (key: string) => new RegExp(`^container ${NAME}-s\\d`).test(key);
+    const isVolume = (key: string) => key.startsWith("volume ");
+    const pick = (test: (key: string) => boolean): Inventory =>
+      Object.fromEntries(own.filter(([key]) => test(key)));
+    const settings = `Pulumi.${NAME}.yaml`;
+    const otherFiles = ["--", ".", `:!${settings}`];
+    return {
+      bystanders: Object.fromEntries(all.filter(([key]) => bystanders.includes(key))),
+      otherSite: (await get(portOf(otherSite, "httpPort"))).status,
+      otherProvider: readIfThere(project.otherLog),
+      balancer: (await get(project.port).catch(() => undefined))?.status,
+      nodes: pick(isNode),
+      site: pick((key) => !isNode(key) && !isVolume(key)),
+      volumes: pick(isVolume),
+      settings: readIfThere(join(project.folder, settings)),
+      state: readStateFile(project.folder),
+      files: [["status", "--short"], ["diff"]].map((args) =>
+        git(project.folder, ...args, ...otherFiles),
+      ),
+    };
+  }
+
+  /** Runs a command, and expects that all else stays as it is. */
+  async function expectOnly(targets: Target[], name: string, call: Call, env = {}): Promise<void> {
+    const before = await observe();
+    const site = kind === "program" && "site" in loadCommand(name).options ? ["--site", NAME] : [];
+    const args = [name, ...site, ...project.moreArguments(name), ...(call.args ?? [])];
+    const outcome = await run({ ...project, env: { ...project.env, ...env } }, args, call);
+    const after = await observe();
+    const parts: string[] = targets.includes("site") ? [...targets, "nodes", "balancer"] : targets;
+    const allowed = Object.entries(after).filter(([part]) => parts.includes(part));
+    const expected = { ...before, ...Object.fromEntries(allowed) };
+    // Containers bring their volumes, and the first update creates the whole program.
+    if (targets.includes("site")) expected.volumes = { ...after.volumes, ...expected.volumes };
+    if (name === "start") expected.otherProvider = "created record\n";
+    expect({ ...after, ...outcome }).toEqual({
+      ...expected,
+      code: call.code ?? 0,
+      output: expect.stringMatching(call.says) as string,
+    });
+  }
+
+  async function check(name: string): Promise<void> {
+    const declared = loadCommand(name);
+    for (const cell of listCells(name, kind)) {
+      if (cell === "refused") {
+        const says = new RegExp(
+          `${name} does not support .*${escape(findAlternative(declared, kind)!)}`,
+        );
+        await expectOnly([], name, { args: argumentsOf(name), says, code: declared.failed ?? 1 });
+      } else {
+        // A timer must not deploy a change of the program.
+        const env = name === "update" ? { OTHER_TEXT: "changed" } : {};
+        await expectOnly(declared.touches, name, cell, env);
+      }
+    }
+  }
+
+  const names = Object.keys(COMMAND_TABLE).filter(
+    (name) => listCells(name, kind).length > 0 && isAvailable(name, kind),
+  );
+  test.each(names.filter((name) => name !== "clean"))("%s", check);
+
+  if (kind === "compose") {
+    test("no reload command has run in a container without a proxy", async () => {
+      const worker = engine.getContainer(`${NAME}-shop-worker-1`);
+      expect(await runInContainer(worker, ["ls", "/tmp"])).toMatchObject({
+        exitCode: 0,
+        stdout: "",
+      });
+    });
+  }
+
+  if (kind !== "program") {
+    test("review refuses a base, and clean a stack, with a resource of another provider", async () => {
+      git(project.folder, "commit", "--quiet", "--all", "--message=other provider");
+      const says = /record \(other:index:Record\)/;
+      await expectOnly([], "review", { args: ["HEAD"], says, code: 2 });
+      await expectOnly([], "clean", { args: argumentsOf("clean"), says, code: 1 });
+    });
+  }
+
+  test("clean", async () => {
+    if (kind === "program") return check("clean");
+    const urn = `urn:pulumi:${NAME}::dynamic-scaling-lab::other:index:Record::record`;
+    await project.pulumi("state", "delete", "--yes", urn);
+    await check("clean");
+    const { nodes, site, volumes } = await observe();
+    const left = Object.keys({ ...nodes, ...site, ...volumes });
+    const mayStay = (key: string) =>
+      // Docker lists a destroyed network of a Swarm until its last task has ended.
+      (kind === "swarm" && key.startsWith("network ")) ||
+      // After a rollback, the state does not have the name that Compose gives the service's image.
+      key === `image ${NAME}-shop-web:latest`;
+    expect(left.filter((key) => !mayStay(key))).toEqual([]);
+  });
+});
+
+const escape = (text: string) => text.replace(/\W/g, "\\$&");
+
+const readIfThere = (file: string) => (existsSync(file) ? readFileSync(file, "utf8") : "");
+
+function readStateFile(folder: string): string {
+  const stacks = join(folder, ".pulumi-state/.pulumi/stacks");
+  return readFileSync(join(stacks, readdirSync(stacks)[0], `${NAME}.json`), "utf8");
+}
+
+async function run({ env, folder, program }: Project, args: string[], call: Call) {
+  const child = spawn(program, args, { cwd: folder, env, stdio: ["ignore", "pipe", "pipe"] });
+  let output = "";
+  let ending: Promise<unknown> | undefined;
+  const end = async (said: string) => {
+    try {
+      await call.use?.(said);
+    } finally {
+      child.kill("SIGINT");
+    }
+  };
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding("utf8").on("data", (text: string) => {
+      output += text;
+      // The autoscaler reports a failed update, and continues.
+      const [said] = call.says.exec(output) ?? /nodes; .*\n/.exec(output) ?? [];
+      if (call.isEndless && said) ending ??= end(said);
+    });
+  }
+  const [code] = (await once(child, "close")) as [number | null];
+  await ending;
+  return { code, output };
+}

@@ -1,0 +1,190 @@
+/** A site that Docker Compose publishes on IPv6 stays there, and its IPv6 visitors never pass for the host. */
+import { execFile } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { get as getHttp, type IncomingMessage } from "node:http";
+import { get as getHttps } from "node:https";
+import { createServer } from "node:net";
+import { networkInterfaces, tmpdir } from "node:os";
+import { once } from "node:events";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { promisify } from "node:util";
+import { findComposeFile, readCompose } from "../../../lib/compose/read";
+import { orGone } from "../../../lib/engine/connect";
+import { entranceOf } from "../../../lib/haproxy/entrance";
+import { IPV6_CLIENT } from "../../../lib/haproxy/ipv6";
+import { chooseSite } from "../../../tools/init/chooseSite";
+import { makeCertificate } from "../../support/certificate";
+import { engine, LabCheckout } from "../../support/checkout";
+import { addressIn } from "../../support/cluster";
+import { configOf, eventually, portOf } from "../../support/observe";
+
+const PROJECT = "e2e-ipv6-store";
+const PASSWORD = "sesame-for-all";
+const LOGIN = { authorization: `Basic ${btoa(`visitor:${PASSWORD}`)}` };
+/** Responds with its name, and with the addresses that the request has for the visitor. */
+const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; $SIG{PIPE} = "IGNORE";
+my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1) or die;
+while (1) { my $client = $server->accept or next; my $text = $ENV{NAME};
+while (<$client>) { $text .= " $1" if /^x-forwarded-for: ([^\\r]*)/i; last if /^\\r?$/ }
+print $client "HTTP/1.1 200 OK\\r\\ncontent-length: " . length($text) . "\\r\\nconnection: close\\r\\n\\r\\n$text"; close $client }
+`;
+const [IPV4, IPV6] = ["127.0.0.1", "::1"];
+
+const hasIpv6 = Object.values(networkInterfaces())
+  .flat()
+  .some((it) => it?.address === IPV6);
+if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not tested.");
+
+(hasIpv6 ? describe : describe.skip)("on a machine with the IPv6 address ::1", () => {
+  let shop: LabCheckout;
+  let blog: LabCheckout | undefined;
+  let folder: string;
+
+  const compose = (...args: string[]) =>
+    promisify(execFile)("docker", ["compose", ...args], { cwd: folder });
+
+  async function configure(lab: LabCheckout, settings: Record<string, string | number | boolean>) {
+    for (const [key, value] of Object.entries(settings)) await lab.configure(key, String(value));
+    Object.assign(lab.config, settings);
+  }
+
+  /** Opens the shop's ports: by HTTPS if there is a host name, and otherwise by HTTP. */
+  async function visit(host: string, name?: string, headers: Record<string, string> = {}) {
+    const request = name
+      ? getHttps({
+          host,
+          port: portOf(shop, "httpsPort"),
+          servername: name,
+          headers: { ...headers, host: name },
+          agent: false,
+          rejectUnauthorized: false,
+        })
+      : getHttp({ host, port: portOf(shop, "httpPort"), headers, agent: false });
+    const [response] = (await once(request, "response")) as [IncomingMessage];
+    return { status: response.statusCode, body: await text(response) };
+  }
+
+  beforeAll(async () => {
+    shop = await LabCheckout.create("e2e-ipv6-shop");
+    folder = mkdtempSync(join(tmpdir(), "ipv6-"));
+    const serve = (NAME: string) => ({
+      image: "debian:trixie-slim",
+      // Compose reads each $ as the start of a variable.
+      command: ["perl", "-e", SERVER.replaceAll("$", "$$$$")],
+      environment: { NAME },
+      expose: [8000],
+    });
+    const web = { ...serve("web"), ports: [`${portOf(shop, "httpPort")}:8000`] };
+    const file = { name: PROJECT, services: { web, api: serve("api") } };
+    writeFileSync(join(folder, "compose.yaml"), JSON.stringify(file));
+    const httpsPort = portOf(shop, "nodePorts") + 19;
+    await configure(shop, { app: join(folder, "compose.yaml"), nodeCount: 1, httpsPort });
+  });
+  afterAll(async () => {
+    await blog?.pulumi("destroy", "--yes", "--skip-preview", "--stack", blog.stack);
+    await blog?.remove();
+    await shop.remove(PROJECT);
+    await compose("down", "--timeout", "0");
+    rmSync(folder, { recursive: true });
+  });
+
+  test("a program on the IPv6 port stops the update before anything changes", async () => {
+    const server = createServer().listen(portOf(shop, "httpPort"), IPV6);
+    await once(server, "listening");
+    await configure(shop, { publishAddress: "0.0.0.0,::" });
+    await expect(shop.up())
+      .rejects.toThrow(`another program on this host has [::]:${portOf(shop, "httpPort")}`)
+      .finally(() => server.close());
+    expect(await shop.leftovers()).toEqual([]);
+  });
+
+  test("a port without an address stays on IPv6, where nobody passes for a trusted proxy", async () => {
+    await compose("up", "--detach");
+    await eventually(async () => expect((await visit(IPV6)).body).toBe("web"));
+    const { model } = readCompose(findComposeFile(join(folder, "compose.yaml"))!);
+    const { settings } = await chooseSite(model, undefined, true);
+    await configure(shop, { ...settings, trustedProxies: shop.config.subnet });
+    await shop.up();
+
+    const claim = { "x-forwarded-for": "203.0.113.9" };
+    const gateway = addressIn(shop, 1);
+    expect((await visit(IPV4, undefined, claim)).body).toBe(`web 203.0.113.9 ${gateway}`);
+    expect((await visit(IPV6, undefined, claim)).body).toBe(`web ${IPV6_CLIENT}`);
+    for (const key of ["statsPort", "adminPort"]) {
+      const request = getHttp({ host: IPV6, port: portOf(shop, key) });
+      await expect(once(request, "response")).rejects.toThrow("ECONNREFUSED");
+    }
+    await shop.succeed("preview", "--expect-no-changes", "--stack", shop.stack);
+  });
+
+  /** The password holds for the web service and for a route, whose calls have no cookie. */
+  async function expectPublicSite(): Promise<void> {
+    const redirected = await visit(IPV6, undefined, { host: "shop.test" });
+    expect(redirected.status).toBe(308);
+    expect((await visit(IPV6, "shop.test")).status).toBe(401);
+    expect((await visit(IPV6, "shop.test", LOGIN)).body).toBe(`web ${IPV6_CLIENT}`);
+    expect((await visit(IPV4, "shop.test", LOGIN)).body).toBe(`web ${addressIn(shop, 1)}`);
+    expect((await visit(IPV4, "api.test")).status).toBe(200);
+    // This can be anybody else with the same browser.
+    expect((await visit(IPV6, "api.test")).status).toBe(401);
+    expect((await visit(IPV6, "api.test", LOGIN)).body).toBe(`api ${IPV6_CLIENT}`);
+  }
+
+  test("with domain, both ports are on IPv6, and one visitor's password lets in no other", async () => {
+    await configure(shop, { domain: "shop.test" });
+    await shop.configureSecret("tlsCertificate", makeCertificate("shop.test"));
+    await shop.configure("sitePassword", PASSWORD);
+    await shop.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", shop.stack);
+    await shop.up();
+    await expectPublicSite();
+  });
+
+  const inspectProxy = (address: string) =>
+    engine
+      .getContainer(entranceOf(configOf(shop, 1), address))
+      .inspect()
+      .catch(orGone);
+
+  test("with shared ports too", async () => {
+    await configure(shop, { sharePorts: true });
+    await shop.up();
+    await expectPublicSite();
+  });
+
+  test("a site without IPv6 shares these ports, and stays closed on IPv6", async () => {
+    const { Id } = (await inspectProxy("0.0.0.0"))!;
+    blog = await LabCheckout.create("e2e-ipv6-blog");
+    const { httpPort, httpsPort } = shop.config;
+    await configure(blog, {
+      httpPort,
+      httpsPort,
+      domain: "blog.test",
+      sharePorts: true,
+      nodeCount: 1,
+    });
+    await blog.configureSecret("tlsCertificate", makeCertificate("blog.test"));
+    await blog.up();
+    expect((await visit(IPV4, "blog.test")).status).toBe(200);
+    expect((await visit(IPV6, undefined, { host: "blog.test" })).status).toBe(404);
+    await expect(visit(IPV6, "blog.test")).rejects.toThrow();
+    expect((await inspectProxy("0.0.0.0"))!.Id).toBe(Id);
+    await blog.succeed("destroy", "--yes", "--skip-preview", "--stack", blog.stack);
+  });
+
+  test("the last site gets the ports of both families back", async () => {
+    await configure(shop, { sharePorts: false });
+    await shop.up();
+    await expectPublicSite();
+    expect(await Promise.all(["0.0.0.0", "::"].map(inspectProxy))).toEqual([undefined, undefined]);
+  });
+
+  test("a site only on ::1 has a URL that opens it, and its visitors are the host", async () => {
+    await configure(shop, { publishAddress: IPV6 });
+    await shop.succeed("config", "rm", "domain", "--stack", shop.stack);
+    await shop.up();
+    const response = await fetch(await shop.output<string>("url"), { headers: LOGIN });
+    expect(await response.text()).toBe(`web ${addressIn(shop, 1)}`);
+    await expect(visit(IPV4)).rejects.toThrow("ECONNREFUSED");
+  });
+});

@@ -1,0 +1,261 @@
+/** `update` and the autoscaler on a compose project whose images come from a registry. The tests share one site. */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { readId } from "../../../lib/compose/outdated";
+import { listMarks } from "../../../tools/site/imageMarks";
+import { writeConfig } from "../../../tools/stack/stackConfig";
+import { autoscaleTo } from "../../support/autoscaler";
+import { engine, LabCheckout } from "../../support/checkout";
+import { eventually, portOf, runningServers } from "../../support/observe";
+import { Registry } from "../../support/registry";
+
+const STACK = "e2e-timer";
+const PROJECT = "e2e-timer-shop";
+const SERVER = `exit 1 if $ENV{CRASH}; $SIG{TERM} = sub { exit };
+use IO::Socket::INET; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
+while (my $client = $server->accept) { while (<$client>) { last if /^\\r?$/ }
+print $client "HTTP/1.0 200 OK\\r\\n\\r\\n$ENV{VERSION}"; close $client }`;
+
+let lab: LabCheckout;
+let registry: Registry;
+let folder: string;
+
+const docker = (...words: string[]) => execFileSync("docker", words, { encoding: "utf8" });
+const nameOf = (image: string) => `${registry.address}/${image}`;
+const push = (image: string, version: string, ...lines: string[]) =>
+  registry.push(image, ["FROM debian:trixie-slim", `ENV VERSION=${version}`, ...lines].join("\n"));
+const inspect = (service: string) => engine.getContainer(`${PROJECT}-${service}-1`).inspect();
+const read = async (path = "/") =>
+  (await fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}${path}`)).text();
+const setEnv = (...words: string[]) => lab.succeed("config", ...words, "--path", "--stack", STACK);
+
+/** Runs `update`. @returns its output */
+async function update(expectedCode = 0): Promise<string> {
+  const { code, output } = await lab.run("update");
+  if (code !== expectedCode) throw new Error(`update exited with ${code}:\n${output}`);
+  return output;
+}
+
+/** When each container of the site was started, by its name. */
+async function readStarts(): Promise<Record<string, string>> {
+  const containers = await engine.listContainers({ all: true, filters: { name: [`^/${STACK}-`] } });
+  const starts = containers.map(async ({ Id }) => {
+    const { Name, State } = await engine.getContainer(Id).inspect();
+    return [Name.replace(new RegExp(`^/(${PROJECT}|${STACK})-`), ""), State.StartedAt] as const;
+  });
+  return Object.fromEntries(await Promise.all(starts));
+}
+
+/** The names of the containers that some work creates, starts or removes. */
+async function listTouched(work: () => Promise<unknown>): Promise<string[]> {
+  const before = await readStarts();
+  await work();
+  const after = await readStarts();
+  const names = Object.keys({ ...before, ...after });
+  return names.filter((name) => before[name] !== after[name]).sort();
+}
+
+function writeComposeFile(storeDigest: string, workerEnvironment = {}): void {
+  const command = ["perl", "-e", SERVER.replaceAll("$", "$$$$")];
+  // As a database does, it exits with 0 when somebody stops it.
+  const forever = ["sh", "-c", "trap 'exit 0' TERM; sleep infinity & wait"];
+  const services = {
+    web: {
+      image: nameOf("shop:web"),
+      command,
+      expose: ["8000"],
+      depends_on: {
+        store: { condition: "service_started" },
+        migrate: { condition: "service_completed_successfully" },
+      },
+    },
+    api: { image: nameOf("shop:api"), pull_policy: "always", command, expose: ["8000"] },
+    migrate: { image: nameOf("shop:web"), command: ["sh", "-c", 'test -z "$$BAD_MIGRATION"'] },
+    store: { image: `${nameOf("store:1")}@${storeDigest}`, command: forever },
+    worker: { image: nameOf("worker"), command: forever, environment: workerEnvironment },
+  };
+  writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ name: PROJECT, services }));
+}
+
+let storeDigest: string;
+beforeAll(async () => {
+  lab = await LabCheckout.create(STACK);
+  registry = await Registry.start(STACK);
+  folder = mkdtempSync(join(tmpdir(), "timer-"));
+  push("shop:web", "web1");
+  push("shop:api", "api1");
+  push("worker", "worker1");
+  storeDigest = push("store:1", "store1");
+  writeComposeFile(storeDigest);
+  await lab.configure("app", join(folder, "compose.yaml"));
+  await lab.configure("appService", "web");
+  await lab.configure("compareSeconds", 0);
+  await lab.configure("nodeCapacity", 50);
+  await setEnv("set", "routes.api", "/api");
+  await lab.up();
+});
+afterAll(async () => {
+  await lab.remove(PROJECT);
+  registry.end();
+  rmSync(folder, { recursive: true });
+});
+
+test("a service that is pinned by its digest stays, and a pull that fails is an error", async () => {
+  push("store:1", "store2");
+  const touched = await listTouched(async () => {
+    expect(await update()).toBe("No newer images\n");
+    const output = await registry.whileDown(() => update(1));
+    expect(output).toContain(`could not look for a newer ${nameOf("worker")}`);
+    expect(output).not.toContain("No newer images");
+  });
+  expect(touched).toEqual([]);
+});
+
+test("a new image waits for changes that nobody has deployed, and arrives without them", async () => {
+  const previous = await readId(nameOf("shop:web"));
+  push("shop:web", "web2");
+  const touched = await listTouched(async () => {
+    await setEnv("set", "appEnv.A", "b");
+    writeComposeFile(storeDigest, { B: "c" });
+    expect(await update(1)).toMatch(/would also change (?=.*services)(?=.*s1)/);
+    writeComposeFile(storeDigest);
+    await setEnv("rm", "appEnv.A");
+    await lab.configure("nodeMemory", 1);
+    expect(await update(1)).toContain("nodeMemory");
+    writeConfig(STACK, "nodeMemory", undefined, lab.folder);
+  });
+  expect(touched).toEqual([]);
+  expect(await readId(nameOf("shop:web"))).toBe(previous);
+
+  // Released versions leave this tag after such an error.
+  docker("pull", "--quiet", nameOf("shop:web"));
+  docker("tag", nameOf("shop:web"), nameOf("shop:refused"));
+  docker("tag", previous!, nameOf("shop:web"));
+  docker("stop", `${PROJECT}-worker-1`);
+  push("worker", "worker2");
+  let output = "";
+  const replaced = await listTouched(async () => (output = await update()));
+  expect(replaced).toEqual(["migrate-1", "s1", "s2"]);
+  expect(output).toContain("worker is stopped");
+  expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
+  expect(await read()).toBe("web2");
+  expect(await readId(nameOf("shop:refused"))).toBeUndefined();
+  // A rollback needs it.
+  expect(await readId(previous!)).toBe(previous);
+  // The worker does not count as a job that has finished.
+  expect((await lab.run("status")).output).toMatch(/^worker is .*Exited \(0\)/m);
+  docker("start", `${PROJECT}-worker-1`);
+});
+
+test("replaced images are removed, unless somebody else has a name for them", async () => {
+  const first = (await inspect("worker")).Image;
+  expect(await listTouched(update)).toEqual(["worker-1"]);
+  expect(await readId(first)).toBeUndefined();
+
+  const second = (await inspect("worker")).Image;
+  docker("tag", second, nameOf("worker:mine"));
+  push("worker", "worker3");
+  // Only one of them finds no lock.
+  await Promise.all([update(), update()]);
+  expect((await inspect("worker")).Config.Env).toContain("VERSION=worker3");
+  expect(await readId(nameOf("worker:mine"))).toBe(second);
+});
+
+test("an image whose migration fails reaches no node, and is not refused", async () => {
+  push("shop:web", "web3", "ENV BAD_MIGRATION=1");
+  const touched = await listTouched(async () => {
+    const output = await update(1);
+    expect(output).toContain("migrate");
+    expect(output).not.toContain("is refused");
+  });
+  expect(touched).toEqual(["migrate-1"]);
+  expect(await read()).toBe("web2");
+});
+
+test("two images of one repository are refused once, and reported until repaired ones arrive", async () => {
+  push("shop:web", "web4", "RUN rm /usr/bin/perl");
+  push("shop:api", "api2", "ENV CRASH=1");
+  const both = /(?=[^]*shop:web \(\w+\) is refused)(?=[^]*shop:api \(\w+\) is refused)/;
+  expect(await update(1)).toMatch(both);
+  const touched = await listTouched(async () => {
+    const output = await update();
+    expect(output).toMatch(both);
+    expect(output).not.toContain("No newer images");
+  });
+  expect(touched).toEqual([]);
+  expect([await read(), await read("/api")]).toEqual(["web2", "api1"]);
+  expect(await lab.run("status")).toEqual({
+    code: 1,
+    output: expect.stringMatching(both) as string,
+  });
+
+  const site = { namePrefix: `${STACK}-`, stack: STACK };
+  const refused = await Promise.all((await listMarks(site)).map(readId));
+  expect(refused).toHaveLength(2);
+  push("shop:web", "web5");
+  push("shop:api", "api3");
+  expect(await update()).not.toContain("is refused");
+  expect([await read(), await read("/api")]).toEqual(["web5", "api3"]);
+  expect(await listMarks(site)).toEqual([]);
+  for (const id of refused) expect(await readId(id!)).toBeUndefined();
+  await lab.succeed("preview", "--expect-no-changes", "--stack", STACK);
+});
+
+test("a node that hangs is restarted, also while a setting is not deployed", async () => {
+  await setEnv("set", "appEnv.A", "b");
+  await lab.container("s2").kill({ signal: "SIGSTOP" });
+  await eventually(async () => expect((await runningServers(lab)).s2).toContain("DOWN"));
+  const touched = await listTouched(async () => {
+    expect(await update()).toContain("restarts s2, because it does not answer any more");
+  });
+  expect(touched).toEqual(["s2"]);
+  expect((await runningServers(lab)).s2).toContain("UP");
+  await setEnv("rm", "appEnv.A");
+});
+
+test("the autoscaler deploys no pulled image, and starts nothing that is stopped", async () => {
+  push("shop:web", "web6");
+  docker("pull", "--quiet", nameOf("shop:web"));
+  docker("stop", `${PROJECT}-worker-1`);
+  const added = await listTouched(async () =>
+    expect(await autoscaleTo(lab, 3)).toContain("done in"),
+  );
+  expect(added).toEqual(["s3"]);
+  expect((await lab.container("s3").inspect()).Config.Env).toContain("VERSION=web5");
+
+  await lab.container("s2").stop();
+  const more = await listTouched(async () =>
+    expect(await autoscaleTo(lab, 4)).toContain("s2 does not run"),
+  );
+  expect(more).toEqual(["s4"]);
+  await eventually(async () => expect((await runningServers(lab)).s4).toContain("UP"));
+  await lab.container("s2").start();
+  const removed = await listTouched(async () =>
+    expect(await autoscaleTo(lab, 2)).toContain("done in"),
+  );
+  expect(removed).toEqual(["s3", "s4"]);
+});
+
+test("what the owner has stopped, closed or removed stays so", async () => {
+  push("shop:web", "web7");
+  const expectNothing = async (reason: string) => {
+    const touched = await listTouched(async () => expect(await update()).toContain(reason));
+    expect(touched).toEqual([]);
+  };
+  docker("stop", `${PROJECT}-store-1`);
+  await expectNothing("is not updated, because web needs store");
+  docker("start", `${PROJECT}-store-1`);
+
+  await lab.container("s2").stop();
+  await expectNothing("while nodes are stopped: s2");
+  await lab.container("s2").start();
+
+  expect(await lab.run("close")).toMatchObject({ code: 0 });
+  await expectNothing("has been closed");
+
+  expect(await lab.run("clean", "--yes")).toMatchObject({ code: 0 });
+  await expectNothing("does not run");
+  expect(await lab.leftovers()).toEqual([]);
+});

@@ -1,0 +1,122 @@
+/** nginx keeps its certificate in front of a site, whose owner sets a password and custom rules, and closes it. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { runInContainer } from "../../../lib/engine/exec";
+import { makeCertificate } from "../../support/certificate";
+import { engine, LabCheckout } from "../../support/checkout";
+import { eventually, identity, portOf, visit } from "../../support/observe";
+import { buildProxies } from "../../support/proxyImages";
+
+const PROJECT = "e2e-visitors-shop";
+/** Creating a lab removes the images whose names begin with that of its stack. */
+const IMAGES = "proxies-of-e2e-visitors";
+const PASSWORD = "correct horse";
+const LOGIN = { authorization: `Basic ${btoa(`visitor:${PASSWORD}`)}` };
+const APP = `listen app
+  mode http
+  bind :8000
+  http-request return status 200 content-type text/plain string shop
+`;
+const LINES = `frontend
+  http-request deny if { path_beg /internal }
+  http-request allow if { path /webhook }
+`;
+
+const folder = mkdtempSync(join(tmpdir(), "visitors-"));
+let lab: LabCheckout;
+let removeImages: () => Promise<unknown>;
+
+const proxyPort = () => portOf(lab, "nodePorts") + 19;
+const statusOf = async (path: string, headers = {}) =>
+  (await visit(proxyPort(), "shop.test", path, headers)).status;
+
+/** @param location a further one of nginx @param workers names of services that call the web service */
+function writeProject(location = "", workers = ["worker"]): void {
+  const quick = { image: `${IMAGES}/tools`, pull_policy: "never", stop_grace_period: "0s" };
+  const services = {
+    web: {
+      ...quick,
+      command: "haproxy -f /app.cfg",
+      expose: [8000],
+      volumes: ["./app.cfg:/app.cfg:ro"],
+    },
+    nginx: {
+      ...quick,
+      image: `${IMAGES}/nginx`,
+      command: ["nginx", "-g", "daemon off;"],
+      depends_on: ["web"],
+      ports: [`127.0.0.1:${proxyPort()}:443`],
+      volumes: ["./site.conf:/etc/nginx/conf.d/site.conf:ro", "./site.pem:/site.pem:ro"],
+    },
+    ...Object.fromEntries(workers.map((name) => [name, { ...quick, command: "sleep infinity" }])),
+  };
+  const site = `server { listen 443 ssl; ssl_certificate /site.pem; ssl_certificate_key /site.pem;
+    location / { proxy_pass http://web:8000; } ${location} }`;
+  writeFileSync(join(folder, "site.conf"), site);
+  writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ name: PROJECT, services }));
+}
+
+async function callFrom(service: string): Promise<string> {
+  const container = engine.getContainer(`${PROJECT}-${service}-1`);
+  return (await runInContainer(container, ["curl", "http://web:8000/internal"])).stdout;
+}
+
+const tryUpdate = () => lab.pulumi("up", "--yes", "--skip-preview", "--stack", lab.stack);
+const NAMES_NGINX = {
+  code: 1,
+  output: expect.stringContaining("the proxy nginx serves files itself") as string,
+};
+
+beforeAll(async () => {
+  removeImages = await buildProxies(IMAGES, ["tools", "nginx"]);
+  lab = await LabCheckout.create("e2e-visitors");
+  const files = { "app.cfg": APP, "lines.cfg": LINES, "site.pem": makeCertificate("shop.test") };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  writeProject("location /media/ { root /srv; }");
+  await lab.configure("app", join(folder, "compose.yaml"));
+  await lab.configure("appService", "web");
+  await lab.configure("nodeCount", 1);
+  await lab.up();
+  await eventually(async () => expect(await statusOf("/")).toBe(200));
+});
+afterAll(async () => {
+  await lab.remove(PROJECT);
+  await removeImages();
+  rmSync(folder, { recursive: true });
+});
+
+test("while nginx serves files itself, close, the password and custom rules are refused", async () => {
+  expect(await lab.run("close")).toEqual(NAMES_NGINX);
+  await lab.configure("sitePassword", PASSWORD);
+  await lab.configure("haproxyLines", join(folder, "lines.cfg"));
+  const refused = await tryUpdate();
+  expect(refused).toEqual(NAMES_NGINX);
+  expect(refused.output).toMatch(/sitePassword: got[^]*haproxyLines: got/);
+  expect(await statusOf("/")).toBe(200);
+});
+
+test("otherwise, they hold behind nginx but not for other services, and replace no container", async () => {
+  const identify = () => Promise.all(["ha", "ha-relay", "s1"].map((name) => identity(lab, name)));
+  const before = await identify();
+  writeProject("", ["worker", "newcomer"]);
+  await lab.up();
+  expect(await identify()).toEqual(before);
+  expect(await statusOf("/")).toBe(401);
+  expect(await statusOf("/", LOGIN)).toBe(200);
+  expect(await statusOf("/internal", LOGIN)).toBe(403);
+  expect(await statusOf("/webhook")).toBe(200);
+  expect([await callFrom("worker"), await callFrom("newcomer")]).toEqual(["shop", "shop"]);
+});
+
+test("a closed site is closed behind nginx, and no update opens a path into it", async () => {
+  const [, key] = /\?open=(\w+)/.exec((await lab.run("close")).output)!;
+  expect([await statusOf("/", LOGIN), await statusOf("/webhook")]).toEqual([503, 503]);
+  expect(await statusOf("/", { cookie: `open-site=${key}` })).toBe(200);
+  expect(await callFrom("worker")).toBe("shop");
+
+  writeProject("location /media/ { root /srv; }");
+  expect((await tryUpdate()).output).toContain("the site is closed, but after this update");
+  await lab.run("open");
+  expect(await statusOf("/", LOGIN)).toBe(200);
+});

@@ -1,0 +1,50 @@
+/** Objects on an engine that belong to no site, although their names look like those of a site's own. */
+import type Docker from "dockerode";
+import { orGone } from "../../lib/engine/connect";
+import { nameOf } from "../../lib/engine/containerName";
+import { BASE_IMAGE } from "../../lib/engine/image";
+
+/** By kind and name, such as `volume shop-data`: a text that changes if the object is replaced, stopped or restarted. */
+export type Inventory = Record<string, string>;
+
+/** Reads the containers, networks, volumes and image tags whose names contain this text. */
+export async function readInventory(engine: Docker, text: string): Promise<Inventory> {
+  const found: Inventory = {};
+  for (const listed of await engine.listContainers({ all: true, filters: { name: [text] } })) {
+    const container = await engine.getContainer(listed.Id).inspect().catch(orGone);
+    if (!container) continue;
+    const { Status, StartedAt } = container.State;
+    found[`container ${nameOf(listed)}`] = `${listed.Id} ${Status} since ${StartedAt}`;
+  }
+  for (const { Id, Name } of await engine.listNetworks()) found[`network ${Name}`] = Id;
+  for (const { Name } of (await engine.listVolumes()).Volumes ?? [])
+    found[`volume ${Name}`] = "exists";
+  for (const { Id, RepoTags } of await engine.listImages()) {
+    for (const tag of RepoTags ?? []) found[`image ${tag}`] = Id;
+  }
+  return Object.fromEntries(Object.entries(found).filter(([key]) => key.includes(text)));
+}
+
+/**
+ * Creates them for the site whose stack has this name, and whose `namePrefix` is this name with a dash.
+ *
+ * @returns a function that removes them
+ */
+export async function createBystanders(engine: Docker, name: string) {
+  const container = await engine.createContainer({
+    name: `${name}-s7`,
+    Image: BASE_IMAGE,
+    Cmd: ["sleep", "infinity"],
+  });
+  await container.start();
+  // No container uses them, so Docker would not refuse their removal.
+  const volumes = [`${name}-heig-certificates`, `${name}-s3-data`];
+  for (const Name of volumes) await engine.createVolume({ Name });
+  const [repo, tag] = [`${name}-lab-webapp`, `${name}.previous.backup`];
+  await engine.getImage(BASE_IMAGE).tag({ repo, tag });
+  return async () => {
+    await container.remove({ force: true }).catch(orGone);
+    for (const volume of volumes) await engine.getVolume(volume).remove().catch(orGone);
+    await engine.getImage(`${repo}:${tag}`).remove().catch(orGone);
+  };
+}

@@ -1,0 +1,82 @@
+/** What the services of a shop have stored. Each writes a random mark into an empty /data when it starts. */
+import { deepStrictEqual, match } from "node:assert";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { listData } from "../../lib/compose/unnamed";
+import { BASE_IMAGE } from "../../lib/engine/image";
+import { engine } from "./checkout";
+import { eventually } from "./observe";
+import type { Shop } from "./shop";
+
+const run = promisify(execFile);
+
+export type Storing = "web" | "store";
+
+export class ShopData {
+  /** Whether `docker compose up` has given a service a new anonymous volume, because its container was gone. */
+  hasDiverged = false;
+  private readonly marks: Partial<Record<Storing, string>> = {};
+  /** The volumes at /data of the containers that ran after the last successful update. */
+  private volumes: string[] = [];
+
+  constructor(private readonly shop: Shop) {}
+
+  /** The services that have data. */
+  get services(): Storing[] {
+    const { hasImageVolume, traits } = this.shop;
+    const all: Storing[] = ["web", "store"];
+    return all.filter((it) => (it === "web" ? hasImageVolume || traits.data : traits.store));
+  }
+
+  /** Expects the mark that a service had before, if it had one. */
+  expectMark(service: Storing, mark: string): void {
+    if (!this.services.includes(service)) return;
+    match(mark, /^\d+\.$/, `${service} has no data, or several containers have filled it: ${mark}`);
+    this.marks[service] ??= mark;
+    deepStrictEqual(mark, this.marks[service], `${service} does not have its earlier data`);
+  }
+
+  /** Expects that the container of a service in the user's project has its data. */
+  async expectInOriginal(service: Storing): Promise<void> {
+    const options = ["--rm", "--network=none", `--volumes-from=${this.shop.containerOf(service)}`];
+    const read = async () => {
+      const { stdout } = await run("docker", ["run", ...options, BASE_IMAGE, "cat", "/data/mark"]);
+      match(stdout, /\.$/);
+      return stdout;
+    };
+    // A new container needs a moment to write its mark.
+    this.expectMark(service, await (this.marks[service] ? read() : eventually(read)));
+  }
+
+  /** Notes that Docker Compose is about to create the container of a service. It does not know the earlier anonymous volume. */
+  noteNewContainer(service: Storing): void {
+    const { hasImageVolume, traits } = this.shop;
+    const isAnonymous = traits.data === "unnamed" || (service === "web" && hasImageVolume);
+    if (!isAnonymous) return;
+    this.hasDiverged ||= this.volumes.length > 0 || service in this.marks;
+    // The nodes keep their volume.
+    if (service === "store") delete this.marks.store;
+  }
+
+  /** @param ids of the containers that serve */
+  async noteVolumes(ids: string[]): Promise<void> {
+    const containers = await Promise.all(ids.map((id) => engine.getContainer(id).inspect()));
+    const mounts = containers.flatMap(({ Mounts }) => Mounts);
+    this.volumes = mounts.flatMap((it) => (it.Destination === "/data" ? (it.Name ?? []) : []));
+  }
+
+  /** Expects that `clean --volumes` has removed the volumes. A folder of the host stays. */
+  async expectRemoved(): Promise<void> {
+    const { Volumes } = await engine.listVolumes();
+    const left = Volumes.map(({ Name }) => Name).filter((name) => this.volumes.includes(name));
+    deepStrictEqual([...left, ...(await this.listOwned())], [], "clean has left volumes");
+    this.volumes = [];
+    this.hasDiverged = false;
+    delete this.marks.store;
+    if (this.shop.traits.data !== "folder") delete this.marks.web;
+  }
+
+  listOwned(): Promise<string[]> {
+    return listData(this.shop.name, Object.values(this.shop.externalVolumes));
+  }
+}

@@ -1,0 +1,59 @@
+/** Which kind of project a command is about to work on. */
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { findComposeFile } from "../../lib/compose/read";
+import { isSite } from "../../lib/plan/recorded";
+import { readProjectFile } from "../../lib/settings/pulumiFiles";
+import type { Kind } from "../cli/scope";
+import { findCli } from "../launcher/findCli";
+import { FIRST_STACK, isPackage, project } from "../setup/places";
+import { listStacks } from "./stack";
+import { readConfig } from "./stackConfig";
+import { readResources } from "./state";
+
+/** `require("dynamic-scaling-lab").program`, or `program` among the names that a line imports from the package. */
+const HANDS_OVER = /scaling-lab["']\)\.program\b|\bprogram\b.*\}.*scaling-lab["']/;
+
+/** Whether a project with the installed package runs the package's program, as after `init`, and not one of the user. */
+export function runsPackageProgram(folder: string): boolean {
+  const { main } = readProjectFile(folder);
+  if (main?.includes("scaling-lab")) return true;
+  const files = (main ? [main] : ["index.ts", "index.js"]).map((file) => join(folder, file));
+  return files.some(
+    (file) =>
+      existsSync(file) && statSync(file).isFile() && HANDS_OVER.test(readFileSync(file, "utf8")),
+  );
+}
+
+/** The kind that a stack has deployed; undefined if it has no site. @param types of its resources */
+export function decideDeployedKind(types: string[]): Kind | undefined {
+  if (types.some(isSite)) return "program";
+  if (types.some((type) => type.startsWith("lab:index:Swarm"))) return "swarm";
+  if (types.includes("lab:index:ComposeProject")) return "compose";
+  return types.some((type) => type.startsWith("lab:")) ? "lab" : undefined;
+}
+
+const isUserProgram = () => isPackage && !runsPackageProgram(project);
+
+/** The kind that the project's files describe. It needs neither the Pulumi CLI nor access to the state. */
+export function readConfiguredKind(stack = FIRST_STACK): Kind {
+  if (isUserProgram()) return "program";
+  if (readConfig(stack, "orchestrator") === "swarm") return "swarm";
+  const app = readConfig(stack, "app");
+  const hasFile = typeof app === "string" && app !== "" && findComposeFile(resolve(project, app));
+  return hasFile ? "compose" : "lab";
+}
+
+/**
+ * The kind of a stack. Commands act on what is deployed, so the state counts before the settings.
+ *
+ * @param asked name of the stack; without it, the selected one
+ */
+export async function readKind(asked: string | undefined): Promise<Kind> {
+  // The launcher would create a state in the user's project, or install the CLI before `start` can do that in parallel.
+  if (isUserProgram() || !findCli()) return readConfiguredKind(asked);
+  const stacks = listStacks();
+  const stack = asked ?? stacks.find(({ current }) => current)?.name ?? FIRST_STACK;
+  const resources = stacks.some(({ name }) => name === stack) ? await readResources(stack) : [];
+  return decideDeployedKind(resources.map(({ type }) => type)) ?? readConfiguredKind(stack);
+}

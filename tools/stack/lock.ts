@@ -1,0 +1,15 @@
+/** Whether another Pulumi command works on a stack. */
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { readProjectFile } from "../../lib/settings/pulumiFiles";
+import { project, STATE } from "../setup/places";
+
+/** Sees only the locks of a state in the project's folder. Other backends tell it with {@link isLockError}. */
+export function isLocked(stack: string): boolean {
+  const { name = "" } = readProjectFile(project);
+  const folder = join(project, STATE, ".pulumi/locks/organization", name, stack);
+  return existsSync(folder) && readdirSync(folder).some((file) => file.endsWith(".json"));
+}
+
+export const isLockError = ({ message }: Error): boolean =>
+  /currently (locked|in progress)/.test(message);

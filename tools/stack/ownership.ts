@@ -1,0 +1,30 @@
+/** Which resources of a stack belong to the package's program. Users can add others to it. Pure functions. */
+import { STACK_LABEL } from "../../lib/engine/labels";
+import { isSite, type RecordedResource } from "../../lib/plan/recorded";
+
+export interface StoredResource extends RecordedResource {
+  /** False for a component, which only groups other resources. */
+  custom?: boolean;
+}
+
+type Identified = Pick<StoredResource, "urn" | "type" | "custom">;
+
+/** The packages whose providers a site uses. */
+export const SITE_PACKAGES = ["lab", "docker"];
+
+/** Whether a provider manages the resource that no site uses. Pulumi's own types, such as a provider itself, create nothing. */
+export const hasOtherProvider = ({ custom, type }: Identified): boolean =>
+  custom === true && ![...SITE_PACKAGES, "pulumi"].includes(type.split(":")[0]);
+
+/** Whether the resource shows that the program is the user's: it is a site component, or it has another provider. */
+export const isForeign = (resource: Identified): boolean =>
+  isSite(resource.type) || hasOtherProvider(resource);
+
+/** The one volume that the package's program declares has the label of its stack. */
+export const isUserVolume = ({ type, outputs }: StoredResource): boolean =>
+  type === "docker:index/volume:Volume" &&
+  !outputs?.labels?.some(({ label }) => label === STACK_LABEL);
+
+/** Names and types, for a message. */
+export const formatResources = (resources: Identified[]): string =>
+  resources.map(({ type, urn }) => `${urn.split("::").at(-1)} (${type})`).join(", ");

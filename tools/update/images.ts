@@ -1,0 +1,251 @@
+/** Pulls the images of a compose file, deploys the newer ones, and removes those that they replace. */
+import type { EngineEvent } from "@pulumi/pulumi/automation";
+import { serviceOf } from "../../lib/compose/containers";
+import { listReadyMade, readDigests, readId } from "../../lib/compose/outdated";
+import { listContainers, type RecordedServices } from "../../lib/compose/stopped";
+import { pullAgain } from "../../lib/engine/baseImages";
+import { connectDocker } from "../../lib/engine/connect";
+import { LAB_LABEL } from "../../lib/engine/labels";
+import type { Recorded } from "../../lib/plan/recorded";
+import { imagesOf } from "../../lib/settings/version";
+import { listEarlier } from "../../plugins/lab/release";
+import {
+  commandToRetry,
+  formatRefused,
+  listMarks,
+  listNodeImages,
+  listRefused,
+  nameMark,
+} from "../site/imageMarks";
+import type { Mark, Marked, NodeImage } from "../site/imageMarks";
+import { applyLimited, previewLimited, UndeployedChanges } from "../stack/limitedUpdate";
+import { isLocked, isLockError } from "../stack/lock";
+import { readState } from "../stack/state";
+import { describeSteps } from "../stack/update";
+import { removeImage, removeOldRefusal, removeUntagged, tagImage } from "./engineImages";
+import { chooseWatched, findSituation, selectServices, type Situation } from "./plan";
+import { isImageStep } from "./steps";
+import { findFailedService } from "./verdict";
+
+/** Another Pulumi command works on the stack. */
+export class Busy extends Error {}
+
+/** One run of `update` for a site with a compose file. */
+export class ImageUpdate {
+  private readonly site: RecordedServices;
+  /** The prebuilt images of the compose file, by service. */
+  private readonly prebuilt: Record<string, string>;
+  /** Those of them that this run looks for. */
+  private watched: Record<string, string> = {};
+  /** Ids of the images that this run may make superfluous. */
+  private readonly replaced = new Set<string>();
+  /** Names of the images whose newest version is a refused one. */
+  private readonly refused = new Set<string>();
+  /** Why the command fails in the end. */
+  private readonly problems: string[] = [];
+
+  /** @param stopped the services that the owner has stopped */
+  constructor(
+    private readonly owner: Marked,
+    private state: Recorded,
+    private readonly stopped: string[],
+    private readonly signal: AbortSignal,
+  ) {
+    this.site = state.services!;
+    this.prebuilt = listReadyMade({ name: this.site.project, services: this.site.services });
+  }
+
+  /** @throws Busy; Error with everything that has failed, after it has done the rest */
+  async run(): Promise<void> {
+    const { images, notes } = chooseWatched(this.site, this.stopped);
+    for (const note of notes) console.log(note);
+    this.watched = images;
+    if (Object.keys(images).length > 0) await this.checkFinished();
+    await this.collectReplaceable();
+    let updated: string[] = [];
+    try {
+      for (const image of new Set(Object.values(images))) await this.pull(image);
+      updated = await this.deployAll();
+      await this.removeObsoleteMarks();
+    } catch (error) {
+      // The other command may be deploying the same images.
+      if (error instanceof Busy) throw error;
+      await this.restoreUnused();
+      this.problems.push((error as Error).message);
+    }
+    const removed = await removeUntagged(this.replaced, Object.values(this.prebuilt));
+    await this.report(updated, removed);
+    if (this.problems.length > 0) throw new Error(this.problems.join("\n"));
+  }
+
+  private readonly readMark = (mark: Mark, image: string) =>
+    readId(nameMark(this.owner, mark, image));
+
+  private listWatchedNodes(): NodeImage[] {
+    return listNodeImages(this.state).filter(({ service }) => service in this.watched);
+  }
+
+  /**
+   * After a failed deployment or a rollback, the state has images that the nodes do not run, and any update would deploy them.
+   *
+   * @throws UndeployedChanges unless such an image comes from this command
+   */
+  private async checkFinished(): Promise<void> {
+    const { deployed, release } = this.state;
+    const released = release ? imagesOf({ ...release.__settings, image: release.image }) : {};
+    for (const [key, id] of Object.entries(deployed)) {
+      const service = key || this.site.web;
+      const image = this.prebuilt[service];
+      const marked = image
+        ? [await this.readMark("pending", image), await this.readMark("refused", image)]
+        : [];
+      if (id === released[key] || marked.includes(id)) continue;
+      throw new UndeployedChanges(
+        `no image was updated, because the nodes of ${service} do not run the version of the last deployment; ` +
+          `complete it first with: npx pulumi up --stack ${this.owner.stack}`,
+      );
+    }
+  }
+
+  private async collectReplaceable(): Promise<void> {
+    const { project, web } = this.site;
+    const containers = await listContainers(project);
+    const own = containers.filter((it) => (serviceOf(it, project) ?? "") in this.watched);
+    const names = [...Object.values(this.watched), ...(await listMarks(this.owner))];
+    // A new version pushes the oldest one out of the list for a rollback.
+    const earlier = listEarlier(this.state.release ?? {})
+      .flatMap((version) => Object.entries(imagesOf(version)))
+      .filter(([key]) => (key || web) in this.watched);
+    const ids = [
+      ...own.map(({ ImageID }) => ImageID),
+      ...(await Promise.all(names.map(readId))),
+      ...earlier.map(([, id]) => id),
+    ];
+    for (const id of ids) if (id) this.replaced.add(id);
+  }
+
+  private async pull(image: string): Promise<void> {
+    const services = Object.keys(this.watched).filter((name) => this.watched[name] === image);
+    const { platform } = this.site.services[services[0]];
+    let reason: string | undefined;
+    await pullAgain([image], { platform, signal: this.signal, warn: (text) => (reason = text) });
+    if (reason) {
+      for (const name of services) delete this.watched[name];
+      // Only the exit code tells the owner of a timer that security updates do not arrive.
+      this.problems.push(
+        `${reason}\ncould not look for a newer ${image}. For an image that you build or import yourself, give its service ` +
+          "`pull_policy: never` in the compose file. For one from a registry, try: docker compose pull",
+      );
+      return;
+    }
+    const id = await readId(image);
+    if (!id) return;
+    await removeOldRefusal(image, id, Object.values(this.prebuilt));
+    const node = this.listWatchedNodes().find((it) => it.image === image);
+    if (!node) return;
+    if (id !== node.released && id === (await this.readMark("refused", image))) {
+      this.refused.add(image);
+      return this.restoreName(node);
+    }
+    if (id !== node.released) await tagImage(id, nameMark(this.owner, "pending", image));
+    await removeImage(nameMark(this.owner, "refused", image));
+  }
+
+  /** Gives the name in the compose file back to the image that serves. */
+  private async restoreName({ image, released }: NodeImage): Promise<void> {
+    if (released && (await readId(released))) await tagImage(released, image);
+  }
+
+  /** After a failure, the owner's next deployment must not depend on an image that no node runs. */
+  private async restoreUnused(): Promise<void> {
+    const filters = { label: [`${LAB_LABEL}=${this.state.labId}`] };
+    const running = (await connectDocker().listContainers({ filters })).map((it) => it.ImageID);
+    for (const node of this.listWatchedNodes()) {
+      if (!running.includes((await readId(node.image)) ?? "")) await this.restoreName(node);
+    }
+  }
+
+  /**
+   * After a refusal, another update follows. It brings the other images, and puts the image that serves back into the state.
+   *
+   * @returns the names of the images that are new
+   */
+  private async deployAll(): Promise<string[]> {
+    const updated = new Set<string>();
+    for (;;) {
+      const situation = await this.readSituation();
+      if (situation.newer.length + situation.restored.length === 0) break;
+      for (const name of situation.newer) updated.add(this.watched[name]);
+      const refused = await this.deploy(situation);
+      if (!refused) break;
+      updated.delete(refused);
+    }
+    return [...updated];
+  }
+
+  private async readSituation(): Promise<Situation> {
+    return findSituation(this.site, {
+      containers: await listContainers(this.site.project),
+      digests: await readDigests(Object.values(this.prebuilt)),
+      nodes: listNodeImages(this.state),
+      refused: (await listRefused(this.owner, this.state)).map(({ id }) => id),
+      stopped: this.stopped,
+      watched: Object.keys(this.watched),
+    });
+  }
+
+  /** @returns the name of an image that nodes have refused @throws Error after any other failure */
+  private async deploy(situation: Situation): Promise<string | undefined> {
+    const { stack } = this.owner;
+    const limit = selectServices(this.site, situation);
+    await previewLimited(stack, limit, isImageStep, this.signal).catch((error: Error) => {
+      // A preview takes no lock, and sees the unfinished work of another update.
+      throw isLocked(stack) ? new Busy() : error;
+    });
+    let failed: string | undefined;
+    const show = describeSteps((line) => {
+      if (/^(restarts|started|warning:) /.test(line)) console.log(line);
+    });
+    const look = (event: EngineEvent) => {
+      show(event);
+      failed ??= findFailedService(event, this.site.web);
+    };
+    try {
+      await applyLimited(stack, limit, look, this.signal);
+      return undefined;
+    } catch (error) {
+      if (isLockError(error as Error)) throw new Busy();
+      if (this.signal.aborted || !failed || !situation.newer.includes(failed)) throw error;
+      this.problems.push((error as Error).message);
+    }
+    this.state = await readState(stack);
+    const node = this.listWatchedNodes().find(({ service }) => service === failed)!;
+    await tagImage(node.deployed!, nameMark(this.owner, "refused", node.image));
+    await tagImage(node.released!, node.image);
+    this.refused.add(node.image);
+    return node.image;
+  }
+
+  /** A mark stays only for an image that the compose file still names, and that is still refused or was left out of this run. */
+  private async removeObsoleteMarks(): Promise<void> {
+    const needed = listNodeImages(this.state).flatMap(({ image, service }) => {
+      const marks: Mark[] = this.refused.has(image) ? ["refused"] : [];
+      if (!(service in this.watched)) marks.push("refused", "pending");
+      return marks.map((mark) => nameMark(this.owner, mark, image));
+    });
+    for (const name of await listMarks(this.owner)) {
+      if (!needed.includes(name)) await removeImage(name);
+    }
+  }
+
+  private async report(updated: string[], removed: number): Promise<void> {
+    const refused = await listRefused(this.owner, this.state);
+    if (updated.length > 0) console.log(`Updated to the new ${updated.join(", ")}`);
+    if (removed > 0) console.log(`Removed ${removed} replaced image${removed > 1 ? "s" : ""}`);
+    for (const image of refused) {
+      console.log(`${formatRefused(image)} Run:\n  ${commandToRetry(this.owner.stack)}`);
+    }
+    const isCurrent = updated.length + refused.length + this.problems.length === 0;
+    if (isCurrent) console.log("No newer images");
+  }
+}

@@ -1,0 +1,30 @@
+/** Decides which steps of an update follow from newer images. */
+import { isDeepStrictEqual } from "node:util";
+import { changesOnly, type Step } from "../stack/limitedUpdate";
+
+export function isImageStep(step: Step): boolean {
+  switch (step.type) {
+    case "ComposeServices":
+      return changesOnly(step, "outdated");
+    case "RollingStep":
+      return changesOnly(step, "versions");
+    case "ComposeNode":
+      // Nodes also start again after a service that they need with `restart: true`.
+      return changesOnly(step, "service.image", "restarts");
+    case "ComposeRelay":
+      // The relay passes on the ports that the image exposes.
+      return changesOnly(step, "configs");
+    case "SpareNodes":
+      return changesOnly(step, "left");
+    case "HaproxyConfig":
+      // After a refresh, the state has the file and the differences that the balancer had then.
+      return (
+        changesOnly(step, "backends", "text", "runtime") &&
+        isDeepStrictEqual(step.declarations?.[0], step.declarations?.[1])
+      );
+    case "Release":
+      return changesOnly(step, "image");
+    default:
+      return false;
+  }
+}
