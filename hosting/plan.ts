@@ -1,5 +1,6 @@
 import { listPorts } from "../lib/compose/relay";
 import { findVisitorPaths } from "../lib/compose/visitorPaths";
+import { classifyRules } from "../lib/haproxy/customRules";
 import { OTHER_RELAY_PORTS, RELAY_PORT } from "../lib/haproxy/ports";
 import { completeHealth } from "../lib/haproxy/proxySettings";
 import { planAddresses } from "../lib/settings/addressPlan";
@@ -71,7 +72,9 @@ export function planHosting(
 function planVisitorPaths({ app, balancer, config }: Topology, routed: Backend[]) {
   if (!app.compose) return {};
   const served = [app.compose, ...routed.map((it) => it.app.compose!)];
-  const paths = findVisitorPaths(app.compose.model, served, config);
+  const isGuarded =
+    config.sitePassword !== "" || classifyRules(balancer.proxy.ownLines) === "restricting";
+  const paths = findVisitorPaths(app.compose.model, served, config, isGuarded);
   return { ...paths, gaps: [...(balancer.proxy.gaps ?? []), ...paths.gaps] };
 }
 

@@ -1,4 +1,7 @@
+import { resolve } from "node:path";
 import type Docker from "dockerode";
+import { listExternal } from "../lib/compose/model";
+import { findComposeFile, readCompose } from "../lib/compose/read";
 import { runCompose } from "../lib/compose/run";
 import { listContainers } from "../lib/compose/stopped";
 import { listData, returnVolumes } from "../lib/compose/unnamed";
@@ -17,6 +20,7 @@ import { imageNames } from "../lib/plan/topology";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
+import { project as projectFolder } from "./setup/places";
 import { listMarks } from "./site/imageMarks";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import { chooseStack } from "./stack/stack";
@@ -77,6 +81,21 @@ export async function clean(stack: string, more: string, way: string): Promise<v
   })) {
     for (const name of names) await remove(docker.getVolume(name), `${what} in volume ${name}`);
   }
+  if (hasData && !project) await mentionKeptData(stack);
+}
+
+/** After `destroy` or `clean`, only a setting connects the stack with a project's data. That is too little to delete it. */
+async function mentionKeptData(stack: string): Promise<void> {
+  const read = (key: string) => (readConfig(stack, key) ?? "") as string;
+  const file = read("app") !== "" && findComposeFile(resolve(projectFolder, read("app")));
+  if (!file) return;
+  const { model } = readCompose(file, read("appProject"));
+  const names = await listData(model.name, listExternal(model));
+  if (names.length === 0) return;
+  console.log(
+    `Kept the data of the project ${model.name}, because stack ${stack} does not run it. To remove the data for ever, run:\n` +
+      `  docker compose --project-name ${model.name} down && docker volume rm ${names.join(" ")}`,
+  );
 }
 
 /** The volume that the balancer mounts. The state forgets it in `pulumi destroy`, so the label of the stack counts too. */

@@ -7,7 +7,10 @@ import { describeAccess, describeThisComputer } from "./site/access";
 import type { LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
 import { repair } from "./repair";
-import { readPulumi, runPulumi } from "./stack/runPulumi";
+import { readKind } from "./stack/kind";
+import { requireOnlySite } from "./stack/onlySite";
+import { runPulumi } from "./stack/runPulumi";
+import { readAddresses } from "./stack/state";
 import { setUp } from "./setup";
 import { suffixOf } from "../lib/settings/nodeName";
 import { ROLLOUT_STOPPED } from "../rollout/run";
@@ -64,9 +67,10 @@ async function start({ stack: asked, verbose }: Values<typeof OPTIONS>): Promise
   if (!stacks.some(({ name }) => name === stack)) await createStack(stack);
   // The state can be wrong after an interrupted update, or if a person removed a container.
   else await repair(stack);
+  if ((await readKind(stack)) === "program") await requireOnlySite(stack);
   if (verbose) await runPulumi("up", "--yes", "--skip-preview", "--stack", stack);
   else await update(stack, console.log).catch(explain(stack));
-  const { url } = readPulumi("stack", "output", "--stack", stack) as { url: string };
+  const { url } = await readAddresses(stack);
   const publishAddress =
     (readConfig(stack, "publishAddress") as string | undefined) ?? DEFAULTS.publishAddress;
   const server = findServer() ?? describeThisComputer();
@@ -95,13 +99,9 @@ const explain = (stack: string) => async (error: Error) => {
 
 export default command({
   about: "Installs what is missing, deploys the site and shows its address.",
-  details: "Repairs an interrupted update first.",
-  supports: {
-    ...EVERY_KIND,
-    program: {
-      instead: `To deploy the program, run: npx pulumi up\nFor a separate site beside it, run: ${PROGRAM} init`,
-    },
-  },
+  details:
+    "Repairs an interrupted update first. In your Pulumi program, it stops if more than the site and its images would change.",
+  supports: EVERY_KIND,
   touches: ["site", "state", "machine"],
   options: OPTIONS,
   run: start,

@@ -37,10 +37,15 @@ export const canLeadVisitors = (service: Service): boolean =>
   isLabelled(service) ||
   TUNNEL.test(baseOf(service));
 
+/**
+ * @param isGuarded whether a rule can keep visitors out. All relays then name their callers, so the rule also holds for a
+ *   proxy that the compose file does not show, and for a new one before its update has ended
+ */
 export function findVisitorPaths(
   model: ComposeModel,
   served: Served[],
   config: Place,
+  isGuarded = false,
 ): VisitorPaths {
   const { services } = model;
   const others = Object.keys(services).filter((it) => !served.some((app) => app.service === it));
@@ -67,7 +72,7 @@ export function findVisitorPaths(
     isShared(service) ||
     isLabelled(services[service]) ||
     kept.some(({ target }) => target === port);
-  const relays = served.filter(hasVisitors).map(({ service }) => service);
+  const relays = served.filter((it) => isGuarded || hasVisitors(it)).map(({ service }) => service);
   if (relays.length === 0) return { gaps };
 
   const carriers = [...fronts.keys(), ...tunnels].map((name) => findNetworkOwner(model, name));
@@ -75,7 +80,7 @@ export function findVisitorPaths(
   const text =
     "visitors who come through a relay share its connections; write the rule with `http-request`";
   return {
-    gaps: [...gaps, { kind: "session", text }],
+    gaps: served.some(hasVisitors) ? [...gaps, { kind: "session", text }] : gaps,
     callers: {
       relays,
       services: [

@@ -44,7 +44,7 @@ const ON_SWARM = { swarm: "refused" } as const;
 const IN_PROGRAM = { program: "refused" } as const;
 
 export const COMMAND_TABLE: Record<string, Row | Skipped> = {
-  start: { calls: [{ says: /The site is up/ }], except: IN_PROGRAM },
+  start: { calls: [{ says: /The site is up/ }] },
   init: {
     calls: [
       { says: /has a Pulumi\.yaml already|another Pulumi project|is a project already/, code: 2 },

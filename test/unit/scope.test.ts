@@ -5,7 +5,7 @@ import { describeUsage } from "../../tools/cli/command";
 import { COMMANDS, loadCommand } from "../../tools/cli/commands";
 import { ALL_KINDS, listUnsupported, requireSupport } from "../../tools/cli/scope";
 import { decideDeployedKind, runsPackageProgram } from "../../tools/stack/kind";
-import { isForeign, isUserVolume } from "../../tools/stack/ownership";
+import { isForeign, isUserVolume, listOutsideSite } from "../../tools/stack/ownership";
 import { COMMAND_TABLE, listCells } from "../support/commandTable";
 
 const NAMES = Object.keys(COMMANDS);
@@ -85,4 +85,18 @@ test("the label decides whose a volume is, and not its name", () => {
   const labels = [{ label: "dynamic-scaling-lab.stack", value: "dev" }];
   expect(isUserVolume({ ...volume, outputs: { name: "heig-closed" } })).toBe(true);
   expect(isUserVolume({ ...volume, outputs: { name: "heig-closed", labels } })).toBe(false);
+});
+
+test("of a program, a site has its component and its parts, and needs the images", () => {
+  const resources = [
+    ["", "lab:index:Lab", "shop"],
+    ["lab:index:Lab$", "docker:index/container:Container", "shop-s1"],
+    ["", "docker:index/image:Image", "image"],
+    ["", "pulumi:providers:docker", "remote"],
+    ["", "lab:index:Lab", "shop-api"],
+    ["lab:index:Lab$", "docker:index/container:Container", "shop-api-s1"],
+    ["", "docker:index/container:Container", "shop-db"],
+    ["", "aws:route53/record:Record", "shop-name"],
+  ].map(([parent, type, name]) => ({ type, urn: `urn:pulumi:dev::p::${parent}${type}::${name}` }));
+  expect(listOutsideSite(resources, "shop")).toEqual(resources.slice(4));
 });

@@ -9,12 +9,14 @@ interface Change {
   /** What nodes run differs in. */
   web?: Partial<Served>;
   publishAddress?: string;
+  isGuarded?: true;
   /** Texts of the proxy's files, by their paths. */
   files?: Record<string, string>;
 }
 
 /** Nodes run `web` and `api`. */
-function find(more: Record<string, Service>, { files = {}, publishAddress, web }: Change = {}) {
+function find(more: Record<string, Service>, change: Change = {}) {
+  const { files = {}, isGuarded, publishAddress, web } = change;
   const paths = Object.keys(files);
   const configs = paths.map((target) => ({ source: target.replace(/.*\//, ""), target }));
   const all = { web: { image: "web" }, api: { image: "api" }, admin: { image: "admin" }, ...more };
@@ -35,7 +37,7 @@ function find(more: Record<string, Service>, { files = {}, publishAddress, web }
     { ...common, service: "api" },
   ];
   const place = { httpPort: 8080, namePrefix: "x-", publishAddress: publishAddress ?? "0.0.0.0" };
-  return findVisitorPaths(model, served, place);
+  return findVisitorPaths(model, served, place, isGuarded);
 }
 
 /** The gaps except those that every proxy has. */
@@ -216,6 +218,14 @@ test("a proxy behind another one is read too, and does not know the visitor's ad
 });
 
 describe("the callers of a relay", () => {
+  test("are named on a site with access rules, also if its compose file shows no path to them", () => {
+    expect(find({})).toEqual({ gaps: [] });
+    expect(find({}, { isGuarded: true })).toMatchObject({
+      gaps: [],
+      callers: { relays: ["web", "api"] },
+    });
+  });
+
   const matches = (patterns: string[] = [], name: string) =>
     patterns.some((pattern) => new RegExp(pattern).test(name));
   const site = (text: string) =>

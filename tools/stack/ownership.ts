@@ -1,6 +1,6 @@
 /** Which resources of a stack belong to the package's program. Users can add others to it. Pure functions. */
 import { STACK_LABEL } from "../../lib/engine/labels";
-import { isSite, type RecordedResource } from "../../lib/plan/recorded";
+import { chooseSite, isSite, type RecordedResource } from "../../lib/plan/recorded";
 
 export interface StoredResource extends RecordedResource {
   /** False for a component, which only groups other resources. */
@@ -24,6 +24,18 @@ export const isForeign = (resource: Identified): boolean =>
 export const isUserVolume = ({ type, outputs }: StoredResource): boolean =>
   type === "docker:index/volume:Volume" &&
   !outputs?.labels?.some(({ label }) => label === STACK_LABEL);
+
+/** Types that a program declares for its sites: images and providers. */
+const PREPARATION = /^(docker(-build)?:.*:(Image|RemoteImage|Tag)|pulumi:providers:.*)$/;
+
+/** The resources of your Pulumi program that belong neither to one site nor to the images. */
+export function listOutsideSite(resources: Identified[], site: string | undefined): Identified[] {
+  const own = site === undefined ? [] : chooseSite(resources, site);
+  const isComponent = ({ type, urn }: Identified) => isSite(type) && urn.endsWith(`::${site}`);
+  return resources.filter(
+    (it) => !own.includes(it) && !isComponent(it) && !PREPARATION.test(it.type),
+  );
+}
 
 /** Names and types, for a message. */
 export const formatResources = (resources: Identified[]): string =>

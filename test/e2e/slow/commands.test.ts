@@ -138,7 +138,12 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     });
   }
 
-  if (kind !== "program") {
+  if (kind === "program") {
+    test("start refuses to change a resource beside the site", () => {
+      const says = /would also change record \(other:index:Record\)/;
+      return expectOnly([], "start", { says, code: 1 }, { OTHER_TEXT: "changed" });
+    });
+  } else {
     test("review refuses a base, and clean a stack, with a resource of another provider", async () => {
       git(project.folder, "commit", "--quiet", "--all", "--message=other provider");
       const says = /record \(other:index:Record\)/;

@@ -43,6 +43,10 @@ test("an upgrade keeps the nodes, and their data then survives `docker rm`", asy
 
 test("the data survives `destroy` without an update before it", async () => {
   await lab.succeed("destroy", "--yes", "--stack", lab.stack);
+  const { output } = await lab.run("clean", "--yes", "--volumes");
+  expect(output).toMatch(
+    /Kept the data .*\n.* docker volume rm \S+_s1\.volume-record [\da-f]{64}\n/,
+  );
   docker("compose", "down");
   await lab.scale(1);
   expect(await readData()).toBe(data);

@@ -1,7 +1,9 @@
 /** nginx keeps its certificate in front of a site, whose owner sets a password and custom rules, and closes it. */
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { omit } from "../../../lib/compose/model";
 import { runInContainer } from "../../../lib/engine/exec";
 import { makeCertificate } from "../../support/certificate";
 import { engine, LabCheckout } from "../../support/checkout";
@@ -32,7 +34,7 @@ const statusOf = async (path: string, headers = {}) =>
   (await visit(proxyPort(), "shop.test", path, headers)).status;
 
 /** @param location a further one of nginx @param workers names of services that call the web service */
-function writeProject(location = "", workers = ["worker"]): void {
+function writeProject(location = "", workers = ["worker"], hasNginx = true): void {
   const quick = { image: `${IMAGES}/tools`, pull_policy: "never", stop_grace_period: "0s" };
   const services = {
     web: {
@@ -54,7 +56,10 @@ function writeProject(location = "", workers = ["worker"]): void {
   const site = `server { listen 443 ssl; ssl_certificate /site.pem; ssl_certificate_key /site.pem;
     location / { proxy_pass http://web:8000; } ${location} }`;
   writeFileSync(join(folder, "site.conf"), site);
-  writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ name: PROJECT, services }));
+  writeFileSync(
+    join(folder, "compose.yaml"),
+    JSON.stringify({ name: PROJECT, services: hasNginx ? services : omit(services, "nginx") }),
+  );
 }
 
 async function callFrom(service: string): Promise<string> {
@@ -119,4 +124,13 @@ test("a closed site is closed behind nginx, and no update opens a path into it",
   expect((await tryUpdate()).output).toContain("the site is closed, but after this update");
   await lab.run("open");
   expect(await statusOf("/", LOGIN)).toBe(200);
+});
+
+test("a container that joins the project's network needs the password, also without a proxy in the compose file", async () => {
+  writeProject("", ["worker"], false);
+  await lab.up();
+  const options = ["--rm", `--network=${PROJECT}_default`, `${IMAGES}/tools`];
+  const call = ["curl", "--silent", "--include", "http://web:8000/"];
+  expect(String(execFileSync("docker", ["run", ...options, ...call]))).toMatch(/^HTTP\/1.1 401 /);
+  expect(await callFrom("worker")).toBe("shop");
 });

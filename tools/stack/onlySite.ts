@@ -1,0 +1,30 @@
+/** Keeps `start` from deploying the rest of your Pulumi program, because it shows no preview and asks no question. */
+import type { EngineEvent } from "@pulumi/pulumi/automation";
+import { listSites } from "../../lib/plan/recorded";
+import { parseStep } from "./limitedUpdate";
+import { formatResources, listOutsideSite } from "./ownership";
+import { findSite } from "./state";
+import { readEvents } from "./update";
+
+/** @throws Error if the program has no site, or if an update would change more than one site and its images */
+export async function requireOnlySite(stack: string): Promise<void> {
+  const declared = new Map<string, { urn: string; type: string }>();
+  const changed = new Set<string>();
+  await readEvents(["preview", "--stack", stack], (event: EngineEvent) => {
+    if (!event.resourcePreEvent) return;
+    const { type, urn } = event.resourcePreEvent.metadata;
+    declared.set(urn, { urn, type });
+    if (parseStep(event)) changed.add(urn);
+  });
+  const resources = [...declared.values()];
+  const site = findSite(listSites(resources));
+  const others = listOutsideSite(resources, site).filter(({ urn }) => changed.has(urn));
+  if (site !== undefined && others.length === 0) return;
+  const reason =
+    site === undefined
+      ? "your Pulumi program declares no site"
+      : `an update would also change ${formatResources(others)}`;
+  throw new Error(
+    `nothing was changed, because ${reason}. To deploy the whole program, run: npx pulumi up --stack ${stack}`,
+  );
+}
