@@ -51,7 +51,7 @@ const CONFIGS: Record<string, [config: LabConfig, digest: string]> = {
     { ...LAB, ...all, nodeCount: 5, statsPassword: "of the statistics" },
     "14947af4052d",
   ],
-  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "d4987f46d884"],
+  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "60b0a8f6c760"],
   Dockerfile: [
     { ...LAB, app: join(FOLDER, "own"), appSecrets: { database: "secret" } },
     "f3ad984667c3",
@@ -60,13 +60,13 @@ const CONFIGS: Record<string, [config: LabConfig, digest: string]> = {
     { ...LAB, app: join(FOLDER, "based"), centralLogs: true },
     "43818f2df7f3",
   ],
-  "compose file": [shop, "9ec964138641"],
-  routes: [routed, "429ddfdc34ef"],
+  "compose file": [shop, "39d65e6b3be7"],
+  routes: [routed, "d158df036ff5"],
   "public site with routes": [
     { ...routed, ...isPublic, centralLogs: true, nodeCount: 5 },
-    "b4e937a8e7c3",
+    "cd4174b7a8f4",
   ],
-  "after a rollback": [{ ...shop, rollback }, "288d575fd245"],
+  "after a rollback": [{ ...shop, rollback }, "e80ee89b5a79"],
   Swarm: [SWARM_LAB, "364c7be64ddd"],
   "Swarm with logs and secrets": [{ ...SWARM_LAB, ...all }, "41667e76072b"],
 };
