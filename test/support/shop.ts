@@ -193,7 +193,11 @@ export class Shop {
 
   remove(): void {
     this.registry?.end();
-    rmSync(dirname(this.folder), { recursive: true });
+    const parent = dirname(this.folder);
+    // If a container starts after its folder was moved, Docker creates the missing path as root.
+    const asRoot = ["run", "--rm", "--network=none", `--volume=${parent}:/shop`, IMAGE];
+    execFileSync("docker", [...asRoot, "find", "/shop", "-mindepth", "1", "-delete"]);
+    rmSync(parent, { recursive: true });
   }
 
   private get pulledImage(): string {

@@ -40,6 +40,7 @@ const FILES = [
     "lib/settings/pulumiFiles.ts",
     "lib/text/decodeText.ts",
     "tools/cli/command.ts",
+    "tools/cli/scope.ts",
     "tools/launcher",
     "tools/pulumi",
     "tools/setup/checkNode.cjs",
