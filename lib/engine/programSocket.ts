@@ -34,7 +34,12 @@ export function connectProgram(endpoint: Endpoint): Duplex {
   const [writable, readable] = [new PassThrough(), new PassThrough()];
   writable.pipe(stdin.on("error", () => undefined));
   stdout.pipe(readable, { end: false });
-  const socket = Duplex.from({ readable, writable }).on("close", () => program.kill());
+  const socket = Duplex.from({ readable, writable });
+  socket.on("close", () => {
+    stdin.destroy();
+    // While a stream is open, Docker's CLI continues after the first two SIGTERMs.
+    program.kill("SIGKILL");
+  });
   // Node's HTTP agent keeps an idle connection until it closes, and a call on this one would never get a response.
   socket.on("end", () => socket.destroy());
   let problem = "";

@@ -1,3 +1,5 @@
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import type { Agent } from "node:http";
 import { join } from "node:path";
@@ -5,6 +7,7 @@ import type Docker from "dockerode";
 import { connectTo } from "../../lib/engine/connect";
 import { runDocker } from "../../lib/engine/dockerCli";
 import { poll } from "../../lib/engine/poll";
+import { connectProgram } from "../../lib/engine/programSocket";
 import { FakeEngine } from "../support/fakeEngine";
 
 let engine: FakeEngine;
@@ -84,6 +87,16 @@ test("after a remote engine has closed an idle connection, the next call opens a
   expect(await awaitIdle(0)).toBe(0);
   expect(await docker.info()).toEqual({ Name: "far" });
   expect(engine.connections).toBe(2);
+});
+
+test("a connection that is closed ends its program, also one that ignores SIGTERM", async () => {
+  engine = await FakeEngine.start("1.41");
+  writeSsh("", 'trap "" TERM; echo $$; exec sleep 30');
+  const socket = connectProgram({ address: "ssh://far.invalid", source: "the test" });
+  const pid = Number(String(await once(socket, "data")));
+  socket.on("error", () => undefined).destroy();
+  const isRunning = async () => spawnSync("sh", ["-c", `kill -0 ${pid}`]).status === 0;
+  expect(await poll(isRunning, (runs) => !runs, { everyMs: 20, withinMs: 10_000 })).toBe(false);
 });
 
 test("if ssh fails, the error has its message", async () => {
