@@ -1,5 +1,8 @@
 import { existsSync } from "node:fs";
-import type { Check } from "../../lib/checks/host";
+import type Docker from "dockerode";
+import type { BackendFindings, Check } from "../../lib/checks/host";
+import { nodeOf } from "../../lib/compose/containers";
+import { findLostMount } from "../../lib/engine/mounts";
 import type { App } from "../../lib/plan/app";
 
 /** The files and folders of this computer that the services of a compose file mount. */
@@ -23,3 +26,25 @@ export const checkMounts: Check = ({ topology }, { engine, missing = [] }) =>
         `app: ${name} mounts ${path}, which is on this computer, but not on the server ${engine.address}; ` +
         "copy it into the image with COPY in the Dockerfile, or use a volume",
     );
+
+/**
+ * Warns if an update could not restore a node. Without spare nodes, it stops the previous version before it tries the new one.
+ *
+ * @param nodes the containers of all nodes of the project
+ */
+export function mentionLostMounts(
+  project: string,
+  nodes: Docker.ContainerInfo[],
+  { running, spares }: BackendFindings,
+): string[] {
+  if (spares.nodes.length > 0) return [];
+  return nodes.flatMap((container) => {
+    const name = nodeOf(container, project) ?? "";
+    const lost = running.has(name) && findLostMount(container);
+    if (!lost) return [];
+    return (
+      `app: ${name} mounts ${lost}, which no longer exists, so it cannot be restored if this update fails; ` +
+      "deploy a moved folder without other changes"
+    );
+  });
+}

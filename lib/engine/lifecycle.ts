@@ -7,6 +7,7 @@
 import type Docker from "dockerode";
 import { runInContainer } from "./exec";
 import { HOOKS_LABEL } from "./labels";
+import { findLostMount } from "./mounts";
 
 /** A command that runs in a container, as in Compose's model. */
 export interface Hook {
@@ -32,12 +33,17 @@ export interface LifecycleOptions {
 /** Longest wait for the hooks of one start or stop, unless the container's grace period is longer. */
 const HOOKS_WITHIN_S = 60;
 
-/** @throws if Docker Compose has created the container, but never started it. It can lack its secrets and configs then */
+/**
+ * @throws if the container would lack files: its project's folder is gone, or Docker Compose has never started it, and so has
+ *   not copied its secrets and configs
+ */
 export async function startAgain(container: Docker.Container, options: LifecycleOptions = {}) {
-  const { Config, Name, State } = await container.inspect();
+  const { Config, Mounts, Name, State } = await container.inspect();
   if (State.Status === "created" && "com.docker.compose.config-hash" in Config.Labels) {
     throw new Error(`${Name.slice(1)} has never run; to create it again: npx pulumi up`);
   }
+  const lost = findLostMount({ Labels: Config.Labels, Mounts });
+  if (lost) throw new Error(`${Name.slice(1)} cannot start, because ${lost} no longer exists`);
   await container.start();
   await runHooks(container, "post_start", options);
 }

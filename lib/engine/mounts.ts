@@ -1,4 +1,5 @@
 /** What a container has mounted, with the paths that its user knows. */
+import { existsSync } from "node:fs";
 import type Docker from "dockerode";
 
 type Container = Pick<Docker.ContainerInfo, "Labels" | "Mounts">;
@@ -14,6 +15,18 @@ export const listWritten = ({ Labels, Mounts }: Container): string[] =>
         Name ?? findGiven(Destination, Labels) ?? toHostPath(Source),
     )
     .filter((source) => !source.endsWith(".sock"));
+
+/**
+ * A path that a container mounts from its project's folder, if that folder was moved or removed. Docker would start the container
+ * with an empty folder in its place.
+ */
+export function findLostMount({ Labels, Mounts }: Container): string | undefined {
+  const folder = Labels["com.docker.compose.project.working_dir"];
+  if (!folder || existsSync(folder)) return undefined;
+  return Mounts.filter(({ Type }) => Type === "bind")
+    .map(({ Destination, Source }) => findGiven(Destination, Labels) ?? toHostPath(Source))
+    .find((path) => `${path}/`.startsWith(`${folder}/`));
+}
 
 /** The path that the user gave to Docker Desktop. For a folder of WSL, the engine itself only knows a digest. */
 function findGiven(target: string, labels: Container["Labels"]): string | undefined {

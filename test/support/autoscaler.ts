@@ -3,19 +3,20 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { LabCheckout } from "./checkout";
 
-/** Runs the autoscaler until it has changed the number of nodes, or has failed to. @returns its output */
+/** Runs the autoscaler with one possible number of nodes, until it has tried to reach it. @returns its output */
 export async function autoscaleTo(lab: LabCheckout, count: number): Promise<string> {
   const { dockerHost } = lab.host;
-  const options = ["--min", `${count}`, "--max", `${count}`, "--stack", lab.stack];
+  const options = ["--min", `${count}`, "--max", `${count}`, "--window=1", "--stack", lab.stack];
   const child = spawn(process.execPath, ["tools/pulumi/bin/scaling-lab", "autoscale", ...options], {
     cwd: lab.folder,
     env: { ...process.env, ...(dockerHost && { DOCKER_HOST: dockerHost }) },
   });
+  const hasTried = new RegExp(`begins with ${count} nodes| → `);
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
     createInterface(stream).on("line", (line) => {
       output += `${line}\n`;
-      if (line.includes(" → ")) child.kill("SIGINT");
+      if (hasTried.test(line)) child.kill("SIGINT");
     });
   }
   await once(child, "close");

@@ -194,7 +194,7 @@ export class Shop {
   remove(): void {
     this.registry?.end();
     const parent = dirname(this.folder);
-    // If a container starts after its folder was moved, Docker creates the missing path as root.
+    // If `docker restart` starts a container after its folder was moved, Docker creates the missing path as root.
     const asRoot = ["run", "--rm", "--network=none", `--volume=${parent}:/shop`, IMAGE];
     execFileSync("docker", [...asRoot, "find", "/shop", "-mindepth", "1", "-delete"]);
     rmSync(parent, { recursive: true });

@@ -6,12 +6,13 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { DEFAULTS } from "../../lib/settings/labConfig";
 import { readConfig } from "../../tools/stack/stackConfig";
+import { autoscaleTo } from "./autoscaler";
 import type { LabCheckout, Outcome } from "./checkout";
+import { interruptUpdate } from "./interruptUpdate";
 import { configOnDisk, listContainers, names, runningServers } from "./observe";
 import { Registry } from "./registry";
 import { Shop, type Other, type Traits } from "./shop";
 import { Bystanders } from "./shopBystanders";
-import { autoscaleTo, interruptUpdate } from "./shopCommands";
 import { ShopData } from "./shopData";
 import { updateWithPreview, type Preview } from "./shopPreview";
 import { Visitors } from "./shopVisitors";
@@ -35,6 +36,9 @@ print $web "GET /internal HTTP/1.0\\r\\n\\r\\n"; print scalar <$web>`;
 
 /** The steps after which the site still is what the files and settings say, if it was before. */
 const HARMLESS = ["publish", "update", "autoscale", "close", "open"];
+
+/** The warning of an update that stops the only node after its folder was moved. */
+const NO_RESTORE = "so it cannot be restored if this update fails";
 
 /** Id of each container by its name. The names are those of the lab and of the compose file. */
 type Ids = Record<string, string>;
@@ -279,6 +283,9 @@ export class ShopSite {
         await this.expectServing(version);
         // The preview does not show what the program takes over.
         if (preview && !this.isRestored) await this.expectPreviewed(preview, ids);
+      } else if (output.includes(NO_RESTORE)) {
+        const [, mark] = (await visitors.ask()) ?? [];
+        if (mark) this.data.expectMark("web", mark);
       } else if (before && !(hasFollowed && this.data.hasDiverged)) {
         deepStrictEqual((await visitors.ask())?.[0], before[0], "the last good version is away");
       }
@@ -320,7 +327,7 @@ export class ShopSite {
     const before = await this.visitors.ask();
     const output = await interruptUpdate(this.lab, signal, lines);
     this.gainedVolume &&= "tried";
-    if (!before) return;
+    if (!before || output.includes(NO_RESTORE)) return;
     const [version = "none"] = (await this.visitors.ask()) ?? [];
     const message = `${version} answers after an interruption:\n${output}`;
     ok([before[0], this.shop.readWebVersion()].includes(version), message);

@@ -49,6 +49,11 @@ const SEQUENCES: Sequence[] = [
     steps: ["up", "nodeCount 2", "up", "clean --volumes", "up"],
   },
   {
+    // The previous node must not return with an empty folder in place of its data.
+    shop: { nodeCount: 1, data: "folder", isBuilt: true },
+    steps: ["up", "move", "change web 500", "up", "undo", "up"],
+  },
+  {
     shop: { nodeCount: 2, isBuilt: true },
     steps: ["up", "VOLUME", "up", "nodeCount 2", "up"],
   },
