@@ -10,6 +10,9 @@ import { toLabelMap } from "../../lib/engine/labels";
 import { compareInputs, LABELS } from "../docker/resource";
 import type { ResourceType } from "../resourceType";
 
+/** Time in which a Swarm removes the container of a task that has exited. */
+const REMOVAL_MS = 10_000;
+
 /** Plain data in which each part can come from a resource. */
 export type Deep<T> = pulumi.Input<T extends object ? { [K in keyof T]: Deep<T[K]> } : T>;
 
@@ -68,10 +71,10 @@ export const swarmService: ResourceType<Inputs> = {
   async delete({ spec }, { id }) {
     const docker = connectDocker();
     await docker.getService(id).remove();
-    // The tasks keep their ports until they have ended.
+    // The tasks keep their ports until they exit, and their image until the Swarm has removed their containers.
     const filters = { label: [`${SERVICE_LABEL}=${id}`] };
-    const withinMs = (spec?.TaskTemplate.ContainerSpec.StopGracePeriod ?? 0) / 1e6;
-    const list = () => docker.listContainers({ filters });
+    const withinMs = (spec?.TaskTemplate.ContainerSpec.StopGracePeriod ?? 0) / 1e6 + REMOVAL_MS;
+    const list = () => docker.listContainers({ all: true, filters });
     await poll(list, (left) => left.length === 0, { everyMs: 100, withinMs });
   },
 };

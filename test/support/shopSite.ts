@@ -326,6 +326,8 @@ export class ShopSite {
   private async interrupt(signal: NodeJS.Signals, lines: number): Promise<void> {
     const before = await this.visitors.ask();
     const output = await interruptUpdate(this.lab, signal, lines);
+    // Pulumi takes its lock a moment before it handles Ctrl-C.
+    if (signal === "SIGINT" && !/\^C received|Duration:/.test(output)) await this.lab.run("repair");
     this.gainedVolume &&= "tried";
     if (!before || output.includes(NO_RESTORE)) return;
     const [version = "none"] = (await this.visitors.ask()) ?? [];

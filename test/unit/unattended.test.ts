@@ -18,8 +18,8 @@ function toStep(op: string, resource: string, paths: string[] = [], declared = {
     type: types.split("$").at(-1),
     urn: `urn:pulumi:dev::lab::${types}::${name}`,
     detailedDiff: Object.fromEntries(paths.map((path) => [path, {}])),
-    old: { inputs: { __declaration: DECLARATION } },
-    new: { inputs: { __declaration: { ...DECLARATION, ...declared } } },
+    old: { custom: true, inputs: { __declaration: DECLARATION } },
+    new: { custom: true, inputs: { __declaration: { ...DECLARATION, ...declared } } },
   };
   return parseStep({ resourcePreEvent: { metadata } } as unknown as EngineEvent)!;
 }
@@ -88,4 +88,10 @@ test.each([
 ])("in a program with several sites, the autoscaler of shop may add %s: %s", (name, isOwn) => {
   const step = toStep("create", `lab:index:LoadBalancedSite$${COMPOSE_NODE}::${name}`);
   expect(isScalingStep(step, { site: "shop", present: [] })).toBe(isOwn);
+});
+
+test("a component whose arguments change is no step, because its parts have their own", () => {
+  const [type, component] = ["lab:index:Lab", { inputs: {} }];
+  const metadata = { op: "update", type, urn: `${type}::shop`, old: component, new: component };
+  expect(parseStep({ resourcePreEvent: { metadata } } as unknown as EngineEvent)).toBeUndefined();
 });

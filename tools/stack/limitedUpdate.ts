@@ -37,7 +37,8 @@ const IGNORED_OPS = ["same", "read", "replace", "delete-replaced"];
 export function parseStep({ resourcePreEvent }: EngineEvent): Step | undefined {
   if (!resourcePreEvent) return undefined;
   const { detailedDiff, diffs, new: next, old, op, type, urn } = resourcePreEvent.metadata;
-  if (IGNORED_OPS.includes(op) || type === "pulumi:pulumi:Stack") return undefined;
+  // A component, also the stack, changes nothing itself. Its parts have steps of their own.
+  if (IGNORED_OPS.includes(op) || !(next ?? old)?.custom) return undefined;
   const [before, after] = [old, next].map((it) => it?.inputs.__declaration as Declaration);
   return {
     op: OPS[op] ?? "other",
