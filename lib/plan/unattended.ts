@@ -19,3 +19,6 @@ export function readUnattended(): Unattended | undefined {
   const text = process.env[VARIABLE];
   return text ? (JSON.parse(text) as Unattended) : undefined;
 }
+
+/** Whether this update only adds and removes nodes. */
+export const isScalingOnly = (): boolean => readUnattended()?.outdated.length === 0;

@@ -1,6 +1,7 @@
 /** Brings back what an update finds in a bad state, although nothing has changed for it. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker } from "../../lib/engine/connect";
+import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { restartContainer, startAgain } from "../../lib/engine/lifecycle";
 import { askConfigurator } from "../../lib/haproxy/client";
 import { isHeld } from "../../lib/haproxy/protocol/control";
@@ -54,6 +55,8 @@ export async function restartFailing(
       if (!left.has(name) || unchangedFor < FAILING_FOR_S) continue;
       const container = connectDocker().getContainer(left.get(name)!);
       const { State } = await container.inspect();
+      // Somebody has stopped it. `startStopped` starts it if the update may do that.
+      if (STOPPED_STATES.includes(State.Status)) continue;
       const age = (Date.now() - Date.parse(State.StartedAt)) / 1000;
       // Docker waits longer and longer before it starts a container again that keeps ending.
       if (!State.Restarting && age < unchangedFor + 1) continue;
