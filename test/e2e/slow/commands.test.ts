@@ -141,7 +141,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
   if (kind === "program") {
     test("start refuses to change a resource beside the site", () => {
       const says = /would also change record \(other:index:Record\)/;
-      return expectOnly([], "start", { says, code: 1 }, { OTHER_TEXT: "changed" });
+      return expectOnly(["state"], "start", { says, code: 1 }, { OTHER_TEXT: "changed" });
     });
   } else {
     test("review refuses a base, and clean a stack, with a resource of another provider", async () => {
