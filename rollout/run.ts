@@ -110,10 +110,17 @@ async function groupByVersion({ ids, spares, stage }: Rollout, tools: Tools) {
   return groups;
 }
 
-function advise({ arriving, leaving, stage }: Rollout, failure: Failure): string[] {
+function advise(rollout: Rollout, failure: Failure): string[] {
+  const { arriving, leaving, originals = [], stage } = rollout;
   const { error, isInterruption, phase } = failure;
   if (stage === "migration") {
-    return [`The nodes stay for the next attempt; ${explainWayBack(arriving[0].name)}`];
+    const stay = `The nodes stay for the next attempt; ${explainWayBack(arriving[0].name)}`;
+    if (phase !== "probe" || isInterruption) return [stay];
+    const command = `docker stop ${originals.join(" ")} && npx pulumi up`;
+    return [
+      stay,
+      `If they only fail while the original containers run, as with a locked file: ${command}`,
+    ];
   }
   if (!isFirstStage(stage)) {
     const replaced = namesOf(arriving).join(", ");

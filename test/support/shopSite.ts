@@ -150,6 +150,7 @@ export class ShopSite {
         return shop.addImageVolume();
       case "nodeCount":
       case "sharePorts":
+      case "updateOrder":
         return lab.configure(word, first);
       case "route":
         return visitors.setRoute(first, second);
@@ -314,6 +315,21 @@ export class ShopSite {
     if (container) {
       ok(this.data.hasDiverged, "the container has the volume of the site");
       await run("docker", ["rm", "--force", container]);
+      return true;
+    }
+    const [, original] =
+      /as with a locked file: docker stop (\S+) &&/.exec(output) ??
+      /first run: docker stop (\S+)/.exec(output) ??
+      [];
+    if (original && this.shop.traits.locks) {
+      const isStopFirst =
+        readConfig(this.lab.stack, "updateOrder", this.lab.folder) === "stop-first";
+      deepStrictEqual(
+        output.includes("nothing was changed"),
+        isStopFirst,
+        "only stop-first refuses",
+      );
+      await run("docker", ["stop", original]);
       return true;
     }
     if (!/has VOLUME \/data.* config set nodeCount 1/.test(output)) return false;

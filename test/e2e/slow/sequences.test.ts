@@ -49,6 +49,11 @@ const SEQUENCES: Sequence[] = [
     steps: ["up", "nodeCount 2", "up", "clean --volumes", "up"],
   },
   {
+    // The node cannot start beside the original container.
+    shop: { nodeCount: 1, data: "volume", locks: true },
+    steps: ["updateOrder stop-first", "docker compose up --detach", "up"],
+  },
+  {
     // The previous node must not return with an empty folder in place of its data.
     shop: { nodeCount: 1, data: "folder", isBuilt: true },
     steps: ["up", "move", "change web 500", "up", "undo", "up"],
