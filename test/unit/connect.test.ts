@@ -112,7 +112,8 @@ test("if ssh fails, the error has its message", async () => {
 
 test("Docker's CLI also shares the login", async () => {
   engine = await FakeEngine.start("1.41");
-  writeSsh("ssh://far.invalid", "echo refused by the test >&2; exit 255");
+  // If ssh exits before it got the request, Docker's CLI sometimes reports only a broken pipe.
+  writeSsh("ssh://far.invalid", 'read -r request; echo "$@" >&2; exit 255');
   const env: NodeJS.ProcessEnv = { ...process.env, DOCKER_HOST: "ssh://far.invalid" };
-  await expect(runDocker(["version"], { env })).rejects.toThrow("refused by the test");
+  await expect(runDocker(["version"], { env })).rejects.toThrow("ControlMaster=auto");
 });
