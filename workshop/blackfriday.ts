@@ -9,7 +9,7 @@ import { command } from "../tools/cli/command";
 import { readWhole } from "../tools/cli/readWhole";
 import { sendDuring, type Exchange, type Rate } from "../tools/live/load";
 import { program } from "../tools/setup/places";
-import { toPage } from "./reportPage";
+import { escapeHtml, toPage } from "./reportPage";
 import { withSite } from "./temporarySite";
 
 const STACK = "blackfriday";
@@ -94,7 +94,7 @@ const COLOURS =
   "Green requests were answered in time, orange ones late, and red ones not at all. The line is what the nodes can answer.";
 
 export function toHtml(attempt: Attempt, i: number): string {
-  const rule = attempt.rule.replace(/[&<]/g, (it) => `&#${it.charCodeAt(0)};`);
+  const rule = escapeHtml(attempt.rule);
   const details = `<details><summary>The rule</summary><pre>${rule}</pre></details>`;
   const [title, text] = describe(attempt, i).split(/\. (.*)/);
   return `<h2>${title}</h2><p>${text}</p>${plot(attempt)}${details}`;

@@ -1,128 +1,164 @@
 import { styleText } from "node:util";
-import { runAside } from "../lib/engine/runAside";
-import { ask, command, confirm, STACK, UsageError } from "../tools/cli/command";
-import { program } from "../tools/setup/places";
-import { askPulumi } from "../tools/stack/runPulumi";
+import { ask, command, STACK, UsageError } from "../tools/cli/command";
 import { chooseStack } from "../tools/stack/stack";
-import { EXERCISES } from "./exercises/checks";
-import { readExercise, readProgress, saveProgress, type Progress } from "./exercises/progress";
-import { NotYet, RunningSite } from "./exercises/site";
+import { CLUSTER_FOLDER } from "./cluster/cluster";
+import { measure } from "./cluster/measure";
+import { checkStep, STEPS } from "./cluster/steps";
+import { EXERCISES, findExercise, type Exercise } from "./exercises/catalog";
+import { LAB_CHECKS } from "./exercises/checks";
+import { NotYet } from "./exercises/notYet";
+import {
+  askPrediction,
+  printComparison,
+  recordBaseline,
+  recordOutcome,
+} from "./exercises/prediction";
+import { readProgress, updateProgress } from "./exercises/progress";
+import { beginRepair } from "./exercises/repair";
+import { RunningSite } from "./exercises/site";
 
 const NEEDS_LAB = {
   instead: "The exercises need the lab of the course. Name its stack with: --stack NAME",
 };
 
-const ALL = [...EXERCISES.keys()];
-const isRepair = (number: number) => readExercise(number).questions.length === 0;
+const REQUIRED = EXERCISES.filter(({ isOptional }) => !isOptional);
 
-/** Checks an exercise and says the result. @returns whether the site solves it */
-async function check(number: number, site: RunningSite): Promise<boolean> {
-  console.log(`Exercise ${number}: ${readExercise(number).goal}`);
+interface Result {
+  isSolved: boolean;
+  /** What the check has seen. Further lines are the output of a program. */
+  text: string;
+}
+
+async function runCheck({ id, kind }: Exercise, stack: string): Promise<string> {
+  if (kind === "step") return checkStep(STEPS.find((step) => step.id === id)!);
+  const site = await RunningSite.find(stack);
+  return kind === "measurement" ? measure(site) : LAB_CHECKS[Number(id)].check(site);
+}
+
+/** Checks an exercise, and records the result. */
+async function check(exercise: Exercise, stack: string): Promise<Result> {
+  const { id, kind } = exercise;
   try {
-    console.log(`  ${styleText("green", "Solved:")} ${await EXERCISES[number].check(site)}.`);
-    return true;
+    const text = await runCheck(exercise, stack);
+    if (kind === "change") await recordOutcome(exercise, await RunningSite.find(stack));
+    updateProgress(id, { solved: readProgress()[id]?.solved ?? Date.now() });
+    return { isSolved: true, text };
   } catch (error) {
     if (!(error instanceof NotYet)) throw error;
-    console.log(`  ${styleText("red", "Not yet:")} ${error.message}.`);
+    return { isSolved: false, text: error.message };
+  }
+}
+
+const printGoal = ({ id, goal }: Exercise) => console.log(`Exercise ${id}: ${goal}`);
+
+function printResult({ isSolved, text }: Result): void {
+  const verdict = isSolved ? styleText("green", "Solved:") : styleText("red", "Not yet:");
+  const [sentence, ...output] = text.split("\n");
+  console.log(`  ${verdict} ${sentence}${output.length > 0 ? "" : "."}`);
+  for (const line of output) console.log(`    ${line}`);
+}
+
+function printNext(): void {
+  const progress = readProgress();
+  const open = REQUIRED.filter(({ id }) => !progress[id]?.solved);
+  const next = open.length > 0 ? `. Next: npx scaling-lab exercise ${open[0].id}` : "";
+  console.log(`\n${REQUIRED.length - open.length} of ${REQUIRED.length} solved${next}`);
+}
+
+/** Says what to do. Before a change of the lab, it also asks for a prediction. */
+async function guide(exercise: Exercise, stack: string, predictsAgain: boolean): Promise<void> {
+  const { id, kind, task } = exercise;
+  console.log(`\n${task}`);
+  if (kind === "change" && process.stdin.isTTY) {
+    const site = await RunningSite.find(stack);
+    if (predictsAgain || !readProgress()[id]?.predicted) await askPrediction(exercise, site);
+    recordBaseline(exercise, site);
+  }
+  console.log();
+  if (kind === "step") console.log(`Look at it:  cd ${CLUSTER_FOLDER} && docker compose logs`);
+  if (kind === "change" || kind === "repair") console.log("Deploy it:   npx pulumi up");
+  console.log(`Check it:    npx scaling-lab exercise ${id}`);
+  console.log(`Hints:       npx scaling-lab exercise ${id} --hint`);
+}
+
+async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolean) {
+  const progress = readProgress()[exercise.id];
+  // Without its fault, each lab would solve a repair.
+  if (exercise.kind === "repair" && progress === undefined) {
+    await beginRepair(exercise, stack);
     return false;
   }
+  printGoal(exercise);
+  if (exercise.kind === "step") console.log("  Building your cluster and testing it.");
+  const result = await check(exercise, stack);
+  printResult(result);
+  if (!result.isSolved) {
+    updateProgress(exercise.id, { began: progress?.began ?? Date.now() });
+    await guide(exercise, stack, predictsAgain);
+    return false;
+  }
+  if (process.stdin.isTTY) {
+    printComparison(exercise);
+    console.log(`\n${exercise.explanation.replace(/^(## |```.*\n)/gm, "").trimEnd()}`);
+  }
+  printNext();
+  return true;
 }
 
-/** Puts the fault of a repair into the student's sources and site. So neither an update nor a restart removes it. */
-async function breakSite(number: number, stack: string): Promise<Progress | undefined> {
-  console.log(`Exercise ${number} puts a fault into your site. It begins only in a terminal.`);
-  if (!(await confirm("Begin? This takes up to a minute."))) return undefined;
-  const input = readExercise(number).diff;
-  const apply = (...options: string[]) =>
-    runAside(["git", "apply", ...options], { cwd: program, input });
-  // After an interruption, the sources have the fault already.
-  await apply("--reverse", "--check").catch(() => apply());
-  await askPulumi(["up", "--yes", "--skip-preview", "--stack", stack]);
-  console.log("Done. Find the fault and repair it. Then repeat this. Hints: --hint");
-  return { began: Date.now() };
+/** @returns whether all required exercises are solved, and all optional ones that the student has begun */
+async function checkAll(stack: string): Promise<boolean> {
+  const progress = readProgress();
+  const unsolved: Exercise[] = [];
+  for (const exercise of EXERCISES) {
+    const { id, kind, isOptional } = exercise;
+    const isBegun = progress[id] !== undefined;
+    // Each step builds on the previous one.
+    if (kind === "step" && unsolved.length > 0) continue;
+    // These two run only when the student asks for them.
+    if (kind === "measurement" || (kind === "repair" && !isBegun)) continue;
+    const result = await check(exercise, stack);
+    if (isOptional && !isBegun && !result.isSolved) continue;
+    printGoal(exercise);
+    printResult(result);
+    if (!result.isSolved) unsolved.push(exercise);
+  }
+  printNext();
+  return unsolved.length === 0;
 }
 
-/** Makes lists of names comparable. */
-const sortNames = (text = "") =>
-  [...new Set(text.toLowerCase().match(/[\w.-]+/g))].sort().join(" ") || "none";
-
-async function predict(number: number, site: RunningSite): Promise<Progress> {
-  console.log("\nBefore you change anything: what will happen? Answer with names, or none.");
-  const predicted: string[] = [];
-  for (const question of readExercise(number).questions) {
-    predicted.push(sortNames(await ask(`  ${question} `)));
+async function printHints({ hints }: Exercise): Promise<void> {
+  for (const [i, hint] of hints.entries()) {
+    if (i > 0) await ask("\nTo see the next hint, press Enter. ");
+    console.log(`- ${hint}`);
   }
-  console.log("\nNow change the program, run npx pulumi up, and repeat this. Hints: --hint");
-  return { began: Date.now(), before: site.ids, predicted };
-}
-
-/** Compares the prediction with what has happened. Then shows why, and a solution. */
-async function explain(number: number, site: RunningSite, progress: Progress): Promise<void> {
-  const { answer, questions } = readExercise(number);
-  const { before, predicted = [] } = progress;
-  if (before && !progress.happened) {
-    const { ids } = site;
-    const replaced = Object.keys(ids).filter((it) => before[it] && before[it] !== ids[it]);
-    const answers = [replaced.join(" "), await EXERCISES[number].read?.(site)];
-    progress.happened = questions.map((_, i) => sortNames(answers[i]));
-  }
-  for (const [i, right] of (progress.happened ?? []).entries()) {
-    const result = predicted[i] === right ? styleText("green", "Right.") : `It was: ${right}.`;
-    console.log(`\n${questions[i]}\n  You predicted: ${predicted[i]}. ${result}`);
-  }
-  console.log(`\n${answer.replace(/^(## |```.*\n)/gm, "")}`);
 }
 
 export default command({
-  about: "Checks whether your site solves the exercises of the course.",
+  about: "Checks whether you have solved the exercises of the course.",
   details:
-    "The exercises are in docs/lab.md. In a terminal, the check of one exercise also asks what you predict, and explains the " +
-    "solution. Exit codes: 0 solved, 1 not yet, 3 the site could not be read.",
+    "The exercises are in docs/lab.md. With a name or a number, it checks this exercise and says what to do. Without one, it " +
+    "checks all of them. Exit codes: 0 solved, 1 not yet, 3 the check could not run.",
   supports: { lab: true, compose: NEEDS_LAB, program: NEEDS_LAB, swarm: NEEDS_LAB },
-  touches: ["site", "state", "files"],
-  operands: "[TASK]",
+  touches: ["cluster", "site", "state", "files"],
+  operands: "[EXERCISE]",
   options: {
     hint: { about: "shows the hints of an exercise, one after the other" },
+    predict: { about: "asks again for your prediction of an unsolved exercise" },
     stack: STACK,
   },
   failed: 3,
-  async run({ hint, stack: named }, [asked, ...more]) {
-    const chosen = ALL.filter((it) => [undefined, String(it)].includes(asked));
-    if (chosen.length === 0 || more.length > 0 || (hint && !asked)) {
-      const got = [asked, ...more].join(" ") || "nothing";
-      throw new UsageError(`TASK: got ${got}, expected a number from 0 to ${ALL.at(-1)}`);
+  async run({ hint, predict, stack }, operands) {
+    if (operands.length === 0 && !hint && !predict) {
+      return (await checkAll(chooseStack(stack))) ? 0 : 1;
     }
-    const [number] = chosen;
-    if (hint) {
-      for (const [i, text] of readExercise(number).hints.entries()) {
-        if (i > 0) await ask("\nTo see the next hint, press Enter. ");
-        console.log(`- ${text}`);
-      }
-      return;
+    const exercise = operands.length === 1 ? findExercise(operands[0]) : undefined;
+    if (exercise === undefined) {
+      const got = operands.join(" ") || "nothing";
+      const names = EXERCISES.map(({ id }) => id).filter((id) => !/\d/.test(id));
+      const numbers = `a number from 0 to ${LAB_CHECKS.length - 1}`;
+      throw new UsageError(`EXERCISE: got ${got}, expected ${names.join(", ")} or ${numbers}`);
     }
-    const all = readProgress();
-    const stack = chooseStack(named);
-    // Without its fault, each site would solve a repair.
-    const ready = chosen.filter((it) => all[it] || !isRepair(it));
-    if (ready.length === 0) {
-      all[number] = await breakSite(number, stack);
-      saveProgress(all);
-      return 1;
-    }
-    const site = await RunningSite.find(stack);
-    let isSolved = true;
-    for (const number of ready) {
-      if (await check(number, site)) (all[number] ??= {}).solved ??= Date.now();
-      else isSolved = false;
-    }
-    if (asked && process.stdin.isTTY) {
-      if (isSolved) await explain(number, site, all[number]!);
-      else all[number] ??= await predict(number, site);
-    }
-    saveProgress(all);
-    const open = ALL.filter((it) => !all[it]?.solved);
-    const next = open.length > 0 ? `, next: ${open[0]}. ${readExercise(open[0]).title}` : "";
-    console.log(`\n${ALL.length - open.length} of ${ALL.length} solved${next}`);
-    return isSolved ? 0 : 1;
+    if (hint) return printHints(exercise);
+    return (await checkOne(exercise, chooseStack(stack), predict)) ? 0 : 1;
   },
 });

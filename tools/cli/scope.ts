@@ -22,6 +22,7 @@ export const TARGETS = {
   state: "the stack's state",
   files: "files that it writes",
   machine: "programs and base images on this machine",
+  cluster: "your cluster in workshop/start",
   temporary: "containers that it creates for itself",
 } as const;
 

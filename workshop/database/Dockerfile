@@ -1,4 +1,4 @@
-# The database of the exercise of task 0 in docs/lab.md.
+# The database of exercise 0 in docs/lab.md.
 FROM debian:trixie-slim
 RUN apt-get update \
  && apt-get install -y --no-install-recommends redis-server \

@@ -1,11 +1,12 @@
 /**
- * The exercises of docs/lab.md, by task. Each check looks at what the running site does, and not at the files of the
- * program, so it accepts every right solution.
+ * The checks of the numbered exercises, which change or repair the finished lab. Each looks at what the running site does, and
+ * not at the files of the program, so it accepts every correct solution.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { NotYet, type RunningSite } from "./site";
+import { NotYet } from "./notYet";
+import type { RunningSite } from "./site";
 
-export interface Exercise {
+export interface LabCheck {
   /**
    * @returns what it has seen, as a sentence
    * @throws NotYet with what is missing
@@ -42,7 +43,7 @@ const checkService = (service: string, ms: number) => async (site: RunningSite) 
   for (const [i, state] of (await read()).entries()) {
     const { name } = site.nodes[i];
     if (!state.startsWith("true")) throw new NotYet(`${service} does not run in ${name}`);
-    if (state !== before[i]) throw new NotYet(`${service} ends again and again in ${name}`);
+    if (state !== before[i]) throw new NotYet(`${service} keeps exiting in ${name}`);
   }
   return `s6 has started ${service} in each node, and it continues to run`;
 };
@@ -94,7 +95,7 @@ const READ_HEADER = `fetch("http://ha/").then(({ headers }) => console.log(JSON.
 async function checkTemplate(site: RunningSite): Promise<string> {
   const read = () => site.evaluate<string | null>(site.nodes[0].name, READ_HEADER);
   const before = await read();
-  if (before === null) throw new NotYet("the answers have no header x-nodes");
+  if (before === null) throw new NotYet("the responses have no header x-nodes");
   const count = (await site.run("ha", "ls", "/nodes")).trim().split("\n").length;
   if (before !== String(count)) throw new NotYet(`x-nodes is ${before}, but ha has ${count} nodes`);
   const after = await site.withNode(read);
@@ -129,7 +130,7 @@ async function checkBalance({ run }: RunningSite): Promise<string> {
 }
 
 /** By number. Their texts are in the files beside this one. */
-export const EXERCISES: Exercise[] = [
+export const LAB_CHECKS: LabCheck[] = [
   { check: checkDatabase },
   { check: checkService("clock", 2500) },
   { check: checkTag, read: ({ run }) => run("ha", "sh", "-c", LIST_COLOURED) },

@@ -6,18 +6,16 @@ import { findLab, requireBalancer } from "../../tools/site/lab";
 import { runAside } from "../../lib/engine/runAside";
 import { program } from "../../tools/setup/places";
 import { readState } from "../../tools/stack/state";
-
-/** What the running site lacks, as a sentence. */
-export class NotYet extends Error {}
+import { NotYet } from "./notYet";
 
 /** Name of the node that a check adds for some seconds. */
-const EXTRA_NODE = "exercise";
+const EXTRA_NODE = "extra-node";
 const LEFT_WITHIN_MS = 30_000;
 
 /** What the checks of the exercises can see and do. */
 export class RunningSite {
   private constructor(
-    private readonly stack: string,
+    readonly stack: string,
     /** The declared nodes that run. */
     readonly nodes: { name: string }[],
     /** Ids of the containers of these nodes and of the balancer `ha`. */

@@ -1,0 +1,184 @@
+/** The student's cluster: the Compose project in workshop/start. */
+import { join } from "node:path";
+import type Docker from "dockerode";
+import { prepareBuildContexts } from "../../images/buildContexts";
+import { withoutProgress } from "../../lib/compose/run";
+import { addressOn } from "../../lib/engine/address";
+import { connectDocker } from "../../lib/engine/connect";
+import { withSharedLogin } from "../../lib/engine/dockerCli";
+import { runInContainer, type ExecResult } from "../../lib/engine/exec";
+import { poll } from "../../lib/engine/poll";
+import { Interruption, runAside } from "../../lib/engine/runAside";
+import { program } from "../../tools/setup/places";
+import { NotYet } from "../exercises/notYet";
+
+export const CLUSTER_FOLDER = "workshop/start";
+
+const BALANCER = "ha";
+/** The service of the nodes that no file names. */
+const EXTRA = "extra";
+/** Serf needs some seconds to notice a failure, and a busy machine needs more. */
+const PATIENCE_MS = 30_000;
+/** How many lines of an output a message shows. */
+const SHOWN_LINES = 6;
+
+/** A container of the cluster. */
+export class Member {
+  /** A container has an address only after its start. */
+  address = "";
+  /** Whether the check has started the container, and has not stopped it. */
+  shouldRun = false;
+
+  constructor(
+    /** The host name, which is also the default name of its Serf agent. */
+    readonly name: string,
+    readonly service: string,
+    readonly container: Docker.Container,
+  ) {}
+
+  async start(): Promise<void> {
+    await this.container.start();
+    const { NetworkSettings } = await this.container.inspect();
+    this.address = addressOn(Object.values(NetworkSettings.Networks)[0]);
+    this.shouldRun = true;
+  }
+
+  async stop(): Promise<void> {
+    this.shouldRun = false;
+    await this.container.stop();
+  }
+
+  async kill(): Promise<void> {
+    this.shouldRun = false;
+    await this.container.kill();
+  }
+
+  /** @throws NotYet with the end of the log, if the container has exited by itself */
+  async requireRunning(): Promise<void> {
+    const { State } = await this.container.inspect();
+    if (State.Running) return;
+    const log = await this.readLog();
+    throw new NotYet(`${this.name} has exited with code ${State.ExitCode}${quoteEnd(log)}`);
+  }
+
+  /** Runs a shell command in the container. */
+  async run(script: string): Promise<ExecResult> {
+    try {
+      return await runInContainer(this.container, ["sh", "-c", script]);
+    } catch (error) {
+      await this.requireRunning();
+      throw error;
+    }
+  }
+
+  /** The output of a shell command; empty if, for example, a file does not exist yet. */
+  async read(script: string): Promise<string> {
+    return (await this.run(script)).stdout;
+  }
+
+  /** Standard output and error of the container, in their order. */
+  readLog(): Promise<string> {
+    const command = ["sh", "-c", 'exec docker logs "$0" 2>&1', this.container.id];
+    return runAside(command, { env: withSharedLogin(process.env) });
+  }
+}
+
+/** The last lines of a program's output, as the end of a message. */
+export function quoteEnd(output: string): string {
+  const lines = output.split("\n").filter((line) => line.trim() !== "");
+  return lines.length > 0 ? `:\n${lines.slice(-SHOWN_LINES).join("\n")}` : "";
+}
+
+/** Runs Docker Compose as the student does, so the project has the same name, port and variables. */
+export function compose(...words: string[]): Promise<string> {
+  const command = ["docker", "compose", "--ansi", "never", "--progress", "quiet", ...words];
+  return runAside(command, {
+    cwd: join(program, CLUSTER_FOLDER),
+    env: withSharedLogin(process.env),
+  });
+}
+
+export class Cluster {
+  private constructor(
+    readonly ha: Member,
+    /** The nodes that compose.yaml names, such as s1 and s2. */
+    readonly nodes: Member[],
+    readonly extras: Member[],
+  ) {}
+
+  /**
+   * Builds the images from the student's files, and replaces all containers with new ones that do not run yet.
+   *
+   * @throws NotYet if Compose fails, or if compose.yaml lacks a container that the checks need
+   */
+  static async recreate(extraCount: number): Promise<Cluster> {
+    prepareBuildContexts();
+    const options = ["--build", "--force-recreate", "--remove-orphans", "--timeout", "1"];
+    await compose("up", "--no-start", ...options, "--scale", `${EXTRA}=${extraCount}`).catch(
+      (error: Error) => {
+        if (error instanceof Interruption) throw error;
+        throw new NotYet(`docker compose up fails${quoteEnd(withoutProgress(error.message))}`);
+      },
+    );
+    const members = await listMembers();
+    const ha = members.find(({ service }) => service === BALANCER);
+    const nodes = members.filter(({ service }) => service !== BALANCER && service !== EXTRA);
+    if (ha === undefined || nodes.length < 2) {
+      throw new NotYet(`compose.yaml needs the service ${BALANCER} and at least two nodes`);
+    }
+    const extras = members.filter(({ service }) => service === EXTRA);
+    return new Cluster(ha, nodes, extras);
+  }
+
+  get members(): Member[] {
+    return [this.ha, ...this.nodes, ...this.extras];
+  }
+
+  async start(...members: Member[]): Promise<void> {
+    await Promise.all(members.map((member) => member.start()));
+  }
+
+  /** The address of the running load balancer on this machine. */
+  async findUrl(): Promise<string> {
+    await this.ha.requireRunning();
+    const { NetworkSettings } = await this.ha.container.inspect();
+    const port = NetworkSettings.Ports["80/tcp"]?.at(0)?.HostPort;
+    if (port === undefined)
+      throw new NotYet(`compose.yaml does not publish port 80 of ${BALANCER}`);
+    return `http://127.0.0.1:${port}/`;
+  }
+
+  /**
+   * Waits until a problem is gone.
+   *
+   * @param findProblem returns what is wrong now, or undefined
+   * @throws NotYet with the last problem, or at once if a container has exited by itself
+   */
+  async expect(findProblem: () => Promise<string | undefined>): Promise<void> {
+    const look = async () => {
+      for (const member of this.members) if (member.shouldRun) await member.requireRunning();
+      return findProblem();
+    };
+    const isGone = (problem?: string) => problem === undefined;
+    const problem = await poll(look, isGone, { everyMs: 400, withinMs: PATIENCE_MS });
+    if (problem !== undefined) throw new NotYet(problem);
+  }
+
+  /** Undoes what a check has done to the containers, and leaves the cluster as `docker compose up` does. */
+  async restore(): Promise<void> {
+    await compose("up", "--detach", "--no-build", "--force-recreate", "--timeout", "1");
+  }
+}
+
+async function listMembers(): Promise<Member[]> {
+  const ids = (await compose("ps", "--all", "--quiet")).split("\n").filter(Boolean);
+  const members: Member[] = [];
+  for (const id of ids) {
+    const container = connectDocker().getContainer(id);
+    const { Hostname, Labels } = (await container.inspect()).Config;
+    // `docker compose run` has created such a container.
+    if (Labels["com.docker.compose.oneoff"] === "True") continue;
+    members.push(new Member(Hostname, Labels["com.docker.compose.service"], container));
+  }
+  return members.sort((a, b) => a.service.localeCompare(b.service));
+}

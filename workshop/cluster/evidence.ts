@@ -1,0 +1,92 @@
+/** What the check of a step has seen in the student's cluster: the files in logs/task N, which the report shows. */
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { project } from "../../tools/setup/places";
+import { compose, type Cluster } from "./cluster";
+import { CONFIG, EVENT_LOG, fetchText } from "./problems";
+
+export const LOGS = "logs";
+
+/** The contents of files, by the end of their names. */
+type Files = Record<string, string>;
+
+const listRunning = ({ members }: Cluster) => members.filter(({ shouldRun }) => shouldRun);
+
+const SOURCES = {
+  stats: async (cluster) => ({
+    "stats.html": (await fetchText(`${await cluster.findUrl()}stats`)) ?? "No stats page.",
+  }),
+  ps: async () => ({ "docker-ps.txt": await compose("ps") }),
+  members: async ({ ha }) => ({ "members.txt": await ha.read("serf members") }),
+  events: async ({ ha }) => ({ "serf.log": await ha.read(`cat ${EVENT_LOG}`) }),
+  config: async ({ ha }) => ({ "haproxy.cfg": await ha.read(`cat ${CONFIG}`) }),
+  files: async ({ ha }) => ({ "nodes.txt": await ha.read("ls /nodes") }),
+  async logs(cluster) {
+    const files: Files = {};
+    for (const member of listRunning(cluster)) files[`${member.name}.log`] = await member.readLog();
+    return files;
+  },
+  async inspect(cluster) {
+    const files: Files = {};
+    for (const { name, container } of listRunning(cluster)) {
+      files[`inspect-${name}.json`] = JSON.stringify(await container.inspect(), undefined, 2);
+    }
+    return files;
+  },
+} satisfies Record<string, (cluster: Cluster) => Promise<Files>>;
+
+export type Source = keyof typeof SOURCES;
+
+export interface StepName {
+  id: string;
+  task: number;
+}
+
+/** The state of the cluster at one moment of a check. */
+export interface Snapshot {
+  title: string;
+  /** Paths that begin with the directory `logs`. */
+  paths: string[];
+}
+
+const folderOf = (task: number) => `${LOGS}/task ${task}`;
+
+export class Evidence {
+  private readonly snapshots: { title: string; files: Files }[] = [];
+
+  constructor(private readonly cluster: Cluster) {}
+
+  /** @param title words and spaces, because it becomes a part of file names */
+  async take(title: string, ...sources: Source[]): Promise<void> {
+    const files: Files = {};
+    for (const source of sources) Object.assign(files, await SOURCES[source](this.cluster));
+    this.snapshots.push({ title, files });
+  }
+
+  /** Keeps existing evidence: it shows the cluster as it was at that step, with the failures that later steps fix. */
+  save(step: StepName): void {
+    if (listSnapshots(step).length > 0) return;
+    const folder = join(project, folderOf(step.task));
+    mkdirSync(folder, { recursive: true });
+    for (const [i, { title, files }] of this.snapshots.entries()) {
+      const stem = `${step.id}-${i + 1}-${title.replace(/\W+/g, "-")}`;
+      for (const [end, text] of Object.entries(files)) {
+        writeFileSync(join(folder, `${stem}.${end}`), text);
+      }
+    }
+  }
+}
+
+/** The saved evidence of a step, in its order. */
+export function listSnapshots({ id, task }: StepName): Snapshot[] {
+  const folder = join(project, folderOf(task));
+  const snapshots = new Map<string, Snapshot>();
+  for (const file of existsSync(folder) ? readdirSync(folder).sort() : []) {
+    const [stem, words] = new RegExp(`^${id}-\\d+-([^.]+)`).exec(file) ?? [];
+    if (stem === undefined || words === undefined) continue;
+    const snapshot = snapshots.get(stem) ?? { title: words.replaceAll("-", " "), paths: [] };
+    snapshot.paths.push(`${folderOf(task)}/${file}`);
+    snapshots.set(stem, snapshot);
+  }
+  return [...snapshots.values()];
+}

@@ -1,0 +1,112 @@
+/** Runs the same load and the same joins, stops and kills against the student's cluster and the finished lab. */
+import { setTimeout as delay } from "node:timers/promises";
+import type Docker from "dockerode";
+import { connectDocker } from "../../lib/engine/connect";
+import { endListed } from "../../lib/engine/remove";
+import { INTERRUPTIONS } from "../../lib/engine/runAside";
+import { imageNames } from "../../lib/plan/topology";
+import { sendDuring, type Exchange } from "../../tools/live/load";
+import { findLab } from "../../tools/site/lab";
+import { readAddresses } from "../../tools/stack/state";
+import { NotYet } from "../exercises/notYet";
+import type { RunningSite } from "../exercises/site";
+import { Cluster } from "./cluster";
+import {
+  EVENTS,
+  formatMeasurement,
+  RATE,
+  saveMeasurement,
+  summarize,
+  WINDOW_MS,
+  type Outcome,
+} from "./measurement";
+import { findTrafficProblem } from "./problems";
+
+/** Marks the two nodes that join the finished lab. Its value is the lab's id. */
+const LABEL = "dynamic-scaling-lab.measurement";
+const JOINING = ["measure1", "measure2"];
+
+/** @param joining two containers that do not run yet */
+async function runEvents(
+  url: string,
+  joining: Docker.Container[],
+  signal: AbortSignal,
+): Promise<Outcome[]> {
+  const exchanges: Exchange[] = [];
+  const startedAt: number[] = [];
+  const work = async () => {
+    const began = performance.now();
+    // Meanwhile each node that runs already gets requests.
+    await delay(2000, undefined, { signal });
+    for (const { command, node } of EVENTS) {
+      startedAt.push(performance.now() - began);
+      await Promise.all([joining[node][command](), delay(WINDOW_MS, undefined, { signal })]);
+    }
+  };
+  await sendDuring(url, () => RATE, work, exchanges);
+  return summarize(exchanges, startedAt);
+}
+
+async function measureCluster(nodeCount: number, signal: AbortSignal): Promise<Outcome[]> {
+  const cluster = await Cluster.recreate(nodeCount + JOINING.length);
+  const running = cluster.extras.slice(0, nodeCount);
+  const joining = cluster.extras.slice(nodeCount).map(({ container }) => container);
+  await cluster.start(cluster.ha, ...running);
+  await cluster.expect(() => findTrafficProblem(cluster, running));
+  try {
+    return await runEvents(await cluster.findUrl(), joining, signal);
+  } finally {
+    await cluster.restore();
+  }
+}
+
+/** The nodes are those of a plain `docker run`, as in the student's cluster. */
+async function measureLab(stack: string, signal: AbortSignal): Promise<Outcome[]> {
+  const { id, namePrefix, network } = await findLab(stack);
+  const removeJoining = () => endListed({ label: [`${LABEL}=${id}`] });
+  // A measurement that was killed has left its nodes.
+  await removeJoining();
+  try {
+    const joining: Docker.Container[] = [];
+    for (const name of JOINING) {
+      const container = await connectDocker().createContainer({
+        name: namePrefix + name,
+        Hostname: name,
+        Image: imageNames({ namePrefix, stack }).webapp,
+        Labels: { [LABEL]: id },
+        HostConfig: { NetworkMode: network.name },
+      });
+      joining.push(container);
+    }
+    return await runEvents((await readAddresses(stack)).url, joining, signal);
+  } finally {
+    await removeJoining();
+  }
+}
+
+/** Prints and saves the results. @returns their sum, as a sentence without a full stop */
+export async function measure({ stack, nodes }: RunningSite): Promise<string> {
+  const interruption = new AbortController();
+  const interrupt = () => interruption.abort();
+  for (const name of INTERRUPTIONS) process.on(name, interrupt);
+  try {
+    console.log("  Measuring your cluster. This takes about a minute.");
+    const cluster = await measureCluster(nodes.length, interruption.signal);
+    console.log("  Measuring the finished lab.");
+    const lab = await measureLab(stack, interruption.signal);
+    const measurement = { at: new Date().toISOString(), nodeCount: nodes.length, cluster, lab };
+    console.log(`\n${formatMeasurement(measurement)}\n`);
+    const isUnused = (outcome: Outcome) => outcome.command === "start" && !outcome.settledMs;
+    if ([...cluster, ...lab].some(isUnused)) {
+      throw new NotYet("a new node got no request, so its stop or kill proves nothing");
+    }
+    saveMeasurement(measurement);
+    const countLost = (outcomes: Outcome[]) => outcomes.reduce((sum, { lost }) => sum + lost, 0);
+    return `your cluster lost ${countLost(cluster)} requests, the finished lab ${countLost(lab)}`;
+  } catch (error) {
+    if (interruption.signal.aborted) throw new Error("Interrupted.", { cause: error });
+    throw error;
+  } finally {
+    for (const name of INTERRUPTIONS) process.off(name, interrupt);
+  }
+}

@@ -1,0 +1,89 @@
+/** The events of a measurement, and its results as data, as a table and as a file. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { formatTable } from "../../tools/cli/table";
+import type { Exchange } from "../../tools/live/load";
+import { project } from "../../tools/setup/places";
+import { LOGS } from "./evidence";
+
+/** GET requests per second. */
+export const RATE = 50;
+/** The least time from one event to the next. */
+export const WINDOW_MS = 10_000;
+
+/** Commands of Docker for one of two new nodes. */
+export const EVENTS = [
+  { command: "start", node: 0 },
+  { command: "start", node: 1 },
+  { command: "stop", node: 0 },
+  { command: "kill", node: 1 },
+] as const;
+
+/** What happened to the requests between one event and the next. */
+export interface Outcome {
+  command: (typeof EVENTS)[number]["command"];
+  lost: number;
+  /** After a start, the time until the node's first request; otherwise until the last lost request. */
+  settledMs?: number;
+}
+
+export interface Measurement {
+  /** In the format of ISO 8601. */
+  at: string;
+  /** How many nodes ran before the first event. */
+  nodeCount: number;
+  cluster: Outcome[];
+  lab: Outcome[];
+}
+
+/**
+ * @param exchanges in the order in which they were sent
+ * @param startedAt for each event, ms since the load began
+ */
+export function summarize(exchanges: Exchange[], startedAt: number[]): Outcome[] {
+  const firstRequests = new Map<string, number>();
+  for (const { at, node } of exchanges) {
+    if (node !== undefined && !firstRequests.has(node)) firstRequests.set(node, at);
+  }
+  const ofNewNodes = [...firstRequests.values()].filter((at) => at > startedAt[0]);
+  return EVENTS.map(({ command, node }, i) => {
+    const from = startedAt[i];
+    const until = startedAt.at(i + 1) ?? Infinity;
+    const lost = exchanges.filter(({ at, lost }) => lost && at >= from && at < until);
+    const settledAt = command === "start" ? ofNewNodes.at(node) : lost.at(-1)?.at;
+    return { command, lost: lost.length, settledMs: settledAt && Math.round(settledAt - from) };
+  });
+}
+
+function formatOutcome({ command, lost, settledMs }: Outcome): string {
+  if (settledMs === undefined) return `${lost} lost${command === "start" ? ", never used" : ""}`;
+  const seconds = (settledMs / 1000).toFixed(1);
+  return `${lost} lost, ${command === "start" ? "in use after" : "the last after"} ${seconds} s`;
+}
+
+export const HEADER = ["Event", "Your cluster", "Finished lab"];
+
+export const listRows = ({ cluster, lab }: Measurement): string[][] =>
+  cluster.map((outcome, i) => [
+    `docker ${outcome.command}`,
+    formatOutcome(outcome),
+    formatOutcome(lab[i]),
+  ]);
+
+export const formatConditions = ({ nodeCount }: Measurement): string =>
+  `${nodeCount} nodes at first, ${RATE} GET requests per second, ${WINDOW_MS / 1000} s for each event.`;
+
+export const formatMeasurement = (measurement: Measurement): string =>
+  [...formatTable(HEADER, listRows(measurement)), "", formatConditions(measurement)].join("\n");
+
+const FILE = join(project, LOGS, "measurements.json");
+
+/** The oldest comes first. */
+export const readMeasurements = (): Measurement[] =>
+  existsSync(FILE) ? (JSON.parse(readFileSync(FILE, "utf8")) as Measurement[]) : [];
+
+export function saveMeasurement(measurement: Measurement): void {
+  const all = [...readMeasurements(), measurement];
+  mkdirSync(dirname(FILE), { recursive: true });
+  writeFileSync(FILE, `${JSON.stringify(all, undefined, 2)}\n`);
+}

@@ -1,0 +1,135 @@
+/** Looks at the student's running cluster. Each `find…Problem` says what is wrong now, or returns undefined. */
+import { quoteEnd, type Cluster, type Member } from "./cluster";
+
+export const CONFIG = "/etc/haproxy/haproxy.cfg";
+export const TEMPLATE = "/lab/haproxy.cfg.hbs";
+export const EVENT_LOG = "/var/log/serf.log";
+
+type Problem = Promise<string | undefined>;
+
+export const formatNames = (members: { name: string }[]): string =>
+  members.map(({ name }) => name).join(", ") || "no node";
+
+/** The body of a successful response. */
+export async function fetchText(url: string): Promise<string | undefined> {
+  try {
+    const options = { headers: { connection: "close" }, signal: AbortSignal.timeout(5000) };
+    const response = await fetch(url, options);
+    const body = await response.text();
+    return response.ok ? body : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether each of these nodes gets requests, and no request fails. */
+export async function findTrafficProblem(cluster: Cluster, nodes: Member[]): Problem {
+  const url = await cluster.findUrl();
+  const bodies: string[] = [];
+  while (bodies.length < 3 * nodes.length) {
+    const body = await fetchText(url);
+    if (body === undefined) return `a request to ${url} fails`;
+    bodies.push(body);
+  }
+  const isIdle = ({ address }: Member) => !bodies.some((body) => body.includes(`"${address}"`));
+  const idle = nodes.filter(isIdle);
+  if (idle.length > 0) return `HAProxy sends no request to ${formatNames(idle)}`;
+}
+
+/** Whether the running HAProxy has as many servers as there are nodes. */
+export async function findStatsProblem(cluster: Cluster, nodes: Member[]): Problem {
+  const table = await fetchText(`${await cluster.findUrl()}stats;csv`);
+  if (table === undefined) return "HAProxy has no stats page at /stats";
+  const names = [...table.matchAll(/^[^#,\n]+,([^,]+),/gm)].map(([, name]) => name);
+  const servers = names.filter((name) => name !== "FRONTEND" && name !== "BACKEND");
+  if (servers.length === nodes.length) return undefined;
+  return `the running HAProxy has the servers ${servers.join(", ")}; expected: ${formatNames(nodes)}`;
+}
+
+/** Whether a program runs below `s6-supervise`, in a container whose PID 1 is s6. */
+export async function findSupervisionProblem(member: Member, program: string): Problem {
+  const table = await member.read("ps -e -o pid= -o ppid= -o comm=");
+  const rows = [...table.matchAll(/^ *(\d+) +(\d+) +(.+)$/gm)];
+  const processes = new Map(rows.map(([, pid, parent, name]) => [pid, { parent, name }]));
+  const init = processes.get("1")?.name;
+  if (init !== "s6-svscan") return `PID 1 of ${member.name} is ${init}, not s6-svscan`;
+  const isSupervised = (pid: string): boolean => {
+    const found = processes.get(pid);
+    return found !== undefined && (found.name === "s6-supervise" || isSupervised(found.parent));
+  };
+  const pids = [...processes].filter(([, { name }]) => name === program).map(([pid]) => pid);
+  if (pids.length === 0) return `${program} does not run in ${member.name}`;
+  if (pids.every(isSupervised)) return undefined;
+  return `${program} runs in ${member.name}, but in the background, where s6 does not supervise it`;
+}
+
+export async function findAgentProblem(member: Member): Problem {
+  const { exitCode } = await member.run("serf info");
+  if (exitCode !== 0) return `no Serf agent runs in ${member.name}`;
+}
+
+interface SerfMember {
+  addr: string;
+  tags: { role?: string };
+}
+
+/** Whether the agent of `ha` knows itself and these nodes, each with its role. */
+export async function findMembershipProblem({ ha }: Cluster, nodes: Member[]): Problem {
+  const { exitCode, stdout } = await ha.run("serf members -format=json -status=alive");
+  if (exitCode !== 0) return `no Serf agent runs in ${ha.name}`;
+  const { members } = JSON.parse(stdout) as { members: SerfMember[] };
+  const find = ({ address }: Member) => members.find(({ addr }) => addr.startsWith(`${address}:`));
+  const missing = nodes.filter((node) => find(node) === undefined);
+  if (missing.length > 0) return `${ha.name} does not know ${formatNames(missing)}`;
+  for (const member of [ha, ...nodes]) {
+    const expected = member === ha ? "balancer" : "backend";
+    const role = find(member)?.tags.role ?? "missing";
+    if (role !== expected)
+      return `the tag role of ${member.name} is ${role}; expected: ${expected}`;
+  }
+}
+
+/** The lines of the event log that have the name of a member as a word. */
+export async function listEvents({ ha }: Cluster, { name }: Member): Promise<string[]> {
+  const lines = (await ha.read(`cat ${EVENT_LOG}`)).split("\n");
+  return lines.filter((line) => line.split(/[^\w-]+/).includes(name));
+}
+
+export async function findEventProblem(cluster: Cluster, node: Member, event: string): Problem {
+  const lines = await listEvents(cluster, node);
+  if (lines.some((line) => line.includes(event))) return undefined;
+  return `${EVENT_LOG} has no line with ${event} and ${node.name}`;
+}
+
+/**
+ * Whether the generated haproxy.cfg is valid, and has a server for each of these nodes.
+ *
+ * @param allowed the nodes that the file may have
+ */
+export async function findConfigProblem(
+  { ha }: Cluster,
+  nodes: Member[],
+  allowed = nodes,
+): Problem {
+  const { exitCode, stdout: config } = await ha.run(`cat ${CONFIG}`);
+  if (exitCode !== 0) return `${CONFIG} does not exist`;
+  const targets = [...config.matchAll(/^[ \t]*server[ \t]+\S+[ \t]+(\S+)/gm)].map(([, to]) => to);
+  const leadsTo = (target: string, { address, name }: Member) =>
+    target === `${address}:3000` || target === `${name}:3000`;
+  const isComplete = nodes.every((node) => targets.some((target) => leadsTo(target, node)));
+  const isExact = targets.every((target) => allowed.some((node) => leadsTo(target, node)));
+  if (!isComplete || !isExact) {
+    const expected = nodes.map(({ name, address }) => `${address}:3000 (${name})`).join(", ");
+    const got = targets.length > 0 ? `the servers ${targets.join(", ")}` : "no server";
+    return `${CONFIG} has ${got}; expected: ${expected || "no server"}`;
+  }
+  const validation = await ha.run(`haproxy -c -f ${CONFIG} 2>&1`);
+  if (validation.exitCode !== 0) return `HAProxy rejects ${CONFIG}${quoteEnd(validation.stdout)}`;
+}
+
+export async function findFilesProblem({ ha }: Cluster, nodes: Member[]): Problem {
+  const files = (await ha.read("ls /nodes")).split("\n").filter(Boolean);
+  if (files.length === nodes.length) return undefined;
+  const got = files.length > 0 ? `the files ${files.join(", ")}` : "no file";
+  return `/nodes has ${got}; expected: one file for each of ${formatNames(nodes)}`;
+}

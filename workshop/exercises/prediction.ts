@@ -1,0 +1,86 @@
+/** Before a change of the lab, the student predicts its effect. Afterwards the prediction is compared with what has happened. */
+import { styleText } from "node:util";
+import { ask } from "../../tools/cli/command";
+import { readPulumi } from "../../tools/stack/runPulumi";
+import type { Exercise } from "./catalog";
+import { LAB_CHECKS } from "./checks";
+import { readProgress, updateProgress } from "./progress";
+import type { RunningSite } from "./site";
+
+const NONE = "none";
+/** Stands for the replaced containers if the solution was not the only update. */
+export const UNKNOWN = "unknown";
+
+/** Makes lists of names comparable. */
+const sortNames = (text = "") =>
+  [...new Set(text.toLowerCase().match(/[\w.-]+/g))].sort().join(" ") || NONE;
+
+/** @returns undefined unless the answer is `none`, or only has names of containers */
+export function parsePrediction(answer: string, containers: string[]): string | undefined {
+  if (!/\w/.test(answer)) return undefined;
+  const names = sortNames(answer);
+  const isKnown = (name: string) => containers.includes(name) || /^spare\d+$/.test(name);
+  return names === NONE || names.split(" ").every(isKnown) ? names : undefined;
+}
+
+export async function askPrediction({ id, questions }: Exercise, site: RunningSite): Promise<void> {
+  const containers = Object.keys(site.ids);
+  const allowed = `Answer with names of containers (${containers.join(", ")}), or with: ${NONE}`;
+  console.log(`\nPredict the effect before you change anything.\n${allowed}`);
+  const predicted: string[] = [];
+  while (predicted.length < questions.length) {
+    const names = parsePrediction((await ask(`  ${questions[predicted.length]} `))!, containers);
+    if (names === undefined) console.log(`  ${allowed}`);
+    else predicted.push(names);
+  }
+  updateProgress(id, { predicted });
+  console.log(`To predict again: npx scaling-lab exercise ${id} --predict`);
+}
+
+/** Remembers the containers of a lab that does not solve the exercise yet. */
+export const recordBaseline = ({ id }: Exercise, site: RunningSite): void =>
+  updateProgress(id, { before: site.ids, beforeAt: Date.now() });
+
+interface HistoryEntry {
+  kind: string;
+  startTime: string;
+  resourceChanges?: Record<string, number>;
+}
+
+/** @param since clock time, ms */
+function countUpdates(stack: string, since: number): number {
+  const history = readPulumi("stack", "history", "--stack", stack) as HistoryEntry[];
+  // Pulumi records whole seconds.
+  const sinceSecond = since - (since % 1000);
+  return history.filter(({ kind, startTime, resourceChanges = {} }) => {
+    const hasChanges = Object.keys(resourceChanges).some((operation) => operation !== "same");
+    return kind === "update" && hasChanges && Date.parse(startTime) >= sinceSecond;
+  }).length;
+}
+
+/** Records what has happened, when a check finds the exercise solved for the first time. */
+export async function recordOutcome({ id, questions }: Exercise, site: RunningSite): Promise<void> {
+  const { before, began = 0, beforeAt = began, happened } = readProgress()[id] ?? {};
+  if (before === undefined || happened !== undefined) return;
+  const replaced = Object.keys(before).filter((name) => site.ids[name] !== before[name]);
+  const isOnlyUpdate = countUpdates(site.stack, beforeAt) === 1;
+  const answers = [
+    isOnlyUpdate ? sortNames(replaced.join(" ")) : UNKNOWN,
+    sortNames(await LAB_CHECKS[Number(id)].read?.(site)),
+  ];
+  updateProgress(id, { happened: answers.slice(0, questions.length) });
+}
+
+function formatResult(predicted: string, happened: string): string {
+  if (happened === UNKNOWN) return "Several updates have run, so this is not compared.";
+  return predicted === happened ? styleText("green", "Right.") : `It was: ${happened}.`;
+}
+
+export function printComparison({ id, questions }: Exercise): void {
+  const { predicted, happened } = readProgress()[id] ?? {};
+  if (predicted === undefined || happened === undefined) return;
+  for (const [i, question] of questions.entries()) {
+    const result = formatResult(predicted[i], happened[i]);
+    console.log(`\n${question}\n  You predicted: ${predicted[i]}. ${result}`);
+  }
+}

@@ -1,0 +1,31 @@
+/** A repair begins with a fault in the student's files, so neither an update nor a restart removes it. */
+import { runAside } from "../../lib/engine/runAside";
+import { confirm } from "../../tools/cli/command";
+import { program } from "../../tools/setup/places";
+import { askPulumi } from "../../tools/stack/runPulumi";
+import type { Exercise } from "./catalog";
+import { updateProgress } from "./progress";
+
+const git = (words: string[], input?: string) =>
+  runAside(["git", ...words], { cwd: program, input });
+
+async function applyFault(diff: string): Promise<void> {
+  // After an interruption, the files have the fault already.
+  await git(["apply", "--reverse", "--check"], diff).catch(() => git(["apply"], diff));
+  // `git diff` does not show staged changes. A copy without a repository has no such command anyway.
+  const files = [...diff.matchAll(/^\+\+\+ b\/(.+)$/gm)].map(([, file]) => file);
+  await git(["add", "--", ...files]).catch(() => undefined);
+}
+
+export async function beginRepair({ id, diff, task }: Exercise, stack: string): Promise<void> {
+  console.log(`Exercise ${id} puts a fault into the files of your lab, and deploys it.`);
+  if (!process.stdin.isTTY) console.log("To begin, run this command in a terminal.");
+  if (!(await confirm("Begin? This takes up to a minute."))) return;
+  await applyFault(diff!);
+  await askPulumi(["up", "--yes", "--skip-preview", "--stack", stack]);
+  updateProgress(id, { began: Date.now() });
+  console.log(`\n${task}\n`);
+  console.log("Find the cause, remove it from the files, and run: npx pulumi up");
+  console.log(`Then check it:  npx scaling-lab exercise ${id}`);
+  console.log(`Hints:          npx scaling-lab exercise ${id} --hint`);
+}
