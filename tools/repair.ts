@@ -49,7 +49,7 @@ async function refresh(stack: string): Promise<void> {
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
   const output = await askPulumi(["refresh", ...options, "--stack", stack]);
   const isSame = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
-  console.log(isSame ? "✓ The recorded state is the engine's" : output);
+  console.log(isSame ? "✓ Pulumi's state matches what Docker runs" : output);
 }
 
 function isRunning(pid: number): boolean {

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -118,7 +119,10 @@ export default command({
       throw new Error(`workshop/rule.ts: got ${nodes}, expected 1 to ${MOST_NODES} nodes`);
     };
     const settings = {
-      ...{ nodeCapacity: CAPACITY, stickySessions: "false" },
+      // Each student on a machine has another clone.
+      namePrefix: `${STACK}-${createHash("sha256").update(program).digest("hex").slice(0, 6)}-`,
+      nodeCapacity: CAPACITY,
+      stickySessions: "false",
       appEnv: JSON.stringify({ DELAY_MS: String(ANSWER_MS) }),
     };
     const exchanges = await withSite(STACK, settings, async ({ url, nodeUrls }, signal) => {

@@ -49,12 +49,21 @@ async function check(exercise: Exercise, stack: string): Promise<Result> {
   }
 }
 
+/** In a terminal, breaks a text between words, so that it fits with an indentation of two. */
+function wrap(text: string): string[] {
+  const { columns } = process.stdout;
+  if (!columns) return [text];
+  return text.match(new RegExp(`\\S.{0,${Math.max(0, columns - 4)}}(?= |$)|\\S+`, "g")) ?? [];
+}
+
 const printGoal = ({ id, goal }: Exercise) => console.log(`Exercise ${id}: ${goal}`);
 
 function printResult({ isSolved, text }: Result): void {
-  const verdict = isSolved ? styleText("green", "Solved:") : styleText("red", "Not yet:");
+  const verdict = isSolved ? "Solved:" : "Not yet:";
   const [sentence, ...output] = text.split("\n");
-  console.log(`  ${verdict} ${sentence}${output.length > 0 ? "" : "."}`);
+  const paragraph = `${verdict} ${sentence}${output.length > 0 ? "" : "."}`;
+  const coloured = styleText(isSolved ? "green" : "red", verdict);
+  for (const line of wrap(paragraph)) console.log(`  ${line.replace(verdict, coloured)}`);
   for (const line of output) console.log(`    ${line}`);
 }
 
@@ -75,7 +84,7 @@ async function guide(exercise: Exercise, stack: string, predictsAgain: boolean):
     recordBaseline(exercise, site);
   }
   console.log();
-  if (kind === "step") console.log(`Look at it:  cd ${CLUSTER_FOLDER} && docker compose logs`);
+  if (kind === "step") console.log(`Look at it:  docker compose logs, in ${CLUSTER_FOLDER}`);
   if (kind === "change" || kind === "repair") console.log("Deploy it:   npx pulumi up");
   console.log(`Check it:    npx scaling-lab exercise ${id}`);
   console.log(`Hints:       npx scaling-lab exercise ${id} --hint`);

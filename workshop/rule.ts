@@ -4,7 +4,7 @@
  */
 import { decide, type Moment } from "../tools/autoscale/decide";
 
-/** 70 % of the capacity should be used. A node goes if fewer were enough for 20 s. */
+/** 70 % of the capacity should be used. A node goes if fewer were enough for 20 s, unless the load rises. */
 const SETTINGS = { min: 2, max: 10, target: 0.7, capacity: 5, windowMs: 20_000 };
 
 /**

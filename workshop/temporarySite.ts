@@ -17,8 +17,6 @@ import { update } from "../tools/stack/update";
 export interface TemporarySite {
   url: string;
   nodeUrls: string[];
-  /** Address of HAProxy's page with statistics. */
-  statsUrl: string;
 }
 
 type Settings = Record<string, string | number>;
@@ -32,7 +30,7 @@ export function deploy(stack: string, settings: Settings): Promise<void> {
 /**
  * Installs what a new clone lacks, and deploys a site. Removes it when the work has ended or failed.
  *
- * @param stack its name, and the beginning of its containers' names
+ * @param stack its name, and without the setting `namePrefix` the beginning of its containers' names
  * @param work gets a signal that aborts after Ctrl-C
  */
 export async function withSite<T>(
@@ -67,10 +65,11 @@ export async function withSite<T>(
   mkdirSync(folder, { recursive: true });
   try {
     await askPulumi(["stack", "init", stack, "--no-select"]);
-    const ports = await findFreePorts(stack);
-    const subnet = await findFreeSubnet(connectDocker(), stack);
+    const { namePrefix = `${stack}-` } = settings;
+    const ports = await findFreePorts(String(namePrefix));
+    const subnet = await findFreeSubnet(connectDocker(), String(namePrefix));
     console.log(`Deploying the site ${stack}`);
-    await deploy(stack, { namePrefix: `${stack}-`, subnet, ...ports, ...settings });
+    await deploy(stack, { namePrefix, subnet, ...ports, ...settings });
     return await work(readPulumi("stack", "output", "--stack", stack) as TemporarySite, signal);
   } finally {
     await remove();

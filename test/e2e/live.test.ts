@@ -78,7 +78,7 @@ test("the page shows the nodes and the traffic", async () => {
 test("the page draws the traffic and the updates also if it is opened later", async () => {
   const later = await browser.newPage();
   await later.goto(url);
-  await later.getByText(/^Requests: at most [1-9]\d*\/s$/).waitFor();
+  await later.getByText(/^Requests: peak of [1-9]\d*\/s$/).waitFor();
   await later.getByText("Errors: 0").waitFor();
   expect((await readPicture()).history.updates).not.toEqual([]);
   await later.close();

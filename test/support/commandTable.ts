@@ -65,7 +65,7 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
   close: { calls: [{ says: /The site is closed/ }], except: ON_SWARM },
   open: { calls: [{ says: /The site is open/ }], except: ON_SWARM },
   update: { calls: [{ says: /No newer images/ }] },
-  repair: { calls: [{ says: /The recorded state is the engine's|Resources:/ }] },
+  repair: { calls: [{ says: /state matches what Docker runs|Resources:/ }] },
   // Only the compose project has two versions, because its image is built in a second.
   rollback: {
     calls: [{ args: ["--yes"], says: /The site stays on this version/ }],
@@ -86,7 +86,7 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
   machines: { calls: [{ args: ["list"], says: /machine/ }] },
   blackfriday: { calls: [NAME_TAKEN] },
   bench: { calls: [NAME_TAKEN] },
-  report: { reason: "it needs a browser; test/e2e/slow/report.test.ts runs it" },
+  report: { reason: "it uses no container; test/e2e/slow/course.test.ts runs it" },
   pictures: { reason: "it needs a browser, and sends requests for ten minutes" },
   // Each later command would take a second longer.
   passphrase: { calls: [{ says: /The passphrase is in|There is a passphrase already/ }] },

@@ -45,10 +45,40 @@ test("the lab at most doubles at once, and shrinks to the highest need of the la
   const falling = [
     { at: 0, load: 63, nodes: 9 },
     { at: 30_000, load: 35, nodes: 9 },
-    { at: 61_000, load: 21, nodes: 9 },
+    { at: 90_000, load: 21, nodes: 9 },
   ];
   expect(decide(falling, rule)).toBe(5);
-  expect(decide(falling.slice(1), rule)).toBe(9);
+  expect(decide(falling.slice(2), rule)).toBe(9);
+});
+
+test("the time of an update, which has no readings, does not count as a quiet time", () => {
+  const moments = [
+    { at: 0, load: 21, nodes: 2 },
+    { at: 70_000, load: 7, nodes: 3 },
+  ];
+  expect(decide(moments, rule)).toBe(3);
+});
+
+test("no node is removed while the load rises", () => {
+  const sales = fc.record({
+    quietSeconds: fc.integer({ min: 1, max: 60 }),
+    growth: fc.double({ min: 0.01, max: 5, noNaN: true }),
+    start: fc.integer({ min: 3, max: 10 }),
+  });
+  fc.assert(
+    fc.property(sales, ({ quietSeconds, growth, start }) => {
+      const loads = Array.from({ length: 120 }, (_, second) =>
+        Math.max(0, growth * (second + 1 - quietSeconds)),
+      );
+      const course = [start, ...run(rule, loads, start)];
+      expect(course).toEqual(course.toSorted((a, b) => a - b));
+    }),
+  );
+});
+
+test("with a load that only fluctuates, nodes are removed soon after the window", () => {
+  const fluctuating = Array.from({ length: 80 }, (_, second) => 3 + ((5 * second) % 7));
+  expect(run(rule, fluctuating, 9).at(-1)).toBe(2);
 });
 
 test("with any load, the number of nodes stays between min and max", () => {

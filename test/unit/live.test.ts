@@ -110,6 +110,19 @@ test("events are listed once, the newest first, even if the balancer repeats the
   ]);
 });
 
+test("a node with the name of a removed one counts its own time until it serves", () => {
+  const recorder = new Recorder();
+  const look = (ms: number, ...nodes: LabNode[]) => {
+    jest.setSystemTime(NOON + ms);
+    return recorder.draw(model(...nodes)).events[0]?.text;
+  };
+  look(0, node("spare1", "serving"));
+  look(1000, node("spare1", "leaving"));
+  look(2000);
+  look(100_000, node("spare1", "starting"));
+  expect(look(102_000, node("spare1", "serving"))).toBe("spare1 serves after 2.0 s.");
+});
+
 test("the parts of the site are in the order in which they noticed the last change of a node", () => {
   const recorder = new Recorder();
   const at = (ms: number, status: string) => {

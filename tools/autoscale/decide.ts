@@ -36,18 +36,29 @@ export function recommend({ load, nodes }: Omit<Moment, "at">, rule: Rule): numb
   return Math.min(max, Math.max(min, wanted));
 }
 
+/** The load counts as rising if it was lower at some reading in this time. */
+const RISING_WITHIN_MS = 10_000;
+
+/** The moments since a time, and the last one before it, because there are no readings while an update runs. */
+function listSince(moments: readonly Moment[], since: number): readonly Moment[] {
+  const first = moments.findLastIndex(({ at }) => at <= since);
+  return moments.slice(Math.max(0, first));
+}
+
 /**
  * Decides the next number of nodes. The lab grows at once, at most to double. It becomes smaller when every
- * recommendation of the window allows it.
+ * recommendation of the window allows it, and never while the load rises.
  *
  * @param moments the newest last
  */
 export function decide(moments: readonly Moment[], rule: Rule): number {
-  const { at, nodes } = moments.at(-1)!;
-  const began = at - rule.windowMs;
-  const needs = moments.filter((it) => it.at >= began).map((it) => recommend(it, rule));
+  const { at, load, nodes } = moments.at(-1)!;
+  const window = listSince(moments, at - rule.windowMs);
+  const needs = window.map((moment) => recommend(moment, rule));
   const needed = needs.at(-1)!;
   if (needed > nodes) return Math.max(rule.min, Math.min(needed, 2 * nodes));
-  const highest = moments[0].at <= began ? Math.max(...needs) : nodes;
-  return Math.min(rule.max, nodes, highest);
+  const isWindowComplete = window[0].at <= at - rule.windowMs;
+  const isRising = listSince(moments, at - RISING_WITHIN_MS).some((earlier) => earlier.load < load);
+  const enough = isWindowComplete && !isRising ? Math.max(...needs) : nodes;
+  return Math.min(rule.max, nodes, enough);
 }

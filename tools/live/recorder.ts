@@ -181,7 +181,10 @@ export class Recorder {
 
   private describeChange(name: string, before?: LabNode, after?: LabNode, now = 0) {
     if (after?.state === before?.state) return undefined;
-    if (after === undefined) return `${name} was removed.`;
+    if (after === undefined) {
+      this.waitingSince.delete(name);
+      return `${name} was removed.`;
+    }
     if (after.state !== "serving") {
       if (!this.waitingSince.has(name)) this.waitingSince.set(name, now);
       if (after.command) return describeState(after);

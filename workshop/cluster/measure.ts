@@ -26,6 +26,12 @@ import { findTrafficProblem } from "./problems";
 const LABEL = "dynamic-scaling-lab.measurement";
 const JOINING = ["measure1", "measure2"];
 
+const COMMANDS: Record<Outcome["command"], (node: Docker.Container) => Promise<unknown>> = {
+  start: (node) => node.start(),
+  stop: (node) => node.stop(),
+  kill: (node) => node.kill(),
+};
+
 /** @param joining two containers that do not run yet */
 async function runEvents(
   url: string,
@@ -40,7 +46,8 @@ async function runEvents(
     await delay(2000, undefined, { signal });
     for (const { command, node } of EVENTS) {
       startedAt.push(performance.now() - began);
-      await Promise.all([joining[node][command](), delay(WINDOW_MS, undefined, { signal })]);
+      const done = COMMANDS[command](joining[node]);
+      await Promise.all([done, delay(WINDOW_MS, undefined, { signal })]);
     }
   };
   await sendDuring(url, () => RATE, work, exchanges);

@@ -114,11 +114,12 @@ const checkHandlers: Check = async (cluster, evidence) => {
   if ((await listEvents(cluster, ha)).length > 0) {
     throw new NotYet(`${EVENT_LOG} has a line for ${ha.name}, which is not a node`);
   }
-  await second.stop();
-  await expectEvent("stop", second, "member-leave");
-  await first.kill();
-  await expectEvent("kill", first, "member-failed");
-  await evidence.take("one node was stopped and one was killed", "events");
+  // The kill comes first: Serf detects a failure much faster if a second member confirms it.
+  await second.kill();
+  await expectEvent("kill", second, "member-failed");
+  await first.stop();
+  await expectEvent("stop", first, "member-leave");
+  await evidence.take("one node was killed and one was stopped", "events");
   return `${EVENT_LOG} has the nodes that join, leave and fail`;
 };
 
@@ -154,7 +155,8 @@ const checkNodeFiles: Check = async (cluster, evidence) => {
   };
   await ha.start();
   await first.start();
-  await expectNodes(`docker start ${first.name}`, [first]);
+  // /nodes is checked after the second join, so the previous step's solution shows its failure first.
+  await cluster.expect(() => findConfigProblem(cluster, [first]));
   await evidence.take(`${first.name} has joined`, "config", "files");
   await second.start();
   await expectNodes(`docker start ${second.name}`, [first, second]);
@@ -163,11 +165,11 @@ const checkNodeFiles: Check = async (cluster, evidence) => {
   await ha.stop();
   await ha.start();
   await expectNodes(`a restart of ${ha.name}`, [first, second]);
-  await second.stop();
-  await expectNodes(`docker stop ${second.name}`, [first]);
-  await evidence.take(`${second.name} was stopped`, "config", "files", "ps");
-  await first.kill();
-  await expectNodes(`docker kill ${first.name}`, []);
+  await second.kill();
+  await expectNodes(`docker kill ${second.name}`, [first]);
+  await evidence.take(`${second.name} was killed`, "config", "files", "ps");
+  await first.stop();
+  await expectNodes(`docker stop ${first.name}`, []);
   return "/nodes and haproxy.cfg follow each join, stop and kill";
 };
 

@@ -90,7 +90,7 @@ export class Configurator {
       // Nothing waits between these two. Otherwise, a regular check could apply the declaration first.
       await writePushed(pushed);
       try {
-        await this.reconciler.reconcile(`push ${revisionOf(declaration)}`, "push");
+        await this.reconciler.reconcile(`Pulumi update ${revisionOf(declaration)}`, "push");
       } catch (error) {
         if (previous) {
           await writePushed(previous);

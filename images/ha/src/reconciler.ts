@@ -170,7 +170,7 @@ export class Reconciler {
       const previous = listServers(before);
       this.changes.note("cfg", listDifferent(previous, nodes), startedAt);
       const change = describeChange(previous, nodes);
-      console.log(`applied by ${way} in ${ms} ms for ${reason}: ${change}`);
+      console.log(`haproxy.cfg applied (${way}, ${ms} ms): ${change}; cause: ${reason}`);
       const diff = before === "" ? [] : listDifferences(before, text);
       this.broadcast.tell({ what: "apply", way, ms, reason, change, diff });
     }
@@ -198,5 +198,5 @@ function describeChange(before: readonly ProxyNode[], after: readonly ProxyNode[
     nodes.map(({ name }) => name).filter((name) => others.every((other) => other.name !== name));
   const added = minus(after, before).map((name) => `+${name}`);
   const removed = minus(before, after).map((name) => `-${name}`);
-  return [...added, ...removed].join(" ") || "the same servers";
+  return [...added, ...removed].join(" ") || "no server added or removed";
 }

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { findFreePorts, findFreeRun, findFreeSubnet } from "../../../lib/checks/freePlaces";
 import { engine, LabCheckout } from "../../support/checkout";
 import { commandsIn } from "../../support/commandsIn";
+import { solveStep } from "../../support/course";
 import { LONG } from "../../support/long";
 
 /** Commands that other files test, and commands that start the tests. */
@@ -15,8 +16,6 @@ const ELSEWHERE = [
   ...[
     "npx scaling-lab autoscale",
     "npx scaling-lab blackfriday",
-    "npx scaling-lab exercise",
-    "docker build",
     "npx scaling-lab machines",
     "npx scaling-lab report",
   ],
@@ -38,8 +37,10 @@ RUN mkdir /etc/s6/app && printf '#!/bin/sh\\nexec node -e "%s"' 'require(\\"http
 `;
 
 let lab: LabCheckout;
-/** Settings of the course's start. */
+/** Settings of the student's cluster. */
 let start: Record<string, string>;
+/** Where the last `cd` has led. */
+let directory: string;
 let second: Record<string, string | number>;
 beforeAll(async () => {
   lab = await LabCheckout.create("e2e-docs");
@@ -50,7 +51,10 @@ beforeAll(async () => {
   writeFileSync(join(lab.folder, "shop/Dockerfile"), SHOP);
   second = { namePrefix: "e2e-docs2-", subnet, httpPort, statsPort, adminPort, nodePorts };
   const port = await findFreeRun("e2e-docs-start", 1);
-  start = { PREFIX: "e2e-docs-", STACK: lab.stack, HTTP_PORT: String(port) };
+  start = { PREFIX: "e2e-docs-", HTTP_PORT: String(port) };
+});
+beforeEach(() => {
+  directory = lab.folder;
 });
 afterAll(async () => {
   await type("npx scaling-lab clean --yes --stack second");
@@ -64,8 +68,10 @@ function adapt(line: string): string {
     text.replace(/(?<![-\w])(ha|heig|s\d+|(?<!docker )logs)(?![-\w])/g, `${namePrefix}$1`);
   return line
     .replaceAll(/npx pulumi (up|destroy)/g, "npx pulumi $1 --yes --skip-preview")
-    .replaceAll("npx pulumi", "tools/pulumi/bin/pulumi --non-interactive")
-    .replaceAll("npx scaling-lab", "tools/pulumi/bin/scaling-lab")
+    .replaceAll("npx pulumi", `${lab.folder}/tools/pulumi/bin/pulumi --non-interactive`)
+    .replaceAll("npx scaling-lab", `${lab.folder}/tools/pulumi/bin/scaling-lab`)
+    .replace(/scaling-lab clean$/, "$& --yes")
+    .replace("config rm statsPort", `config set statsPort ${statsPort}`)
     .replace(/config set (\w+) (?!\d$)\S+$/, (command, key: string) =>
       key in second ? `config set ${key} ${second[key]}` : command,
     )
@@ -82,7 +88,7 @@ function adapt(line: string): string {
 
 function type(line: string): Promise<{ code: number; output: string }> {
   return new Promise((resolve) => {
-    const options = { cwd: lab.folder, maxBuffer: 2 ** 26, env: { ...process.env, ...start } };
+    const options = { cwd: directory, maxBuffer: 2 ** 26, env: { ...process.env, ...start } };
     execFile(
       "bash",
       ["-c", `set -o pipefail; ${adapt(line)}`],
@@ -102,6 +108,16 @@ async function typeAll(file: string): Promise<void> {
   );
   expect(commands.length).toBeGreaterThan(4);
   for (const line of commands) {
+    if (line.startsWith("cd ")) {
+      directory = join(directory, line.slice("cd ".length));
+      continue;
+    }
+    const [, exercise] = /^npx scaling-lab exercise (\w+)$/.exec(line) ?? [];
+    if (exercise !== undefined) {
+      // test/e2e/slow/exercises.test.ts solves the numbered exercises.
+      if (/\d/.test(exercise)) continue;
+      if (exercise !== "measure") solveStep(lab.folder, exercise);
+    }
     const { code, output } = await type(line);
     const isExpected = (ANSWERS[line] ?? [0]).includes(code);
     expect({ line, code, output: isExpected ? "" : output }).toEqual({ line, code, output: "" });

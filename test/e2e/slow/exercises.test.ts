@@ -1,18 +1,16 @@
 /**
- * The exercises of docs/lab.md: an untouched clone, a typical mistake in each, and the solution that the course shows.
+ * The numbered exercises of docs/lab.md: an untouched clone, a typical mistake in each, and the solution that the course shows.
  * Then the repairs, each with an update and a restart, which do not help.
  */
-import { execFile, execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { promisify } from "node:util";
-import { readExercise } from "../../../workshop/exercises/progress";
-import { engine, LabCheckout } from "../../support/checkout";
+import { findExercise } from "../../../workshop/exercises/catalog";
+import { engine, LabCheckout, type Outcome } from "../../support/checkout";
 import { underLoad } from "../../support/load";
 import { expectShortInterruption } from "../../support/release";
 
 const NAME = "e2e-exercises";
-const IMAGE = `${NAME}-database`;
 
 interface Mistake {
   file: string;
@@ -30,7 +28,7 @@ const MISTAKES: Mistake[] = [
   {
     file: "index.ts",
     from: "    const balancer = ",
-    to: `    new docker.Container("database", { image: "${IMAGE}" });\n    const balancer = `,
+    to: `    new docker.Container("database", { image: images.base, entrypoints: ["sleep", "infinity"], init: true });\n    const balancer = `,
     complaint: "s1 gets no PONG from database:6379: getaddrinfo ENOTFOUND database",
   },
   {
@@ -81,6 +79,9 @@ const REPAIRS: [number: number, complaint: string][] = [
 ];
 
 let lab: LabCheckout;
+const git = (...words: string[]) =>
+  execFileSync("git", words, { cwd: lab.folder, encoding: "utf8" });
+
 beforeAll(async () => {
   // A run that was killed has left its database in the network.
   const filters = { network: [`${NAME}-heig`] };
@@ -88,8 +89,8 @@ beforeAll(async () => {
     await engine.getContainer(Id).remove({ force: true });
   }
   lab = await LabCheckout.create(NAME);
-  const build = ["build", "--tag", IMAGE, join(lab.folder, "workshop/database")];
-  await promisify(execFile)("docker", build, { env: { ...process.env, DOCKER_BUILDKIT: "1" } });
+  git("init", "--quiet");
+  git("add", "--all");
   await lab.up();
 });
 afterAll(async () => {
@@ -100,13 +101,13 @@ afterAll(async () => {
 
 /** Changes the files of the clone by the diff of an exercise. */
 function patch(number: number, ...options: string[]): void {
-  const input = readExercise(number).diff.replace('image: "database"', `image: "${IMAGE}"`);
+  const input = findExercise(String(number))!.diff;
   execFileSync("git", ["apply", ...options], { cwd: lab.folder, input });
 }
 
-/** Runs `exercise N` in a terminal, and answers its questions. */
-function inTerminal(number: number, ...answers: string[]): Promise<string> {
-  const command = `tools/pulumi/bin/scaling-lab exercise ${number} --stack ${lab.stack}`;
+/** Runs `exercise` in a terminal, and answers its questions. An answer can be a function that first does something else. */
+function inTerminal(words: string, ...answers: (string | (() => Promise<string>))[]) {
+  const command = `tools/pulumi/bin/scaling-lab exercise ${words} --stack ${lab.stack}`;
   const child = spawn("script", ["-qec", command, "/dev/null"], { cwd: lab.folder });
   let output = "";
   // eslint-disable-next-line no-control-regex
@@ -117,19 +118,44 @@ function inTerminal(number: number, ...answers: string[]): Promise<string> {
     output += text.toString();
     if (!/[?\]] $/.test(read()) || read().length === seen) return;
     seen = read().length;
-    child.stdin.write(`${answers.shift() ?? ""}\n`);
+    const answer = answers.shift() ?? "none";
+    const typed = typeof answer === "string" ? Promise.resolve(answer) : answer();
+    void typed.then((text) => child.stdin.write(`${text}\n`));
   });
-  return new Promise((resolve) => child.on("close", () => resolve(read())));
+  return new Promise<string>((resolve) => child.on("close", () => resolve(read())));
 }
 
-const complaintsOf = (output: string) => output.match(/(?<=Not yet: ).+(?=\.$)/gm);
+const complaintsOf = (output: string) => output.match(/(?<=Not yet: ).+(?=\.$)/gm) ?? [];
 
-test("an untouched clone solves no exercise, and a terminal asks for a prediction", async () => {
-  const { code, output } = await lab.run("exercise");
-  expect({ code, output }).toMatchObject({ code: 1 });
-  expect(complaintsOf(output)).toHaveLength(MISTAKES.length);
-  expect(output).toMatch(/\n0 of 10 solved, next: 0\. A database\n$/);
-  expect(await inTerminal(3, "s2, s1, ha", "none")).toContain("Now change the program");
+/** Checks each change of the lab. */
+async function checkChanges(): Promise<Outcome[]> {
+  const outcomes = [];
+  for (const number of MISTAKES.keys()) outcomes.push(await lab.run("exercise", String(number)));
+  return outcomes;
+}
+
+const readProgress = () =>
+  JSON.parse(readFileSync(join(lab.folder, ".pulumi-state/exercises.json"), "utf8")) as object;
+
+test("an untouched clone solves no exercise, and each says what to change", async () => {
+  for (const [number, { code, output }] of (await checkChanges()).entries()) {
+    expect({ code, output }).toMatchObject({ code: 1 });
+    expect(output).toContain(findExercise(String(number))!.task);
+  }
+});
+
+test("a prediction takes only names of containers, and can be given again", async () => {
+  const output = await inTerminal("3", "npx scaling-lab exercise 4", "", "s1", "none");
+  expect(output.match(/Answer with names of containers \(ha, s1, s2\)/g)).toHaveLength(3);
+  expect(await inTerminal("3")).not.toContain("Which containers");
+  await inTerminal("3 --predict", "s2, s1, ha", "none");
+  expect(readProgress()).toMatchObject({ 3: { predicted: ["ha s1 s2", "none"] } });
+});
+
+test("a question that waits in one terminal does not undo the progress of another", async () => {
+  const meanwhile = () => inTerminal("0", "none").then(() => "s1");
+  await inTerminal("1", meanwhile);
+  expect(readProgress()).toMatchObject({ 0: { predicted: ["none"] }, 1: { predicted: ["s1"] } });
 });
 
 /** The files with mistakes, and their text before; a new file had none. */
@@ -158,48 +184,56 @@ test("each typical mistake is named", async () => {
   const undo = lab.edit("index.ts", /^/, 'import * as docker from "@pulumi/docker";\n');
   await lab.up();
   undo();
-  const { output } = await lab.run("exercise");
+  const outcomes = await checkChanges();
   const expected = MISTAKES.map((it) => expect.stringContaining(it.complaint) as string);
-  expect(complaintsOf(output)).toEqual(expected);
+  expect(outcomes.flatMap(({ output }) => complaintsOf(output))).toEqual(expected);
 });
 
-test("the solutions are accepted, and lose no request", async () => {
-  const numbers = [...MISTAKES.keys()].filter((it) => it !== OF_BALANCER);
+test("the solutions are accepted, lose no request, and are compared with the prediction", async () => {
+  // The last check before the solution decides which update counts.
+  await inTerminal("3");
+  const numbers = [...MISTAKES.keys()].filter((number) => number !== OF_BALANCER);
   numbers.forEach(restore);
   for (const number of numbers) patch(number);
   expect((await underLoad(lab, async () => void (await lab.up()))).lost).toEqual([]);
-  const output = await inTerminal(3);
-  // The mistakes have replaced the balancer too.
-  expect(output).toContain("You predicted: ha s1 s2. Right.");
+  const output = await inTerminal("3");
+  expect(output).toContain("You predicted: ha s1 s2. It was: s1 s2.");
   expect(output).toContain("You predicted: none. It was: s1 s2");
-  expect(output).toContain(readExercise(3).diff);
+  expect(output).toContain(findExercise("3")!.diff);
+});
+
+test("a prediction is not called wrong because of other updates", async () => {
+  expect(await inTerminal("0")).toContain("You predicted: none. Several updates have run");
 });
 
 test("a new image of the balancer interrupts the lab only shortly", async () => {
+  await inTerminal("5", "ha");
   restore(OF_BALANCER);
   patch(OF_BALANCER);
   await expectShortInterruption(lab, () => lab.up());
-  const { code, output } = await lab.run("exercise");
-  expect({ code, output }).toMatchObject({ code: 0 });
-  expect(output.match(/Solved: .+\.$/gm)).toHaveLength(MISTAKES.length);
+  expect(await inTerminal("5")).toContain("You predicted: ha. Right.");
+  for (const outcome of await checkChanges()) expect(outcome).toMatchObject({ code: 0 });
 });
 
 test.each(REPAIRS)(
-  "an update and a restart do not repair exercise %i",
+  "exercise %i names its symptom, and neither git diff, an update nor a restart solves it",
   async (number, complaint) => {
-    expect(await inTerminal(number, "y")).toContain("Done. Find the fault");
+    git("add", "--all");
+    expect(await inTerminal(String(number), "y")).toContain("The symptom: ");
+    expect(git("diff", "--", "images", "lib")).toBe("");
     await lab.up();
     for (const name of ["s1", "s2"]) await lab.container(name).restart();
     const { code, output } = await lab.run("exercise", String(number));
     expect({ code, output }).toMatchObject({ code: 1 });
     expect(complaintsOf(output)).toEqual([expect.stringContaining(complaint)]);
     patch(number, "--reverse");
+    await lab.up();
+    expect(await lab.run("exercise", String(number))).toMatchObject({ code: 0 });
   },
 );
 
-test("without the faults, all exercises are solved", async () => {
-  await lab.up();
-  const { code, output } = await lab.run("exercise");
+test("clean also removes the database and its image", async () => {
+  const { code, output } = await lab.run("clean", "--yes");
   expect({ code, output }).toMatchObject({ code: 0 });
-  expect(output).toMatch(/\n10 of 10 solved\n$/);
+  expect(output).toContain(`Removed image ${NAME}-lab-database`);
 });
