@@ -57,6 +57,8 @@ beforeEach(() => {
   directory = lab.folder;
 });
 afterAll(async () => {
+  directory = lab.folder;
+  await type("cd workshop/start && docker compose down --rmi local");
   await type("npx scaling-lab clean --yes --stack second");
   await lab.remove();
 });
@@ -71,10 +73,10 @@ function adapt(line: string): string {
     .replaceAll("npx pulumi", `${lab.folder}/tools/pulumi/bin/pulumi --non-interactive`)
     .replaceAll("npx scaling-lab", `${lab.folder}/tools/pulumi/bin/scaling-lab`)
     .replace(/scaling-lab clean$/, "$& --yes")
-    .replace("config rm statsPort", `config set statsPort ${statsPort}`)
     .replace(/config set (\w+) (?!\d$)\S+$/, (command, key: string) =>
       key in second ? `config set ${key} ${second[key]}` : command,
     )
+    .replace("config rm statsPort", `config set statsPort ${statsPort}`)
     .replace("../shop", "shop")
     .replace(/docker (kill|stop|start|restart|logs|inspect|run|rm|top) .*?(?=$| \|)/, names)
     .replace(/docker exec (-u \w+ )?\S+/, names)
