@@ -84,10 +84,18 @@ async function guide(exercise: Exercise, stack: string, predictsAgain: boolean):
     recordBaseline(exercise, site);
   }
   console.log();
-  if (kind === "step") console.log(`Look at it:  docker compose logs, in ${CLUSTER_FOLDER}`);
+  if (kind === "step") console.log(`Logs:        docker compose logs    (in ${CLUSTER_FOLDER})`);
   if (kind === "change" || kind === "repair") console.log("Deploy it:   npx pulumi up");
   console.log(`Check it:    npx scaling-lab exercise ${id}`);
   console.log(`Hints:       npx scaling-lab exercise ${id} --hint`);
+}
+
+/** @returns whether the exercise is solved */
+async function checkAndPrint(exercise: Exercise, stack: string): Promise<boolean> {
+  if (exercise.kind === "step") console.log("  Testing your cluster. This takes up to a minute.");
+  const result = await check(exercise, stack);
+  printResult(result);
+  return result.isSolved;
 }
 
 async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolean) {
@@ -98,10 +106,9 @@ async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolea
     return false;
   }
   printGoal(exercise);
-  if (exercise.kind === "step") console.log("  Building your cluster and testing it.");
-  const result = await check(exercise, stack);
-  printResult(result);
-  if (!result.isSolved) {
+  // A failing check of a step takes long, so a student who begins it gets only the task.
+  const isBeginning = exercise.kind === "step" && progress === undefined && process.stdin.isTTY;
+  if (isBeginning || !(await checkAndPrint(exercise, stack))) {
     updateProgress(exercise.id, { began: progress?.began ?? Date.now() });
     await guide(exercise, stack, predictsAgain);
     return false;

@@ -219,7 +219,7 @@ const DELIVERABLES: Record<string, number>[] = [
 ];
 
 test("a second report keeps the answers, and has the student's evidence with both failures", async () => {
-  lab.edit("report/report.md", "## Conclusion", "I replaced <s3> for $& minutes.\n\n## Conclusion");
+  lab.edit("report/report.md", "## Conclusion", "I replaced <s3> for $$& minutes.\n\n$&");
   const answers = read("report/report.md");
   expectOutcome(await lab.shell("npm run --silent report"), 0, /report\/index\.html/);
   expect(read("report/report.md")).toBe(answers);
