@@ -76,7 +76,6 @@ function adapt(line: string): string {
     .replace(/config set (\w+) (?!\d$)\S+$/, (command, key: string) =>
       key in second ? `config set ${key} ${second[key]}` : command,
     )
-    .replace("config rm statsPort", `config set statsPort ${statsPort}`)
     .replace("../shop", "shop")
     .replace(/docker (kill|stop|start|restart|logs|inspect|run|rm|top) .*?(?=$| \|)/, names)
     .replace(/docker exec (-u \w+ )?\S+/, names)
