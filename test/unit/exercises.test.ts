@@ -1,10 +1,13 @@
 /** The texts and calculations of the course. `course` and `exercises` in test/e2e/slow solve it on a real engine. */
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Exchange } from "../../tools/live/load";
 import { formatMeasurement, summarize } from "../../workshop/cluster/measurement";
+import { fetchText } from "../../workshop/cluster/problems";
 import { STEPS } from "../../workshop/cluster/steps";
 import { EXERCISES, findExercise } from "../../workshop/exercises/catalog";
 import { parsePrediction } from "../../workshop/exercises/prediction";
@@ -77,4 +80,11 @@ test("a measurement assigns each lost request and each new node to its event", (
       "docker kill   1 lost, the last after 5.8 s  0 lost",
     ],
   );
+});
+
+test("a request fails at once if Docker accepts the connection before HAProxy listens", async () => {
+  const server = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  expect(await fetchText(url).finally(() => server.close())).toBeUndefined();
 });

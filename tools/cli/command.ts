@@ -2,6 +2,7 @@
  * How a command is declared: what it does, its scope, its options and its function. `--help`, the parser, the dispatcher's
  * refusals and the table in docs/reference.md come from this one declaration.
  */
+import { once } from "node:events";
 import { createInterface } from "node:readline/promises";
 import { parseArgs } from "node:util";
 import { formatScope, type Scope } from "./scope";
@@ -135,8 +136,11 @@ export const confirm = async (question: string): Promise<boolean> =>
 
 /** Runs a command. Its result is the exit code of the process. If it throws an error, the message is printed last. */
 export function runCommand(work: () => Promise<number | void>, failed = FAILED): void {
-  Promise.resolve()
-    .then(work)
+  // Node.js exits with 0 if the work waits for something that cannot happen any more.
+  const abandoned = once(process, "beforeExit").then(() => {
+    throw new Error("The command has ended before it was finished.");
+  });
+  Promise.race([Promise.resolve().then(work), abandoned])
     .then((code) => (process.exitCode = code ?? 0))
     .catch((error: Error) => {
       console.error(`\n${error.message}`);

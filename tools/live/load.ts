@@ -34,7 +34,9 @@ export function repeat(rate: Rate, send: () => Promise<void>, skip = () => {}) {
   const began = performance.now();
   const open = new Set<Promise<void>>();
   let [last, due] = [began, 0];
+  let isEnding = false;
   const timer = setInterval(() => {
+    if (isEnding) return;
     const now = performance.now();
     // Several are due at once if this process could not run for a while.
     due += (rate((now - began) / 1000) * (now - last)) / 1000;
@@ -49,8 +51,9 @@ export function repeat(rate: Rate, send: () => Promise<void>, skip = () => {}) {
     }
   }, TICK_MS);
   return async () => {
-    clearInterval(timer);
-    await Promise.all(open);
+    isEnding = true;
+    // Meanwhile the timer keeps the process alive. A `fetch` can wait for nothing but its timeout, which does not.
+    await Promise.all(open).finally(() => clearInterval(timer));
   };
 }
 

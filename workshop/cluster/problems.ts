@@ -1,22 +1,29 @@
 /** Looks at the student's running cluster. Each `find…Problem` says what is wrong now, or returns undefined. */
+import { once } from "node:events";
+import { get, type IncomingMessage } from "node:http";
+import { text } from "node:stream/consumers";
 import { quoteEnd, type Cluster, type Member } from "./cluster";
 
 export const CONFIG = "/etc/haproxy/haproxy.cfg";
 export const TEMPLATE = "/lab/haproxy.cfg.hbs";
 export const EVENT_LOG = "/var/log/serf.log";
 
+const RESPONSE_WITHIN_MS = 5000;
+
 type Problem = Promise<string | undefined>;
 
 export const formatNames = (members: { name: string }[]): string =>
   members.map(({ name }) => name).join(", ") || "no node";
 
-/** The body of a successful response. */
+/** The body of a successful response. Unlike `fetch` of Node.js 20, this notices a connection that is closed at once. */
 export async function fetchText(url: string): Promise<string | undefined> {
   try {
-    const options = { headers: { connection: "close" }, signal: AbortSignal.timeout(5000) };
-    const response = await fetch(url, options);
-    const body = await response.text();
-    return response.ok ? body : undefined;
+    const request = get(url, { agent: false, signal: AbortSignal.timeout(RESPONSE_WITHIN_MS) });
+    const [response] = (await once(request, "response")) as [IncomingMessage];
+    // The body reports later errors.
+    request.on("error", () => undefined);
+    const body = await text(response);
+    return response.statusCode === 200 ? body : undefined;
   } catch {
     return undefined;
   }
