@@ -29,8 +29,14 @@ import { readResources, readState } from "./stack/state";
 import { destroy } from "./stack/update";
 import { listRecordedTags } from "../plugins/lab/release";
 
-/** @param more options that remove more, such as `--volumes` @param way the command that continues after an interruption */
-export async function clean(stack: string, more: string, way: string): Promise<void> {
+type Print = (line: string) => void;
+
+/**
+ * @param more options that remove more, such as `--volumes`
+ * @param way the command that continues after an interruption
+ * @param print gets a line for each thing that is removed or kept
+ */
+export async function clean(stack: string, more: string, way: string, print: Print): Promise<void> {
   await repair(stack);
   const state = await readState(stack);
   const { composeProject: project, ids, images, labId, services } = state;
@@ -50,7 +56,7 @@ export async function clean(stack: string, more: string, way: string): Promise<v
   // The steps say how to remove what this command removes next.
   const next = [...logs, ...keys, ...knownData];
   const say = (line: string) => {
-    if (!next.some((name) => line.startsWith("kept ") && line.includes(name))) console.log(line);
+    if (!next.some((name) => line.startsWith("kept ") && line.includes(name))) print(line);
   };
   await destroy(stack, say).catch((error: Error) => {
     const advice = "The site is not removed completely. To continue, run";
@@ -70,7 +76,7 @@ export async function clean(stack: string, more: string, way: string): Promise<v
   for (const tag of [...versions, ...images]) {
     // Another checkout with the same images has its balancer from them. It needs the base image too, which is the last one.
     if (isShared && tag.endsWith(base)) continue;
-    const isGone = await remove(docker.getImage(tag), `image ${tag}`);
+    const isGone = await remove(docker.getImage(tag), `image ${tag}`, print);
     isShared ||= !isGone && tag.endsWith(ha);
   }
   for (const [what, names] of Object.entries({
@@ -79,7 +85,9 @@ export async function clean(stack: string, more: string, way: string): Promise<v
     "the collected logs": logs,
     "the data": data,
   })) {
-    for (const name of names) await remove(docker.getVolume(name), `${what} in volume ${name}`);
+    for (const name of names) {
+      await remove(docker.getVolume(name), `${what} in volume ${name}`, print);
+    }
   }
   if (hasData && !project) await mentionKeptData(stack);
 }
@@ -151,13 +159,17 @@ async function removeUnrecorded(
 }
 
 /** @returns false if a container uses it */
-async function remove(thing: Docker.Image | Docker.Volume, what: string): Promise<boolean> {
+async function remove(
+  thing: Docker.Image | Docker.Volume,
+  what: string,
+  print: Print,
+): Promise<boolean> {
   try {
     await thing.remove();
-    console.log(`Removed ${what}.`);
+    print(`Removed ${what}.`);
   } catch (error) {
     const { statusCode } = error as { statusCode?: number };
-    if (statusCode === 409) console.log(`Kept ${what}, because a container uses it.`);
+    if (statusCode === 409) print(`Kept ${what}, because a container uses it.`);
     else if (statusCode !== 404) throw error;
     return statusCode !== 409;
   }
@@ -190,6 +202,6 @@ export default command({
     if (!yes && !process.stdin.isTTY) {
       throw new Error(`${question}\nNobody can answer here. If you want this, run: ${way}`);
     }
-    if (yes || (await confirm(question))) await clean(stack, more, way);
+    if (yes || (await confirm(question))) await clean(stack, more, way, console.log);
   },
 });

@@ -121,7 +121,7 @@ async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolea
   return true;
 }
 
-/** @returns whether all required exercises are solved, and all optional ones that the student has begun */
+/** @returns whether all exercises that it prints are solved */
 async function checkAll(stack: string): Promise<boolean> {
   const progress = readProgress();
   const unsolved: Exercise[] = [];

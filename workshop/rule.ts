@@ -4,8 +4,8 @@
  */
 import { decide, type Moment } from "../tools/autoscale/decide";
 
-/** 70 % of the capacity should be used. A node goes if fewer were enough for 20 s, unless the load rises. */
-const SETTINGS = { min: 2, max: 10, target: 0.7, capacity: 5, windowMs: 20_000 };
+/** 70 % of the capacity should be used. A node goes if fewer were enough for a minute, unless the load rises. */
+const SETTINGS = { min: 2, max: 10, target: 0.7, capacity: 5, windowMs: 60_000 };
 
 /**
  * @param moments what was seen so far, the newest last: the clock time `at` in ms, the number of `nodes`, and their `load`,

@@ -56,7 +56,11 @@ export async function withSite<T>(
   const remove = async () => {
     const isThere = (readPulumi("stack", "ls") as object[]).length > 0;
     // If it is interrupted, the same command begins with it.
-    if (isThere) await clean(stack, "", [PROGRAM, ...process.argv.slice(2)].join(" "));
+    const way = [PROGRAM, ...process.argv.slice(2)].join(" ");
+    if (isThere) {
+      console.log(`Removing the site ${stack}`);
+      await clean(stack, "", way, () => undefined);
+    }
     // The folder goes last, because it shows that the settings are those of a temporary site.
     for (const path of [settingsOf(stack), folder]) rmSync(path, { recursive: true, force: true });
   };

@@ -43,14 +43,24 @@ export async function findTrafficProblem(cluster: Cluster, nodes: Member[]): Pro
   if (idle.length > 0) return `HAProxy sends no request to ${formatNames(idle)}`;
 }
 
-/** Whether the running HAProxy has as many servers as there are nodes. */
+/** The columns of HAProxy's statistics with the name and the status of a server. */
+const NAME_COLUMN = 1;
+const STATUS_COLUMN = 17;
+
+/** Whether the running HAProxy has as many servers as there are nodes, and all pass their health checks. */
 export async function findStatsProblem(cluster: Cluster, nodes: Member[]): Problem {
   const table = await fetchText(`${await cluster.findUrl()}stats;csv`);
   if (table === undefined) return "HAProxy has no stats page at /stats";
-  const names = [...table.matchAll(/^[^#,\n]+,([^,]+),/gm)].map(([, name]) => name);
-  const servers = names.filter((name) => name !== "FRONTEND" && name !== "BACKEND");
-  if (servers.length === nodes.length) return undefined;
-  return `the running HAProxy has the servers ${servers.join(", ")}; expected: ${formatNames(nodes)}`;
+  const rows = table.trim().split("\n").slice(1);
+  const servers = rows
+    .map((row) => row.split(","))
+    .map((cells) => ({ name: cells[NAME_COLUMN], status: cells[STATUS_COLUMN] }))
+    .filter(({ name }) => name !== "FRONTEND" && name !== "BACKEND");
+  if (servers.length !== nodes.length) {
+    return `the running HAProxy has servers for ${formatNames(servers)}; expected: ${formatNames(nodes)}`;
+  }
+  const unhealthy = servers.find(({ status }) => status !== "UP" && status !== "no check");
+  if (unhealthy) return `HAProxy's server ${unhealthy.name} is ${unhealthy.status}`;
 }
 
 /** Whether a program runs below `s6-supervise`, in a container whose PID 1 is s6. */

@@ -41,6 +41,7 @@ const checkThirdNode: Check = async (cluster, evidence) => {
   if (nodes.length < 3) throw new NotYet(`compose.yaml has only the nodes ${formatNames(nodes)}`);
   await cluster.start(...nodes, ha);
   await cluster.expect(() => findTrafficProblem(cluster, nodes));
+  await cluster.expect(() => findStatsProblem(cluster, nodes));
   await evidence.take("three nodes", "stats");
   return `${formatNames(nodes)} get requests`;
 };
@@ -59,6 +60,7 @@ const checkSupervisor: Check = async (cluster, evidence) => {
     const killed = `${program} was killed in ${member.name}`;
     await cluster.expect(after(killed, () => findTrafficProblem(cluster, nodes)));
   }
+  await cluster.expect(() => findStatsProblem(cluster, nodes));
   await evidence.take("s6 has restarted both programs", "stats", "ps");
   return "s6 restarts the application and HAProxy, and their containers keep running";
 };
