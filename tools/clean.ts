@@ -37,7 +37,7 @@ type Print = (line: string) => void;
  * @param print gets a line for each thing that is removed or kept
  */
 export async function clean(stack: string, more: string, way: string, print: Print): Promise<void> {
-  await repair(stack);
+  await repair(stack, false, print);
   const state = await readState(stack);
   const { composeProject: project, ids, images, labId, services } = state;
   const hasData = more.includes("--volumes");

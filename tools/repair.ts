@@ -12,17 +12,18 @@ const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
  * Can be repeated at any time, and removes nothing.
  *
  * @param isForced whether to unlock the stack without a question
+ * @param print gets what has changed in the state
  * @throws if another update may still run
  */
-export async function repair(stack: string, isForced = false): Promise<void> {
+export async function repair(stack: string, isForced = false, print = console.log): Promise<void> {
   try {
-    await refresh(stack);
+    print(await refresh(stack));
   } catch (error) {
     // Explains the error if a newer version of this program wrote the state.
     await readState(stack);
     await allowUnlocking(error as Error, stack, isForced);
     await runPulumi("cancel", "--yes", "--stack", stack);
-    await refresh(stack);
+    print(await refresh(stack));
   }
 }
 
@@ -44,12 +45,13 @@ async function allowUnlocking(error: Error, stack: string, isForced: boolean): P
   throw new Error(`${problem}: ${help}`, { cause: error });
 }
 
-async function refresh(stack: string): Promise<void> {
+/** @returns what has changed in the state */
+async function refresh(stack: string): Promise<string> {
   await requireOwnPending(stack);
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
   const output = await askPulumi(["refresh", ...options, "--stack", stack]);
   const isSame = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
-  console.log(isSame ? "✓ Pulumi's state matches what Docker runs" : output);
+  return isSame ? "✓ Pulumi's state matches what Docker runs" : output;
 }
 
 function isRunning(pid: number): boolean {
