@@ -4,6 +4,7 @@ import type { Setting } from "../lib/settings/settingKinds";
 import { SETTINGS } from "../lib/settings/settings";
 import { COMMANDS, loadCommand } from "../tools/cli/commands";
 import { ALL_KINDS, KINDS, listUnsupported, TARGETS, type Scope } from "../tools/cli/scope";
+import { formatMarkdownTable } from "../tools/cli/table";
 
 const settings: [key: string, Setting<unknown>][] = Object.entries(SETTINGS);
 
@@ -97,7 +98,6 @@ function showDefault({ type, default: value }: Setting<unknown>): string {
 }
 
 /** Prettier then aligns the columns. */
-const toTable = ([head, ...rows]: string[][]) =>
-  [head, head.map(() => "-"), ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n");
+const toTable = ([head, ...rows]: string[][]) => formatMarkdownTable(head, rows);
 
 if (require.main === module) writeFileSync(FILE, writeTables(readFileSync(FILE, "utf8")));

@@ -4,8 +4,8 @@ import { nameOf } from "../engine/containerName";
 import { PREVIOUS } from "../engine/labels";
 import { COMPOSE_LABEL, nodesOf } from "./nodeModel";
 
-const SERVICE_LABEL = "com.docker.compose.service";
-const ONE_OFF_LABEL = "com.docker.compose.oneoff";
+export const COMPOSE_SERVICE_LABEL = "com.docker.compose.service";
+export const ONE_OFF_LABEL = "com.docker.compose.oneoff";
 const HOOK_LABEL = "com.docker.compose.hook";
 
 /**
@@ -17,13 +17,13 @@ export const ofProject = (project: string, service?: string) => ({
   label: [
     `${COMPOSE_LABEL}=${project}`,
     `${ONE_OFF_LABEL}=False`,
-    ...(service === undefined ? [] : [`${SERVICE_LABEL}=${service}`]),
+    ...(service === undefined ? [] : [`${COMPOSE_SERVICE_LABEL}=${service}`]),
   ],
 });
 
 /** Filter of the engine for the containers in which Compose runs the `pre_start` hooks of a service. */
 export const ofHooks = (project: string, service: string) => ({
-  label: [`${COMPOSE_LABEL}=${project}`, `${SERVICE_LABEL}=${service}`, HOOK_LABEL],
+  label: [`${COMPOSE_LABEL}=${project}`, `${COMPOSE_SERVICE_LABEL}=${service}`, HOOK_LABEL],
 });
 
 /** Name of the project's service that a container belongs to; undefined for all containers outside {@link ofProject}. */
@@ -32,7 +32,7 @@ export const serviceOf = (
   project: string,
 ): string | undefined =>
   Labels[COMPOSE_LABEL] === project && Labels[ONE_OFF_LABEL] !== "True"
-    ? Labels[SERVICE_LABEL]
+    ? Labels[COMPOSE_SERVICE_LABEL]
     : undefined;
 
 /** The second project for nodes; see {@link chooseProject}. */

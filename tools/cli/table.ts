@@ -7,3 +7,6 @@ export function formatTable(header: string[], rows: string[][]): string[] {
     return cells.join("  ").trimEnd();
   });
 }
+
+export const formatMarkdownTable = (header: string[], rows: string[][]): string =>
+  [header, header.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");

@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import type Docker from "dockerode";
 import { prepareBuildContexts } from "../../images/buildContexts";
+import { COMPOSE_SERVICE_LABEL, ONE_OFF_LABEL } from "../../lib/compose/containers";
 import { withoutProgress } from "../../lib/compose/run";
 import { addressOn } from "../../lib/engine/address";
 import { connectDocker } from "../../lib/engine/connect";
@@ -177,8 +178,8 @@ async function listMembers(): Promise<Member[]> {
     const container = connectDocker().getContainer(id);
     const { Hostname, Labels } = (await container.inspect()).Config;
     // `docker compose run` has created such a container.
-    if (Labels["com.docker.compose.oneoff"] === "True") continue;
-    members.push(new Member(Hostname, Labels["com.docker.compose.service"], container));
+    if (Labels[ONE_OFF_LABEL] === "True") continue;
+    members.push(new Member(Hostname, Labels[COMPOSE_SERVICE_LABEL], container));
   }
   return members.sort((a, b) => a.service.localeCompare(b.service));
 }

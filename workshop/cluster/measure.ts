@@ -5,7 +5,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { endListed } from "../../lib/engine/remove";
 import { INTERRUPTIONS } from "../../lib/engine/runAside";
 import { imageNames } from "../../lib/plan/topology";
-import { sendDuring, type Exchange } from "../../tools/live/load";
+import { sendDuring } from "../../tools/live/load";
 import { findLab } from "../../tools/site/lab";
 import { readAddresses } from "../../tools/stack/state";
 import { NotYet } from "../exercises/notYet";
@@ -38,7 +38,6 @@ async function runEvents(
   joining: Docker.Container[],
   signal: AbortSignal,
 ): Promise<Outcome[]> {
-  const exchanges: Exchange[] = [];
   const startedAt: number[] = [];
   const work = async () => {
     const began = performance.now();
@@ -50,7 +49,7 @@ async function runEvents(
       await Promise.all([done, delay(WINDOW_MS, undefined, { signal })]);
     }
   };
-  await sendDuring(url, () => RATE, work, exchanges);
+  const exchanges = await sendDuring(url, () => RATE, work);
   return summarize(exchanges, startedAt);
 }
 

@@ -9,7 +9,7 @@ import type { RunningSite } from "./site";
 
 const NONE = "none";
 /** Stands for the replaced containers if the solution was not the only update. */
-export const UNKNOWN = "unknown";
+const UNKNOWN = "unknown";
 
 /** Makes lists of names comparable. */
 const sortNames = (text = "") =>

@@ -1,6 +1,7 @@
 /** The generated parts of the report, as Markdown. The student's report.md links to them. */
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { formatMarkdownTable } from "../../tools/cli/table";
 import { project } from "../../tools/setup/places";
 import { listSnapshots, type Snapshot } from "../cluster/evidence";
 import { formatConditions, HEADER, listRows, readMeasurements } from "../cluster/measurement";
@@ -57,9 +58,6 @@ export function formatTask(task: number): string {
   });
   return parts.join("\n\n");
 }
-
-const formatMarkdownTable = (header: string[], rows: string[][]) =>
-  [header, header.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 
 export function formatMeasurements(): string {
   const parts = readMeasurements().flatMap((measurement, i) => [
