@@ -65,16 +65,25 @@ const SECRETS = [
   "tlsCertificate",
 ];
 
-/** Returns the resources in the order in which the program registers them, and the outputs. */
-export async function runProgram({ stack, ...config }: LabConfig, found = RUNNING) {
+/**
+ * Returns the resources in the order in which the program registers them, and the outputs.
+ *
+ * @param program runs instead of index.ts
+ */
+export async function runProgram(
+  { stack, ...config }: LabConfig,
+  found = RUNNING,
+  program: () => Promise<object> = declareLab,
+) {
   mockFound = found;
   // As in a program that the CLI runs, whose paths are relative.
   process.env.PULUMI_NODEJS_MONITOR = "mock";
   await pulumi.runtime.setMocks(
     {
       newResource: ({ name, inputs }) => {
-        const made = { repoDigest: `sha256:${name}`, labId: "1f", gossipKey: GOSSIP_KEY };
-        return { id: `${name}-id`, state: { ...inputs, ...made } as object };
+        const image = `sha256:${name}`;
+        const computed = { repoDigest: image, imageId: image, labId: "1f", gossipKey: GOSSIP_KEY };
+        return { id: `${name}-id`, state: { ...inputs, ...computed } as object };
       },
       call: () => ({}),
     },
@@ -94,7 +103,7 @@ export async function runProgram({ stack, ...config }: LabConfig, found = RUNNIN
 
   const registered: Registered[] = [];
   const register = jest.spyOn(MockMonitor.prototype, "registerResource");
-  const outputs = await declareLab();
+  const outputs = await program();
   await pulumi.runtime.disconnect();
   for (const [request] of register.mock.calls as RegisterResourceRequest[][]) {
     const inputs = request.getObject()!.toJavaScript();

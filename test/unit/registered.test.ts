@@ -1,18 +1,22 @@
 /**
- * Released sites are taken over unchanged as long as the program registers the same resources: types, names, parents,
- * inputs and options. If a digest differs, this shows what has changed. Run it in both versions, and compare the files:
- * `RECORD=FOLDER npx jest --selectProjects=unit --runTestsByPath test/unit/registered.test.ts`
+ * A deployed site previews without changes as long as the program registers the same resources: types, names, parents,
+ * inputs and options. The snapshots record them for each kind of site, so a failure shows what an upgrade would change.
+ * After an intended change, update the snapshots with `npm run test:unit -- registered --updateSnapshot`.
  */
-import { createHash } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runProgram, type Found } from "../support/program";
+import * as pulumi from "@pulumi/pulumi";
+import { structuredPatch } from "diff";
+import { Document, visit } from "yaml";
+import { runProgram, type Found, type Registered } from "../support/program";
 import { planContainer } from "../../lib/plan/topology";
 import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
+import { Lab, LoadBalancedSite } from "../../sites";
 import { makeCertificate } from "../support/certificate";
 import { LAB, SWARM_LAB } from "../support/labConfig";
 
+const CHECKOUT = process.cwd();
 const FOLDER = mkdtempSync(join(tmpdir(), "registered-"));
 afterAll(() => rmSync(FOLDER, { recursive: true }));
 
@@ -32,108 +36,192 @@ for (const [file, text] of Object.entries(FILES)) {
   writeFileSync(join(FOLDER, file), text);
 }
 
-const all = {
+const logsAndSecrets = {
   appSecrets: { database: "secret" },
   centralLogs: true,
   tlsCertificate: makeCertificate(),
 };
-const shop = { ...LAB, app: join(FOLDER, "shop/compose.yaml"), appPort: 80 };
-const routed = { ...shop, routes: { api: "/api" } };
+const routes = { api: "/api" };
 const isPublic = { domain: "shop.example.com", sharePorts: true };
-const earlier = { image: "sha256:old", hasAgent: false, port: 80 };
-const rollback = { ...earlier, health: { path: "/", status: "100-499" } };
+const health = { path: "/", status: "100-499" };
+const rollback = { image: "sha256:old", hasAgent: false, port: 80, health };
 
-/** Each has the digest of what it registers. Change one only if an issue asks for the change. */
-const CONFIGS: Record<string, [config: LabConfig, digest: string]> = {
-  default: [{ ...DEFAULTS, stack: "dev" }, "fea7652c07f4"],
-  lab: [LAB, "7777c39fb9ad"],
-  "lab with logs and passwords": [
-    { ...LAB, ...all, nodeCount: 5, statsPassword: "of the statistics" },
-    "14947af4052d",
-  ],
-  "public site": [{ ...LAB, ...isPublic, alertUrl: "https://example.com/hook" }, "60b0a8f6c760"],
-  Dockerfile: [
-    { ...LAB, app: join(FOLDER, "own"), appSecrets: { database: "secret" } },
-    "f3ad984667c3",
-  ],
-  "Dockerfile on the base image": [
-    { ...LAB, app: join(FOLDER, "based"), centralLogs: true },
-    "43818f2df7f3",
-  ],
-  "compose file": [shop, "39d65e6b3be7"],
-  routes: [routed, "d158df036ff5"],
-  "public site with routes": [
-    { ...routed, ...isPublic, centralLogs: true, nodeCount: 5 },
-    "cd4174b7a8f4",
-  ],
-  "after a rollback": [{ ...shop, rollback }, "e80ee89b5a79"],
-  Swarm: [SWARM_LAB, "364c7be64ddd"],
-  "Swarm with logs and secrets": [{ ...SWARM_LAB, ...all }, "41667e76072b"],
-};
-
-/** What the checks can find on the machine. */
-const FINDINGS: Record<string, Found> = {
-  nothing: find([]),
-  "a part": {
-    ...find(["1"], ["spare1"], { left: ["spare2"] }),
-    site: {
-      ...{ stopped: ["db", "worker"], outdated: ["db"], unrecorded: ["s1"], leavesEntrance: true },
-      ...{ waiting: { s1: "x-s1" }, surplus: { s9: "x-s9", "api.9": "x-api.9" } },
+/** The snapshots have each kind of site in full, and its variants as their differences from it. */
+const KINDS: Record<string, { config: LabConfig; variants: Record<string, Partial<LabConfig>> }> = {
+  "default settings": { config: { ...DEFAULTS, stack: "dev" }, variants: {} },
+  lab: {
+    config: LAB,
+    variants: {
+      "logs and passwords": { ...logsAndSecrets, nodeCount: 5, statsPassword: "of the statistics" },
+      rollback: { rollback: { ...rollback, hasAgent: true } },
+      "public site": { ...isPublic, alertUrl: "https://example.com/hook" },
+      Dockerfile: { app: join(FOLDER, "own"), appSecrets: { database: "secret" } },
+      "Dockerfile on the base image": { app: join(FOLDER, "based"), centralLogs: true },
     },
   },
-  "no room for spare nodes": find(["1", "2"], [], { warning: "no room" }),
-  "former containers": find(["1", "2"], ["spare1"], {}, ["old-web-1"]),
+  "compose file": {
+    config: { ...LAB, app: join(FOLDER, "shop/compose.yaml"), appPort: 80 },
+    variants: {
+      rollback: { rollback },
+      routes: { routes },
+      "public site with routes": { ...isPublic, routes, centralLogs: true, nodeCount: 5 },
+    },
+  },
+  Swarm: { config: SWARM_LAB, variants: { "logs and secrets": logsAndSecrets } },
 };
 
-/** @param numbers of the nodes that run */
-function find(numbers: string[], spares: string[] = [], more = {}, former: string[] = []): Found {
-  return {
-    nodes: ({ config, nodes }) => ({
-      running: new Set(numbers.map((it) => nodes[0].name.replace(/\d+$/, it))),
-      former,
-      spares: {
-        nodes: spares.map((name) => ({
-          ...planContainer(config, name, "backend"),
-          address: "10.20.30.200",
-        })),
-        left: [],
-        ...more,
-      },
+const COMPONENTS: Record<string, () => Lab | LoadBalancedSite> = {
+  Lab: () => new Lab("course", { settings: { centralLogs: true } }),
+  LoadBalancedSite: () =>
+    new LoadBalancedSite("shop", {
+      image: "shop:1",
+      domains: ["shop.example.com"],
+      environment: { A: "b" },
+      secrets: { database: pulumi.secret("secret") },
+      volumes: { "/data": "shop-data" },
+      networks: ["database"],
+      settings: { sharePorts: true, centralLogs: true },
     }),
-  };
+};
+
+const EMPTY_ENGINE: Found = { nodes: findNodes({}) };
+
+/** What the checks can find on the engine before an update. */
+const SITUATIONS: Record<string, Found> = {
+  "after an interrupted update": {
+    nodes: findNodes({ running: [1], spares: ["spare1"], left: ["spare2"] }),
+    site: {
+      stopped: ["db", "worker"],
+      outdated: ["db"],
+      unrecorded: ["s1"],
+      leavesEntrance: true,
+      waiting: { s1: "x-s1" },
+      surplus: { s9: "x-s9", "api.9": "x-api.9" },
+    },
+  },
+  "without room for spare nodes": { nodes: findNodes({ running: [1, 2], warning: "no room" }) },
+  "during a migration from Docker Compose": {
+    nodes: findNodes({ running: [1, 2], spares: ["spare1"], former: ["old-web-1"] }),
+  },
+};
+
+interface Containers {
+  /** Numbers of the nodes that run. */
+  running?: number[];
+  spares?: string[];
+  left?: string[];
+  former?: string[];
+  warning?: string;
 }
 
-test.each(Object.entries(CONFIGS))(
-  "%s: registers what it did before",
-  async (name, [config, digest]) => {
-    const record: Record<string, unknown> = {};
-    for (const [found, it] of Object.entries(FINDINGS)) {
-      const { registered, outputs } = await runProgram(config, it);
-      const byName = registered.map((resource) => [`${resource.type} ${resource.name}`, resource]);
-      record[found] = { registered: Object.fromEntries(byName) as object, outputs };
-    }
-    const text = JSON.stringify(record, unify, 1)
-      .replaceAll(FOLDER, "FOLDER")
-      .replaceAll(process.cwd(), "CHECKOUT")
-      .replace(/-(tls|declaration)-[0-9a-f]+/g, "-$1-DIGEST");
-    const { RECORD } = process.env;
-    if (RECORD) writeFileSync(join(RECORD, `${name}.json`), text);
-    expect(createHash("sha256").update(text).digest("hex").slice(0, 12)).toBe(digest);
-  },
-);
+function findNodes(containers: Containers): Found["nodes"] {
+  const { running = [], spares = [], left = [], former = [], warning } = containers;
+  return ({ config, nodes }) => ({
+    running: new Set(running.map((number) => nodes[0].name.replace(/\d+$/, String(number)))),
+    former,
+    spares: {
+      nodes: spares.map((name) => ({
+        ...planContainer(config, name, "backend"),
+        address: "10.20.30.200",
+      })),
+      left,
+      warning,
+    },
+  });
+}
+
+// Snapshots are plain text, without the quotes and escapes of a string.
+expect.addSnapshotSerializer({ test: (value) => typeof value === "string", serialize: String });
+
+describe.each(Object.entries(KINDS))("%s", (_kind, { config, variants }) => {
+  test("first deployment", async () => {
+    expect(await record(config)).toMatchSnapshot();
+  });
+
+  for (const [name, settings] of Object.entries(variants)) {
+    test(`first deployment with ${name}`, async () => {
+      const variant = await record({ ...config, ...settings });
+      expect(formatDifference(await record(config), variant)).toMatchSnapshot();
+    });
+  }
+});
+
+describe.each([
+  ["lab", LAB],
+  ["compose file with routes", { ...KINDS["compose file"].config, routes }],
+  ["Swarm", SWARM_LAB],
+])("update of a %s", (_kind, config) => {
+  test.each(Object.entries(SITUATIONS))("%s", async (_situation, found) => {
+    expect(formatDifference(await record(config), await record(config, found))).toMatchSnapshot();
+  });
+});
+
+test.each(Object.entries(COMPONENTS))("component %s", async (_name, create) => {
+  const program = () => new Promise<object>((done) => create().url.apply((url) => done({ url })));
+  expect(await record(LAB, EMPTY_ENGINE, program)).toMatchSnapshot();
+});
+
+/** Runs the program, and formats its resources and outputs as YAML. Short values get one line. */
+async function record(config: LabConfig, found = EMPTY_ENGINE, program?: () => Promise<object>) {
+  const { registered, outputs } = await runProgram(config, found, program);
+  const run = { ...Object.fromEntries(registered.map(toEntry)), outputs };
+  const options = { sortMapEntries: true, aliasDuplicateObjects: false };
+  const document = new Document(run, maskValue, options);
+  visit(document, {
+    Collection(_key, node) {
+      node.flow = JSON.stringify(node).replaceAll(FOLDER, "").replaceAll(CHECKOUT, "").length < 100;
+    },
+  });
+  return document
+    .toString({ lineWidth: 0 })
+    .replaceAll(FOLDER, "FOLDER")
+    .replaceAll(CHECKOUT, "CHECKOUT")
+    .replace(/-(tls|declaration)-[0-9a-f]+/g, "-$1-DIGEST");
+}
+
+/** A resource with its inputs and the options that are set. */
+function toEntry({ type, name, inputs, options }: Registered): [string, object] {
+  const { aliasesList, customtimeouts, deletebeforereplace, ignorechangesList } = options;
+  const all = {
+    aliases: aliasesList!.map(({ urn, spec }) => urn || withoutEmpty(spec!)),
+    customTimeouts: withoutEmpty(customtimeouts ?? {}),
+    deleteBeforeReplace: deletebeforereplace,
+    dependsOn: options.dependenciesList!.map(shortenUrn),
+    ignoreChanges: ignorechangesList,
+    inputs,
+    parent: shortenUrn(options.parent!),
+  };
+  return [`${type} ${name}`, withoutEmpty(all)];
+}
+
+function withoutEmpty(values: object): object {
+  const isSet = (value: unknown) =>
+    typeof value === "object" ? Object.keys(value!).length > 0 : Boolean(value);
+  return Object.fromEntries(Object.entries(values).filter(([, value]) => isSet(value)));
+}
+
+/** The type and the name of a resource. */
+const shortenUrn = (urn: string) => urn.replace(/^.*[:$](\w+)::(.*)$/, "$1 $2");
+
+/** A unified diff without line numbers, in which each hunk begins with the name of its resource. */
+function formatDifference(before: string, after: string): string {
+  const lines = after.split("\n");
+  const { hunks } = structuredPatch("", "", before, after, "", "", { context: 1 });
+  return hunks
+    .flatMap((hunk) => {
+      const resource = lines.slice(0, hunk.newStart).findLast((line) => /^\S/.test(line));
+      return [`@@ ${resource}`, ...hunk.lines];
+    })
+    .join("\n");
+}
 
 const DECLARATION = Buffer.from('{"template":').toString("base64");
 
-/** Leaves out what differs in each run, and haproxy.cfg, which has tests of its own. The order of the keys means nothing. */
-function unify(key: string, value: unknown): unknown {
-  if (key === "text" || key === "template") return undefined;
-  // This input came later, and changes no resource.
-  if (key === "__compareSeconds") return undefined;
-  // A newer container with the shared ports has another number, but is the same resource.
-  if (key === "version") return 1;
-  // On a Swarm, the file is a part of this text.
-  if (typeof value === "string" && value.startsWith(DECLARATION)) return "DECLARATION";
-  if (typeof value === "string" && /^(-----BEGIN|LS0tLS1CRUdJTi)/.test(value)) return "CERTIFICATE";
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+/** Masks what differs in each run, and haproxy.cfg, whose text has its own snapshots. */
+function maskValue(key: unknown, value: unknown): unknown {
+  if (key === "text" || key === "template") return "HAPROXY.CFG";
+  if (typeof value !== "string") return value;
+  // On a Swarm, the template is part of a config object.
+  if (value.startsWith(DECLARATION)) return "DECLARATION";
+  return /^(-----BEGIN|LS0tLS1CRUdJTi)/.test(value) ? "CERTIFICATE" : value;
 }
