@@ -4,7 +4,7 @@ import tseslint from "typescript-eslint";
 const SEEDED = "Use test/support/random.ts, so that a failure can be repeated.";
 
 export default tseslint.config(
-  { ignores: ["**/node_modules/", "**/dist/", ".pulumi-state/", "program.d.ts", "**/.[_#]*"] },
+  { ignores: ["**/node_modules/", "**/dist/", ".pulumi-state/", "sdk/index.d.ts", "**/.[_#]*"] },
   eslint.configs.recommended,
   {
     files: ["tools/live/page.js"],

@@ -13,7 +13,7 @@ export default {
   testTimeout: 900_000,
   reporters: ["default", "<rootDir>/test/support/counts.mjs"],
   projects: [
-    { displayName: "unit", testMatch: ["<rootDir>/test/unit/[a-z]*.test.ts"], transform },
+    { displayName: "unit", testMatch: ["<rootDir>/test/unit/**/[a-z]*.test.ts"], transform },
     onEngine("e2e", "e2e"),
     // Only `npm run test:long` runs these.
     onEngine("slow", "e2e/slow"),

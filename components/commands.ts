@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { App } from "../lib/plan/app";
-import { LabResource } from "../plugins/lab/labResource";
-import type { ReleaseInputs } from "../plugins/lab/release";
+import { LabResource } from "../plugins/labResource";
+import type { ReleaseInputs } from "../rollout/release";
 import { createContainer, describeContainer } from "./container";
 import type { Images, LabImages } from "./images";
 import type { Site } from "./site";

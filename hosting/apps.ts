@@ -1,15 +1,16 @@
 /** The own applications that web nodes run. */
-import { describeComposeApp, openComposeFile } from "../lib/compose/app";
-import { listNeeded } from "../lib/compose/model";
-import { describeWebService } from "../lib/compose/nodeModel";
-import { withoutReplaced } from "../lib/compose/proxy";
-import { findComposeFile } from "../lib/compose/read";
-import { countCopies } from "../lib/compose/stopped";
+import { describeComposeApp, openComposeFile } from "./compose/app";
+import { listNeeded } from "./compose/model";
+import { describeWebService } from "./compose/nodeModel";
+import { withoutReplaced } from "./frontProxy/detect";
+import { findComposeFile } from "./compose/read";
+import { readRolloutHints } from "./compose/rolloutHints";
+import { countCopies } from "./compose/stopped";
 import { LOGGING } from "../lib/engine/containerPlan";
 import { ANY_HEALTH, chooseHealth, readApp, type App } from "../lib/plan/app";
 import type { Backend } from "../lib/plan/topology";
 import { refusal, type LabConfig } from "../lib/settings/labConfig";
-import { configOf } from "../lib/settings/ofService";
+import { configOf } from "../lib/settings/serviceSettings";
 import { refuse } from "../lib/settings/refuseIfAny";
 
 /** A service that nodes run, with the configuration as it is for them. */
@@ -88,7 +89,8 @@ function describeAlone(config: LabConfig, app: App, paths: string[] = []): App {
   const volumes = Object.fromEntries(paths.map((path, i) => [`data${i}`, { name: path }]));
   const wanted = { ...config, appEnv: app.env };
   const model = { name, services: { web }, volumes };
-  return { ...app, node: describeWebService(model, "web", wanted, {}) };
+  const node = describeWebService(model, "web", wanted, {});
+  return { ...app, node, rollout: readRolloutHints(node) };
 }
 
 function readComposeApp(
@@ -100,5 +102,6 @@ function readComposeApp(
   const { app: compose, node } = describeComposeApp(file, config, isOther);
   const health = chooseHealth(config, ANY_HEALTH);
   const { port } = compose;
-  return { compose, node, hasAgent: false, port, health, env: {}, secrets, ...rollback };
+  const rollout = readRolloutHints(node);
+  return { compose, node, rollout, hasAgent: false, port, health, env: {}, secrets, ...rollback };
 }

@@ -1,5 +1,5 @@
-import { listPorts } from "../lib/compose/relay";
-import { findVisitorPaths } from "../lib/compose/visitorPaths";
+import { listPorts } from "./compose/relay";
+import { findVisitorPaths } from "./frontProxy/visitorPaths";
 import { classifyRules } from "../lib/haproxy/customRules";
 import { OTHER_RELAY_PORTS, RELAY_PORT } from "../lib/haproxy/ports";
 import { completeHealth } from "../lib/haproxy/proxySettings";

@@ -1,6 +1,4 @@
 /** The containers of a rollout on the Docker engine. */
-import type { ContainerArgs } from "@pulumi/docker";
-import type { Unwrap } from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker, orGone } from "../lib/engine/connect";
 import { isLostImage } from "../lib/engine/image";
@@ -8,11 +6,9 @@ import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../lib/engine/labels";
 import { startAgain, stopContainer } from "../lib/engine/lifecycle";
 import { endContainer } from "../lib/engine/remove";
 import { suffixOf } from "../lib/settings/nodeName";
-import { container, create } from "../plugins/docker/container";
-import { startNode, type ComposeNode } from "../plugins/lab/composeNode";
-import { markTried } from "../plugins/present";
 import { warnIn, type Context } from "../plugins/resourceType";
 import { containerNameOf, type Spares, type Step } from "./inputs";
+import type { NodeStarter } from "./starter";
 import type { Containers, Ids } from "./rollout";
 
 /** The containers that `surge` starts. */
@@ -20,6 +16,7 @@ export interface Trial {
   nodes: Spares["nodes"];
   /** Digests by node name, if the containers take the place of parked ones. */
   versions?: Record<string, string>;
+  starter: NodeStarter;
 }
 
 /** Names of the spare nodes that a service has on the engine. */
@@ -31,9 +28,8 @@ export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step
 }
 
 /** @throws Error if the engine does not have the image of the new version, so that no node stops for it */
-export async function checkImage({ nodes }: Trial): Promise<void> {
-  const args = nodes.at(0)?.container as Unwrap<ContainerArgs> | ComposeNode | undefined;
-  const image = args && ("service" in args ? args.service.image : args.image);
+export async function checkImage({ nodes, starter }: Trial): Promise<void> {
+  const image = nodes.length > 0 && starter.imageOf(nodes[0].container);
   if (!image || !(await isLostImage(connectDocker(), image))) return;
   throw new Error(
     `the image of the new version, ${image}, was removed during the update, for example by another build with its name. ` +
@@ -67,7 +63,10 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
 
     async surge() {
       const started = trial!.nodes.map(async ({ container, name }) => {
-        return [name, await start(container, context, trial!.versions?.[name])] as const;
+        return [
+          name,
+          await trial!.starter.start(container, context, trial!.versions?.[name]),
+        ] as const;
       });
       return Object.fromEntries(await finishAll(started)) satisfies Ids;
     },
@@ -97,14 +96,4 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
       if (await findOwn(parked(node))) await endContainer(parked(node));
     }),
   };
-}
-
-/** @returns the id of the container */
-async function start(described: object, context: Context, version?: string): Promise<string> {
-  const args = described as Unwrap<ContainerArgs> | ComposeNode;
-  if ("service" in args) {
-    return startNode(version ? markTried(args, version) : args, context);
-  }
-  const inputs = await container.check!(args, undefined);
-  return (await create(inputs, context.signal)).id;
 }

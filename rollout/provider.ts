@@ -4,18 +4,18 @@ import type { Unwrap } from "@pulumi/pulumi";
 import { connectDocker } from "../lib/engine/connect";
 import { PREVIOUS } from "../lib/engine/labels";
 import { endContainer } from "../lib/engine/remove";
-import { diffParts, listReplaced } from "../plugins/lab/diff";
-import { haproxyConfig } from "../plugins/lab/haproxyConfig";
+import { diffParts, listReplaced } from "../plugins/diff";
 import { isUnknown, warnIn, type Context, type ResourceType } from "../plugins/resourceType";
 import { checkImage, listSpares, type Trial } from "./containers";
 import type { RollingStepInputs, SpareNodesInputs } from "./inputs";
 import { namesOf, type Rollout, type Tools } from "./rollout";
 import { hasWaitingStage, resumeAfterPublish, Session } from "./session";
+import type { NodeStarter } from "./starter";
 
 type Group = Unwrap<RollingStepInputs>;
 
 /** One group of nodes. It prepares their replacement, which Pulumi then does. */
-export const rollingStep: ResourceType<Group, { done: string }> = {
+export const defineRollingStep = (starter: NodeStarter): ResourceType<Group, { done: string }> => ({
   diff(last, news) {
     const leaving = listLeaving(last, news);
     const paths = isUnknown(news.versions) ? ["versions"] : leaving.map((it) => `versions.${it}`);
@@ -37,7 +37,7 @@ export const rollingStep: ResourceType<Group, { done: string }> = {
   async apply(news, context, last) {
     const leaving = listLeaving(last, news);
     if (leaving.length > 0 || news.surplus) {
-      const trial = chooseTrial(news, leaving);
+      const trial = { ...chooseTrial(news, leaving), starter };
       if (leaving.length > 0) await checkImage(trial);
       const session = await Session.open(news, context, trial);
       if (news.surplus) await removeSurplus(news.surplus, session.connect(context.signal), context);
@@ -52,7 +52,7 @@ export const rollingStep: ResourceType<Group, { done: string }> = {
     }
     return { done: last || leaving.length > 0 ? randomUUID() : "" };
   },
-};
+});
 
 /** The end of a rollout. When all nodes serve, the spare nodes and the original containers leave. */
 export const spareNodes: ResourceType<Unwrap<SpareNodesInputs>> = {
@@ -73,8 +73,10 @@ export const spareNodes: ResourceType<Unwrap<SpareNodesInputs>> = {
   },
 };
 
-/** haproxy.cfg in the balancer. Its update is the phase `publish` of a migration. */
-export const publishedConfig: typeof haproxyConfig = {
+/** Makes the update of haproxy.cfg the phase `publish` of a migration. */
+export const withPublishPhase = <Inputs extends { backends: Record<string, string> }>(
+  haproxyConfig: ResourceType<Inputs>,
+): ResourceType<Inputs> => ({
   ...haproxyConfig,
 
   async apply(news, context, last) {
@@ -90,7 +92,7 @@ export const publishedConfig: typeof haproxyConfig = {
     }
     await resumeAfterPublish(ids, "success");
   },
-};
+});
 
 /**
  * Names of the nodes that Docker replaces after this step. Before the update, some versions can be unknown. An older state
@@ -104,7 +106,7 @@ function listLeaving(last: Group | undefined, news: Group): string[] {
 }
 
 /** The containers that try the new version. Only the first group has any. */
-function chooseTrial({ __spares, versions }: Group, leaving: string[]): Trial {
+function chooseTrial({ __spares, versions }: Group, leaving: string[]): Omit<Trial, "starter"> {
   const { inPlace, nodes = [] } = __spares ?? {};
   return inPlace
     ? { nodes: nodes.filter(({ name }) => leaving.includes(name)), versions }

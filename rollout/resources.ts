@@ -6,10 +6,10 @@ import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { HAND_LABEL, SPARE_LABEL, type Label } from "../lib/engine/labels";
 import type { Hooks } from "../lib/engine/lifecycle";
 import { completeHealth } from "../lib/haproxy/proxySettings";
-import { readySeconds } from "../lib/plan/readySeconds";
-import type { Step } from "../lib/plan/update";
+import { readySeconds } from "./readySeconds";
+import type { Step } from "./plan";
 import { asOriginal } from "../lib/text/asOriginal";
-import { LabResource, type Owner } from "../plugins/lab/labResource";
+import { LabResource, type Owner } from "../plugins/labResource";
 import type { RollingStepInputs, SpareNodesInputs, Spares, StepInputs } from "./inputs";
 
 export interface NodeOptions {

@@ -1,6 +1,6 @@
 /** Connects the stages of a rollout to the engine, and keeps those that wait for Pulumi between two of its calls. */
-import { startBalancer } from "../plugins/lab/balancer";
-import { startStopped } from "../plugins/lab/revive";
+import { startBalancer } from "./balancer";
+import { startStopped } from "./health/restart";
 import type { Context } from "../plugins/resourceType";
 import { connectContainers, listSpares, type Trial } from "./containers";
 import type { Step } from "./inputs";

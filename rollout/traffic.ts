@@ -5,7 +5,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { RollRequest } from "../lib/haproxy/protocol/control";
 import { suffixOf } from "../lib/settings/nodeName";
-import { askUntilDone, nameById, startBalancer } from "../plugins/lab/balancer";
+import { askUntilDone, nameById, startBalancer } from "./balancer";
 import type { Context } from "../plugins/resourceType";
 import type { Step } from "./inputs";
 import { CanaryFailure, type Ids, type Traffic, type View } from "./rollout";

@@ -10,7 +10,7 @@ import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import type { Lab } from "./site/inventory";
 import { findLab, NoLab, requireBalancer } from "./site/lab";
-import { INTERRUPTIONS } from "../lib/engine/runAside";
+import { INTERRUPTIONS } from "../lib/engine/spawnAsync";
 import { applyLimited, previewLimited } from "./stack/limitedUpdate";
 import { chooseStack } from "./stack/stack";
 import { readConfig, writeConfig } from "./stack/stackConfig";

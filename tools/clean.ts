@@ -1,10 +1,10 @@
 import { resolve } from "node:path";
 import type Docker from "dockerode";
-import { listExternal } from "../lib/compose/model";
-import { findComposeFile, readCompose } from "../lib/compose/read";
-import { runCompose } from "../lib/compose/run";
-import { listContainers } from "../lib/compose/stopped";
-import { listData, returnVolumes } from "../lib/compose/unnamed";
+import { listExternal } from "../hosting/compose/model";
+import { findComposeFile, readCompose } from "../hosting/compose/read";
+import { runCompose } from "../hosting/compose/run";
+import { listContainers } from "../hosting/compose/stopped";
+import { listData, returnVolumes } from "../hosting/compose/anonymousVolumes";
 import { connectDocker } from "../lib/engine/connect";
 import { endListed } from "../lib/engine/remove";
 import { certificateVolume } from "../lib/settings/certificate";
@@ -15,19 +15,19 @@ import {
   STACK_LABEL,
   toLabelMap,
 } from "../lib/engine/labels";
-import type { Recorded } from "../lib/plan/recorded";
+import type { HostingState } from "../hosting/state";
 import { imageNames } from "../lib/plan/topology";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
-import { project as projectFolder } from "./setup/places";
+import { project as projectFolder } from "./setup/paths";
 import { listMarks } from "./site/imageMarks";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import { chooseStack } from "./stack/stack";
 import { readConfig, writeConfig } from "./stack/stackConfig";
 import { readResources, readState } from "./stack/state";
 import { destroy } from "./stack/update";
-import { listRecordedTags } from "../plugins/lab/release";
+import { listRecordedTags } from "../rollout/release";
 
 type Print = (line: string) => void;
 
@@ -107,7 +107,7 @@ async function mentionKeptData(stack: string): Promise<void> {
 }
 
 /** The volume that the balancer mounts. The state forgets it in `pulumi destroy`, so the label of the stack counts too. */
-async function listCertificates(docker: Docker, stack: string, { labels, mounts }: Recorded) {
+async function listCertificates(docker: Docker, stack: string, { labels, mounts }: HostingState) {
   const isBalancer = (name: string) => toLabelMap(labels.get(name))[ROLE_LABEL] === "balancer";
   const mounted = [...mounts]
     .filter(([name]) => isBalancer(name))
@@ -134,7 +134,7 @@ async function refuseOthers(stack: string): Promise<void> {
 }
 
 /** The tags of the application's versions, and those with which `update` marks images. */
-async function listVersionTags(stack: string, { release }: Recorded): Promise<string[]> {
+async function listVersionTags(stack: string, { release }: HostingState): Promise<string[]> {
   if (!release?.__imageName) return [];
   const { __imageName: name } = release;
   // A prefix in the settings that is not deployed can be that of another site.

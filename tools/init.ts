@@ -4,24 +4,25 @@ import { decodeText } from "../lib/text/decodeText";
 import { connectDocker } from "../lib/engine/connect";
 import { findServer } from "../lib/engine/server";
 import { isStray } from "../lib/engine/strayFiles";
-import { imageOf } from "../lib/compose/model";
-import { completeVolumes } from "../lib/compose/unnamed";
-import { findComposeFile, findFileName, hasCompose, readCompose } from "../lib/compose/read";
+import { imageOf } from "../hosting/compose/model";
+import { completeVolumes } from "../hosting/compose/anonymousVolumes";
+import { findComposeFile, findFileName, hasCompose, readCompose } from "../hosting/compose/read";
 import { isLoopback } from "../lib/engine/address";
 import { DEFAULTS } from "../lib/settings/labConfig";
-import type { Sources } from "../lib/checks/checkContext";
-import { findFreePorts, findFreeSubnet, isFree } from "../lib/checks/freePlaces";
+import type { Sources } from "../hosting/compose/buildContexts";
+import { findFreePorts, findFreeSubnet, isFree } from "../lib/checks/freePorts";
 import { ask, command, confirm, PROGRAM, UsageError, type Values } from "./cli/command";
-import { readWhole } from "./cli/readWhole";
+import { readWhole } from "./cli/parseIntOption";
 import { chooseSite } from "./init/chooseSite";
 import { checkClone, continueLab } from "./init/continueLab";
-import { describeFiles, fold, listExposed, type Project, type Settings } from "./init/files";
+import { describeFiles, fold, listExposed, type Project } from "./init/files";
+import type { Settings } from "../hosting/migration/deriveSettings";
 import { completeIgnored, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
 import { runsPackageProgram } from "./stack/kind";
 import { replaceFile } from "./stack/replaceFile";
 import { setUp } from "./setup";
-import { isPackage, program } from "./setup/places";
+import { isPackage, program } from "./setup/paths";
 
 const OPTIONS = {
   from: {

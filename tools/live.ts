@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { describeAccess, describeThisComputer } from "./site/access";
 import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { readWhole } from "./cli/readWhole";
+import { readWhole } from "./cli/parseIntOption";
 import { sendDuring, type Exchange } from "./live/load";
 import type { Picture } from "./live/recorder";
 import { followLab } from "./site/observe";

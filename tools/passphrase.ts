@@ -9,8 +9,8 @@ import { keepState, listLocks } from "./launcher/keepState";
 import { hasLogin, hasUserSetup } from "./launcher/userSetup";
 import { replaceFile } from "./stack/replaceFile";
 import { askPulumi } from "./stack/runPulumi";
-import { FIRST_STACK, hasOtherKey, hasPassphrase, project } from "./setup/places";
-import { settingsOf, STATE } from "./setup/places";
+import { FIRST_STACK, hasOtherKey, hasPassphrase, project } from "./setup/paths";
+import { settingsOf, STATE } from "./setup/paths";
 import { createStack, listStacks } from "./stack/stack";
 
 async function createPassphrase(): Promise<void> {

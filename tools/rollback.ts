@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Recorded } from "../lib/plan/recorded";
+import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { imagesOf, listChanged, type Images, type Version } from "../lib/settings/version";
 import { ask, command, confirm, STACK } from "./cli/command";
@@ -12,7 +12,7 @@ import { chooseStack } from "./stack/stack";
 import { changeSettings, readConfig, writeConfig } from "./stack/stackConfig";
 import { readState } from "./stack/state";
 import { connectDocker } from "../lib/engine/connect";
-import { listEarlier, orderFrom } from "../plugins/lab/release";
+import { listEarlier, orderFrom } from "../rollout/release";
 import { formatTable } from "./cli/table";
 
 /** A change of a service's image. The service that visitors open has no name if it is the only one. */
@@ -28,7 +28,7 @@ interface Change {
  *
  * @param pinned version to which the user has returned before
  */
-function listVersions({ deployed, release, services }: Recorded, pinned?: Version) {
+function listVersions({ deployed, release, services }: HostingState, pinned?: Version) {
   if (!release) return [];
   const last: Version = { ...release.__settings, image: release.image };
   const present: Images = { ...imagesOf(last), ...deployed, ...(pinned && imagesOf(pinned)) };

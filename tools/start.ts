@@ -1,5 +1,5 @@
 import { styleText } from "node:util";
-import { Interruption } from "../lib/engine/runAside";
+import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
 import { describeClosed } from "../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../lib/settings/labConfig";
@@ -14,7 +14,7 @@ import { readAddresses } from "./stack/state";
 import { setUp } from "./setup";
 import { suffixOf } from "../lib/settings/nodeName";
 import { ROLLOUT_STOPPED } from "../rollout/run";
-import { FIRST_STACK } from "./setup/places";
+import { FIRST_STACK } from "./setup/paths";
 import { command, PROGRAM, STACK, type Values } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { update } from "./stack/update";

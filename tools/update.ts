@@ -1,9 +1,9 @@
 import { readCluster } from "../lib/checks/readCluster";
-import { listContainers } from "../lib/compose/stopped";
+import { listContainers } from "../hosting/compose/stopped";
 import { STOPPED_STATES } from "../lib/engine/containerState";
-import { Interruption, INTERRUPTIONS } from "../lib/engine/runAside";
+import { Interruption, INTERRUPTIONS } from "../lib/engine/spawnAsync";
 import { describeClosed, type ClusterView } from "../lib/haproxy/protocol/control";
-import type { Recorded } from "../lib/plan/recorded";
+import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
@@ -71,7 +71,11 @@ function leave(reason: string): number {
 }
 
 /** Why the command does not look for images; undefined if it does. */
-function explainNoImages({ containers, stack }: Lab, state: Recorded, { declared }: ClusterView) {
+function explainNoImages(
+  { containers, stack }: Lab,
+  state: HostingState,
+  { declared }: ClusterView,
+) {
   if (!state.services) return NO_COMPOSE_FILE;
   if (readConfig(stack, "rollback")) {
     return `No image is updated after a rollback. To leave it, run: ${commandToLeaveRollback(stack)}`;

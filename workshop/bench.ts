@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { findFreeRun } from "../lib/checks/freePlaces";
+import { findFreeRun } from "../lib/checks/freePorts";
 import { poll } from "../lib/engine/poll";
-import { runAside } from "../lib/engine/runAside";
+import { runAside } from "../lib/engine/spawnAsync";
 import { imageNames } from "../lib/plan/topology";
 import { command } from "../tools/cli/command";
 import { formatTable } from "../tools/cli/table";

@@ -2,14 +2,14 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { placeOf } from "../lib/checks/freePlaces";
+import { placeOf } from "../lib/checks/freePorts";
 import { readTemplate } from "../lib/haproxy/template";
 import { follow } from "../tools/autoscale";
 import type { Moment } from "../tools/autoscale/decide";
 import { command } from "../tools/cli/command";
-import { readWhole } from "../tools/cli/readWhole";
+import { readWhole } from "../tools/cli/parseIntOption";
 import { sendDuring, type Exchange, type Rate } from "../tools/live/load";
-import { program } from "../tools/setup/places";
+import { program } from "../tools/setup/paths";
 import { escapeHtml, toPage } from "./reportPage";
 import { withSite } from "./temporarySite";
 

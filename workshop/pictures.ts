@@ -5,7 +5,7 @@ import { sendDuring } from "../tools/live/load";
 import { command, STACK } from "../tools/cli/command";
 import { EVERY_KIND } from "../tools/cli/scope";
 import { serveLive } from "../tools/live";
-import { program } from "../tools/setup/places";
+import { program } from "../tools/setup/paths";
 import { complete } from "../tools/setup/step";
 import { chooseStack } from "../tools/stack/stack";
 import { readAddresses } from "../tools/stack/state";

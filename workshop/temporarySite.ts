@@ -2,13 +2,13 @@
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { findFreePorts, findFreeSubnet } from "../lib/checks/freePlaces";
+import { findFreePorts, findFreeSubnet } from "../lib/checks/freePorts";
 import { connectDocker } from "../lib/engine/connect";
-import { INTERRUPTIONS } from "../lib/engine/runAside";
+import { INTERRUPTIONS } from "../lib/engine/spawnAsync";
 import { clean } from "../tools/clean";
 import { PROGRAM } from "../tools/cli/command";
 import { setUp } from "../tools/setup";
-import { project, settingsOf, STATE } from "../tools/setup/places";
+import { project, settingsOf, STATE } from "../tools/setup/paths";
 import { askPulumi, readPulumi } from "../tools/stack/runPulumi";
 import { writeConfig } from "../tools/stack/stackConfig";
 import { update } from "../tools/stack/update";

@@ -1,16 +1,17 @@
 /** Decides with which anonymous volumes each service of a compose file continues. */
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
-import type { DeclaredLab, Host } from "../../lib/checks/host";
-import { nodeOf } from "../../lib/compose/containers";
-import { findOriginal, listUnnamed, nameVolume } from "../../lib/compose/unnamed";
+import type { DeclaredLab } from "../../lib/checks/host";
+import type { HostingHost } from "../state";
+import { nodeOf } from "../compose/containers";
+import { findOriginal, listUnnamed, nameVolume } from "../compose/anonymousVolumes";
 import {
   firstNodeOf,
   nameRecord,
   type ProjectVolumes,
   type VolumeNames,
   type VolumeRecords,
-} from "../../lib/compose/volumeRecord";
+} from "../compose/volumeRecord";
 import { nameOf } from "../../lib/engine/containerName";
 
 /** What the engine has of a project. */
@@ -32,7 +33,7 @@ interface VolumePlan {
 
 export function planVolumes(
   lab: DeclaredLab,
-  { recorded }: Pick<Host, "recorded">,
+  { recorded }: Pick<HostingHost, "recorded">,
   found: FoundProject,
 ): VolumePlan {
   const { model, service: web } = lab.topology.app.compose!;

@@ -1,13 +1,13 @@
 /** Finds what would make the services of a compose file fail, or use the same data twice. */
 import type Docker from "dockerode";
-import type { ComposeApp } from "../../lib/compose/app";
-import { serviceOf } from "../../lib/compose/containers";
-import { listWritable } from "../../lib/compose/sharedData";
+import type { ComposeApp } from "../compose/app";
+import { serviceOf } from "../compose/containers";
+import { listWritable } from "../compose/sharedData";
 import { nameOf } from "../../lib/engine/containerName";
 import { containersOf } from "../../lib/plan/topology";
 import { collides, keyOf, type DeclaredLab, type Host } from "../../lib/checks/host";
 import { attribute, list } from "../../lib/checks/messages";
-import { findHolder } from "../../lib/checks/oneEngine/checkPorts";
+import { findHolder } from "../../lib/checks/checkPorts";
 
 /** Names that lead to the lab's own containers in its network. */
 const OWN_NAME = /^(ha|logs|members|s\d+)$/;

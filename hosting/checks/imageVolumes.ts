@@ -1,11 +1,12 @@
 /**
  * Decides which `VOLUME`s of an image several nodes may share. Only the update knows an image that it builds or pulls, so
- * plugins/lab/composeVolumes.ts refuses the others.
+ * hosting/resources/composeVolumes.ts refuses the others.
  */
-import type { BackendFindings, Host } from "../../lib/checks/host";
-import { countCopies } from "../../lib/compose/stopped";
-import { toMountPath } from "../../lib/compose/unnamed";
-import type { VolumeNames } from "../../lib/compose/volumeRecord";
+import type { BackendFindings } from "../../lib/checks/host";
+import type { HostingHost } from "../state";
+import { countCopies } from "../compose/stopped";
+import { toMountPath } from "../compose/anonymousVolumes";
+import type { VolumeNames } from "../compose/volumeRecord";
 import type { Backend } from "../../lib/plan/topology";
 import { isSet } from "../../lib/settings/labConfig";
 
@@ -22,7 +23,7 @@ function isCountChosen({ app, config }: Backend): boolean {
  */
 export function listShareable(
   backend: Backend,
-  { recorded }: Pick<Host, "recorded">,
+  { recorded }: Pick<HostingHost, "recorded">,
   volumes: VolumeNames,
 ): BackendFindings["shareable"] {
   const { app, nodes, service: route } = backend;

@@ -2,13 +2,14 @@
 import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
+import type { HostingHost } from "../state";
 import { list } from "../../lib/checks/messages";
-import { isScratch } from "../../lib/compose/sharedData";
-import { listData } from "../../lib/compose/unnamed";
+import { isScratch } from "../compose/sharedData";
+import { listData } from "../compose/anonymousVolumes";
 import { connectDocker } from "../../lib/engine/connect";
 
 /** Refuses a project whose folder got another name, because Docker Compose would give it new volumes. */
-export async function checkName({ config, topology }: DeclaredLab, { recorded }: Host) {
+export async function checkName({ config, topology }: DeclaredLab, { recorded }: HostingHost) {
   const name = topology.app.compose?.model.name;
   const { folder, project } = recorded.services ?? {};
   // A folder that is still there has another application.

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import type Docker from "dockerode";
 import type { BackendFindings, Check } from "../../lib/checks/host";
-import { nodeOf } from "../../lib/compose/containers";
+import { nodeOf } from "../compose/containers";
 import { findLostMount } from "../../lib/engine/mounts";
 import type { App } from "../../lib/plan/app";
 

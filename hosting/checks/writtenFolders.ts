@@ -5,11 +5,11 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, join, relative } from "node:path";
-import { listShared } from "../../lib/compose/sharedData";
+import { listShared } from "../compose/sharedData";
 import { decodeText } from "../../lib/text/decodeText";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
 import { isStray } from "../../lib/engine/strayFiles";
-import { listContexts, type Sources } from "../../lib/checks/checkContext";
+import { listContexts, type Sources } from "../compose/buildContexts";
 import type { DeclaredLab } from "../../lib/checks/host";
 
 export interface WrittenFolder {

@@ -1,6 +1,6 @@
 /** Refuses a password or a custom rule that would not hold on every path of visitors. */
 import { classifyRules, listIneffective, listNeeds } from "../haproxy/customRules";
-import { formatGaps, type Hidden } from "../haproxy/gaps";
+import { formatGaps, type Hidden } from "../haproxy/accessGaps";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import type { Recorded } from "../plan/recorded";
 import { refusal, type LabConfig } from "../settings/labConfig";
@@ -52,10 +52,11 @@ export function checkAccess(
 /** Refuses an update that would open a path into a closed site. */
 export function checkClosed(
   { gaps = [] }: Pick<ProxySettings, "gaps">,
-  { proxy, services }: Pick<Recorded, "proxy" | "services">,
+  { proxy, resources }: Pick<Recorded, "proxy" | "resources">,
 ): string[] {
+  const hasComposeFile = resources.some(({ type }) => type === "lab:index:ComposeServices");
   // Earlier versions have not recorded the gaps of a compose file.
-  const mayBeOpen = proxy?.gaps ? formatGaps(proxy.gaps, "bypass") !== "" : services !== undefined;
+  const mayBeOpen = proxy?.gaps ? formatGaps(proxy.gaps, "bypass") !== "" : hasComposeFile;
   const bypasses = mayBeOpen ? "" : formatGaps(gaps, "bypass");
   const help = "to accept that, first run: npx scaling-lab open";
   return bypasses

@@ -1,27 +1,12 @@
 /** Refuses build contexts that contain the state, or files that commands change. */
 import { existsSync, readdirSync } from "node:fs";
-import { dirname, join, posix, relative, resolve, sep } from "node:path";
-import type { ComposeApp } from "../compose/app";
+import { dirname, join, posix, relative, sep } from "node:path";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../engine/dockerignore";
 import { isDesktopFile } from "../engine/strayFiles";
-import type { App } from "../plan/app";
-import type { DeclaredLab } from "./host";
 
-/** The part of an application that says what is built. */
-export interface Sources extends Pick<App, "folder"> {
-  compose?: Pick<ComposeApp, "model">;
-}
-
-export function listContexts({ folder, compose }: Sources): BuildFiles[] {
-  if (folder !== undefined) return [{ folder, dockerfile: `${folder}/Dockerfile` }];
-  return Object.values(compose?.model.services ?? {})
-    .flatMap(({ build }) => build ?? [])
-    .filter(({ context }) => existsSync(context))
-    .map(({ context, dockerfile = "Dockerfile" }) => ({
-      folder: relative("", context) || ".",
-      dockerfile: relative("", resolve(context, dockerfile)),
-    }));
-}
+/** The build context of an application that has only a Dockerfile. */
+export const listFolderContext = (folder?: string): BuildFiles[] =>
+  folder === undefined ? [] : [{ folder, dockerfile: `${folder}/Dockerfile` }];
 
 /** In a project of the user, the folder has only links to the state. */
 const hasState = (folder: string) =>
@@ -30,7 +15,7 @@ const hasState = (folder: string) =>
     (entry) => !entry.isSymbolicLink() && !isDesktopFile(entry.name),
   );
 
-export function checkContext({ topology: { app, stack } }: Pick<DeclaredLab, "topology">) {
+export function checkContext(contexts: BuildFiles[], stack: string) {
   const [state, settings] = [".pulumi-state", `Pulumi.${stack}.yaml`];
   const forbidden = [
     {
@@ -46,7 +31,7 @@ export function checkContext({ topology: { app, stack } }: Pick<DeclaredLab, "to
       what: "the settings, so each change of them would replace all nodes",
     },
   ].filter(({ isThere }) => isThere);
-  const problems = listContexts(app).flatMap((files) =>
+  const problems = contexts.flatMap((files) =>
     forbidden.flatMap(({ file, pattern, what }) => {
       const path = relative(files.folder, file).split(sep).join("/");
       if (path.startsWith("../") || readIgnored(files).has(path)) return [];
@@ -60,8 +45,8 @@ export function checkContext({ topology: { app, stack } }: Pick<DeclaredLab, "to
 }
 
 /** Warns if each commit would be a new version of the application. */
-export function mentionGit({ topology: { app } }: Pick<DeclaredLab, "topology">): string[] {
-  return listContexts(app)
+export function mentionGit(contexts: BuildFiles[]): string[] {
+  return contexts
     .filter((files) => existsSync(join(files.folder, ".git")))
     .filter((files) => !readIgnored(files).has(".git"))
     .map(

@@ -4,14 +4,14 @@ import { isIPv4 } from "node:net";
 import { withSharedLogin } from "../engine/dockerCli";
 import { BASE_IMAGE } from "../engine/image";
 import { parseListeners } from "../engine/listeners";
-import { runAside } from "../engine/runAside";
+import { runAside } from "../engine/spawnAsync";
 import { findServer } from "../engine/server";
 import { findSystem } from "../engine/system";
 import { isLoopback } from "../engine/address";
 import { ALL_IPV4, ALL_IPV6, parsePublishAddress } from "../settings/publishAddress";
 import { isInNetwork } from "../settings/subnet";
 import { collides, IN_USE_ON_IPV6, keyOf, type Host, type HostPort } from "./host";
-import { parseRoutes } from "./routes";
+import { parseRoutes } from "./hostRoutes";
 import { findListeners } from "./tryPorts";
 
 export type Machine = Pick<Host, "refused" | "routes" | "neighbours" | "missing">;

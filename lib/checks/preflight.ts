@@ -7,8 +7,8 @@ import { checkAccess, checkClosed } from "./checkAccess";
 import { checkConflicts } from "./checkConflicts";
 import { checkDockerProvider } from "./checkDockerProvider";
 import { checkEngine } from "./checkEngine";
-import { checkHandMade } from "./checkHandMade";
-import { mentionAddress } from "./mentionAddress";
+import { checkHandMade } from "./checkManualNodes";
+import { mentionAddress } from "./addressWarnings";
 import { checkTemplate } from "./checkTemplate";
 import { planImageGenerations } from "./generations";
 import { NOTHING, type Check, type DeclaredLab, type Findings, type Program } from "./host";
@@ -17,7 +17,7 @@ import { inspectHost } from "./inspectHost";
 import { lacksIpv6, mentionIpv6 } from "./ipv6";
 import { isMocked } from "./isMocked";
 import { checkNeighbours } from "./neighbours";
-import { checkRoutes, listHiddenRoutes } from "./routes";
+import { checkRoutes, listHiddenRoutes } from "./hostRoutes";
 import { listLostImages } from "./userImages";
 
 /** The common checks, in the order of their messages. */

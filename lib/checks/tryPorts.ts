@@ -5,7 +5,7 @@ import { networkInterfaces } from "node:os";
 import { isLoopback } from "../engine/address";
 import { withSharedLogin } from "../engine/dockerCli";
 import { BASE_IMAGE } from "../engine/image";
-import { runAside } from "../engine/runAside";
+import { runAside } from "../engine/spawnAsync";
 import { chooseHost } from "../settings/publishAddress";
 import { keyOf, type Host, type HostPort } from "./host";
 

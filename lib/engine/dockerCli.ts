@@ -1,6 +1,6 @@
 /** Runs Docker's CLI, for what the engine itself does not do. */
 import { delimiter, join } from "node:path";
-import { runAside, type AsideOptions } from "./runAside";
+import { runAside, type AsideOptions } from "./spawnAsync";
 
 /** How many lines of the output an error shows. */
 const OUTPUT_LINES = 25;

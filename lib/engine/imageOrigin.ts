@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cache } from "./cache";
 import { runDocker, withSharedLogin } from "./dockerCli";
-import { runAside } from "./runAside";
+import { runAside } from "./spawnAsync";
 
 /**
  * Has an empty file for each image that is known to be from its registry. A registry can delete an old version, and Docker Hub

@@ -1,6 +1,6 @@
 /** What the lines of `haproxyLines` do, and where they have to be so that they hold for all visitors. */
-import type { Hidden } from "./gaps";
-import type { OwnLines } from "./ownLines";
+import type { Hidden } from "./accessGaps";
+import type { OwnLines } from "./customSections";
 
 /** The lines for each place in the template. Only `frontend`, `backend` and `others` are always present. */
 export interface ArrangedLines extends OwnLines {

@@ -29,7 +29,7 @@ export const aliasesOf = ({ name, role }: Pick<ContainerPlan, "name" | "role">) 
 
 /**
  * The settings that containers created by Pulumi and by `npx scaling-lab node` have in common, as plain data.
- * components/container.ts, swarm/service.ts and tools/site/handMade.ts create containers and services from
+ * components/container.ts, swarm/components/service.ts and tools/site/manualNodes.ts create containers and services from
  * it.
  */
 export function describeSettings(

@@ -1,6 +1,6 @@
 /** Which keys a stack sets. */
 import { resolve } from "node:path";
-import { OF_SERVICE } from "./ofService";
+import { OF_SERVICE } from "./serviceSettings";
 import { readStackFile } from "./pulumiFiles";
 
 /** In a clone, Pulumi.yaml has the defaults of all keys. */

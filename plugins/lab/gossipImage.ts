@@ -5,7 +5,7 @@ import { IMAGE_LABEL } from "../../lib/engine/labels";
 import { isPretended } from "../../lib/engine/pretend";
 import { KEY_SECRET } from "../../lib/plan/containerSettings";
 import type { ResourceType } from "../resourceType";
-import { diffParts } from "./diff";
+import { diffParts } from "../diff";
 
 /** Pulumi does not show properties that begin with two underscores. */
 export interface GossipImageInputs {

@@ -2,12 +2,12 @@
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findComposeFile, readCompose } from "../../lib/compose/read";
+import { findComposeFile, readCompose } from "../../hosting/compose/read";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { complete } from "../../tools/setup/step";
-import { findFreeSubnet } from "../../lib/checks/freePlaces";
+import { findFreeSubnet } from "../../lib/checks/freePorts";
 import { removeContainer } from "../../lib/engine/remove";
-import { runAside } from "../../lib/engine/runAside";
+import { runAside } from "../../lib/engine/spawnAsync";
 import { addressAt } from "../../lib/settings/subnet";
 import { engine, LabCheckout, removeObjects } from "../support/checkout";
 import { get, inContainer, portOf } from "../support/observe";

@@ -3,18 +3,19 @@ import { spawnSync } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findFreeSubnet } from "../../lib/checks/freePlaces";
-import type { ComposeModel, Service } from "../../lib/compose/model";
-import { describeNode, describeWebService, findHooks } from "../../lib/compose/nodeModel";
-import { runCompose } from "../../lib/compose/run";
-import { findBoth } from "../../lib/compose/unnamed";
+import { findFreeSubnet } from "../../lib/checks/freePorts";
+import type { ComposeModel, Service } from "../../hosting/compose/model";
+import { describeNode, describeWebService, findHooks } from "../../hosting/compose/nodeModel";
+import { runCompose } from "../../hosting/compose/run";
+import { findBoth } from "../../hosting/compose/anonymousVolumes";
 import { connectDocker } from "../../lib/engine/connect";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { runInContainer } from "../../lib/engine/exec";
 import { LAB_LABEL, PROJECT_LABEL } from "../../lib/engine/labels";
 import { removeContainer } from "../../lib/engine/remove";
-import { composeNode, type ComposeNode } from "../../plugins/lab/composeNode";
-import { startStopped } from "../../plugins/lab/revive";
+import { composeNode, type ComposeNode } from "../../hosting/resources/composeNode";
+import { composeStarter } from "../../hosting/resources/starter";
+import { startStopped } from "../../rollout/health/restart";
 import type { Context } from "../../plugins/resourceType";
 import { connectContainers } from "../../rollout/containers";
 import type { Step } from "../../rollout/inputs";
@@ -76,7 +77,11 @@ async function create(node: ComposeNode): Promise<string> {
 /** Parks s1 and starts the next version in its place, as stop-first does. */
 async function tryInPlace(container: ComposeNode, version: string) {
   const nodes = [{ name: "s1", address, hasAgent: false, container }];
-  const containers = connectContainers(STEP, context, { nodes, versions: { s1: version } });
+  const containers = connectContainers(STEP, context, {
+    nodes,
+    versions: { s1: version },
+    starter: composeStarter,
+  });
   await containers.park(["s1"]);
   await containers.surge();
   return containers;

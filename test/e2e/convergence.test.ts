@@ -1,5 +1,5 @@
 import { STACK_LABEL } from "../../lib/engine/labels";
-import { Watch } from "../../plugins/lab/watch";
+import { Watch } from "../../rollout/health/watch";
 import { engine, LabCheckout } from "../support/checkout";
 import { LONG } from "../support/long";
 import {

@@ -1,12 +1,12 @@
 /** The rules of the template in a real HAProxy, without a site around it. */
 import { join } from "node:path";
-import { findFreeSubnet } from "../../lib/checks/freePlaces";
+import { findFreeSubnet } from "../../lib/checks/freePorts";
 import { archiveOf } from "../../lib/engine/archive";
 import { buildImage } from "../../lib/engine/build";
 import { runInContainer } from "../../lib/engine/exec";
 import { removeContainer } from "../../lib/engine/remove";
-import { runAside } from "../../lib/engine/runAside";
-import { splitOwnLines } from "../../lib/haproxy/ownLines";
+import { runAside } from "../../lib/engine/spawnAsync";
+import { splitOwnLines } from "../../lib/haproxy/customSections";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import { renderHaproxyConfig, renderUsers } from "../../lib/haproxy/render";
 import { hashPassword } from "../../lib/haproxy/statsPassword";

@@ -8,20 +8,21 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planImageGenerations } from "../../lib/checks/generations";
 import { listLostImages } from "../../lib/checks/userImages";
-import { nodesOf } from "../../lib/compose/nodeModel";
-import { readId } from "../../lib/compose/outdated";
-import { returnVolumes } from "../../lib/compose/unnamed";
+import { nodesOf } from "../../hosting/compose/nodeModel";
+import { readId } from "../../hosting/compose/outdated";
+import { returnVolumes } from "../../hosting/compose/anonymousVolumes";
 import { pullAgain } from "../../lib/engine/baseImages";
 import { readPlatform } from "../../lib/engine/connect";
 import { PROJECT_LABEL } from "../../lib/engine/labels";
 import { planTopology } from "../../lib/plan/planTopology";
 import { describeRecorded } from "../../lib/plan/recorded";
-import { image as dockerImage } from "../../plugins/docker/image";
-import { composeImage } from "../../plugins/lab/composeImage";
+import { image as dockerImage } from "../../tools/offline/docker-provider/image";
+import { composeImage } from "../../hosting/resources/composeImage";
 import { gossipImage } from "../../plugins/lab/gossipImage";
-import { siteImage } from "../../plugins/lab/siteImage";
+import { siteImage } from "../../hosting/resources/siteImage";
 import type { Context } from "../../plugins/resourceType";
-import { rollingStep } from "../../rollout/provider";
+import { composeStarter } from "../../hosting/resources/starter";
+import { defineRollingStep } from "../../rollout/provider";
 import { LAB } from "../support/labConfig";
 import { Registry } from "../support/registry";
 
@@ -185,7 +186,7 @@ describe("after a manual build has taken the name of a recorded image", () => {
       __containers: {},
       __spares: { nodes: [{ name: "s1", container }], ...order },
     };
-    await expect(rollingStep.apply!(step as never, context)).rejects.toThrow(
+    await expect(defineRollingStep(composeStarter).apply!(step as never, context)).rejects.toThrow(
       /was removed during the update.* No node was replaced\. To try again: npx pulumi up$/,
     );
   });

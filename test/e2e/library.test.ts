@@ -1,7 +1,7 @@
 /** The installed package in other people's Pulumi projects. Each test has a project in a subfolder, and all share the packages. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { findFreeRun } from "../../lib/checks/freePlaces";
+import { findFreeRun } from "../../lib/checks/freePorts";
 import { engine, removeObjects } from "../support/checkout";
 import { UserProject } from "../support/userProject";
 

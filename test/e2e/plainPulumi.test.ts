@@ -3,7 +3,7 @@ import { readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { findStateWriter } from "../../lib/plan/dockerProvider";
 import type { RecordedResource } from "../../lib/plan/recorded";
-import { findOfficial } from "../../plugins/docker-auto/official";
+import { findOfficial } from "../../tools/setup/officialProvider";
 import { engine, LabCheckout } from "../support/checkout";
 import { expectAgreement } from "../support/cluster";
 import { commandsIn } from "../support/commandsIn";

@@ -10,7 +10,7 @@ import { Netmask } from "netmask";
 import { runInContainer } from "../../lib/engine/exec";
 import { readLogs } from "../../lib/engine/logs";
 import { removeContainer } from "../../lib/engine/remove";
-import { entranceOf, networkOf } from "../../lib/haproxy/entrance";
+import { entranceOf, networkOf } from "../../hosting/sharedProxy";
 import { makeCertificate } from "../support/certificate";
 import { engine, LabCheckout } from "../support/checkout";
 import { addressIn } from "../support/cluster";

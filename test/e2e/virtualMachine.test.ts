@@ -1,9 +1,9 @@
 /** The checks of a real engine that has another host name than this computer, as that of Docker Desktop has. */
 import { once } from "node:events";
 import { createServer } from "node:net";
-import { findFreeRun } from "../../lib/checks/freePlaces";
+import { findFreeRun } from "../../lib/checks/freePorts";
 import { inspectHost } from "../../lib/checks/inspectHost";
-import { checkPorts } from "../../lib/checks/oneEngine/checkPorts";
+import { checkPorts } from "../../lib/checks/checkPorts";
 import { planTopology } from "../../lib/plan/planTopology";
 import { describeRecorded } from "../../lib/plan/recorded";
 import { LAB } from "../support/labConfig";

@@ -1,7 +1,7 @@
 /** What needs root on the engine's machine. Containers do it, so that any user of Docker can run the tests. */
 import { execFileSync } from "node:child_process";
 import { BASE_IMAGE } from "../../lib/engine/image";
-import { runAside } from "../../lib/engine/runAside";
+import { runAside } from "../../lib/engine/spawnAsync";
 
 const FIREWALL_IMAGE = "dynamic-scaling-lab-iptables";
 const FIREWALL_DOCKERFILE = `FROM ${BASE_IMAGE}

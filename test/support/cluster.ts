@@ -2,7 +2,7 @@
 import { deepStrictEqual } from "node:assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { toNodeName } from "../../lib/engine/handMade";
+import { toNodeName } from "../../lib/engine/manualNodes";
 import { ROLE_LABEL, STACK_LABEL } from "../../lib/engine/labels";
 import { planTopology } from "../../lib/plan/planTopology";
 import { guardHostPorts } from "../../lib/checks/localNetwork";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type Docker from "dockerode";
-import { findFreeRun } from "../../lib/checks/freePlaces";
+import { findFreeRun } from "../../lib/checks/freePorts";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import type { Kind } from "../../tools/cli/scope";
 import { listMachines } from "../../workshop/machines/project";

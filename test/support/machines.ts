@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { promisify } from "node:util";
 import type Docker from "dockerode";
-import { program } from "../../tools/setup/places";
+import { program } from "../../tools/setup/paths";
 import {
   connectMachine,
   listMachines,

@@ -4,17 +4,17 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type Docker from "dockerode";
-import { runCompose } from "../../lib/compose/run";
+import { runCompose } from "../../hosting/compose/run";
 import { connectTo } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
 import { BASE_IMAGE, copyImage } from "../../lib/engine/image";
 import { removeContainer } from "../../lib/engine/remove";
-import { runAside } from "../../lib/engine/runAside";
+import { runAside } from "../../lib/engine/spawnAsync";
 import { awaitEngine, buildEngineImage, ENGINE } from "../../workshop/machines/engine";
 import { findOnPath } from "../../tools/setup/programs";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { complete } from "../../tools/setup/step";
-import { findFreePorts, NODE_PORTS } from "../../lib/checks/freePlaces";
+import { findFreePorts, NODE_PORTS } from "../../lib/checks/freePorts";
 import { engine as outer, type LabHost } from "./checkout";
 
 /** Address of the registry for the nested engine. Both run in the same container. */

@@ -20,6 +20,11 @@ export const RUNNING: Found = {
   }),
 };
 let mockFound = RUNNING;
+const mockSharedProxy = {
+  urn: "entrance",
+  type: "lab:index:Entrance",
+  outputs: { container: "sites-80-443", names: ["shop.example.com"] },
+};
 
 jest.mock("../../lib/checks/preflight", () => ({
   preflight: (lab: DeclaredLab) =>
@@ -37,10 +42,9 @@ jest.mock("../../lib/checks/preflight", () => ({
 jest.mock("../../lib/checks/readRecorded", () => ({
   readRecorded: () =>
     Promise.resolve({
-      addresses: new Map(),
       buildArgs: new Map(),
       mounts: new Map(),
-      ...(mockFound.site?.leavesEntrance && { entrance: "sites-80-443" }),
+      resources: mockFound.site?.leavesEntrance ? [mockSharedProxy] : [],
     }),
 }));
 

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runAside } from "../../lib/engine/runAside";
+import { runAside } from "../../lib/engine/spawnAsync";
 
 /** Debian has no package of Traefik, and not every machine has a program that installs it from conda-forge. */
 export const hasTraefik = spawnSync("micromamba", ["--version"]).status === 0;

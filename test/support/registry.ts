@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findFreePorts } from "../../lib/checks/freePlaces";
+import { findFreePorts } from "../../lib/checks/freePorts";
 import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import { removeContainer } from "../../lib/engine/remove";

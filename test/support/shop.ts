@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { mapValues } from "../../lib/compose/model";
+import { mapValues } from "../../hosting/compose/model";
 import { makeCertificate } from "./certificate";
 import type { Registry } from "./registry";
 

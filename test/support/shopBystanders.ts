@@ -1,7 +1,7 @@
 /** Things of other people on the engine, with names like those of a shop's site. No step may change them. */
 import { deepStrictEqual } from "node:assert";
 import { execFileSync, spawnSync } from "node:child_process";
-import { COMPOSE_LABEL } from "../../lib/compose/nodeModel";
+import { COMPOSE_LABEL } from "../../hosting/compose/nodeModel";
 import { orGone } from "../../lib/engine/connect";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { engine } from "./checkout";

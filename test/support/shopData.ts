@@ -2,7 +2,7 @@
 import { deepStrictEqual, match } from "node:assert";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { listData } from "../../lib/compose/unnamed";
+import { listData } from "../../hosting/compose/anonymousVolumes";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { engine } from "./checkout";
 import { eventually } from "./observe";

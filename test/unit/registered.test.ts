@@ -12,7 +12,7 @@ import { Document, visit } from "yaml";
 import { runProgram, type Found, type Registered } from "../support/program";
 import { planContainer } from "../../lib/plan/topology";
 import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
-import { Lab, LoadBalancedSite } from "../../sites";
+import { Lab, LoadBalancedSite } from "../../sdk/sites";
 import { makeCertificate } from "../support/certificate";
 import { LAB, SWARM_LAB } from "../support/labConfig";
 

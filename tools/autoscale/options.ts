@@ -1,7 +1,7 @@
 /** The options of `npx scaling-lab autoscale`. */
 import { expectSubnet, planAddresses } from "../../lib/settings/addressPlan";
 import { UsageError } from "../cli/command";
-import { readWhole } from "../cli/readWhole";
+import { readWhole } from "../cli/parseIntOption";
 import type { Rule } from "./decide";
 
 /**

@@ -1,8 +1,8 @@
 /** Lets the user choose the web service of a compose file where the file does not tell. */
-import type { ComposeModel } from "../../lib/compose/model";
+import type { ComposeModel } from "../../hosting/compose/model";
 import { ask, PROGRAM, UsageError } from "../cli/command";
-import { readDefaultAddress } from "./addresses";
-import { describeSite, type Site } from "./compose";
+import { readDefaultAddress } from "../../hosting/migration/addresses";
+import { describeSite, type Site } from "../../hosting/migration/deriveSettings";
 
 /**
  * @param wanted the value of `--service`

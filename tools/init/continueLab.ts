@@ -4,7 +4,7 @@ import { isAbsolute, join, relative, resolve } from "node:path";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { PROGRAM, UsageError } from "../cli/command";
 import { keepState, listLocks } from "../launcher/keepState";
-import { STATE } from "../setup/places";
+import { STATE } from "../setup/paths";
 import { readConfig, writeConfig } from "../stack/stackConfig";
 
 /**

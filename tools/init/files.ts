@@ -3,10 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { PUBLIC_SALT } from "../../lib/settings/passphrase";
-import { STATE } from "../setup/places";
-
-/** Settings that differ from the defaults. */
-export type Settings = Record<string, string | number | boolean>;
+import { STATE } from "../setup/paths";
+import type { Settings } from "../../hosting/migration/deriveSettings";
 
 /** What `init` has found out about the user's project. */
 export interface Project {

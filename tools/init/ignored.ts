@@ -3,9 +3,9 @@ import { join, relative } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
-import { listContexts, type Sources } from "../../lib/checks/checkContext";
+import { listContexts, type Sources } from "../../hosting/compose/buildContexts";
 import { isData, listWritten } from "../../hosting/checks/writtenFolders";
-import { STATE } from "../setup/places";
+import { STATE } from "../setup/paths";
 
 /** Lines that keep the state and its secrets out of git. */
 const GIT_IGNORED = [`${STATE}/`, "node_modules/"];

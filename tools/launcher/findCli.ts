@@ -5,9 +5,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pulumiHome } from "../../lib/settings/pulumiFiles";
-import { cache } from "../setup/places";
+import { cache } from "../setup/paths";
 
-const modules = readFileSync(join(__dirname, "../setup/pulumi-cli/go.mod"), "utf8");
+const modules = readFileSync(join(__dirname, "../offline/pulumi-cli/go.mod"), "utf8");
 export const [, CLI_VERSION] = /pulumi\/pkg\/v3 v(\S+)/.exec(modules)!;
 
 const OFFICIAL = join(pulumiHome, "versions", CLI_VERSION);

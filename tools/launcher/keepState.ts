@@ -7,7 +7,7 @@ import { readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { isDesktopFile, removeDesktopFiles } from "../../lib/engine/strayFiles";
-import { isPackage, project, STATE } from "../setup/places";
+import { isPackage, project, STATE } from "../setup/paths";
 
 /**
  * Moves what is in `.pulumi-state`, unless an update runs. A clone keeps its state in this folder.

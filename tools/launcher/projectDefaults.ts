@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { findPluginPath, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { program, project } from "../setup/places";
+import { program, project } from "../setup/paths";
 
 /**
  * Lets Pulumi find plugins on the PATH if Pulumi.yaml does not name the plugin `lab`.

@@ -1,11 +1,11 @@
 import { isMap } from "yaml";
 import { formatDocument, readDocument, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { project, settingsOf } from "../setup/places";
+import { project, settingsOf } from "../setup/paths";
 import { replaceFile } from "../stack/replaceFile";
 
 /**
  * Prepares `pulumi config set` for a key that can have a value for each service, such as `appPort.api`. Pulumi would replace
- * the values of all services by the new one. The web service has the empty name; see lib/settings/ofService.ts.
+ * the values of all services by the new one. The web service has the empty name; see lib/settings/serviceSettings.ts.
  *
  * @returns the arguments that stand for the key
  */

@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { findPluginPath, readLogin, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { isPackage, project, STATE } from "../setup/places";
+import { isPackage, project, STATE } from "../setup/paths";
 
 /** The `pulumi` that would run without this package: that of Pulumi's own npm package, or the next one on the PATH. */
 export function findUserCli(): string | undefined {

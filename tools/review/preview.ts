@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FIRST_STACK } from "../setup/places";
+import { FIRST_STACK } from "../setup/paths";
 import { askPulumi } from "../stack/runPulumi";
 import { toPlainText } from "../stack/update";
 import { parseEvents } from "./events";

@@ -9,7 +9,7 @@ import {
   readDocument,
   readStackFile,
 } from "../../lib/settings/pulumiFiles";
-import { FIRST_STACK, program, project, settingsOf } from "../setup/places";
+import { FIRST_STACK, program, project, settingsOf } from "../setup/paths";
 
 export interface Version {
   /** The reference that the user gave, or `this checkout`. */

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { lstatSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { isOlder, isTooOld, parseVersion, readVersion } from "../../lib/compose/version";
+import { isOlder, isTooOld, parseVersion, readVersion } from "../../hosting/compose/version";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { findSystem, type System } from "../../lib/engine/system";
 import { run } from "./programs";

@@ -7,7 +7,7 @@ import { chooseEndpoint } from "../../lib/engine/endpoint";
 import { poll } from "../../lib/engine/poll";
 import { findSystem, type System } from "../../lib/engine/system";
 import { asRoot, findOnPath, installPackages, runAsRoot } from "./programs";
-import { cache } from "./places";
+import { cache } from "./paths";
 import type { Step } from "./step";
 
 const DEFAULT_ADDRESS = "unix:///var/run/docker.sock";

@@ -1,7 +1,7 @@
 import { findPluginPath, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { downloadOfficial, findOfficial, mayDownload } from "../../plugins/docker-auto/official";
+import { downloadOfficial, findOfficial, mayDownload } from "./officialProvider";
 import { findCli } from "../launcher/findCli";
-import { project } from "./places";
+import { project } from "./paths";
 import { progress } from "./progress";
 
 /** Downloads the official Docker provider if the project would use it. If that fails, the first update names the fallback. */

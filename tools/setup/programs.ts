@@ -2,8 +2,8 @@
 import { spawnSync, type SpawnOptions } from "node:child_process";
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { runAside } from "../../lib/engine/runAside";
-import { cache, project } from "./places";
+import { runAside } from "../../lib/engine/spawnAsync";
+import { cache, project } from "./paths";
 import { progress } from "./progress";
 
 const log = join(cache, "setup.log");

@@ -1,7 +1,7 @@
 import { runCommand } from "../cli/command";
 import { CLI_VERSION, findCli, INSTALL } from "../launcher/findCli";
 import { findOnPath, run } from "./programs";
-import { compileCli } from "./compileCli";
+import { compileCli } from "../offline/compileCli";
 import { complete, type Step } from "./step";
 
 export const pulumiCli: Step = {

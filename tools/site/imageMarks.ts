@@ -4,9 +4,9 @@
  * in each run. The end of the tag is a digest of the image's name in the compose file.
  */
 import { createHash } from "node:crypto";
-import { listReadyMade, readId } from "../../lib/compose/outdated";
+import { listReadyMade, readId } from "../../hosting/compose/outdated";
 import { connectDocker } from "../../lib/engine/connect";
-import type { Recorded } from "../../lib/plan/recorded";
+import type { HostingState } from "../../hosting/state";
 import { imageNames } from "../../lib/plan/topology";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { imagesOf } from "../../lib/settings/version";
@@ -46,7 +46,7 @@ export async function listMarks(site: Marked): Promise<string[]> {
   return images.flatMap(({ RepoTags }) => RepoTags ?? []).filter(isMark);
 }
 
-export function listNodeImages({ deployed, release, services }: Recorded): NodeImage[] {
+export function listNodeImages({ deployed, release, services }: HostingState): NodeImage[] {
   if (!services) return [];
   const { others = [], project, web } = services;
   const images = listReadyMade({ name: project, services: services.services });
@@ -60,7 +60,7 @@ export function listNodeImages({ deployed, release, services }: Recorded): NodeI
 }
 
 /** An image that the owner has deployed since then does not count as refused. */
-export async function listRefused(site: Marked, state: Recorded): Promise<RefusedImage[]> {
+export async function listRefused(site: Marked, state: HostingState): Promise<RefusedImage[]> {
   const refused = new Map<string, RefusedImage>();
   for (const { image, released } of listNodeImages(state)) {
     const id = await readId(nameMark(site, "refused", image));

@@ -1,18 +1,18 @@
 /** The running lab of a stack: what the engine has with the lab's label. */
 import type Docker from "dockerode";
 import { addressOn } from "../../lib/engine/address";
-import { serviceOf } from "../../lib/compose/containers";
-import { listStopped, type RecordedServices } from "../../lib/compose/stopped";
+import { serviceOf } from "../../hosting/compose/containers";
+import { listStopped, type RecordedServices } from "../../hosting/compose/stopped";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
-import { isByHand, toNodeName } from "../../lib/engine/handMade";
+import { isByHand, toNodeName } from "../../lib/engine/manualNodes";
 import { readServices, type ServiceTasks } from "../../lib/engine/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
 import type { Origin } from "../../lib/plan/containerSettings";
 import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engine/labels";
 import { COLLECTOR_NAME } from "../../lib/plan/topology";
 import type { Role } from "../../lib/engine/containerPlan";
-import type { Recorded } from "../../lib/plan/recorded";
+import type { HostingState } from "../../hosting/state";
 import { listRefused, type RefusedImage } from "./imageMarks";
 
 /** One container of the lab, running or not. */
@@ -82,7 +82,7 @@ export interface Lab {
  *
  * @throws Error with the command that helps, if a version deployed it that gave it no id
  */
-export async function inspectLab(stack: string, state: Recorded): Promise<Lab | undefined> {
+export async function inspectLab(stack: string, state: HostingState): Promise<Lab | undefined> {
   const { labId: id, services: recorded } = state;
   if (state.network === undefined) return undefined;
   if (id === undefined) {
@@ -99,7 +99,7 @@ export async function inspectLab(stack: string, state: Recorded): Promise<Lab | 
   if (network === undefined) return undefined;
   const others = recorded ? listServices(containers, recorded) : [];
   const stopped = recorded ? listStopped(recorded, containers) : [];
-  for (const name of state.entrances ?? []) {
+  for (const name of state.sharedProxies) {
     const entrance = containers.find((it) => nameOf(it) === name);
     if (entrance) others.push({ ...describeContainer(entrance), name });
     if (entrance?.State !== "running") stopped.push(name);

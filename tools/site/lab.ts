@@ -1,6 +1,6 @@
 /** Finds the running lab of a stack. */
 import { describeStopped } from "../../lib/engine/containerState";
-import type { Recorded } from "../../lib/plan/recorded";
+import type { HostingState } from "../../hosting/state";
 import { readState } from "../stack/state";
 import { inspectLab, type Lab, type LabContainer } from "./inventory";
 
@@ -11,7 +11,7 @@ export class NoLab extends Error {}
  * What Pulumi's state had last. The live page looks for its lab several times per second, and reading the state takes
  * longer.
  */
-let known: { stack: string; state: Recorded; readAt: number } | undefined;
+let known: { stack: string; state: HostingState; readAt: number } | undefined;
 /** Another update can change the services of a compose file. */
 const VALID_FOR_MS = 60_000;
 

@@ -1,12 +1,12 @@
 /** Which kind of project a command is about to work on. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { findComposeFile } from "../../lib/compose/read";
+import { findComposeFile } from "../../hosting/compose/read";
 import { isSite } from "../../lib/plan/recorded";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import type { Kind } from "../cli/scope";
 import { findCli } from "../launcher/findCli";
-import { FIRST_STACK, isPackage, project } from "../setup/places";
+import { FIRST_STACK, isPackage, project } from "../setup/paths";
 import { listStacks } from "./stack";
 import { readConfig } from "./stackConfig";
 import { readResources } from "./state";

@@ -2,10 +2,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { omit } from "../../lib/compose/model";
+import { omit } from "../../hosting/compose/model";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 import { formatUnattended, type Unattended } from "../../lib/plan/unattended";
-import { settingsOf } from "../setup/places";
+import { settingsOf } from "../setup/paths";
 import { readEvents } from "./update";
 
 /** A change of one resource in a preview. */

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
-import { project, STATE } from "../setup/places";
+import { project, STATE } from "../setup/paths";
 
 /** Sees only the locks of a state in the project's folder. Other backends tell it with {@link isLockError}. */
 export function isLocked(stack: string): boolean {

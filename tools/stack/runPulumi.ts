@@ -1,7 +1,7 @@
 /** Runs the Pulumi CLI through the launcher. */
 import { execFileSync, spawn } from "node:child_process";
-import { Interruption, runAside, type AsideOptions } from "../../lib/engine/runAside";
-import { project, launcher } from "../setup/places";
+import { Interruption, runAside, type AsideOptions } from "../../lib/engine/spawnAsync";
+import { project, launcher } from "../setup/paths";
 
 /**
  * Runs the CLI in this terminal and waits for its end, also after Ctrl-C. The CLI then stops its update in order and

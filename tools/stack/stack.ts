@@ -6,7 +6,7 @@ import { formatDocument, readDocument } from "../../lib/settings/pulumiFiles";
 import { runCommand, UsageError } from "../cli/command";
 import { replaceFile } from "./replaceFile";
 import { askPulumi, readPulumi } from "./runPulumi";
-import { FIRST_STACK, hasPassphrase, settingsOf, STATE } from "../setup/places";
+import { FIRST_STACK, hasPassphrase, settingsOf, STATE } from "../setup/paths";
 
 /**
  * Creates a stack from its file. If the file fits the passphrase, it stays as it is, so git sees no change.

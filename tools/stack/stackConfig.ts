@@ -1,6 +1,6 @@
 import { formatDocument, readDocument, readProjectFile } from "../../lib/settings/pulumiFiles";
 import { replaceFile } from "./replaceFile";
-import { project, settingsOf } from "../setup/places";
+import { project, settingsOf } from "../setup/paths";
 
 const pathOf = (key: string, folder: string) => [
   "config",

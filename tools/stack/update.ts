@@ -1,6 +1,6 @@
 /** Runs the CLI, and describes each step in one line. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { Interruption } from "../../lib/engine/runAside";
+import { Interruption } from "../../lib/engine/spawnAsync";
 import { askPulumi } from "./runPulumi";
 
 /**

@@ -1,5 +1,5 @@
 /** Tags and removes images on the engine. Nothing here uses force, so the engine keeps every image that a container has. */
-import { readId } from "../../lib/compose/outdated";
+import { readId } from "../../hosting/compose/outdated";
 import { connectDocker, isNotFound, orGone } from "../../lib/engine/connect";
 import { runDocker } from "../../lib/engine/dockerCli";
 

@@ -1,13 +1,13 @@
 /** Restarts the nodes that run, but fail their health check. Pulumi's state stays as it is, because the containers do. */
 import { readCluster } from "../../lib/checks/readCluster";
-import { listNeeded } from "../../lib/compose/model";
-import type { RecordedServices } from "../../lib/compose/stopped";
+import { listNeeded } from "../../hosting/compose/model";
+import type { RecordedServices } from "../../hosting/compose/stopped";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { poll } from "../../lib/engine/poll";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../../lib/settings/labConfig";
 import { suffixOf } from "../../lib/settings/nodeName";
-import { restartFailing } from "../../plugins/lab/revive";
+import { restartFailing } from "../../rollout/health/restart";
 import type { Lab, LabContainer } from "../site/inventory";
 import { requireBalancer } from "../site/lab";
 import { readConfig } from "../stack/stackConfig";

@@ -1,14 +1,14 @@
 /** Pulls the images of a compose file, deploys the newer ones, and removes those that they replace. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { serviceOf } from "../../lib/compose/containers";
-import { listReadyMade, readDigests, readId } from "../../lib/compose/outdated";
-import { listContainers, type RecordedServices } from "../../lib/compose/stopped";
+import { serviceOf } from "../../hosting/compose/containers";
+import { listReadyMade, readDigests, readId } from "../../hosting/compose/outdated";
+import { listContainers, type RecordedServices } from "../../hosting/compose/stopped";
 import { pullAgain } from "../../lib/engine/baseImages";
 import { connectDocker } from "../../lib/engine/connect";
 import { LAB_LABEL } from "../../lib/engine/labels";
-import type { Recorded } from "../../lib/plan/recorded";
+import type { HostingState } from "../../hosting/state";
 import { imagesOf } from "../../lib/settings/version";
-import { listEarlier } from "../../plugins/lab/release";
+import { listEarlier } from "../../rollout/release";
 import {
   commandToRetry,
   formatRefused,
@@ -47,7 +47,7 @@ export class ImageUpdate {
   /** @param stopped the services that the owner has stopped */
   constructor(
     private readonly owner: Marked,
-    private state: Recorded,
+    private state: HostingState,
     private readonly stopped: string[],
     private readonly signal: AbortSignal,
   ) {

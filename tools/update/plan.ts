@@ -1,9 +1,9 @@
 /** Decides which services get a newer image, and which ones Docker Compose may touch for that. */
 import type Docker from "dockerode";
-import { serviceOf } from "../../lib/compose/containers";
-import { listNeeded } from "../../lib/compose/model";
-import { listOutdated, listReadyMade } from "../../lib/compose/outdated";
-import { listJobs, listStopped, type RecordedServices } from "../../lib/compose/stopped";
+import { serviceOf } from "../../hosting/compose/containers";
+import { listNeeded } from "../../hosting/compose/model";
+import { listOutdated, listReadyMade } from "../../hosting/compose/outdated";
+import { listJobs, listStopped, type RecordedServices } from "../../hosting/compose/stopped";
 import type { Unattended } from "../../lib/plan/unattended";
 import type { NodeImage } from "../site/imageMarks";
 

@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { runAside } from "../../lib/engine/runAside";
+import { runAside } from "../../lib/engine/spawnAsync";
 import { findCli } from "../../tools/launcher/findCli";
-import { launcher, program, project } from "../../tools/setup/places";
+import { launcher, program, project } from "../../tools/setup/paths";
 
 const ROUNDS = 5;
 

@@ -2,15 +2,15 @@
 import { join } from "node:path";
 import type Docker from "dockerode";
 import { prepareBuildContexts } from "../../images/buildContexts";
-import { COMPOSE_SERVICE_LABEL, ONE_OFF_LABEL } from "../../lib/compose/containers";
-import { withoutProgress } from "../../lib/compose/run";
+import { COMPOSE_SERVICE_LABEL, ONE_OFF_LABEL } from "../../hosting/compose/containers";
+import { withoutProgress } from "../../hosting/compose/run";
 import { addressOn } from "../../lib/engine/address";
 import { connectDocker } from "../../lib/engine/connect";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { runInContainer, type ExecResult } from "../../lib/engine/exec";
 import { poll } from "../../lib/engine/poll";
-import { Interruption, runAside } from "../../lib/engine/runAside";
-import { program } from "../../tools/setup/places";
+import { Interruption, runAside } from "../../lib/engine/spawnAsync";
+import { program } from "../../tools/setup/paths";
 import { NotYet } from "../exercises/notYet";
 
 export const CLUSTER_FOLDER = "workshop/start";

@@ -1,7 +1,7 @@
 /** What the check of a step has seen in the student's cluster: the files in logs/task N, which the report shows. */
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { project } from "../../tools/setup/places";
+import { project } from "../../tools/setup/paths";
 import { compose, type Cluster } from "./cluster";
 import { CONFIG, EVENT_LOG, fetchText } from "./problems";
 

@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { endListed } from "../../lib/engine/remove";
-import { INTERRUPTIONS } from "../../lib/engine/runAside";
+import { INTERRUPTIONS } from "../../lib/engine/spawnAsync";
 import { imageNames } from "../../lib/plan/topology";
 import { sendDuring } from "../../tools/live/load";
 import { findLab } from "../../tools/site/lab";

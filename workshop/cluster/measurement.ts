@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { formatTable } from "../../tools/cli/table";
 import type { Exchange } from "../../tools/live/load";
-import { project } from "../../tools/setup/places";
+import { project } from "../../tools/setup/paths";
 import { LOGS } from "./evidence";
 
 /** GET requests per second. */

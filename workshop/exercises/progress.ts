@@ -1,7 +1,7 @@
 /** What the student has done with each exercise. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { project, STATE } from "../../tools/setup/places";
+import { project, STATE } from "../../tools/setup/paths";
 import { replaceFile } from "../../tools/stack/replaceFile";
 
 export interface Progress {

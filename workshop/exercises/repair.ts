@@ -1,7 +1,7 @@
 /** A repair begins with a fault in the student's files, so neither an update nor a restart removes it. */
-import { runAside } from "../../lib/engine/runAside";
+import { runAside } from "../../lib/engine/spawnAsync";
 import { confirm } from "../../tools/cli/command";
-import { program } from "../../tools/setup/places";
+import { program } from "../../tools/setup/paths";
 import { askPulumi } from "../../tools/stack/runPulumi";
 import type { Exercise } from "./catalog";
 import { updateProgress } from "./progress";

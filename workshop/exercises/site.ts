@@ -3,8 +3,8 @@ import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
 import { poll } from "../../lib/engine/poll";
 import { findLab, requireBalancer } from "../../tools/site/lab";
-import { runAside } from "../../lib/engine/runAside";
-import { program } from "../../tools/setup/places";
+import { runAside } from "../../lib/engine/spawnAsync";
+import { program } from "../../tools/setup/paths";
 import { readState } from "../../tools/stack/state";
 import { NotYet } from "./notYet";
 

@@ -1,7 +1,7 @@
 /** Docker engines that run in containers of another engine. */
 import { join } from "node:path";
 import type Docker from "dockerode";
-import type { Service } from "../../lib/compose/model";
+import type { Service } from "../../hosting/compose/model";
 import { poll } from "../../lib/engine/poll";
 import { buildImage } from "../../lib/engine/build";
 

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { formatMarkdownTable } from "../../tools/cli/table";
-import { project } from "../../tools/setup/places";
+import { project } from "../../tools/setup/paths";
 import { listSnapshots, type Snapshot } from "../cluster/evidence";
 import { formatConditions, HEADER, listRows, readMeasurements } from "../cluster/measurement";
 import { STEPS } from "../cluster/steps";

@@ -1,5 +1,5 @@
 /**
- * Makes health checks where there is no balancer yet; plugins/lab/probe.ts runs it. The argument is a {@link Probe} as JSON.
+ * Makes health checks where there is no balancer yet; rollout/health/probe.ts runs it. The argument is a {@link Probe} as JSON.
  * Prints why the nodes are not healthy, and ends with one of {@link PROBE_EXIT}.
  */
 import { PROBE_EXIT, type Probe } from "../../../lib/haproxy/protocol/probe";

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { findFreePorts } from "../../../lib/checks/freePlaces";
+import { findFreePorts } from "../../../lib/checks/freePorts";
 import { engine } from "../../support/checkout";
 import { commandsIn } from "../../support/commandsIn";
 import { eventually } from "../../support/observe";

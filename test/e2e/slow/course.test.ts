@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { findFreeRun } from "../../../lib/checks/freePlaces";
+import { findFreeRun } from "../../../lib/checks/freePorts";
 import { openBrowser } from "../../../workshop/browser";
 import type { Measurement } from "../../../workshop/cluster/measurement";
 import { STEPS } from "../../../workshop/cluster/steps";

@@ -5,7 +5,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { findFreeRun } from "../../../lib/checks/freePlaces";
+import { findFreeRun } from "../../../lib/checks/freePorts";
 import { connectDocker, isNotFound } from "../../../lib/engine/connect";
 import { runInContainer } from "../../../lib/engine/exec";
 import { listChanges, SmallProgram } from "../../support/smallProgram";

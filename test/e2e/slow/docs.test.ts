@@ -5,7 +5,7 @@
 import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findFreePorts, findFreeRun, findFreeSubnet } from "../../../lib/checks/freePlaces";
+import { findFreePorts, findFreeRun, findFreeSubnet } from "../../../lib/checks/freePorts";
 import { engine, LabCheckout } from "../../support/checkout";
 import { commandsIn } from "../../support/commandsIn";
 import { solveStep } from "../../support/course";

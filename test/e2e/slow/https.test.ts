@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { findFreeRun } from "../../../lib/checks/freePlaces";
+import { findFreeRun } from "../../../lib/checks/freePorts";
 import { eventually } from "../../support/observe";
 import { userEnvironment } from "../../support/userEnvironment";
 

@@ -1,5 +1,5 @@
 /** The package with pnpm, which hoists no packages into the project, and with the newest SDK. */
-import { findFreeRun } from "../../../lib/checks/freePlaces";
+import { findFreeRun } from "../../../lib/checks/freePorts";
 import { engine, removeObjects } from "../../support/checkout";
 import { UserProject } from "../../support/userProject";
 

@@ -5,8 +5,8 @@
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { findFreeRun } from "../../../lib/checks/freePlaces";
-import { findOfficial } from "../../../plugins/docker-auto/official";
+import { findFreeRun } from "../../../lib/checks/freePorts";
+import { findOfficial } from "../../../tools/setup/officialProvider";
 import { engine } from "../../support/checkout";
 import { pathWithCli } from "../../support/userEnvironment";
 import { filesIn, UserProject } from "../../support/userProject";

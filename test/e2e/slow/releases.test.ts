@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { COMPOSE_LABEL } from "../../../lib/compose/nodeModel";
+import { COMPOSE_LABEL } from "../../../hosting/compose/nodeModel";
 import { HAND_LABEL } from "../../../lib/engine/labels";
 import { connectMachine } from "../../../workshop/machines/project";
 import { LabCheckout, engine } from "../../support/checkout";

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { findFreePorts } from "../../../lib/checks/freePlaces";
+import { findFreePorts } from "../../../lib/checks/freePorts";
 import { LabCheckout, type LabHost } from "../../support/checkout";
 import { eventually } from "../../support/observe";
 import { SshServer } from "../../support/sshServer";

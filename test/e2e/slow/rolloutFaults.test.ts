@@ -1,4 +1,4 @@
-/** Kills something in each phase of a rollout, under load. test/unit/rolloutMachine.test.ts has the complete table. */
+/** Kills something in each phase of a rollout, under load. test/unit/rollout/machine.test.ts has the complete table. */
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { LabCheckout } from "../../support/checkout";

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { poll } from "../../../lib/engine/poll";
-import { findFreePorts } from "../../../lib/checks/freePlaces";
+import { findFreePorts } from "../../../lib/checks/freePorts";
 import { commandsIn } from "../../support/commandsIn";
 import { startServer } from "../../support/remoteServer";
 import { listSteps } from "../../support/workflow";

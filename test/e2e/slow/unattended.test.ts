@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readId } from "../../../lib/compose/outdated";
+import { readId } from "../../../hosting/compose/outdated";
 import { listMarks } from "../../../tools/site/imageMarks";
 import { writeConfig } from "../../../tools/stack/stackConfig";
 import { autoscaleTo } from "../../support/autoscaler";

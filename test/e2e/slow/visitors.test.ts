@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { omit } from "../../../lib/compose/model";
+import { omit } from "../../../hosting/compose/model";
 import { runInContainer } from "../../../lib/engine/exec";
 import { makeCertificate } from "../../support/certificate";
 import { engine, LabCheckout } from "../../support/checkout";

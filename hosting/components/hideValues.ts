@@ -1,0 +1,67 @@
+/**
+ * Hides what can contain passwords from previews, and encrypts it in the state. Everything can, except what is listed here.
+ */
+import * as pulumi from "@pulumi/pulumi";
+import { mapValues, type ComposeModel, type NamedPart } from "../compose/model";
+
+/** What a preview shows of an object, by key: `true` for the complete value. `*` stands for all other keys. */
+interface Shown {
+  [key: string]: true | Shown;
+}
+
+const all = (...keys: string[]): Shown => Object.fromEntries(keys.map((key) => [key, true]));
+
+/** A preview shows the names, such as those of variables, but no value. */
+const NAMES: Shown = {};
+
+const SERVICE: Shown = {
+  ...all("cap_add", "cap_drop", "cgroup", "cgroup_parent", "configs", "container_name", "cpus"),
+  ...all("cpu_count", "cpu_percent", "cpu_period", "cpu_quota", "cpu_shares", "cpuset", "devices"),
+  ...all("depends_on", "dns", "dns_opt", "dns_search", "domainname", "expose", "external_links"),
+  ...all("extra_hosts", "gpus", "group_add", "hostname", "image", "init", "ipc", "links"),
+  ...all("mac_address", "mem_limit", "mem_reservation", "mem_swappiness", "memswap_limit"),
+  ...all("models", "network_mode", "oom_kill_disable", "oom_score_adj", "pid", "pids_limit"),
+  ...all("platform", "ports", "privileged", "profiles", "pull_policy", "read_only", "restart"),
+  ...all("runtime", "scale", "secrets", "security_opt", "shm_size", "stdin_open", "stop_signal"),
+  ...all("stop_grace_period", "sysctls", "tmpfs", "tty", "ulimits", "user", "userns_mode"),
+  ...all("volumes", "volumes_from", "working_dir"),
+  environment: NAMES,
+  build: {
+    ...all("additional_contexts", "context", "dockerfile", "network", "no_cache", "platforms"),
+    ...all("privileged", "pull", "secrets", "shm_size", "target"),
+    args: NAMES,
+  },
+  deploy: all("mode", "placement", "replicas", "resources", "restart_policy", "update_config"),
+  logging: { driver: true, options: NAMES },
+  networks: {
+    "*": all("aliases", "interface_name", "ipv4_address", "ipv6_address", "mac_address"),
+  },
+};
+
+/** A network or a volume. The options of a driver can have the password of a file server. */
+const NAMED: Shown = {
+  ...all("attachable", "driver", "enable_ipv4", "enable_ipv6", "external", "internal", "ipam"),
+  name: true,
+  driver_opts: all("device", "type"),
+};
+
+/** Such as in `https://user:password@example.com/shop.git`. */
+const hasLogin = (value: unknown) => /:\/\/[^/\s"]*@/.test(JSON.stringify(value));
+
+function hide(value: unknown, shown?: true | Shown): unknown {
+  if (shown === undefined || (shown === true && hasLogin(value))) return pulumi.secret(value);
+  if (shown === true || value === null) return value;
+  return mapValues(value as Record<string, unknown>, (part, key) =>
+    hide(part, shown[key] ?? shown["*"]),
+  );
+}
+
+export const hideValues = (services: ComposeModel["services"]) =>
+  mapValues(services, (service) => {
+    const set = Object.entries(service).filter(([, value]) => (value ?? undefined) !== undefined);
+    return hide(Object.fromEntries(set), SERVICE) as pulumi.Inputs;
+  });
+
+/** @param parts networks or volumes */
+export const hideOptions = (parts?: Record<string, NamedPart>) =>
+  parts && mapValues(parts, (part) => hide(part, NAMED) as pulumi.Inputs);

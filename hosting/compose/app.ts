@@ -1,0 +1,225 @@
+/** Turns a compose file into the application of the lab. */
+import { statSync } from "node:fs";
+import { mentionFiles, separate } from "./copy";
+import { isSet, type LabConfig } from "../../lib/settings/labConfig";
+import { commandToSet } from "../../lib/settings/nodeName";
+import { refuse, refuseIfAny } from "../../lib/settings/refuseIfAny";
+import type { ComposeModel, Port, Service } from "./model";
+import { describeWebService, hasCallers, type NodeModel } from "./nodeModel";
+import { findRivals, withoutReplaced } from "../frontProxy/detect";
+import { readCompose, readVariables, type ComposeFile } from "./read";
+import { chooseWebService, findWebPort, isTcp, isTls, listOtherPorts } from "./webService";
+
+// The lab's plan passes these fields on without reading them.
+declare module "../../lib/plan/app" {
+  interface App {
+    /** The compose file that describes the application, if there is one. */
+    compose?: ComposeApp;
+    /** What Docker Compose runs as a node. It contains secrets. Undefined on a Swarm, and for the lab's base image. */
+    node?: NodeModel;
+  }
+}
+
+export interface ComposeApp {
+  folder: string;
+  model: ComposeModel;
+  /** Name of the web service. */
+  service: string;
+  port: number;
+  /** The ports that the relay publishes. */
+  kept: Port[];
+  /** Whether other containers can call the web service, or use its ports, so that the site needs a relay. */
+  hasCallers: boolean;
+  /** See {@link findRivals}. Those that only pass requests on do not run. */
+  rivals?: Record<string, string[]>;
+  /** The services after whose replacement its nodes have to start again. */
+  restartsWith: string[];
+  /** Whether other services start only when this one is healthy. */
+  isAwaited: boolean;
+  warnings: string[];
+}
+
+/** @throws pulumi.RunError with Compose's own reason, for example a line that it cannot read */
+export function openComposeFile(file: ComposeFile, project: string) {
+  try {
+    return { file, ...readCompose(file, project) };
+  } catch (error) {
+    return refuse(`app: ${(error as Error).message}`);
+  }
+}
+
+/**
+ * Describes a service that nodes run.
+ *
+ * @param isOther whether it is one of the other services that visitors reach
+ * @throws pulumi.RunError with what prevents its use
+ */
+export function describeComposeApp(
+  { file, model: whole, warnings: found }: ReturnType<typeof openComposeFile>,
+  config: LabConfig,
+  isOther: boolean,
+): { app: ComposeApp; node: NodeModel } {
+  // Only what the user has set replaces what the file says.
+  const appPort = isSet(config, "appPort") ? config.appPort : undefined;
+  const nodeMemory = isSet(config, "nodeMemory") ? config.nodeMemory : undefined;
+  const name = findService(whole, config.appService);
+  const rivals = findRivals(whole, name, config.httpPort, config.replacedProxy);
+  const original = withoutReplaced(whole, rivals);
+  const warnings = [...found];
+  const countKey = isOther ? `${name}: deploy.replicas` : "nodeCount";
+  const model = config.appProject ? separate(original, kindOf) : original;
+  warnings.push(...mentionFiles(original, model));
+  const service = model.services[name];
+  warnings.push(...mentionPreStart(name, service, config.nodeCount));
+
+  const { texts, missing } = readTexts(file, model, service);
+  const problems = [
+    ...[...refuseKeys(service, config), ...missing].map((text) => `${name}: ${text}`),
+    ...refuseSharing(model, name),
+  ];
+  const database = findDatabaseFolder(model, name);
+  if (database && config.nodeCount > 1) {
+    problems.push(
+      `${countKey}: got ${config.nodeCount}, expected 1, because ${name} writes to a database's folder, ${database}`,
+    );
+  }
+  refuseIfAny(problems.map((text) => `app: ${text}`));
+  const port =
+    appPort ??
+    findWebPort(original.services[name]) ??
+    refuse(
+      `appPort: expected the port on which ${name} answers; ${commandToSet("appPort", isOther ? `${name}.` : "")} PORT`,
+    );
+
+  const isOwn = ({ published }: Port) => published === String(config.httpPort);
+  const others = listOtherPorts(original.services[name]).filter((it) => !isOwn(it));
+  const hasHttps = config.domain + config.tlsCertificate !== "";
+  const isKept = (port: Port) =>
+    config.keepPorts && others.includes(port) && !(hasHttps && isTls(port));
+  const kept = (service.ports ?? []).filter((it) => isTcp(it) && (isOther || isKept(it)));
+  const closed = others.filter((it) => !kept.includes(it));
+  if (closed.length > 0) {
+    const ports = closed.map(({ published }) => published).join(", ");
+    warnings.push(
+      `app: the balancer does not publish the other ports of ${name}: ${ports}. ` +
+        "Visitors reach only httpPort, and httpsPort if tlsCertificate is set",
+    );
+  }
+  const needs = Object.entries(service.depends_on ?? {});
+  const app = {
+    ...{ folder: file.folder, model, service: name, port, kept, rivals, warnings },
+    restartsWith: needs.filter(([, { restart }]) => restart).map(([needed]) => needed),
+    isAwaited: Object.values(model.services).some(
+      ({ depends_on: needed }) => needed?.[name]?.condition === "service_healthy",
+    ),
+  };
+  return {
+    app: { ...app, hasCallers: hasCallers(model, name) || kept.length > 0 },
+    node: describeWebService(model, name, { ...config, nodeMemory }, texts),
+  };
+}
+
+function kindOf(path: string) {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats === undefined || stats.isDirectory()) return "folder";
+  return stats.isFile() ? "file" : "other";
+}
+
+const set = (key: string, value: string) => `npx pulumi config set ${key} ${value}`;
+
+function findService(model: ComposeModel, wanted: string): string {
+  const names = Object.keys(model.services);
+  const describe = (name: string) => {
+    const port = findWebPort(model.services[name]);
+    return port === undefined ? name : `${name} (port ${port})`;
+  };
+  const expect = (text: string, candidates: string[]) =>
+    refuse(
+      `appService: ${text}, expected one of ${candidates.map(describe).join(", ")}; ${set("appService", "NAME")}`,
+    );
+  if (wanted) return names.includes(wanted) ? wanted : expect(`got ${wanted}`, names);
+  const choice = chooseWebService(model);
+  if ("service" in choice) return choice.service;
+  if (choice.candidates.length > 0)
+    return expect("several services can be the one that visitors open", choice.candidates);
+  return refuse(
+    `app: ${names.join(", ")} cannot be opened in a browser; ` +
+      "add a service that starts your application, for example with `build: .`",
+  );
+}
+
+/** Lists what cannot work for the copies of a service behind a balancer. */
+export function refuseKeys(
+  { network_mode, mac_address, networks, read_only }: Service,
+  { appSecrets, nodeCount }: Pick<LabConfig, "appSecrets" | "nodeCount">,
+): string[] {
+  const mode = "network_mode: the balancer reaches the nodes through the site's network";
+  const fixed = Object.entries(networks ?? {}).flatMap(([name, network]) =>
+    Object.keys(network ?? {})
+      .filter((key) => key.endsWith("_address"))
+      .map((key) => `networks.${name}.${key}`),
+  );
+  const single = nodeCount > 1 ? [...(mac_address ? ["mac_address"] : []), ...fixed] : [];
+  const reason = "several containers of this service run, and each needs its own";
+  const files =
+    "read_only: Docker cannot add appSecrets to such a container; " +
+    "write them into files, and name these in `secrets` of the compose file";
+  const cannotAdd = read_only && Object.keys(appSecrets).length > 0;
+  return [
+    ...(network_mode ? [mode] : []),
+    ...(cannotAdd ? [files] : []),
+    ...single.map((key) => `${key}: ${reason}`),
+  ];
+}
+
+/** Compose runs `pre_start` once for all containers of a service, but to Compose, each node is a service of its own. */
+function mentionPreStart(name: string, { pre_start }: Service, nodeCount: number): string[] {
+  if (!pre_start || nodeCount === 1) return [];
+  return [
+    `app: ${name}: pre_start runs before each of the ${nodeCount} nodes, and for several at the same time; to run a command ` +
+      `once, such as a migration, move it into a service of its own, and add that to depends_on of ${name} with ` +
+      "`condition: service_completed_successfully`",
+  ];
+}
+
+/** Lists the services that would share something with the only container of the web service. */
+export function refuseSharing({ services }: ComposeModel, web: string): string[] {
+  const uses = (value: unknown) =>
+    value === `service:${web}` ||
+    (Array.isArray(value) && value.some((source) => String(source).split(":", 1)[0] === web));
+  return Object.entries(services).flatMap(([name, service]) =>
+    ["network_mode", "ipc", "pid", "volumes_from"]
+      .filter((key) => uses(service[key]))
+      .map((key) => `${name}: ${key}: expected another service than ${web}, which the nodes run`),
+  );
+}
+
+/** Reads the variables whose values are secrets or configs of a service, so that a preview shows their changes. */
+function readTexts(
+  file: ComposeFile,
+  model: ComposeModel,
+  { secrets = [], configs = [] }: Service,
+) {
+  const used = [
+    ...secrets.map(({ source }) => [source, model.secrets![source]] as const),
+    ...configs.map(({ source }) => [source, model.configs![source]] as const),
+  ];
+  const variables = used.flatMap(([, { environment }]) => environment ?? []);
+  const texts = variables.length > 0 ? readVariables(file, variables) : {};
+  const missing = used.flatMap(([source, { environment, external }]) => {
+    if (external) return [`${source}: it is external, and only a Swarm has such files`];
+    const isMissing = environment && !(environment in texts);
+    return isMissing ? [`${source}: variable ${environment} is not set`] : [];
+  });
+  return { texts, missing };
+}
+
+/** Folders in which databases keep their files. */
+const DATABASE_FOLDER =
+  /^\/(var\/lib\/(mysql|postgresql|mongodb|neo4j|cassandra|elasticsearch)|data\/db|bitnami\/(mysql|mariadb|postgresql|mongodb))(\/|$)/;
+
+/** The folder of a database that a service can write; several containers would destroy it. */
+export const findDatabaseFolder = ({ services }: ComposeModel, name: string): string | undefined =>
+  services[name].volumes?.find(
+    ({ target, read_only }) => !read_only && DATABASE_FOLDER.test(`${target}/`),
+  )?.target;

@@ -1,0 +1,63 @@
+/** Recognizes the containers of a Compose project by Compose's labels. */
+import type Docker from "dockerode";
+import { nameOf } from "../../lib/engine/containerName";
+import { PREVIOUS } from "../../lib/engine/labels";
+import { COMPOSE_LABEL, nodesOf } from "./nodeModel";
+
+export const COMPOSE_SERVICE_LABEL = "com.docker.compose.service";
+export const ONE_OFF_LABEL = "com.docker.compose.oneoff";
+const HOOK_LABEL = "com.docker.compose.hook";
+
+/**
+ * Filter of the engine for the containers of a project, or of one of its services.
+ *
+ * The containers of `docker compose run` are left out: a person has started them for one command, and they end with it.
+ */
+export const ofProject = (project: string, service?: string) => ({
+  label: [
+    `${COMPOSE_LABEL}=${project}`,
+    `${ONE_OFF_LABEL}=False`,
+    ...(service === undefined ? [] : [`${COMPOSE_SERVICE_LABEL}=${service}`]),
+  ],
+});
+
+/** Filter of the engine for the containers in which Compose runs the `pre_start` hooks of a service. */
+export const ofHooks = (project: string, service: string) => ({
+  label: [`${COMPOSE_LABEL}=${project}`, `${COMPOSE_SERVICE_LABEL}=${service}`, HOOK_LABEL],
+});
+
+/** Name of the project's service that a container belongs to; undefined for all containers outside {@link ofProject}. */
+export const serviceOf = (
+  { Labels }: Pick<Docker.ContainerInfo, "Labels">,
+  project: string,
+): string | undefined =>
+  Labels[COMPOSE_LABEL] === project && Labels[ONE_OFF_LABEL] !== "True"
+    ? Labels[COMPOSE_SERVICE_LABEL]
+    : undefined;
+
+/** The second project for nodes; see {@link chooseProject}. */
+const alternateOf = (nodesProject: string) => `${nodesProject}-alternate`;
+
+/** Name of the node or relay that runs in a container. @param project the user's project */
+export const nodeOf = (container: Pick<Docker.ContainerInfo, "Labels">, project: string) =>
+  serviceOf(container, nodesOf(project)) ?? serviceOf(container, alternateOf(nodesOf(project)));
+
+/**
+ * Chooses the project in which Compose starts a node. Compose starts or replaces all containers of a service, so a node that
+ * takes the place of a parked container has to be in another project than that one. A container that still has the node's
+ * name can only be replaced in its own project.
+ *
+ * @param name of the node's container
+ */
+export function chooseProject(
+  nodesProject: string,
+  name: string,
+  containers: Pick<Docker.ContainerInfo, "Id" | "Names" | "Labels">[],
+): string {
+  const findProject = (wanted: string) =>
+    containers.find((container) => nameOf(container) === wanted)?.Labels[COMPOSE_LABEL];
+  const alternate = alternateOf(nodesProject);
+  const isAlternate =
+    findProject(name) === alternate || findProject(name + PREVIOUS) === nodesProject;
+  return isAlternate ? alternate : nodesProject;
+}

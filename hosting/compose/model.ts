@@ -1,0 +1,159 @@
+/** The part of Compose's normalized model that this program reads. All other keys stay as they are. */
+import type { Hooks } from "../../lib/engine/lifecycle";
+
+/** What `docker compose config --format json` prints, with single `$`. */
+export interface ComposeModel {
+  /** Name of the project, with which Compose names containers, volumes and networks. */
+  name: string;
+  services: Record<string, Service>;
+  networks?: Record<string, NamedPart>;
+  volumes?: Record<string, NamedPart>;
+  secrets?: Record<string, FilePart>;
+  configs?: Record<string, FilePart>;
+  models?: Record<string, object>;
+}
+
+export interface Service extends Hooks {
+  image?: string;
+  build?: Build;
+  command?: string[] | null;
+  entrypoint?: string[] | null;
+  environment?: Record<string, string | null>;
+  ports?: Port[];
+  expose?: (string | number)[];
+  volumes?: Volume[];
+  /** Also those that only its image has. `init` asks the engine for them. */
+  allVolumes?: Volume[];
+  tmpfs?: string[];
+  networks?: Record<string, { aliases?: string[]; ipv4_address?: string } | null>;
+  depends_on?: Record<string, { condition: string; required: boolean; restart?: boolean }>;
+  labels?: Record<string, string>;
+  links?: string[];
+  external_links?: string[];
+  network_mode?: string;
+  ipc?: string;
+  pid?: string;
+  volumes_from?: string[];
+  container_name?: string;
+  platform?: string;
+  pull_policy?: string;
+  /** A program that provides the service instead of a container. */
+  provider?: object;
+  secrets?: FileReference[];
+  configs?: FileReference[];
+  deploy?: {
+    replicas?: number;
+    resources?: { limits?: object };
+    restart_policy?: { condition?: string };
+    update_config?: { order?: string };
+  };
+  [key: string]: unknown;
+}
+
+export interface Build {
+  context: string;
+  /** Relative to the context. */
+  dockerfile?: string;
+  args?: Record<string, string | null>;
+  target?: string;
+  dockerfile_inline?: string;
+  additional_contexts?: Record<string, string>;
+  [key: string]: unknown;
+}
+
+export interface Port {
+  target: number;
+  /** One port of the host or a range of them; absent for any free port. */
+  published?: string;
+  host_ip?: string;
+  protocol?: string;
+}
+
+export interface Volume {
+  type: string;
+  /** Key of a volume or a path of the host; absent for an anonymous volume. */
+  source?: string;
+  target: string;
+  read_only?: boolean;
+  [key: string]: unknown;
+}
+
+/** A network or a volume. */
+export interface NamedPart {
+  name: string;
+  external?: boolean;
+  [key: string]: unknown;
+}
+
+/** A secret or a config: a file, a variable, or a text. */
+export interface FilePart {
+  name?: string;
+  file?: string;
+  environment?: string;
+  content?: string;
+  external?: boolean;
+}
+
+export interface FileReference {
+  source: string;
+  target?: string;
+}
+
+/** Compose prints each `$` twice, because it reads `$` as the start of a variable. */
+export function parseModel(text: string): ComposeModel {
+  const model = JSON.parse(text.replaceAll("$$", () => "$")) as ComposeModel;
+  // A service can name others whose profile is not active.
+  for (const { depends_on = {} } of Object.values(model.services))
+    for (const name of Object.keys(depends_on)) if (!model.services[name]) delete depends_on[name];
+  return model;
+}
+
+/** The model as Compose reads it again. */
+export const printModel = (model: ComposeModel): string =>
+  JSON.stringify(model).replaceAll("$", () => "$$");
+
+/** A copy without some keys. */
+export const omit = <T extends object, K extends keyof T>(value: T, ...keys: K[]): Omit<T, K> =>
+  Object.fromEntries(
+    Object.entries(value).filter(([key]) => !(keys as PropertyKey[]).includes(key)),
+  ) as Omit<T, K>;
+
+export const mapValues = <T, U>(parts: Record<string, T>, change: (part: T, key: string) => U) =>
+  Object.fromEntries(Object.entries(parts).map(([key, part]) => [key, change(part, key)]));
+
+/** The parts of a model that only Compose reads, such as `models`. Extensions have no meaning. */
+export const listOthers = (model: ComposeModel): object => {
+  const known = ["name", "services", "networks", "volumes", "secrets", "configs"];
+  const parts = Object.entries(model).filter(([key]) => !known.includes(key) && !/^x-/.test(key));
+  return Object.fromEntries(parts);
+};
+
+/** Names of the volumes that a project uses, but does not own. */
+export const listExternal = ({ volumes = {} }: Pick<ComposeModel, "volumes">): string[] =>
+  Object.values(volumes).flatMap(({ external, name }) => (external ? [name] : []));
+
+/** The services that a service needs, directly or through others. */
+export function listNeeded({ services }: Pick<ComposeModel, "services">, name: string): string[] {
+  const found = new Set<string>();
+  const visit = (service: string) => {
+    for (const needed of listDirectlyNeeded(services[service])) {
+      if (found.has(needed) || !(needed in services)) continue;
+      found.add(needed);
+      visit(needed);
+    }
+  };
+  visit(name);
+  return [...found];
+}
+
+const listDirectlyNeeded = ({ depends_on, links }: Service) => [
+  ...Object.keys(depends_on ?? {}),
+  ...(links ?? []).map((link) => link.split(":", 1)[0]),
+];
+
+/** Image that `docker compose` builds or starts for a service. */
+export const imageOf = (
+  { name }: Pick<ComposeModel, "name">,
+  service: string,
+  { image }: Service,
+) => image ?? `${name}-${service}`;

@@ -1,0 +1,86 @@
+/** Finds the services that have a newer image now, for example after `docker compose pull`. */
+import type Docker from "dockerode";
+import { connectDocker, connectTo, orGone } from "../../lib/engine/connect";
+import { chooseEndpoint } from "../../lib/engine/endpoint";
+import { isPretended } from "../../lib/engine/pretend";
+import { serviceOf } from "./containers";
+import { imageOf, mapValues, type ComposeModel } from "./model";
+
+/** Compose's label with the id of a container's image. */
+const IMAGE_LABEL = "com.docker.compose.image";
+
+type Listed = Pick<Docker.ContainerInfo, "ImageID" | "Labels">;
+
+/** The ready-made images, by service. The program itself compares those that it builds. */
+export function listReadyMade(model: ComposeModel): Record<string, string> {
+  const images = mapValues(model.services, (service, name) => imageOf(model, name, service));
+  const built = Object.keys(images).filter((name) => model.services[name].build);
+  const own = new Set(built.map((name) => images[name]));
+  return Object.fromEntries(Object.entries(images).filter(([, image]) => !own.has(image)));
+}
+
+/** The containers of a project, and the nodes by the service that they run. */
+interface Running {
+  containers: Listed[];
+  nodes: Record<string, Listed[]>;
+}
+
+/**
+ * Lists the services whose containers run another image than the one that has the name in the compose file now.
+ *
+ * @param digests all that identify the images that the engine has, by name; see {@link readDigests}
+ */
+export function listOutdated(
+  model: ComposeModel,
+  { containers, nodes }: Running,
+  digests: Record<string, string[]>,
+): string[] {
+  return Object.entries(listReadyMade(model)).flatMap(([name, image]) => {
+    const current = digests[image] ?? [];
+    const own = nodes[name] ?? containers.filter((it) => serviceOf(it, model.name) === name);
+    // Compose compares only its own label. It would never replace a container whose label is current.
+    const isOld = ({ ImageID, Labels }: Listed) =>
+      !current.includes(ImageID) && !current.includes(Labels[IMAGE_LABEL]);
+    return current.length > 0 && own.some(isOld) ? [name] : [];
+  });
+}
+
+/** The first version of the engine's API that lists the manifests of an image. */
+const API_WITH_MANIFESTS = "1.48";
+
+/**
+ * The id of each image and the digests of its manifests, by name; none if the engine lacks the image. With the containerd
+ * store, the id is the digest of the index, which also changes if only another platform was rebuilt. Since 5.4, Compose
+ * labels a container with the digest of its platform's manifest instead.
+ */
+export async function readDigests(images: string[]): Promise<Record<string, string[]>> {
+  const docker = connectTo(chooseEndpoint(process.env), API_WITH_MANIFESTS);
+  const digests: Record<string, string[]> = {};
+  for (const name of new Set(images)) {
+    const image = await inspectWithManifests(docker, name).catch(orGone);
+    digests[name] = image ? [image.Id, ...(image.Manifests ?? []).map(({ ID }) => ID)] : [];
+  }
+  return digests;
+}
+
+/** dockerode's `inspect` accepts this option, but does not send it. */
+function inspectWithManifests({ modem }: Docker, name: string): Promise<Docker.ImageInspectInfo> {
+  const call = { path: `/images/${name}/json?`, method: "GET", options: { manifests: true } };
+  return new Promise((resolve, reject) => {
+    modem.dial({ ...call, statusCodes: { 200: true } }, (error, image) =>
+      error ? reject(error) : resolve(image as Docker.ImageInspectInfo),
+    );
+  });
+}
+
+/** The ids of the images that the engine has, by name. */
+export async function readIds(images: string[]): Promise<Record<string, string | undefined>> {
+  const ids = [...new Set(images)].map(async (name) => [name, await readId(name)] as const);
+  return Object.fromEntries(await Promise.all(ids));
+}
+
+/** @returns undefined if the engine does not have the image */
+export async function readId(image: string): Promise<string | undefined> {
+  if (isPretended) return image;
+  return (await connectDocker().getImage(image).inspect().catch(orGone))?.Id;
+}

@@ -1,0 +1,189 @@
+/**
+ * The relay answers the application's other containers. In the networks of the compose file, it has the names of the web
+ * service, and it sends all requests to the balancer. So these containers only reach nodes that serve.
+ *
+ * The balancer itself cannot join these networks: after a restart, Docker publishes the ports of a container through the
+ * first of its networks in alphabetical order.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { LOGGING } from "../../lib/engine/containerPlan";
+import { mapValues, type ComposeModel, type Port, type Service } from "./model";
+import { aliasOfNodes, listNames, nodesOf, toExternal, type NodeModel } from "./nodeModel";
+import { findWebPort, isLabelled } from "./webService";
+
+/** What the relay has to know about the site. */
+export interface RelayPlan {
+  /** Port on which the web service answers. */
+  port: number;
+  /** Address of the balancer, its port for the relay, and the one for visitors if that leads to the same nodes. */
+  balancer: { address: string; relay: number; http?: number };
+  /** Address of the first node. */
+  node: string;
+  /** Its name. */
+  name: string;
+  /** The web service's other TCP ports. */
+  others: number[];
+  /** Whether a network of the web service has IPv6. */
+  hasIpv6: boolean;
+  /**
+   * Present if visitors can come through the relay, which then names each caller to the balancer. `nodes` is a regular
+   * expression for the names of the site's nodes.
+   */
+  visitors?: { nodes: string };
+}
+
+const CONFIG = { source: "haproxy.cfg", target: "/etc/relay.cfg" };
+const SCRIPT = { source: "nameCaller.lua", target: "/etc/nameCaller.lua" };
+
+/**
+ * The relay as Docker Compose runs it, without the content of its haproxy.cfg.
+ *
+ * @param web name of the service that the nodes run
+ * @param published the ports of the host that lead to it
+ */
+export function describeRelay(
+  model: ComposeModel,
+  web: string,
+  published: Port[],
+  hasVisitors = false,
+): NodeModel {
+  const { labels = {}, networks = {} } = model.services[web];
+  const names = listNames(model, web);
+  const [network, ...others] = Object.keys(networks).map((key) => model.networks![key].name);
+  return {
+    name: nodesOf(model.name),
+    service: {
+      entrypoint: ["haproxy", "-f", CONFIG.target],
+      // The user `nobody`. Docker Compose 2.40.1 copies a config only into a container whose user is a number.
+      user: "65534",
+      restart: "unless-stopped",
+      cap_drop: ["ALL"],
+      security_opt: ["no-new-privileges"],
+      mem_limit: "256m",
+      // HAProxy finishes its open requests.
+      stop_signal: "SIGUSR1",
+      logging: LOGGING,
+      networks: mapValues(networks, (settings) => {
+        return { aliases: [...names, ...(settings?.aliases ?? [])] };
+      }),
+      configs: hasVisitors ? [CONFIG, SCRIPT] : [CONFIG],
+      ...(published.length > 0 && { ports: published }),
+      ...(isLabelled(model.services[web]) && {
+        // Without these, Traefik could take another port, or the address in the site's network.
+        expose: [String(findWebPort(model.services[web]) ?? 80)],
+        labels: { ...(others.length === 0 && { "traefik.docker.network": network }), ...labels },
+      }),
+    },
+    networks: mapValues(networks, (_, key) => toExternal(model.networks![key])),
+  };
+}
+
+/** The web service's TCP ports in its compose file, such as one for metrics. */
+export function listPorts({ expose = [], ports = [] }: Service): number[] {
+  const exposed = expose.map(String).filter((port) => !port.endsWith("/udp"));
+  const published = ports.filter(({ protocol }) => protocol !== "udp");
+  return [...exposed.flatMap(readRange), ...published.map(({ target }) => target)];
+}
+
+/** @param text such as `9090`, `9090-9092` or `9090/tcp` */
+function readRange(text: string): number[] {
+  const [first, last = first] = text.split("/", 1)[0].split("-").map(Number);
+  return Array.from({ length: last - first + 1 }, (_, i) => first + i);
+}
+
+/** The files of the relay, as the `configs` of a compose file. */
+export const renderConfigs = (plan: RelayPlan, exposed: number[]) => ({
+  [CONFIG.source]: { content: renderRelay(plan, exposed) },
+  ...(plan.visitors && {
+    [SCRIPT.source]: { content: readFileSync(join(__dirname, SCRIPT.source), "utf8") },
+  }),
+});
+
+const FOR_SERVICES = `  # gRPC and other protocols without HTTP/1 go to the nodes directly, because the balancer does not know them.
+  acl http2 req.payload(0,4) -m str "PRI "
+  tcp-request inspect-delay 1d
+  tcp-request content switch-mode http if HTTP !http2
+  use_backend balancer if HTTP !http2
+  default_backend nodes
+`;
+
+/** The rules of the frontend if its callers can be visitors. */
+function renderForVisitors({ address, relay }: RelayPlan["balancer"], nodes: string): string {
+  return `  # Only HTTP/2 and binary protocols go to the nodes directly. A visitor cannot make a proxy begin a connection like that,
+  # but could make it send a request that HAProxy does not accept as HTTP.
+  acl is-direct req.payload(0,14) -m str "PRI * HTTP/2.0"
+  acl is-direct req.payload(0,1) -m reg [^[:graph:][:space:]]
+  tcp-request inspect-delay 1d
+  tcp-request content accept if is-direct
+  tcp-request content lua.name-caller unless { var(sess.caller) -m found }
+  tcp-request content switch-mode http
+  use_backend nodes if is-direct
+  # New nodes can need this service before the balancer has a port for it. All other callers wait for that port.
+  use_backend balancer if { var(sess.caller) -m reg '${nodes}' }
+  default_backend visitors
+
+backend visitors
+${FORWARDING}  http-request set-header x-relay-caller %[var(sess.caller,unknown)]
+  server relay ${address}:${relay}
+`;
+}
+
+const FORWARDING = `  mode http
+  option forwardfor if-none
+  # Each request gets a new connection. While the balancer restarts, requests wait for up to 30 s.
+  option http-server-close
+  timeout connect 250ms
+  retries 120
+  retry-on conn-failure empty-response
+  http-request disable-l7-retry unless METH_GET
+`;
+
+/** @param exposed the TCP ports that the web service's image exposes */
+export function renderRelay(plan: RelayPlan, exposed: number[]): string {
+  const { port, balancer, name, node, others, hasIpv6, visitors } = plan;
+  const { address, http, relay } = balancer;
+  const bind = (it: number) => `  bind :${it}\n${hasIpv6 ? `  bind :::${it} v6only\n` : ""}`;
+  const tcp = [...new Set([...others, ...exposed])].filter((it) => it !== port);
+  const binds = tcp.map(bind).join("");
+  return `global
+  log stdout format raw daemon
+  fd-hard-limit 20000
+  hard-stop-after 2s
+  # As in the balancer.
+  tune.bufsize 32768
+  tune.http.maxhdr 1000
+${visitors ? `  lua-load ${SCRIPT.target}\n` : ""}
+defaults
+  mode tcp
+  log global
+  option tcplog
+  option dontlog-normal
+  timeout connect 1s
+  # The callers and the application have their own limits.
+  timeout client 1d
+  timeout server 1d
+  timeout tunnel 1d
+
+resolvers docker
+  nameserver dns 127.0.0.11:53
+  accepted_payload_size 8192
+  hold valid 1s
+
+frontend web
+${bind(port)}${visitors ? renderForVisitors(balancer, visitors.nodes) : FOR_SERVICES}
+backend balancer
+${FORWARDING}  # The balancer of an earlier version has no port for the relay until its update ends. Later, the first server never
+  # counts as down.
+  server relay ${address}:${relay} check inter 1s rise 1 fall 1000000000
+  server ${http ? `visitors ${address}:${http}` : `first ${node}:${port}`} backup
+
+${binds && `frontend others\n${binds}  default_backend nodes\n\n`}# Docker's DNS knows the running nodes. They get a connection on the port that the caller has chosen.
+backend nodes
+  retries 3
+  option redispatch 1
+  server-template node 256 ${aliasOfNodes(name)} resolvers docker resolve-prefer ipv4 init-addr none
+  # Until the first answer of the DNS. The nodes of earlier versions do not have this name.
+  server first ${node} backup
+`;
+}

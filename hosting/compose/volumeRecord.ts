@@ -1,0 +1,93 @@
+/**
+ * Records which anonymous volumes a service has. Docker knows that only through a container, a volume cannot get a label later,
+ * and `pulumi destroy` empties the state. So a record is an empty volume of the project, whose labels name the others.
+ */
+import { isDeepStrictEqual } from "node:util";
+import type Docker from "dockerode";
+import { connectDocker, orGone } from "../../lib/engine/connect";
+import { RECORD_LABEL, VOLUMES_LABEL } from "../../lib/engine/labels";
+import { COMPOSE_LABEL } from "./nodeModel";
+
+/** Names of volumes, by their paths in a container. */
+export type VolumeNames = Record<string, string>;
+
+/** The records of a project, by {@link firstNodeOf} their services. */
+export type VolumeRecords = Record<string, VolumeNames>;
+
+/** What an engine has of a project's volumes. */
+export interface ProjectVolumes {
+  /** Names of the volumes with the project's label, including the records. */
+  labelled: string[];
+  /** Names of the volumes that count as anonymous if a container of the project has them. */
+  anonymous: Set<string>;
+  /** Without the volumes that no longer exist. */
+  records: VolumeRecords;
+}
+
+type Listed = Pick<Docker.VolumeInspectInfo, "Name"> & { Labels: Record<string, string> | null };
+
+/** Compose's label with the key of a volume in the compose file. */
+const KEY_LABEL = "com.docker.compose.volume";
+/** Docker's label on the volumes that it creates for a container. */
+const ANONYMOUS_LABEL = "com.docker.volume.anonymous";
+
+/** Name of a service's first node. A service keeps this name for its record while Docker Compose runs it. */
+export const firstNodeOf = (service: string, web: string) =>
+  service === web ? "s1" : `${service}.1`;
+
+export const nameRecord = (project: string, node: string) => `${project}_${node}.volume-record`;
+
+/** Whether Docker has created a volume for a container, or this program for a node. */
+function isAnonymous({ Labels, Name }: Listed, project: string): boolean {
+  const labels = Labels ?? {};
+  if (COMPOSE_LABEL in labels) return labels[COMPOSE_LABEL] === project && !(KEY_LABEL in labels);
+  // Before version 23, Docker gives such a volume no label, only a random id.
+  const isUnlabelled = Object.keys(labels).length === 0;
+  return ANONYMOUS_LABEL in labels || (isUnlabelled && /^[0-9a-f]{64}$/.test(Name));
+}
+
+/** @param excluded names of volumes that the compose file declares; their labels do not count */
+export function classifyVolumes(
+  all: Listed[],
+  project: string,
+  excluded: string[] = [],
+): ProjectVolumes {
+  const volumes = all.filter(({ Name }) => !excluded.includes(Name));
+  const labelled = volumes.filter(({ Labels }) => Labels?.[COMPOSE_LABEL] === project);
+  const anonymous = new Set(volumes.filter((it) => isAnonymous(it, project)).map((it) => it.Name));
+  const records: VolumeRecords = {};
+  for (const { Labels } of labelled) {
+    const node = Labels![RECORD_LABEL];
+    if (node === undefined) continue;
+    const entries = Object.entries(JSON.parse(Labels![VOLUMES_LABEL]) as VolumeNames);
+    records[node] = Object.fromEntries(entries.filter(([, name]) => anonymous.has(name)));
+  }
+  return { labelled: labelled.map(({ Name }) => Name), anonymous, records };
+}
+
+/** @param excluded see {@link classifyVolumes} */
+export async function readVolumes(project: string, excluded?: string[]): Promise<ProjectVolumes> {
+  const { Volumes } = await connectDocker().listVolumes();
+  return classifyVolumes(Volumes ?? [], project, excluded);
+}
+
+/** Replaces the record of a service, unless it says the same. */
+export async function writeRecord(
+  project: string,
+  node: string,
+  volumes: VolumeNames,
+): Promise<void> {
+  const { records } = await readVolumes(project);
+  if (isDeepStrictEqual(records[node] ?? {}, volumes)) return;
+  const docker = connectDocker();
+  const name = nameRecord(project, node);
+  // The labels of a volume cannot change.
+  if (node in records) await docker.getVolume(name).remove().catch(orGone);
+  if (Object.keys(volumes).length === 0) return;
+  const labels = {
+    [COMPOSE_LABEL]: project,
+    [RECORD_LABEL]: node,
+    [VOLUMES_LABEL]: JSON.stringify(volumes),
+  };
+  await docker.createVolume({ Name: name, Labels: labels });
+}

@@ -1,0 +1,83 @@
+/** Where Caddy sends visitors. */
+import type { File } from "../detect";
+import {
+  named,
+  OBSTACLES,
+  OWN_PATH,
+  parseDirectives,
+  parseUpstream,
+  SYNTAX,
+  unknown,
+  type Directive,
+  type Finding,
+} from "./directives";
+
+export const CADDY_FILES = /\/caddy\/.*(Caddyfile|\.caddy)$/;
+
+/** Directives that send no content to visitors. */
+const HARMLESS =
+  /^(@.*|abort|bind|encode|error|forward_auth|handle_errors|header|log\w*|redir|request_body|root|tls|vars)$/;
+const GROUPS = ["handle", "handle_path", "route"];
+const REWRITES = ["handle_path", "rewrite", "uri"];
+
+/** @param environment Caddy replaces `{$NAME}` with its values */
+export function readCaddy(files: File[], environment: Record<string, string | null>): Finding[] {
+  const fill = (text: string) =>
+    text.replace(
+      /\{\$(\w+)(?::([^}]*))?\}/g,
+      (all, name: string, otherwise?: string) => environment[name] ?? otherwise ?? all,
+    );
+  const top = files.flatMap((file) => {
+    const [first, ...rest] = parseDirectives({ ...file, text: fill(file.text) }, SYNTAX.caddy)
+      // The global options have no address.
+      .filter(({ words }) => words.length > 0);
+    if (!first) return [];
+    // The only site of a file needs no braces.
+    return first.block.length === 0 ? [{ ...first, block: rest }] : [first, ...rest];
+  });
+  const snippets = top.map(({ words }) => words[0]);
+  const directives = top.flatMap((site) => (site.words[0] === "import" ? site : site.block));
+  return directives.flatMap((directive) => readDirective(directive, snippets, ""));
+}
+
+/** @param path of the enclosing block */
+function readDirective(directive: Directive, snippets: string[], path: string): Finding[] {
+  const { block, place, words } = directive;
+  const [name = "", first = ""] = words;
+  const own = first.startsWith("/") ? first : path;
+  const changes = REWRITES.includes(name) ? [{ place, ...OBSTACLES.path }] : [];
+  if (GROUPS.includes(name))
+    return [...changes, ...block.flatMap((it) => readDirective(it, snippets, own))];
+  if (changes.length > 0 || HARMLESS.test(name)) return changes;
+  if (/^basic_?auth$/.test(name)) return [{ place, ...OBSTACLES.password }];
+  if (name === "reverse_proxy") return readReverseProxy(directive);
+  if (name === "import" && snippets.includes(`(${first})`)) return [];
+  if (OWN_PATH.test(own)) return [];
+  if (name === "file_server") return [{ place, ...OBSTACLES.files }];
+  if (name !== "respond") return [unknown(place, name)];
+  return /^([345]\d\d|204)$/.test(words.at(-1)!) ? [] : [{ place, ...OBSTACLES.response }];
+}
+
+function readReverseProxy({ block, place, words }: Directive): Finding[] {
+  const addresses = [words, ...named(block, "to").map((it) => it.words)]
+    .flatMap((it) => it.slice(1))
+    .filter((word) => !/^[/@*]/.test(word));
+  return [...addresses.map((it) => parseUpstream(place, it)), ...block.flatMap(readOption)];
+}
+
+function readOption({ block, place, words }: Directive): Finding | Finding[] {
+  const text = words.join(" ");
+  const isOtherProtocol = block.some((it) => /^(tls|versions)/.test(it.words[0]));
+  if (/^(dynamic|transport (?!http$))/.test(text) || isOtherProtocol)
+    return unknown(place, words[0]);
+  if (/^health_(uri|path)/.test(text))
+    return [OBSTACLES.checkOfPage, OBSTACLES.checkOfLogin].map((it) => ({ place, ...it }));
+  if (/^handle_response/.test(text)) return { place, ...OBSTACLES.page };
+  if (/^rewrite/.test(text)) return { place, ...OBSTACLES.path };
+  if (/^header_up host (?!\{(http\.request\.)?host(port)?\}$)/i.test(text))
+    return { place, ...OBSTACLES.host };
+  const isAddress = /\{(remote_host|client_ip|http\.request\.remote\.host)\}$/.test(text);
+  return /^header_up [+-]?x-forwarded-for/i.test(text) && !isAddress
+    ? { place, ...OBSTACLES.address }
+    : [];
+}

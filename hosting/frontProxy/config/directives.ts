@@ -1,0 +1,110 @@
+/** Splits the configuration of a proxy into directives, and describes what the readers of this folder find there. */
+import type { Gap } from "../../../lib/haproxy/accessGaps";
+import type { File } from "../detect";
+
+export interface Directive {
+  words: string[];
+  /** File and line. */
+  place: string;
+  block: Directive[];
+}
+
+/** An address to which a proxy passes requests. */
+export interface Upstream {
+  place: string;
+  host: string;
+  port: number;
+  /** Whether it uses HTTP/1 without TLS. The relay passes everything else to the nodes directly. */
+  isPlain: boolean;
+}
+
+/** Something that keeps a rule from holding. `what` follows the proxy's name in a message, and has no secret. */
+export interface Obstacle {
+  kind: Gap["kind"];
+  place: string;
+  what: string;
+}
+
+export type Finding = Upstream | Obstacle;
+
+/** What several readers find. */
+export const OBSTACLES = {
+  files: { kind: "bypass", what: "serves files itself" },
+  response: { kind: "bypass", what: "responds itself" },
+  cache: { kind: "bypass", what: "responds from its cache" },
+  page: { kind: "page", what: "replaces error pages with its own" },
+  password: { kind: "login", what: "needs the header Authorization for a password of its own" },
+  checkOfPage: { kind: "page", what: "shows its own error page when its health check fails" },
+  checkOfLogin: {
+    kind: "login",
+    what: "makes health checks, which fail unless `http-request allow` exempts their path",
+  },
+  address: { kind: "address", what: "does not add the visitor's address to X-Forwarded-For" },
+  host: { kind: "host", what: "does not pass the Host header on" },
+  path: { kind: "path", what: "changes the path" },
+} as const;
+
+/** @param name of a directive; the words after it can be secret */
+export const unknown = (place: string, name: string): Obstacle => ({
+  kind: "bypass",
+  place,
+  what: `uses ${/^[\w.-]*/.exec(name)![0]}, which can lead visitors past the balancer`,
+});
+
+/** Paths that do not belong to the site: those of ACME challenges and of a proxy's own health check. */
+export const OWN_PATH =
+  /\/\\?\.well-known\/acme-challenge|^\/(nginx[-_])?(health(z|check)?|ping)\/?$/;
+
+/** @param address such as `http://web:8000/api` or `web:8000` */
+export function parseUpstream(place: string, address: string): Upstream {
+  const [, scheme = "http", host, port = 80] = /^(?:(\w+):\/\/)?([^:/$]*)(?::(\d+))?/.exec(
+    address.replace(/^[^/]*\/\/[^/]*@/, ""),
+  )!;
+  return { place, host, port: Number(port), isPlain: scheme === "http" || scheme === "ws" };
+}
+
+const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/.source;
+
+/** The words of a language, and the one that ends a directive. */
+export const SYNTAX = {
+  nginx: {
+    word: new RegExp(`#.*|${QUOTED}|[;{}]|(?:\\$\\{\\w+\\}|[^\\s;{])+`, "g"),
+    end: ";",
+  },
+  caddy: { word: /#.*|"(?:\\.|[^"\\])*"|`[^`]*`|\n|\S+/g, end: "\n" },
+};
+
+export function parseDirectives(file: File, syntax: (typeof SYNTAX)["nginx"]): Directive[] {
+  const top: Directive[] = [];
+  const open = [top];
+  let current: Directive | undefined;
+  let line = 1;
+  let counted = 0;
+  for (const { 0: word, index } of file.text.matchAll(syntax.word)) {
+    line += file.text.slice(counted, index).split("\n").length - 1;
+    counted = index;
+    if (word.startsWith("#")) continue;
+    if (word === "}" && open.length > 1) open.pop();
+    if (word === "}" || word === syntax.end) {
+      current = undefined;
+      continue;
+    }
+    if (!current) {
+      current = { words: [], place: `${file.place}:${line}`, block: [] };
+      open.at(-1)!.push(current);
+    }
+    if (word === "{") {
+      open.push(current.block);
+      current = undefined;
+    } else current.words.push(word.replace(/^(["'`])([^]*)\1$/, "$2"));
+  }
+  return top;
+}
+
+/** The directives of a block with this name. */
+export const named = (block: Directive[], name: string) =>
+  block.filter(({ words }) => words[0] === name);
+
+/** The directives with all those in their blocks. */
+export const flatten = (directives: Directive[]): Directive[] =>
+  directives.flatMap((directive) => [directive, ...flatten(directive.block)]);

@@ -1,0 +1,138 @@
+/** Where nginx sends visitors. */
+import { resolve } from "node:path/posix";
+import type { File } from "../detect";
+import {
+  flatten,
+  named,
+  OBSTACLES,
+  OWN_PATH,
+  parseDirectives,
+  parseUpstream,
+  SYNTAX,
+  unknown,
+  type Directive,
+  type Finding,
+} from "./directives";
+
+export const NGINX_CONFIGURATION =
+  /\/(nginx|angie)(\/(conf\.d|templates|sites-enabled))?$|\/(nginx|angie)\/(.*\.(conf|template)|sites-enabled\/.*|proxy_params)$/;
+
+/** Files of the image or of certbot that lead visitors nowhere. A pattern in nginx's folder finds the files that are read anyway. */
+const HARMLESS_INCLUDE =
+  /(mime\.types|_params|options-ssl-nginx\.conf)$|\/nginx\/(conf\.d|modules-enabled|sites-enabled)\/\*/;
+/** What the file proxy_params of Debian's package has. */
+const PROXY_PARAMS = [
+  ["proxy_set_header", "Host", "$http_host"],
+  ["proxy_set_header", "X-Forwarded-For", "$proxy_add_x_forwarded_for"],
+];
+/** Directives that lead to another program. */
+const UNKNOWN = /^((?!proxy_pass$)\w+_pass|stream|perl|js_content|\w+_by_lua\w*|proxy_store)$/;
+
+/** @param environment the image writes its values into templates */
+export function readNginx(files: File[], environment: Record<string, string | null>): Finding[] {
+  const fill = (text: string) =>
+    text.replace(/\$\{?(\w+)\}?/g, (all, name: string) => environment[name] ?? all);
+  const filled = files.map((it) =>
+    it.path.endsWith(".template") ? { ...it, text: fill(it.text) } : it,
+  );
+  const top = joinFiles(filled);
+  const all = flatten(top);
+  return [...all.flatMap(checkDirective), ...readBlock(top, { all, headers: [], path: "" })];
+}
+
+/** The directives of all files. A file that no other one includes is part of the image's `http` block. */
+function joinFiles(files: File[]): Directive[] {
+  const included = new Set<File>();
+  const expand = (directives: Directive[], parents: File[]): Directive[] =>
+    directives.flatMap((directive) => {
+      const [name, pattern = ""] = directive.words;
+      if (name !== "include") return { ...directive, block: expand(directive.block, parents) };
+      const found = files.filter((file) => isIncluded(file, pattern) && !parents.includes(file));
+      for (const file of found) included.add(file);
+      if (found.length > 0) return found.flatMap((file) => read(file, parents));
+      const isStandard = pattern.endsWith("proxy_params");
+      return isStandard ? PROXY_PARAMS.map((words) => ({ ...directive, words })) : directive;
+    });
+  const read = (file: File, parents: File[]) =>
+    expand(parseDirectives(file, SYNTAX.nginx), [...parents, file]);
+  const parsed = files.map((file) => ({ file, directives: read(file, []) }));
+  return parsed.flatMap(({ file, directives }) => (included.has(file) ? [] : directives));
+}
+
+function isIncluded({ path }: File, pattern: string): boolean {
+  const escaped = resolve("/etc/nginx", pattern).replace(/[^\w/*]/g, "\\$&");
+  return new RegExp(`^${escaped.replaceAll("*", "[^/]*")}$`).test(path);
+}
+
+/** What a directive means wherever it is. */
+function checkDirective({ place, words }: Directive): Finding | [] {
+  const [name = "", value = ""] = words;
+  if (UNKNOWN.test(name)) return unknown(place, name);
+  if (name === "include" && !HARMLESS_INCLUDE.test(value)) return unknown(place, name);
+  if (name === "auth_basic" && value !== "off") return { place, ...OBSTACLES.password };
+  if (name === "proxy_cache" && value !== "off") return { place, ...OBSTACLES.cache };
+  if (name === "proxy_intercept_errors" && value === "on") return { place, ...OBSTACLES.page };
+  const isRedirect = /^(redirect|permanent)$/.test(words[3] ?? "") || /^https?:/.test(words[2]);
+  return name === "rewrite" && !isRedirect ? { place, ...OBSTACLES.path } : [];
+}
+
+interface Context {
+  all: Directive[];
+  /** The `proxy_set_header` directives in effect. A block with one of them inherits none. */
+  headers: Directive[];
+  /** Of the enclosing location. */
+  path: string;
+}
+
+function readBlock(block: Directive[], outer: Context): Finding[] {
+  const own = named(block, "proxy_set_header");
+  const context = { ...outer, headers: own.length > 0 ? own : outer.headers };
+  return block.flatMap((directive): Finding[] => {
+    const { block: inner, place, words } = directive;
+    if (words[0] === "proxy_pass") return readPass(directive, context);
+    if (words[0] === "return" && /^2\d\d$/.test(words[1]) && words[1] !== "204")
+      return OWN_PATH.test(context.path) ? [] : [{ place, ...OBSTACLES.response }];
+    const path = words[0] === "location" ? words.at(-1)! : context.path;
+    const files = servesFiles(directive) ? [{ place, ...OBSTACLES.files }] : [];
+    return [...files, ...readBlock(inner, { ...context, path })];
+  });
+}
+
+/** nginx looks for a file unless a directive says otherwise. */
+function servesFiles({ block, words }: Directive): boolean {
+  const has = (pattern: RegExp) => block.some((it) => pattern.test(it.words.join(" ")));
+  if (has(/^(return |rewrite \^(\S*\.\*\S*)? (https?:|.* (redirect|permanent)$))/)) return false;
+  if (words.join(" ") === "server") return !has(/^(location (\^~ )?\/|ssl_reject_handshake on)$/);
+  const path = words.at(-1)!;
+  if (words[0] !== "location" || OWN_PATH.test(path) || path === "/50x.html") return false;
+  const isDenied = has(/^deny all$/) && !has(/^allow /);
+  // `try_files /dev/null @name` is a usual way to jump to another location.
+  if (has(/^try_files /)) return !has(/^try_files [^$]* @\S+$/);
+  return !isDenied && !has(/^(\w+_pass |internal$|stub_status)/);
+}
+
+function readPass({ place, words }: Directive, { all, headers, path }: Context): Finding[] {
+  const valueOf = (variable: string) => {
+    const values = named(all, "set").filter((it) => it.words[1] === variable);
+    const distinct = [...new Set(values.map((it) => it.words[2]))];
+    return distinct.length === 1 ? distinct[0] : variable;
+  };
+  const address = (words[1] ?? "").replace(/\$\w+/g, valueOf);
+  const upstream = parseUpstream(place, address);
+  const group = named(all, "upstream").find((it) => it.words[1] === upstream.host);
+  const servers = named(group?.block ?? [], "server").map((server) => {
+    return { ...parseUpstream(server.place, server.words[1]), isPlain: upstream.isPlain };
+  });
+  const sends = (header: string, value: RegExp) =>
+    headers.some((it) => it.words[1].toLowerCase() === header && value.test(it.words[2]));
+  const [, uri = ""] = /^\w+:\/\/[^/]*(\/.*)/.exec(address) ?? [];
+  const lost = [
+    !sends("x-forwarded-for", /^\$(proxy_add_x_forwarded_for|remote_addr)$/) && OBSTACLES.address,
+    !sends("host", /^\$(http_)?host\b/) && OBSTACLES.host,
+    uri !== "" && uri !== path && OBSTACLES.path,
+  ];
+  return [
+    ...(group ? servers : [upstream]),
+    ...lost.flatMap((obstacle) => (obstacle ? { place, ...obstacle } : [])),
+  ];
+}

@@ -1,0 +1,25 @@
+/** Recognizes a proxy by its command, for images whose name does not tell, such as Debian with the package nginx. */
+import { readDockerfileOf } from "../compose/bases";
+import type { Service } from "../compose/model";
+
+const PROGRAMS = "nginx|openresty|angie|caddy|traefik|haproxy|envoy";
+/** A command line that ends with a proxy. A single `&` before it means that an application runs beside it. */
+const PROXY_COMMAND = new RegExp(`(^|&&|;|\\bexec |\\s-c )\\s*(\\S*/)?(${PROGRAMS})(\\s[^&;]*)?$`);
+
+/** Whether the compose file or the Dockerfile makes a proxy the main process of a service. */
+export function startsProxy({ build, command, entrypoint }: Service): boolean {
+  const dockerfile = build ? readDockerfileOf(build) : "";
+  const lines = [
+    entrypoint?.join(" ") ?? readInstruction(dockerfile, "ENTRYPOINT"),
+    command?.join(" ") ?? readInstruction(dockerfile, "CMD"),
+  ];
+  // The semicolon of nginx's usual option separates no commands.
+  return lines.some((line) => PROXY_COMMAND.test(line.replace(/daemon off;|[[\]"',]/g, " ")));
+}
+
+/** The arguments of an instruction in the last stage; empty if it has none. */
+function readInstruction(dockerfile: string, instruction: string): string {
+  const stages = dockerfile.replace(/\\\r?\n/g, " ").split(/^[ \t]*FROM[ \t]/im);
+  const found = stages.at(-1)!.matchAll(new RegExp(`^[ \\t]*${instruction}[ \\t]+(.*)`, "gim"));
+  return [...found].at(-1)?.[1] ?? "";
+}

@@ -1,0 +1,239 @@
+/**
+ * Finds the paths by which visitors reach the services of a compose file, beside the balancer's own ports.
+ *
+ * The site is what nodes run, what a proxy in front serves, and each other application with a web port that visitors can open.
+ * Databases and administrators' tools on ports of their own are not part of it.
+ */
+import { isLoopback } from "../../lib/engine/address";
+import type { Gap } from "../../lib/haproxy/accessGaps";
+import type { Callers } from "../../lib/haproxy/proxySettings";
+import type { LabConfig } from "../../lib/settings/labConfig";
+import { listAddresses } from "../../lib/settings/publishAddress";
+import type { ComposeApp } from "../compose/app";
+import { readFront } from "./config";
+import type { Upstream } from "./config/directives";
+import type { ComposeModel, Port, Service } from "../compose/model";
+import { listNames } from "../compose/nodeModel";
+import { baseOf, findWebPort, isFront, isLabelled, isPublic, isTcp } from "../compose/webService";
+
+/** A service that nodes run. */
+export type Served = Pick<ComposeApp, "service" | "port" | "kept" | "hasCallers">;
+type Place = Pick<LabConfig, "httpPort" | "namePrefix" | "publishAddress">;
+
+export interface VisitorPaths {
+  gaps: Gap[];
+  /** Absent if no visitors come through a relay. */
+  callers?: Callers;
+}
+
+/** Programs that bring visitors from the network of a provider, which has their configuration. */
+const TUNNEL = /(^|[/-])(cloudflared|ngrok|tailscale|frpc|newt|playit-agent|localtunnel)$/;
+const HOST_NAMES = ["127.0.0.1", "localhost", "host.docker.internal"];
+
+/** Whether visitors can enter the project at a service. */
+export const canLeadVisitors = (service: Service): boolean =>
+  (service.ports ?? []).some(({ target }) => isWebPort(service, target)) ||
+  isFront(service) ||
+  isLabelled(service) ||
+  TUNNEL.test(baseOf(service));
+
+/**
+ * @param isGuarded whether a rule can keep visitors out. All relays then name their callers, so the rule also holds for a
+ *   proxy that the compose file does not show, and for a new one before its update has ended
+ */
+export function findVisitorPaths(
+  model: ComposeModel,
+  served: Served[],
+  config: Place,
+  isGuarded = false,
+): VisitorPaths {
+  const { services } = model;
+  const others = Object.keys(services).filter((it) => !served.some((app) => app.service === it));
+  const proxies = others.filter((name) => isFront(services[name]));
+  const tunnels = others.filter((name) => TUNNEL.test(baseOf(services[name])));
+  const isShared = (name: string) =>
+    Object.keys(services[name].networks ?? {}).some((key) => model.networks![key].external);
+  const isEntry = (name: string) =>
+    tunnels.length > 0 ||
+    isShared(name) ||
+    services[name].network_mode !== undefined ||
+    services[name].ports?.some(isTcp);
+  const fronts = followProxies(model, proxies.filter(isEntry), proxies, served, config);
+
+  const hasTraefik = [...fronts.keys()].some((it) => baseOf(services[it]).endsWith("traefik"));
+  const gaps = [
+    ...[...fronts.values()].flat(),
+    ...tunnels.flatMap((name) => hideAll(`the tunnel ${name}`)),
+    ...(hasTraefik ? [] : listLabelGaps(model, served)),
+    ...listPortGaps(model, served, [...fronts.keys()], config),
+  ];
+  const hasVisitors = ({ kept, port, service }: Served) =>
+    fronts.size + tunnels.length > 0 ||
+    isShared(service) ||
+    isLabelled(services[service]) ||
+    kept.some(({ target }) => target === port);
+  const relays = served.filter((it) => isGuarded || hasVisitors(it)).map(({ service }) => service);
+  if (relays.length === 0) return { gaps };
+
+  const carriers = [...fronts.keys(), ...tunnels].map((name) => findNetworkOwner(model, name));
+  const telling = [...fronts].filter(([, own]) => !own.some(({ kind }) => kind === "address"));
+  const text =
+    "visitors who come through a relay share its connections; write the rule with `http-request`";
+  return {
+    gaps: served.some(hasVisitors) ? [...gaps, { kind: "session", text }] : gaps,
+    callers: {
+      relays,
+      services: [
+        matchNodes(config, served.map(({ service }) => escape(service)).join("|")),
+        ...others.filter((it) => !carriers.includes(it)).map((it) => matchContainers(model, it)),
+      ],
+      proxies: telling.map(([name]) => matchContainers(model, findNetworkOwner(model, name))),
+    },
+  };
+}
+
+/** The gaps of each proxy that visitors reach, also through another one. */
+function followProxies(
+  model: ComposeModel,
+  entries: string[],
+  proxies: string[],
+  served: Served[],
+  config: Place,
+): Map<string, Gap[]> {
+  const fronts = new Map<string, Gap[]>();
+  const behindOthers = new Set<string>();
+  const reached = new Set(entries);
+  for (const name of reached) {
+    const gaps = readFront(model, name).flatMap((finding): Gap[] => {
+      const describe = (what: string) => `the proxy ${name} ${what} (${finding.place})`;
+      if ("kind" in finding) return [{ kind: finding.kind, text: describe(finding.what) }];
+      const target = findService(model, finding.host);
+      if (target !== undefined && proxies.includes(target)) {
+        reached.add(target);
+        behindOthers.add(target);
+        return [];
+      }
+      const gap = checkUpstream(finding, target, served, config);
+      return gap ? [{ kind: gap.kind, text: describe(gap.what) + (gap.help ?? "") }] : [];
+    });
+    const text = `the proxy ${name} has the connections of visitors; use the header X-Forwarded-Proto`;
+    fronts.set(name, [...gaps, { kind: "tls", text }]);
+  }
+  for (const name of behindOthers) {
+    const text = `the proxy ${name} sees only the address of the proxy in front of it`;
+    fronts.get(name)!.push({ kind: "address", text });
+  }
+  return fronts;
+}
+
+const findService = (model: ComposeModel, host: string) =>
+  Object.entries(model.services).find(([name, { networks = {} }]) => {
+    const aliases = Object.values(networks).flatMap((network) => network?.aliases ?? []);
+    return [...listNames(model, name), ...aliases].includes(host);
+  })?.[0];
+
+/** @param target the service with the upstream's host name */
+function checkUpstream(
+  { host, isPlain, port }: Upstream,
+  target: string | undefined,
+  served: Served[],
+  { httpPort }: Place,
+): { kind: Gap["kind"]; what: string; help?: string } | undefined {
+  const app = served.find(({ service }) => service === target);
+  if (HOST_NAMES.includes(host) && port === httpPort)
+    return { kind: "address", what: "connects to httpPort with its own address" };
+  if (target === undefined)
+    return { kind: "bypass", what: `leads to ${host || "a variable"}, which is no service` };
+  if (!app) {
+    const help = `; to let the balancer serve it: npx pulumi config set --path routes.${target} PATH`;
+    return { kind: "bypass", what: `leads to ${target}`, help };
+  }
+  if (!app.hasCallers) return { kind: "bypass", what: `reaches ${target} without a relay` };
+  if (port !== app.port)
+    return { kind: "bypass", what: `leads to port ${port} of ${target} instead of ${app.port}` };
+  return isPlain ? undefined : { kind: "bypass", what: `reaches ${target} by TLS or HTTP/2` };
+}
+
+/** The gaps of a proxy whose configuration is elsewhere. */
+const hideAll = (proxy: string): Gap[] =>
+  (["address", "tls"] as const).map((kind) => ({
+    kind,
+    text: `${proxy} has the connections of visitors, and its configuration is not in the project`,
+  }));
+
+/** The gaps of labels and variables for a proxy that finds containers by itself, such as the Traefik of another project. */
+function listLabelGaps({ services }: ComposeModel, served: Served[]): Gap[] {
+  const labelled = Object.entries(services).filter(([, service]) => isLabelled(service));
+  return labelled.flatMap(([name, { environment, labels = {} }]): Gap[] => {
+    const app = served.find(({ service }) => service === name);
+    const texts = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
+    // Only Traefik can be told to take the relay instead of the nodes.
+    const isTraefik = !("caddy" in labels) && environment?.VIRTUAL_HOST === undefined;
+    const direct = new RegExp(`^traefik\\.(tcp\\.|.*\\.(scheme=(?!http$)|port=(?!${app?.port}$)))`);
+    if (app?.hasCallers && isTraefik && !texts.some((it) => direct.test(it)))
+      return hideAll(`the proxy that reads the labels of ${name}`);
+    const text = `the labels or VIRTUAL_HOST of ${name} lead a proxy to its containers directly`;
+    return [{ kind: "bypass", text }];
+  });
+}
+
+/** The web ports that services publish themselves. */
+function listPortGaps(
+  { services }: ComposeModel,
+  served: Served[],
+  fronts: string[],
+  { publishAddress }: Place,
+): Gap[] {
+  const isLocal = ({ host_ip = "" }: Port) => isLoopback(host_ip);
+  // If the site itself is only on a loopback address, its visitors come from this machine, through a proxy or by ssh.
+  const areVisitorsLocal =
+    listAddresses(publishAddress).every(isLoopback) &&
+    fronts.every((name) => (services[name].ports ?? []).every(isLocal));
+  const candidates = Object.entries(services).filter(([name]) => !fronts.includes(name));
+  return candidates.flatMap(([name, service]): Gap[] => {
+    const app = served.find((it) => it.service === name);
+    if (service.network_mode === "host" && isWebPort(service, findWebPort(service)))
+      return [{ kind: "bypass", text: `${name} has the host's network; remove its network_mode` }];
+    return (
+      (app?.kept ?? service.ports ?? [])
+        .filter((port) => isTcp(port) && isWebPort(service, port.target))
+        // On the application's own port, the relay passes HTTP/1 to the balancer, and a proxy on this machine sends nothing else.
+        .filter((port) => !isLocal(port) || (areVisitorsLocal && port.target !== app?.port))
+        .map((port) => {
+          const canBeLocal = !areVisitorsLocal || port.target === app?.port;
+          const help = `remove the port from the compose file${canBeLocal ? ", or publish it on 127.0.0.1" : ""}`;
+          return {
+            kind: "bypass",
+            text: `${name} publishes port ${port.published ?? port.target}; ${help}`,
+          };
+        })
+    );
+  });
+}
+
+const isWebPort = (service: Service, target?: number) =>
+  target !== undefined && isPublic({ ...service, ports: [{ target, published: String(target) }] });
+
+/** The service whose address a service has. */
+const findNetworkOwner = ({ services }: ComposeModel, name: string) =>
+  /^service:(.*)/.exec(services[name].network_mode ?? "")?.[1] ?? name;
+
+/** Names have only letters, digits, `_`, `-` and dots. */
+const escape = (name: string) => name.replaceAll(".", "[.]");
+
+/**
+ * Docker's DNS adds a dot and the network to the name of a container.
+ *
+ * @param services a regular expression for their names
+ */
+export const matchNodes = ({ namePrefix }: Pick<Place, "namePrefix">, services = "[\\w-]+") =>
+  `^${escape(namePrefix)}(s|spare|(${services})[.](spare)?)[0-9]+[.]`;
+
+/** Also matches the containers of `docker compose run`. */
+function matchContainers({ name: project, networks, services }: ComposeModel, name: string) {
+  const { container_name: fixed, networks: own = {} } = services[name];
+  const numbered = `${escape(project)}[-_]${escape(name)}[-_]([0-9]+|run-[0-9a-f]{12})`;
+  const containers = [numbered, ...(fixed ? [escape(fixed)] : [])];
+  const suffixes = Object.keys(own).map((key) => escape(networks![key].name));
+  return `^(${containers.join("|")})[.](${suffixes.join("|")})$`;
+}

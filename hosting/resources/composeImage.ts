@@ -1,0 +1,79 @@
+import { existsSync } from "node:fs";
+import { relative, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { listBasesOf } from "../compose/bases";
+import { readId } from "../compose/outdated";
+import type { ComposeModel, Service } from "../compose/model";
+import { runCompose } from "../compose/run";
+import { pullAgain } from "../../lib/engine/baseImages";
+import { connectDocker } from "../../lib/engine/connect";
+import { digestFiles } from "../../lib/engine/buildFiles";
+import { keepImageIfUnchanged } from "../../lib/engine/imageStore";
+import type { Context, ResourceType } from "../../plugins/resourceType";
+import { diffParts } from "../../plugins/diff";
+
+/** See hosting/components/composeImages.ts. Pulumi does not show properties that begin with two underscores. */
+interface Inputs extends Pick<Service, "build" | "platform"> {
+  imageName: string;
+  /** Ids of the images on which this one is based, if Compose builds them too. */
+  bases?: string[];
+  /** Added by the plugin, so that a preview shows a change of the files. */
+  files?: string[];
+  secrets?: ComposeModel["secrets"];
+  /** Set if the state has this image. Pulumi then creates the resource only after `--replace`. */
+  __isRecorded?: true;
+  __service: string;
+  __project: string;
+  __folder: string;
+}
+
+const PARTS = ["build", "imageName", "platform", "bases", "files", "secrets"] as const;
+
+export const composeImage: ResourceType<Inputs, { repoDigest: string }> = {
+  check(news) {
+    const { context, dockerfile = "Dockerfile", dockerfile_inline, ...build } = news.build!;
+    const file = dockerfile_inline === undefined ? resolve(context, dockerfile) : "/dev/null";
+    const more = Object.values(build.additional_contexts ?? {});
+    const files = [context, ...more].filter(existsSync).map((folder) =>
+      // The digest of a link contains the path.
+      digestFiles({ folder: relative("", folder) || ".", dockerfile: file }),
+    );
+    return { ...news, files };
+  },
+
+  async diff(last, news, _id, { repoDigest: recordedId } = {}) {
+    // It was removed, or the state is that of another server.
+    if (!(await readId(news.imageName))) return { imageName: "update" };
+    // With the containerd image store, another build with this name deletes the recorded image.
+    if (recordedId && !(await readId(recordedId))) return { imageName: "update" };
+    // Docker's plugin built the images of earlier versions. Without a change, a database does not start again.
+    const { contextDigest, args, target } = last.build!;
+    const now = [news.files![0], news.build!.args, news.build!.target];
+    if (contextDigest && isDeepStrictEqual([contextDigest, args, target], now)) return {};
+    return diffParts(PARTS, last, news);
+  },
+
+  apply: build,
+
+  // No `delete`: other stacks and containers can use the image.
+};
+
+async function build(inputs: Inputs, { log, signal }: Context, last?: Inputs) {
+  const { __service: name, __project: project, __folder: folder, secrets } = inputs;
+  const { build, imageName: image, platform } = inputs;
+  const model = { name: project, services: { [name]: { build, image, platform } }, secrets };
+  const onLine = (line: string) => log("info", line, true);
+  // The names of the steps contain the values of the arguments.
+  const args = Object.entries(build!.args ?? {});
+  const hidden = Object.fromEntries(args.map(([name, value]) => [name, value ?? ""]));
+  const isFresh = last === undefined && inputs.__isRecorded;
+  if (isFresh) {
+    const warn = (message: string) => log("warning", message);
+    await pullAgain(listBasesOf(build!), { built: inputs.bases, platform, signal, warn });
+  }
+  const options = isFresh ? ["--no-cache"] : [];
+  const run = { project, folder, hidden, signal, model, onLine };
+  await keepImageIfUnchanged(image, () => runCompose(run, "build", ...options, name));
+  const { Id } = await connectDocker().getImage(image).inspect();
+  return { repoDigest: Id };
+}

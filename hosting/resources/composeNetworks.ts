@@ -1,0 +1,171 @@
+/**
+ * Replaces the networks of a Compose project before `docker compose up` runs, because Compose cannot do it beside the nodes.
+ * Before 2.31, it ignores changed settings. Later versions stop and disconnect the database, and then fail because the nodes
+ * are still connected. Where they succeed, they connect their containers again without the names of the services.
+ */
+import type Docker from "dockerode";
+import { serviceOf } from "../compose/containers";
+import { mapValues, omit, type ComposeModel } from "../compose/model";
+import { listDetached, listMembers, listOwnNetworks } from "../compose/networks";
+import { runCompose, type ComposeRun } from "../compose/run";
+import { selectForStart } from "../compose/split";
+import { listContainers } from "../compose/stopped";
+import { connectDocker, orGone } from "../../lib/engine/connect";
+
+type Run = ComposeRun & { model: ComposeModel };
+type Warn = (message: string) => void;
+
+/** A network as it was, and the containers that were connected to it. */
+interface Snapshot {
+  network: Docker.NetworkCreateOptions;
+  members: { id: string; endpoint: Docker.EndpointSettings }[];
+}
+
+/** The snapshots are a label of an empty volume, so that the next update finds them if this process is killed. */
+const SNAPSHOT_LABEL = "dynamic-scaling-lab.networks";
+const nameSnapshotVolume = (project: string) => `${project}-network-change`;
+
+/**
+ * Replaces the networks whose settings have changed. Every container stays, with its aliases: the services of the model stop
+ * meanwhile, so that they close their connections, and all others keep running. After a failure, the old networks are restored.
+ *
+ * @param changed names of networks whose definitions differ from those of the last update
+ * @param replaced names of networks that the other part of the project has replaced in this update
+ */
+export async function replaceNetworks(
+  run: Run,
+  { changed = [], replaced = [] }: { changed?: string[]; replaced?: string[] },
+  warn: Warn,
+): Promise<void> {
+  const { model, project } = run;
+  await reconnectMembers(project, warn);
+  const stale = [...new Set([...changed, ...(await findDiverged(run))])];
+  if (stale.length === 0 && replaced.length === 0) return;
+  const running = (await listContainers(project))
+    .filter(({ State }) => State === "running")
+    .map((container) => serviceOf(container, project));
+  const members = listMembers(model, [...stale, ...replaced]);
+  const restarted = members.filter((name) => running.includes(name));
+  // The engine would complete a cancelled call only after the cleanup. So a cancellation waits for these few steps.
+  const uncancelled = { ...run, signal: new AbortController().signal };
+  const ofRestarted = { ...uncancelled, model: selectForStart(model, restarted) };
+  try {
+    if (restarted.length > 0) await runCompose(ofRestarted, "stop", ...restarted);
+    if (stale.length > 0) {
+      await removeNetworks(project, stale);
+      await createNetworks(uncancelled);
+    }
+  } finally {
+    await reconnectMembers(project, warn);
+    // The database also has to run if a later step fails, such as a pull.
+    if (restarted.length > 0)
+      await runCompose(ofRestarted, "start", ...restarted).catch(({ message }: Error) =>
+        warn(`could not start ${restarted.join(", ")} after the change of a network: ${message}`),
+      );
+  }
+}
+
+/**
+ * Recreates the containers that lack one of their networks, because it has a new name or because `docker compose up` has
+ * failed to replace it. Compose would start them without it. Their successors inherit the anonymous volumes.
+ *
+ * @param names of the services to examine
+ */
+export async function recreateDetached(run: Run, names: string[]): Promise<void> {
+  const containers = await listContainers(run.project);
+  const detached = listDetached(run.model, containers).filter((name) => names.includes(name));
+  if (detached.length === 0) return;
+  const options = ["--no-start", "--no-build", "--no-deps", "--force-recreate"];
+  await runCompose(run, "up", ...options, ...detached);
+}
+
+/** A model with which Compose examines and creates the project's networks, and touches no container. */
+function toNetworksOnly(model: ComposeModel): ComposeModel {
+  const networks = listOwnNetworks(model);
+  const user = { image: "none", pull_policy: "never", scale: 0 };
+  const services = { "networks-only": { ...user, networks: mapValues(networks, () => null) } };
+  return { name: model.name, services, networks };
+}
+
+/** Unlike `docker compose create`, `up` obeys COMPOSE_IGNORE_ORPHANS, and does not advise removing the other services. */
+const createNetworks = (run: Run, ...options: string[]) =>
+  runCompose({ ...run, model: toNetworksOnly(run.model) }, ...options, "up", "--no-start");
+
+/**
+ * The networks that Compose would remove. The state does not know all of them, because a failed update can have changed one.
+ * The predecessor of a renamed network is among them: it is restored for the nodes once its successor exists.
+ */
+async function findDiverged(run: Run): Promise<string[]> {
+  if (Object.keys(listOwnNetworks(run.model)).length === 0) return [];
+  const lines: string[] = [];
+  await createNetworks({ ...run, onLine: (line) => lines.push(line) }, "--dry-run");
+  return lines.flatMap((line) => /Network (\S+) +Removed/.exec(line)?.[1] ?? []);
+}
+
+async function removeNetworks(project: string, names: string[]): Promise<void> {
+  const docker = connectDocker();
+  const found = await Promise.all(names.map((name) => takeSnapshot(name).catch(orGone)));
+  const snapshots = found.filter((snapshot) => snapshot !== undefined);
+  const Labels = { [SNAPSHOT_LABEL]: JSON.stringify(snapshots) };
+  await docker.createVolume({ Name: nameSnapshotVolume(project), Labels });
+  for (const { network, members } of snapshots) {
+    const old = docker.getNetwork(network.Name);
+    for (const { id } of members) await old.disconnect({ Container: id, Force: true });
+    await old.remove();
+  }
+}
+
+async function takeSnapshot(Name: string): Promise<Snapshot> {
+  const docker = connectDocker();
+  const { Attachable, Driver, EnableIPv6, IPAM, Internal, Labels, Options } = await docker
+    .getNetwork(Name)
+    .inspect();
+  const members: Snapshot["members"] = [];
+  // A stopped container could not start with the id of the old network.
+  for (const { Id } of await docker.listContainers({ all: true, filters: { network: [Name] } })) {
+    const container = await docker.getContainer(Id).inspect().catch(orGone);
+    const settings: Docker.EndpointSettings | undefined = container?.NetworkSettings.Networks[Name];
+    if (settings === undefined) continue;
+    const { Aliases, DriverOpts, IPAMConfig, Links } = settings;
+    members.push({ id: Id, endpoint: { Aliases, DriverOpts, IPAMConfig, Links } });
+  }
+  const network = { Name, Attachable, Driver, EnableIPv6, IPAM, Internal, Labels, Options };
+  return { network, members };
+}
+
+/** Ends a replacement, also that of a killed update: each container is connected to the new network, or else to the old one. */
+export async function reconnectMembers(project: string, warn: Warn): Promise<void> {
+  const docker = connectDocker();
+  const volume = docker.getVolume(nameSnapshotVolume(project));
+  const text = (await volume.inspect().catch(orGone))?.Labels?.[SNAPSHOT_LABEL];
+  if (text === undefined) return;
+  for (const { network, members } of JSON.parse(text) as Snapshot[]) {
+    const exists = await docker.getNetwork(network.Name).inspect().catch(orGone);
+    if (!exists) await restore(network);
+    for (const member of members) await reconnect(network.Name, member, warn);
+  }
+  await volume.remove();
+}
+
+/** A new network can have taken the subnet or the name of the bridge. The engine then chooses others. */
+async function restore(network: Docker.NetworkCreateOptions): Promise<void> {
+  const docker = connectDocker();
+  await docker
+    .createNetwork(network)
+    .catch(() => docker.createNetwork(omit(network, "IPAM", "Options")));
+}
+
+async function reconnect(name: string, { id, endpoint }: Snapshot["members"][number], warn: Warn) {
+  const docker = connectDocker();
+  const container = await docker.getContainer(id).inspect().catch(orGone);
+  if (container === undefined || name in container.NetworkSettings.Networks) return;
+  const connect = (EndpointConfig: Docker.EndpointSettings) =>
+    docker.getNetwork(name).connect({ Container: id, EndpointConfig });
+  // A fixed address can be outside the new subnet. The update then replaces the container.
+  await connect(endpoint)
+    .catch(() => connect({ ...endpoint, IPAMConfig: undefined }))
+    .catch(({ message }: Error) => {
+      const command = `docker network connect ${name} ${id.slice(0, 12)}`;
+      warn(`a container could not join its changed network (${message}); try: ${command}`);
+    });
+}

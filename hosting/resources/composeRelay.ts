@@ -1,0 +1,38 @@
+import { renderConfigs, type RelayPlan } from "../compose/relay";
+import { connectDocker, orGone } from "../../lib/engine/connect";
+import { isUnknown, type ResourceType } from "../../plugins/resourceType";
+import { composeNode, type ComposeNode } from "./composeNode";
+import { reloadProxies } from "./reloadProxies";
+
+/** See hosting/components/relay.ts. Pulumi does not show properties that begin with two underscores. */
+interface ComposeRelay extends ComposeNode {
+  __plan: RelayPlan;
+  /** Id of the image of the nodes. */
+  __webImage: string;
+  /** The TCP ports that this image exposes. Added by the plugin. */
+  __exposed?: number[];
+}
+
+/** The relay of an application from a compose file. It is a container like a node, and has its own haproxy.cfg. */
+export const composeRelay: ResourceType<ComposeRelay> = {
+  ...(composeNode as ResourceType<ComposeRelay>),
+
+  async check(news, olds) {
+    const found = isUnknown(news.__webImage) ? undefined : await listExposed(news.__webImage);
+    const exposed = found ?? olds?.__exposed ?? [];
+    return { ...news, configs: renderConfigs(news.__plan, exposed), __exposed: exposed };
+  },
+
+  async apply(inputs, context) {
+    const result = await composeNode.apply!(inputs, context);
+    await reloadProxies(inputs.labels);
+    return result;
+  },
+};
+
+/** @returns undefined if a person has removed the image */
+async function listExposed(image: string): Promise<number[] | undefined> {
+  const found = await connectDocker().getImage(image).inspect().catch(orGone);
+  const ports = found && Object.keys(found.Config.ExposedPorts ?? {});
+  return ports?.filter((port) => port.endsWith("/tcp")).map((port) => parseInt(port));
+}

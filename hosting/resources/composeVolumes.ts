@@ -1,0 +1,89 @@
+/** What composeServices.ts does for anonymous volumes. */
+import { imageOf, type ComposeModel } from "../compose/model";
+import { isScratch } from "../compose/sharedData";
+import { listContainers } from "../compose/stopped";
+import {
+  findOriginal,
+  listDeclared,
+  listImageVolumes,
+  listUnnamed,
+  returnVolumes,
+  toMountPath,
+} from "../compose/anonymousVolumes";
+import { firstNodeOf, readVolumes, writeRecord } from "../compose/volumeRecord";
+import { isUnknown } from "../../plugins/resourceType";
+
+/** The inputs of `ComposeServices` that matter here. */
+export interface VolumeInputs extends Pick<ComposeModel, "services" | "volumes"> {
+  /** Ids of the built images, by service. A changed image replaces the service's container. */
+  images: Record<string, string>;
+  __project: string;
+  /** Name of the web service. It is part of the description but gets no containers here. */
+  __web: string;
+  /** The paths at which the nodes of a service may share a `VOLUME` of its image. A service without a limit is absent. */
+  __shareable?: Record<string, string[]>;
+}
+
+/** @throws Error if the nodes of a service would share a `VOLUME` that the user has not accepted */
+export async function checkImageVolumes(inputs: VolumeInputs): Promise<void> {
+  const { __project: project, __shareable: shareable = {}, __web: web, images, services } = inputs;
+  for (const [name, service] of Object.entries(services)) {
+    const allowed = shareable[name];
+    if (!allowed) continue;
+    const image = images[name] ?? imageOf({ name: project }, name, service);
+    if (isUnknown(image)) continue;
+    const paths = (await listImageVolumes(service, image)).map(toMountPath);
+    const refused = paths.filter((path) => !isScratch(path) && !allowed.includes(path));
+    if (refused.length === 0) continue;
+    const [key, single] =
+      name === web
+        ? ["nodeCount", "run: npx pulumi config set nodeCount 1"]
+        : [`app: ${name}: deploy.replicas`, "set it to 1 in the compose file"];
+    throw new Error(
+      `${key}: expected 1, because the image of ${name} has VOLUME ${refused.join(", ")}, and several nodes could damage ` +
+        `the data there; for one node, ${single}; if several containers may write there at the same time, add this to the ` +
+        `volumes of ${name} in the compose file: ${refused.map((path) => `- ${path}`).join(" ")}`,
+    );
+  }
+}
+
+/** Lets Docker Compose find the anonymous volumes of a service, also if only the record has them. */
+export function returnToCompose(inputs: VolumeInputs, name: string): Promise<void> {
+  const { __project: project, __web: web, services } = inputs;
+  const image = imageOf({ name: project }, name, services[name]);
+  return returnVolumes(project, name, firstNodeOf(name, web), image);
+}
+
+/** Removes the volumes that the compose file declares from the record of a service. A node alone does not show which they are. */
+export async function trimRecord(inputs: VolumeInputs, name: string): Promise<void> {
+  const { __project: project, __web: web } = inputs;
+  const { records } = await readVolumes(project, listDeclared(inputs));
+  const node = firstNodeOf(name, web);
+  await writeRecord(project, node, records[node] ?? {});
+}
+
+/** Returns the recorded volumes to those of some services whose containers were removed. Compose would create empty ones. */
+export async function restoreVolumes(inputs: VolumeInputs, names: string[]): Promise<void> {
+  const { __project: project, __web: web } = inputs;
+  const [containers, { records }] = await Promise.all([
+    listContainers(project),
+    readVolumes(project),
+  ]);
+  for (const name of names) {
+    const isRemoved = findOriginal(containers, project, name) === undefined;
+    if (isRemoved && firstNodeOf(name, web) in records) await returnToCompose(inputs, name);
+  }
+}
+
+/** Records the anonymous volumes of some services that Docker Compose runs. */
+export async function recordVolumes(inputs: VolumeInputs, names: string[]): Promise<void> {
+  const { __project: project, __web: web } = inputs;
+  const containers = await listContainers(project);
+  const volumes = await readVolumes(project, listDeclared(inputs));
+  for (const name of names) {
+    const mounted = listUnnamed(findOriginal(containers, project, name), volumes);
+    if (Object.keys(mounted).length === 0) continue;
+    const node = firstNodeOf(name, web);
+    await writeRecord(project, node, { ...volumes.records[node], ...mounted });
+  }
+}

@@ -1,0 +1,20 @@
+/** The resource types of the `lab` provider that only hosting uses. */
+import { composeImage } from "./composeImage";
+import { composeNode } from "./composeNode";
+import { composeProject } from "./composeProject";
+import { composeRelay } from "./composeRelay";
+import { composeServices } from "./composeServices";
+import { entrance } from "./sharedProxy";
+import { siteImage } from "./siteImage";
+
+export const HOSTING_RESOURCES = {
+  "lab:index:ComposeImage": composeImage,
+  "lab:index:ComposeNode": composeNode,
+  "lab:index:ComposeProject": composeProject,
+  "lab:index:ComposeRelay": composeRelay,
+  "lab:index:ComposeServices": composeServices,
+  "lab:index:Entrance": entrance,
+  // Only older states have this resource.
+  "lab:index:FormerSite": {},
+  "lab:index:SiteImage": siteImage,
+};

@@ -1,0 +1,43 @@
+import { basename } from "node:path";
+import { ofProject } from "../compose/containers";
+import { connectDocker } from "../../lib/engine/connect";
+import { runInContainer } from "../../lib/engine/exec";
+import { PROJECT_LABEL, type Label } from "../../lib/engine/labels";
+
+/** How to reload the programs that look up names only when they read their settings. */
+const RELOADS = new Map([
+  ["nginx", ["nginx", "-s", "reload"]],
+  ["httpd", ["httpd", "-k", "graceful"]],
+  ["apache2", ["apache2ctl", "graceful"]],
+  // The signal would end a script or a supervisor that has started HAProxy.
+  ["haproxy", ["sh", "-c", "grep -qx -e haproxy -e docker-init /proc/1/comm && kill -HUP 1"]],
+]);
+
+/** The engine's list of a container's processes. The last column is the command line. */
+interface Top {
+  Processes: string[][] | null;
+}
+
+/**
+ * The commands that reload the proxies among these processes. A proxy that is only installed gets none, because
+ * `apache2ctl graceful` would start it.
+ */
+export function chooseReloads({ Processes }: Top): string[][] {
+  // nginx changes its command line to `nginx: master process …`.
+  const programs = (Processes ?? []).map((row) => basename(row.at(-1)!.split(/[ :]/)[0]));
+  return [...RELOADS].filter(([name]) => programs.includes(name)).map(([, command]) => command);
+}
+
+/** Lets the proxies of a project find its new relay, which has these labels. No command runs in any other container. */
+export async function reloadProxies(labels: Label[]): Promise<void> {
+  const project = labels.find(({ label }) => label === PROJECT_LABEL)!.value;
+  const docker = connectDocker();
+  const reload = async (id: string) => {
+    const container = docker.getContainer(id);
+    for (const command of chooseReloads((await container.top()) as Top)) {
+      await runInContainer(container, command);
+    }
+  };
+  const containers = await docker.listContainers({ filters: ofProject(project) });
+  await Promise.allSettled(containers.map(({ Id }) => reload(Id)));
+}

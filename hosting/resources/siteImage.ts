@@ -1,0 +1,36 @@
+import { readId } from "../compose/outdated";
+import { isImageId } from "../../lib/engine/image";
+import { isUnknown, type ResourceType } from "../../plugins/resourceType";
+import { pullMissing } from "../../plugins/containers/remoteImage";
+import { diffParts } from "../../plugins/diff";
+
+interface Inputs {
+  /** Name or id. */
+  name: string;
+  /** Added by the plugin: a name can stand for another image since the last update. Absent if the engine has none. */
+  imageId?: string;
+}
+
+/** The image of an application that the user's own program names. */
+export const siteImage: ResourceType<Inputs, { imageId: string }> = {
+  async check({ name }) {
+    if (isUnknown(name)) return { name };
+    const imageId = await readId(name);
+    if (imageId === undefined && isImageId(name)) {
+      throw new Error(
+        `image: got ${name}, expected a name, or the id of an image that the engine has. If a docker.Image of this program ` +
+          "has built it, build it again: pulumi up --replace '**Image::NAME', with the name of that resource",
+      );
+    }
+    return { name, imageId };
+  },
+
+  diff: (last, news) => diffParts(["name", "imageId"], last, news),
+
+  async apply({ name }, { signal }) {
+    await pullMissing({ name }, signal);
+    return { imageId: (await readId(name))! };
+  },
+
+  // No `delete`: others can use the image.
+};

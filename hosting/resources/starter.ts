@@ -1,0 +1,16 @@
+import { markTried } from "../../rollout/existingContainers";
+import { dockerStarter, type NodeStarter } from "../../rollout/starter";
+import { startNode, type ComposeNode } from "./composeNode";
+
+const isComposeNode = (inputs: object): inputs is ComposeNode => "service" in inputs;
+
+/** Starts the nodes of a compose file with Docker Compose, and all other nodes as the lab does. */
+export const composeStarter: NodeStarter = {
+  imageOf: (inputs) =>
+    isComposeNode(inputs) ? inputs.service.image : dockerStarter.imageOf(inputs),
+
+  start(inputs, context, version) {
+    if (!isComposeNode(inputs)) return dockerStarter.start(inputs, context);
+    return startNode(version ? markTried(inputs, version) : inputs, context);
+  },
+};

@@ -1,0 +1,79 @@
+/** What Pulumi's state records about a site's compose file and its shared proxy. */
+import type { Host } from "../lib/checks/host";
+import type { Recorded, RecordedResource } from "../lib/plan/recorded";
+import type { Images } from "../lib/settings/version";
+import { imageOf, listExternal, type ComposeModel, type Service } from "./compose/model";
+import { LAB_NETWORK } from "./compose/nodeModel";
+import { readRecordedServices, type RecordedServices } from "./compose/stopped";
+
+export interface HostingState extends Recorded {
+  /** Addresses of the nodes that Docker Compose runs, by node name. */
+  addresses: Map<string, string>;
+  /** Names of the shared proxy's containers that serve this site, one for each address family. */
+  sharedProxies: string[];
+  /** Images of the last update, even if it failed. */
+  deployed: Images;
+  /** Name of the Compose project, if the application comes from a compose file. */
+  composeProject?: string;
+  /** The services of the Compose project. */
+  services?: RecordedServices;
+  /** Names of the volumes that the compose file declares as external. */
+  externalVolumes: string[];
+}
+
+/** The host, as the checks of this folder see it. */
+export type HostingHost = Host & { recorded: HostingState };
+
+export type HostingResource = RecordedResource & {
+  outputs?: {
+    service?: Service;
+    container?: string;
+    names?: string[];
+    webImage?: string;
+    otherImages?: Images;
+    externalVolumes?: string[];
+    volumes?: ComposeModel["volumes"];
+  };
+};
+
+export function readHostingState(recorded: Recorded): HostingState {
+  const resources: HostingResource[] = recorded.resources;
+  const outputsOf = (wanted: string) =>
+    resources.filter(({ type }) => type === wanted).map(({ outputs }) => outputs);
+  const [project] = outputsOf("lab:index:ComposeProject");
+  const services = readRecordedServices(resources);
+  return {
+    ...recorded,
+    addresses: new Map(
+      resources.flatMap(({ urn, outputs }) => {
+        const address = outputs?.service?.networks?.[LAB_NETWORK]?.ipv4_address;
+        return address ? [[urn.replace(/.*::/, ""), address]] : [];
+      }),
+    ),
+    sharedProxies: outputsOf("lab:index:Entrance").flatMap((proxy) =>
+      proxy?.names?.length ? proxy.container! : [],
+    ),
+    deployed: readDeployed(resources, services),
+    composeProject: project?.name,
+    services,
+    externalVolumes: [
+      ...(project?.externalVolumes ?? []),
+      // Older states record external volumes only with the services.
+      ...outputsOf("lab:index:ComposeServices").flatMap((outputs) => listExternal(outputs ?? {})),
+    ],
+  };
+}
+
+/** The images that the program has built, and the images that Docker Compose has pulled. */
+function readDeployed(resources: HostingResource[], recorded?: RecordedServices): Images {
+  const built = new Map(resources.map(({ outputs }) => [outputs?.imageName, outputs?.repoDigest]));
+  const webapp = resources.find(({ urn }) => urn.endsWith("Image::webapp"))?.outputs;
+  if (!recorded) return webapp?.repoDigest ? { "": webapp.repoDigest } : {};
+  const { project, others = [], services, web } = recorded;
+  const pulled = resources.find(({ type }) => type === "lab:index:ComposeServices")?.outputs;
+  const find = (name: string) =>
+    built.get(imageOf({ name: project }, name, services[name])) ??
+    (name === web ? pulled?.webImage : pulled?.otherImages?.[name]);
+  const images = [web, ...others].map((name) => [name === web ? "" : name, find(name)] as const);
+  return Object.fromEntries(images.filter(([, image]) => image)) as Images;
+}

@@ -1,0 +1,113 @@
+/** Where Docker's API has the properties of a container. */
+import type { ContainerArgs } from "@pulumi/docker";
+import type { Unwrap } from "@pulumi/pulumi";
+import { readDuration } from "../../lib/text/duration";
+import { compareInputs, LABELS, named, type Table } from "./inputs";
+
+export type Inputs = Unwrap<ContainerArgs>;
+
+export const MEBIBYTE = 1024 * 1024;
+
+/** A number of MiB. Docker has no limit for -1. */
+const size = (to: string) => ({ to, as: (it: number) => (it > 0 ? it * MEBIBYTE : it) });
+
+/** A duration such as `1m30s`. */
+const time = (to: string) => ({ to, as: (it: string) => Math.round(readDuration(it) * 1e9) });
+
+/** What Docker can change while the container runs. */
+export const LIMITS: Table = {
+  ...named("cpuPeriod cpuQuota cpuShares cpuSet:CpusetCpus", "HostConfig."),
+  ...named("restart:Name maxRetryCount:MaximumRetryCount", "HostConfig.RestartPolicy."),
+  memory: size("HostConfig.Memory"),
+  memoryReservation: size("HostConfig.MemoryReservation"),
+  memorySwap: size("HostConfig.MemorySwap"),
+};
+
+/** What Docker does not know. */
+const OWN: Table = {
+  ...{ start: {}, mustRun: {}, wait: {}, waitTimeout: {} },
+  ...{ destroyGraceSeconds: {}, removeVolumes: {}, containerReadRefreshTimeoutMilliseconds: {} },
+};
+
+/** What a container has in one of its networks. */
+export const ENDPOINT: Table = {
+  ...named("aliases macAddress gwPriority"),
+  ...named("ipv4Address:IPv4Address ipv6Address:IPv6Address", "IPAMConfig."),
+  name: {},
+};
+
+export const PROPERTIES: Table = {
+  ...LIMITS,
+  ...OWN,
+  ...{ name: {}, platform: {} },
+  ...named("image hostname domainname user workingDir tty stopSignal stopTimeout"),
+  ...named("command:Cmd entrypoints:Entrypoint envs:Env stdinOpen:OpenStdin"),
+  ...named(
+    `cgroupParent cgroupnsMode deviceCgroupRules dns dnsOpts:DnsOptions dnsSearches:DnsSearch groupAdds:GroupAdd init
+     ipcMode logDriver:LogConfig.Type logOpts:LogConfig.Config networkMode pidMode privileged publishAllPorts
+     readOnly:ReadonlyRootfs runtime securityOpts:SecurityOpt storageOpts:StorageOpt sysctls tmpfs usernsMode`,
+    "HostConfig.",
+  ),
+  shmSize: size("HostConfig.ShmSize"),
+  cpus: { to: "HostConfig.NanoCpus", as: (it: string) => Math.round(Number(it) * 1e9) },
+  labels: LABELS,
+  healthcheck: {
+    to: "Healthcheck",
+    of: {
+      ...named("tests:Test retries"),
+      ...{ interval: time("Interval"), timeout: time("Timeout") },
+      ...{ startPeriod: time("StartPeriod"), startInterval: time("StartInterval") },
+    },
+  },
+  ulimits: { to: "HostConfig.Ulimits", of: named("name soft hard") },
+  hosts: {
+    to: "HostConfig.ExtraHosts",
+    of: named("host ip"),
+    as: (hosts: NonNullable<Inputs["hosts"]>) => hosts.map(({ host, ip }) => `${host}:${ip}`),
+  },
+  devices: {
+    to: "HostConfig.Devices",
+    of: named("hostPath:PathOnHost containerPath:PathInContainer permissions:CgroupPermissions"),
+  },
+  mounts: {
+    to: "HostConfig.Mounts",
+    of: {
+      ...named("target source type readOnly"),
+      bindOptions: { to: "BindOptions", of: named("propagation") },
+      tmpfsOptions: { to: "TmpfsOptions", of: named("mode sizeBytes") },
+      volumeOptions: {
+        to: "VolumeOptions",
+        of: {
+          ...named(
+            "noCopy subpath driverName:DriverConfig.Name driverOptions:DriverConfig.Options",
+          ),
+          labels: LABELS,
+        },
+      },
+    },
+  },
+  // These have several places in Docker's API: see container.ts.
+  capabilities: { of: named("adds drops") },
+  networksAdvanced: { of: ENDPOINT },
+  ports: { of: named("internal external ip protocol") },
+  uploads: { of: named("file content contentBase64 source sourceHash executable permissions") },
+  volumes: {
+    of: named("containerPath fromContainer hostPath readOnly selinuxRelabel volumeName"),
+  },
+};
+
+export const compared = compareInputs<Inputs>(
+  PROPERTIES,
+  (property) => (property in OWN || property in LIMITS ? "update" : "replace"),
+  // What the official plugin adds to the inputs.
+  {
+    "": {
+      ...{ networkMode: "bridge", restart: "no", mustRun: true, start: true, removeVolumes: true },
+      ...{ waitTimeout: 60, containerReadRefreshTimeoutMilliseconds: 15000 },
+    },
+    devices: { permissions: "rwm" },
+    healthcheck: { interval: "0s", timeout: "0s", startPeriod: "0s", startInterval: "0s" },
+    ports: { ip: "0.0.0.0", protocol: "tcp" },
+    volumes: { readOnly: false },
+  },
+);

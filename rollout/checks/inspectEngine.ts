@@ -1,0 +1,47 @@
+import { connectDocker } from "../../lib/engine/connect";
+import { hasImage } from "../../lib/engine/image";
+import { backendsOf } from "../../lib/plan/topology";
+import { readUnattended } from "../../lib/plan/unattended";
+import { commandToLeaveRollback } from "../../lib/settings/labConfig";
+import { planContainerGenerations } from "../../lib/checks/generations";
+import { NOTHING, type DeclaredLab, type Findings, type Host } from "../../lib/checks/host";
+import { checkPorts } from "../../lib/checks/checkPorts";
+import { listRunning, planSpares } from "./planSpares";
+import { findWaiting } from "./waiting";
+
+/**
+ * Compares the declared lab with what the engine runs.
+ *
+ * @param others the host without the ports that other containers leave to the lab
+ */
+export async function inspectEngine(
+  lab: DeclaredLab,
+  host: Host,
+  others = host,
+): Promise<Findings> {
+  return {
+    ...NOTHING,
+    problems: [...checkPorts(lab, others), ...(await checkRollback(lab))],
+    ...findWaiting(lab, host, await host.cluster),
+    // The owner may have stopped these containers on purpose.
+    ...(readUnattended() && { waiting: {} }),
+    generations: planContainerGenerations(lab.topology, host),
+    backends: backendsOf(lab.topology).map((backend) => ({
+      running: listRunning(backend, host),
+      former: [],
+      spares: planSpares(lab.topology, backend, host),
+    })),
+  };
+}
+
+/** Whether the engine still has the version to which the user has returned. */
+async function checkRollback({ config, topology }: DeclaredLab): Promise<string[]> {
+  const images = backendsOf(topology).flatMap(({ app }) => app.image ?? []);
+  const isThere = await Promise.all(images.map((image) => hasImage(connectDocker(), image)));
+  const missing = images.filter((_, i) => !isThere[i]);
+  if (missing.length === 0) return [];
+  return [
+    `rollback: the engine has no image ${missing.join(" and ")} any more; deploy the current version with: ` +
+      commandToLeaveRollback(config.stack),
+  ];
+}

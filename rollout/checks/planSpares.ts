@@ -1,0 +1,83 @@
+/**
+ * Spare nodes run the new version while an update replaces the others, as many as the largest group has. So an update
+ * takes no capacity away, and a version that does not serve replaces no node.
+ */
+import { splitIntoGroups } from "../plan";
+import { containersOf, type Backend, type Topology } from "../../lib/plan/topology";
+import { commandToSet } from "../../lib/settings/nodeName";
+import { planAddresses } from "../../lib/settings/addressPlan";
+import type { Host, SparePlan } from "../../lib/checks/host";
+import { countAllowed, explainNeighbours } from "../../lib/checks/neighbours";
+
+/** Names of the declared nodes whose containers run. */
+export function listRunning({ nodes }: Backend, { containers }: Host): Set<string> {
+  const own = containers.filter(({ own, state }) => own && state === "running");
+  const names = new Set(own.map(({ name }) => name));
+  const running = nodes.filter(({ containerName }) => names.has(containerName));
+  return new Set(running.map(({ name }) => name));
+}
+
+/**
+ * Finds free names and addresses for the spare nodes of a service.
+ *
+ * @param site all services
+ */
+export function planSpares(site: Topology, backend: Backend, host: Host): SparePlan {
+  const { config, nodes: replaced, service } = backend;
+  const { containers, neighbours = Infinity } = host;
+  const base = service ? `${service}.spare` : "spare";
+  const left = containers.flatMap(({ own, spare, hand }) =>
+    own && spare && hand?.startsWith(base) ? [hand] : [],
+  );
+  // Without running nodes, there are no clients that an update could interrupt.
+  if (listRunning(backend, host).size === 0) return { nodes: [], left };
+
+  const { nodeCount, namePrefix, rollingSteps, subnet } = config;
+  const wanted = splitIntoGroups(replaced, rollingSteps)[0].length;
+  const taken = new Set([
+    ...containers.flatMap(({ name, addresses = {} }) => [name, addresses[site.network.name]]),
+    ...containersOf(site).map(({ address }) => address),
+  ]);
+  const addresses = planAddresses(subnet)
+    .listSpare(site.config.nodeCount)
+    .filter((it) => !taken.has(it));
+  const refusal = refuseSpares(backend, host);
+  const [limit] = [
+    { most: refusal ? 0 : wanted, why: refusal },
+    {
+      most: Math.max(0, countAllowed(neighbours) - nodeCount),
+      why: explainNeighbours(neighbours, nodeCount + wanted),
+    },
+    { most: addresses.length, why: `because ${subnet} has too few free addresses` },
+  ].sort((a, b) => a.most - b.most);
+  const nodes = Array.from({ length: wanted + containers.length }, (_, i) => `${base}${i + 1}`)
+    .filter((name) => !taken.has(namePrefix + name))
+    .slice(0, Math.min(wanted, limit.most))
+    .map((name, i) => {
+      const place = { name, containerName: namePrefix + name, address: addresses[i], ports: [] };
+      return { ...replaced[0], ...place };
+    });
+  if (nodes.length === wanted) return { nodes, left };
+  const effect =
+    nodeCount === 1
+      ? "requests wait until the new version serves, and fail after 6 s"
+      : `up to ${wanted - nodes.length} of ${nodeCount} nodes are missing during an update`;
+  return { nodes, left, warning: `${effect}, ${limit.why}` };
+}
+
+/** The update order that the user has chosen, if any. */
+export const findOrder = ({ app, config }: Backend) => config.updateOrder || app.rollout?.order;
+
+/** Why the application may not run once more during an update; undefined if it may. */
+function refuseSpares(backend: Backend, host: Host): string | undefined {
+  const { rollout } = backend.app;
+  const [{ containerName, name }, ...others] = backend.nodes;
+  const order = findOrder(backend);
+  if (order) return order === "stop-first" ? "because the update order is stop-first" : undefined;
+  // Several nodes share their volumes all the time.
+  if (!rollout || others.length > 0) return undefined;
+  const present = host.containers.find((it) => it.name === containerName);
+  const [written] = [...rollout.writableMounts, ...(present?.written ?? [])];
+  const help = `if two containers may do this at once, run: ${commandToSet("updateOrder", name)} start-first`;
+  return written && `because ${name} writes to ${written}; ${help}`;
+}

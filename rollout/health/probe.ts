@@ -1,0 +1,43 @@
+/** Waits until nodes pass their health check, when there is no balancer yet. */
+import { connectDocker } from "../../lib/engine/connect";
+import { readLogs } from "../../lib/engine/logs";
+import { removeContainer } from "../../lib/engine/remove";
+import { PROBE_EXIT, type Probe } from "../../lib/haproxy/protocol/probe";
+import type { Context } from "../../plugins/resourceType";
+import { askUntilDone, nameById } from "../balancer";
+
+/**
+ * Runs images/ha/src/probe.ts in the network of the first node.
+ *
+ * @param ids of the nodes' containers, by their names
+ * @param image of the balancer
+ * @throws Error with the cause, if a node is not healthy when the time of the operation is over, or cannot become so
+ */
+export async function probeNodes(
+  probe: Probe,
+  { ids, image }: { ids: Record<string, string>; image: string },
+  context: Context,
+): Promise<void> {
+  const [first] = probe.nodes;
+  const look = async () => {
+    const container = await connectDocker().createContainer({
+      Image: image,
+      Entrypoint: ["node", "/opt/configurator/configurator.js", "probe"],
+      Cmd: [JSON.stringify(probe)],
+      HostConfig: { NetworkMode: `container:${ids[first.name]}` },
+    });
+    try {
+      await container.start();
+      const { StatusCode } = (await container.wait()) as { StatusCode: number };
+      if (StatusCode === PROBE_EXIT.healthy) return undefined;
+      const reason = (await readLogs(container)).trim();
+      return StatusCode === PROBE_EXIT.hopeless ? { refused: reason } : { unavailable: reason };
+    } catch {
+      return { unavailable: `${first.name} (it does not run at this moment)` };
+    } finally {
+      await removeContainer(container);
+    }
+  };
+  const awaited = { names: nameById(ids), appPort: first.port, waitingFor: Object.keys(ids) };
+  await askUntilDone(context, awaited, look);
+}

@@ -1,0 +1,12 @@
+/** How long an update waits until the nodes serve. */
+import { isSet, type LabConfig } from "../lib/settings/labConfig";
+import type { App } from "../lib/plan/app";
+
+/**
+ * The seconds that an update waits until new nodes serve. `readyTimeout` decides if the user has set it. Otherwise, the
+ * nodes have at least as much time as the health check of the compose file gives the web service.
+ */
+export function readySeconds(config: LabConfig, { rollout }: Pick<App, "rollout">): number {
+  if (isSet(config, "readyTimeout")) return config.readyTimeout;
+  return Math.max(config.readyTimeout, rollout?.startSeconds ?? 0);
+}

@@ -1,0 +1,104 @@
+/** The program of docs/your-program.md, with its files and commands as they are written there, from the installed package. */
+import { readFileSync } from "node:fs";
+import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePorts";
+import { commandsIn } from "../support/commandsIn";
+import { engine } from "../support/checkout";
+import { underLoads } from "../support/load";
+import { filesIn, UserProject } from "../support/userProject";
+
+const PAGE = "docs/your-program.md";
+let port: number;
+/** Other sites of this machine can have the names and ports of the page. */
+const ours = (text: string) => text.replaceAll("shop", "e2e-own").replace("8080", String(port));
+
+const user = new UserProject();
+const run = (command: string) => user.run(command);
+const listNodes = async () =>
+  (await engine.listContainers({ filters: { name: ["^/e2e-own-s[0-9]+$"] } })).map(({ Id }) => Id);
+const visit = async () => {
+  const answer = await fetch(`http://127.0.0.1:${port}/`);
+  return Number(/^visit (\d+)$/m.exec(await answer.text())?.[1]);
+};
+
+beforeAll(async () => {
+  port = (await findFreePorts("e2e-own")).httpPort;
+  user.installPulumi();
+  user.write(filesIn(ours(readFileSync(PAGE, "utf8"))));
+  for (const command of commandsIn(PAGE)) {
+    await run(command.replace("git+URL", () => `"${user.pack()}"`));
+  }
+});
+afterAll(async () => {
+  await run("pulumi destroy --yes --skip-preview");
+  user.remove();
+});
+
+test("the commands of the package find the site", async () => {
+  expect(await run("npx scaling-lab status")).toMatch(/s2 +serving/);
+});
+
+test("the site has the data of its database, and its secret is in no container's settings", async () => {
+  const before = await visit();
+  expect(await visit()).toBe(before + 1);
+  const [node] = await listNodes();
+  const secret = (await run("pulumi config get password")).trim();
+  expect(secret).toHaveLength(32);
+  expect(JSON.stringify(await engine.getContainer(node).inspect())).not.toContain(secret);
+});
+
+test("one number scales it, and a new version loses no request", async () => {
+  const before = await listNodes();
+  expect(before).toHaveLength(2);
+  const visits = await visit();
+  const [{ lost }] = await underLoads(
+    [port],
+    async () => {
+      await run("pulumi config set replicas 3");
+      const preview = await run("pulumi preview --diff");
+      expect(preview).toMatch(/^ *\+ +server s3 /m);
+      await run("pulumi up");
+      expect(await listNodes()).toEqual(expect.arrayContaining(before));
+      user.write({ "web/Dockerfile": `${user.read("web/Dockerfile")}ENV VERSION=2\n` });
+      await run("pulumi up");
+    },
+    { answers: { GET: 200, POST: 501 } },
+  );
+  expect(lost).toEqual([]);
+  const after = await listNodes();
+  expect(after).toHaveLength(3);
+  expect(after.filter((it) => before.includes(it))).toEqual([]);
+  expect(await visit()).toBeGreaterThan(visits);
+});
+
+test("after a manual build with the name of its image, the database is replaced with its data", async () => {
+  const visits = await visit();
+  await run("docker build --label manual=true --tag e2e-own-database database");
+  await run("pulumi config set --secret password another-password && pulumi up");
+  expect(await visit()).toBeGreaterThan(visits);
+  await run("pulumi preview --expect-no-changes");
+});
+
+test("a broken version replaces nothing, and the message names the argument", async () => {
+  const before = await listNodes();
+  const text = user.read("index.ts");
+  user.write({
+    "index.ts": text.replace("port: 8000", "port: 8001, settings: { readyTimeout: 10 }"),
+  });
+  await expect(run("pulumi up")).rejects.toThrow("set the argument port to 8000");
+  user.write({ "index.ts": text });
+  expect(await listNodes()).toEqual(before);
+  expect(await visit()).toBeGreaterThan(0);
+});
+
+test("another subnet replaces the network with its nodes, and not the database", async () => {
+  const database = await engine.getContainer("e2e-own-database").inspect();
+  const visits = await visit();
+  const subnet = await findFreeSubnet(engine, "e2e-own");
+  user.write({
+    "index.ts": user.read("index.ts").replace("port: 8000", `$&, subnet: "${subnet}"`),
+  });
+  await run("pulumi up");
+  expect(await visit()).toBeGreaterThan(visits);
+  expect((await engine.getContainer("e2e-own-database").inspect()).Id).toBe(database.Id);
+  await run("pulumi preview --expect-no-changes");
+});

@@ -1,0 +1,172 @@
+import { listWritten } from "../../../lib/engine/mounts";
+import { describeRecorded } from "../../../lib/plan/recorded";
+import type { ComposeApp } from "../../../hosting/compose/app";
+import type { ComposeModel } from "../../../hosting/compose/model";
+import { findComposeProblems, withoutProject } from "../../../hosting/checks/compose";
+import type { DeclaredLab, Host } from "../../../lib/checks/host";
+import { checkApp } from "../../../swarm/checks/app";
+import { planTopology } from "../../../lib/plan/planTopology";
+import { LAB, SWARM_LAB } from "../../support/labConfig";
+
+const MODEL: ComposeModel = {
+  name: "shop",
+  services: {
+    web: { image: "web", ports: [{ target: 8000, published: "8000" }] },
+    db: {
+      image: "db",
+      ports: [{ target: 5432, published: "5432", host_ip: "127.0.0.1" }],
+      volumes: [
+        { type: "volume", source: "data", target: "/data" },
+        { type: "bind", source: "/srv/init", target: "/init", read_only: true },
+        { type: "bind", source: "/var/run/docker.sock", target: "/var/run/docker.sock" },
+      ],
+    },
+  },
+  volumes: { data: { name: "shop_data" } },
+};
+
+const declare = (model: ComposeModel, config = LAB): DeclaredLab => {
+  const topology = planTopology(config);
+  const kept = [{ target: 443, published: "443" }];
+  const compose = { kept, model, service: "web" } as ComposeApp;
+  return { config, topology: { ...topology, app: { ...topology.app, compose } } };
+};
+
+const EMPTY: Host = {
+  engine: { address: "", source: "", version: "", api: "", isPodman: false },
+  networks: [],
+  containers: [],
+  left: [],
+  refused: {},
+  recorded: describeRecorded([], "test"),
+};
+
+const listed = (name: string, own: boolean, port?: number): Host["containers"][number] => ({
+  name,
+  own,
+  stack: own ? "test" : "other",
+  state: "running",
+  ports: port === undefined ? [] : [{ ip: "0.0.0.0", port }],
+});
+
+const check = (host: Partial<Host> = {}, nodes: string[] = [], model = MODEL) =>
+  findComposeProblems(declare(model), { ...EMPTY, ...host }, nodes);
+
+test("the lab's own nodes and services are no conflict", () => {
+  const containers = [listed("x-s1", true), listed("shop-db-1", true, 5432)];
+  expect(check({ containers }, ["x-s1"])).toEqual([]);
+});
+
+test.each([
+  ["the project's own container", "shop_data", true, "running"],
+  ["a stopped container", "shop_data", false, "exited"],
+  ["a container that has a socket", "/var/run/docker.sock", false, "running"],
+  ["a container that has what the service only reads", "/srv/init", false, "running"],
+])("%s does not prevent a start", (_, source, own, state) => {
+  const holder = { ...listed("old-db-1", own), state, written: [source] };
+  expect(check({ containers: [holder] })).toEqual([]);
+});
+
+describe("Docker Desktop reports another path for a mounted folder", () => {
+  const WSL = "/run/desktop/mnt/host/wsl/docker-desktop-bind-mounts/Ubuntu/4d9e3941";
+  const label = (kind: string, source: string) => ({
+    [`desktop.docker.io/${kind}/0/Source`]: "/home/ada/other",
+    [`desktop.docker.io/${kind}/0/Target`]: "/other",
+    [`desktop.docker.io/${kind}/1/Source`]: source,
+    [`desktop.docker.io/${kind}/1/Target`]: "/data",
+  });
+
+  test.each([
+    ["/home/ada/data", WSL, label("binds", "/home/ada/data")],
+    ["/home/ada/data", WSL, label("mounts", "/home/ada/data")],
+    ["/mnt/c/data", "/run/desktop/mnt/host/c/data", label("binds", "C:\\data")],
+    ["/Users/ada/data", "/host_mnt/Users/ada/data", {}],
+  ])("two databases in %s are refused, although the engine says %s", (source, Source, Labels) => {
+    const Mounts = [
+      { Type: "bind", Source, Destination: "/data", Mode: "", RW: true, Propagation: "" },
+    ];
+    const holder = { ...listed("old-db-1", false), written: listWritten({ Labels, Mounts }) };
+    const db = { volumes: [{ type: "bind", source, target: "/var/lib/mysql" }] };
+    const model = { ...MODEL, services: { ...MODEL.services, db } };
+    expect(check({ containers: [holder] }, [], model)).toEqual([
+      expect.stringContaining(`db would write to ${source} while old-db-1`),
+    ]);
+  });
+});
+
+test.each([
+  ["a service", "False", []],
+  [
+    "`docker compose run`",
+    "True",
+    [expect.stringContaining("127.0.0.1:5432, but container shop-db-1")],
+  ],
+])("%s of the project has the data and the port", (_, oneOff, expected) => {
+  const holder = { ...listed("shop-db-1", false, 5432), written: ["shop_data"] };
+  const Labels = {
+    "com.docker.compose.project": "shop",
+    "com.docker.compose.service": "db",
+    "com.docker.compose.oneoff": oneOff,
+  };
+  const containers = [{ Id: "1", Names: ["/shop-db-1"], Labels }];
+  expect(check(withoutProject({ ...EMPTY, containers: [holder] }, "shop", containers))).toEqual(
+    expected,
+  );
+});
+
+test.each<[string, string, Partial<Host>, string[]]>([
+  [
+    "another container writes to the data",
+    "app: db would write to shop_data while old-db-1 of stack other does; first run: docker stop old-db-1",
+    { containers: [{ ...listed("old-db-1", false), written: ["shop_data"] }] },
+    [],
+  ],
+  [
+    "another lab uses the project",
+    "appProject: y-s1 of stack other already uses the services of shop",
+    { containers: [listed("y-s1", false)] },
+    ["y-s1"],
+  ],
+  [
+    "a container has the port",
+    "app: db publishes 127.0.0.1:5432, but container postgres",
+    { containers: [{ ...listed("postgres", false, 5432), stack: undefined }] },
+    [],
+  ],
+  [
+    "a container has a port that the relay needs",
+    "app: web publishes 0.0.0.0:443, but container postgres",
+    { containers: [{ ...listed("postgres", false, 443), stack: undefined }] },
+    [],
+  ],
+  [
+    "another program has the port",
+    "app: db publishes 127.0.0.1:5432, but another program on this host",
+    { refused: { "127.0.0.1:5432": "EADDRINUSE" } },
+    [],
+  ],
+])("refuses a start if %s", (_, expected, host, nodes) => {
+  expect(check(host, nodes)).toEqual([expect.stringContaining(expected)]);
+});
+
+test("names and ports of the site are refused before anything starts", () => {
+  const model: ComposeModel = {
+    ...MODEL,
+    services: {
+      web: { image: "web" },
+      logs: { image: "logs", ports: [{ target: 80, published: String(LAB.httpPort) }] },
+      api: { image: "api", container_name: "s12" },
+    },
+  };
+  expect(check({}, [], model)).toEqual([
+    expect.stringContaining("the name logs"),
+    expect.stringContaining("the name s12"),
+    expect.stringContaining(`app: logs publishes 0.0.0.0:${LAB.httpPort}, but the site's ha`),
+  ]);
+});
+
+test("a compose file is refused on a Swarm, with the reason", async () => {
+  expect(await checkApp(declare(MODEL, SWARM_LAB), EMPTY, new Set())).toEqual([
+    expect.stringContaining("Docker Compose works on one engine only"),
+  ]);
+});

@@ -1,0 +1,212 @@
+/** What Docker Compose gets for a node of an application from a compose file. */
+import { refuseKeys, refuseSharing } from "../../../../hosting/compose/app";
+import type { ComposeModel, Service } from "../../../../hosting/compose/model";
+import {
+  describeNode,
+  describeWebService,
+  hasCallers,
+} from "../../../../hosting/compose/nodeModel";
+import {
+  describeRelay,
+  listPorts,
+  renderRelay,
+  type RelayPlan,
+} from "../../../../hosting/compose/relay";
+import { planAddresses } from "../../../../lib/settings/addressPlan";
+import { composeRelay } from "../../../../hosting/resources/composeRelay";
+import { UNKNOWN } from "../../../../plugins/resourceType";
+
+const NOTHING = { appEnv: {}, appSecrets: {} };
+const MODEL: ComposeModel = {
+  name: "shop",
+  services: {
+    web: { build: { context: "/shop" }, networks: { default: null } },
+    db: { image: "postgres", container_name: "shop-database" },
+    cache: { image: "redis", networks: { default: null } },
+    proxy: { image: "nginx", links: ["web:backend"] },
+  },
+  networks: { default: { name: "shop_default" }, other: { name: "shop_other" } },
+  volumes: { uploads: { name: "shop_uploads" }, data: { name: "shop_data" } },
+  secrets: { key: { file: "/shop/key" }, token: { environment: "TOKEN" } },
+};
+const describeWeb = (
+  web: Service,
+  settings: Partial<typeof NOTHING & { nodeMemory: number }> = {},
+) =>
+  describeWebService(
+    { ...MODEL, services: { ...MODEL.services, web: { networks: { default: null }, ...web } } },
+    "web",
+    { ...NOTHING, ...settings },
+    { TOKEN: "value of TOKEN" },
+  );
+
+test("a node has its own name, address and port, in a project that no command of the user touches", () => {
+  const ports = [{ internal: 8000, external: 4000, ip: "127.0.0.1" }];
+  const plan = { name: "s1", containerName: "x-s1", address: "10.0.0.11", ports, role: "backend" };
+  const { name, service } = describeNode(describeWeb({}), plan as never, "x-heig");
+  expect([name, service.container_name]).toEqual(["shop-nodes", "x-s1"]);
+  expect(service.networks!["dynamic-scaling-lab"]!.ipv4_address).toBe("10.0.0.11");
+  expect(service.ports).toMatchObject([{ target: 8000, published: "4000", host_ip: "127.0.0.1" }]);
+});
+
+test.each<[string, Service, Service]>([
+  ["devices and options that Docker has", { devices: ["/dev/fuse"] }, { devices: ["/dev/fuse"] }],
+  ["a restart policy", { restart: "on-failure:3" }, { restart: "on-failure:3" }],
+  [
+    "links",
+    { links: ["db:database", "cache"] },
+    { external_links: ["shop-database:database", "shop-cache-1:cache"] },
+  ],
+  [
+    "what it shares with other services",
+    { ipc: "service:db", pid: "host", volumes_from: ["cache:ro", "container:old"] },
+    {
+      ipc: "container:shop-database",
+      pid: "host",
+      volumes_from: ["container:shop-cache-1:ro", "container:old"],
+    },
+  ],
+])("a node keeps %s", (_, web, expected) => {
+  expect(describeWeb(web).service).toMatchObject(expected);
+});
+
+test.each([
+  ["shop", "shop"],
+  ["web", undefined],
+])("the host name %s gives a node no name of the web service", (hostname, expected) => {
+  expect(describeWeb({ hostname }).service.hostname).toBe(expected);
+});
+
+test("the configuration wins over the file", () => {
+  const limits = { cpus: 0.5, memory: "1073741824" };
+  const web = {
+    environment: { COLOUR: "red", SIZE: "10" },
+    deploy: { replicas: 3, resources: { limits } },
+  };
+  const settings = { appEnv: { COLOUR: "blue" }, appSecrets: { key: "secret" }, nodeMemory: 300 };
+  expect(describeWeb(web, settings)).toMatchObject({
+    service: {
+      environment: { COLOUR: "blue", SIZE: "10" },
+      ...{ mem_limit: "300m", memswap_limit: "300m" },
+      deploy: { resources: { limits: { cpus: 0.5, memory: "300m" } } },
+      configs: [{ source: "secret-app-key", target: "/run/secrets/key" }],
+    },
+    configs: { "secret-app-key": { content: "secret" } },
+  });
+});
+
+test("secrets from variables are in the model, so a preview shows their changes", () => {
+  const web = describeWeb({ secrets: [{ source: "key" }, { source: "token", target: "/token" }] });
+  expect(web).toMatchObject({
+    service: {
+      secrets: [{ source: "key" }],
+      configs: [{ source: "secret-token", target: "/token" }],
+    },
+    secrets: { key: { file: "/shop/key" } },
+    configs: { "secret-token": { content: "value of TOKEN" } },
+  });
+});
+
+test("what several nodes cannot have is refused by name", () => {
+  const web = { mac_address: "02:42", networks: { default: { ipv4_address: "10.0.0.9" } } };
+  const appSecrets = {};
+  expect(refuseKeys(web, { appSecrets, nodeCount: 1 })).toEqual([]);
+  expect(refuseKeys(web, { appSecrets, nodeCount: 2 })).toEqual([
+    expect.stringMatching(/^mac_address: /),
+    expect.stringMatching(/^networks\.default\.ipv4_address: /),
+  ]);
+  expect(refuseKeys({ network_mode: "host" }, { appSecrets, nodeCount: 1 })).toEqual([
+    expect.stringMatching(/^network_mode: /),
+  ]);
+  const files = { appSecrets: { key: "secret" }, nodeCount: 1 };
+  expect(refuseKeys({ read_only: true }, files)).toEqual([expect.stringMatching(/^read_only: /)]);
+});
+
+test("a service that needs the only container of the web service is refused by name", () => {
+  const services = {
+    web: {},
+    tunnel: { network_mode: "service:web" },
+    backup: { volumes_from: ["web:ro"], pid: "service:db" },
+  };
+  expect(refuseSharing({ name: "shop", services }, "web")).toEqual([
+    expect.stringMatching(/^tunnel: network_mode: /),
+    expect.stringMatching(/^backup: volumes_from: /),
+  ]);
+});
+
+test("without other containers in its networks, the web service needs no relay, and the nodes have its names", () => {
+  const web = { networks: { default: { aliases: ["www"] } } };
+  const alone = { ...MODEL, services: { web, job: { network_mode: "none" } } };
+  expect(hasCallers(alone, "web")).toBe(false);
+  const { service } = describeWebService(alone, "web", NOTHING, {});
+  expect(service.networks).toEqual({ default: { aliases: ["web", "www"] } });
+
+  expect(hasCallers(MODEL, "web")).toBe(true);
+  const networks = { default: { name: "shared", external: true } };
+  expect(hasCallers({ ...alone, networks }, "web")).toBe(true);
+});
+
+test("the relay has all names of the web service in all its networks", () => {
+  const web = {
+    container_name: "shop-web",
+    networks: { default: null, other: { aliases: ["www"], ipv4_address: "10.0.0.9" } },
+  };
+  const { networks, service } = describeRelay(
+    { ...MODEL, services: { ...MODEL.services, web } },
+    "web",
+    [],
+  );
+  expect(service.networks).toEqual({
+    default: { aliases: ["web", "shop-web", "backend"] },
+    other: { aliases: ["web", "shop-web", "backend", "www"] },
+  });
+  expect(networks).toEqual({
+    default: { name: "shop_default", external: true },
+    other: { name: "shop_other", external: true },
+  });
+});
+
+test("Traefik finds the relay in the network of the web service, and no single nodes", () => {
+  const labels = { "traefik.http.routers.shop.rule": "Host(`shop.example`)" };
+  const web = { expose: ["8000"], labels, networks: { default: null } };
+  const model = { ...MODEL, services: { ...MODEL.services, web } };
+  expect(describeRelay(model, "web", []).service).toMatchObject({
+    expose: ["8000"],
+    labels: { ...labels, "traefik.docker.network": "shop_default" },
+  });
+});
+
+const RELAY: RelayPlan = {
+  port: 8000,
+  balancer: { address: "10.0.0.42", relay: 8080, http: 80 },
+  node: "10.0.0.11",
+  name: "s1",
+  others: [],
+  hasIpv6: false,
+};
+
+test("the relay knows as many nodes as the default subnet has room for", () => {
+  const [, places] = /server-template node (\d+) /.exec(renderRelay(RELAY, []))!;
+  expect(Number(places)).toBeGreaterThanOrEqual(planAddresses("192.168.42.0/24").mostNodes);
+});
+
+test("while the new image is unknown, the relay keeps the ports of the last one", async () => {
+  const news = { __plan: RELAY, __webImage: UNKNOWN };
+  const checked = await composeRelay.check!(news as never, { __exposed: [6000] } as never);
+  expect(checked.configs!["haproxy.cfg"].content).toContain("bind :6000\n");
+});
+
+test("the relay passes on each TCP port once that the file or the image has", () => {
+  const others = listPorts({
+    expose: ["8000", "9000-9001", "53/udp", "7000/tcp"],
+    ports: [{ target: 8443 }, { target: 8125, protocol: "udp" }],
+  });
+  expect(others).toEqual([8000, 9000, 9001, 7000, 8443]);
+  const text = renderRelay({ ...RELAY, others }, [8000, 9001, 6000]);
+  const bound = [...text.matchAll(/bind :(\d+)/g)].map(([, port]) => Number(port));
+  expect(bound).toEqual([8000, 9000, 9001, 7000, 8443, 6000]);
+});
+
+test("the user of the relay is a number, as Docker Compose 2.40.1 needs it for a config", () => {
+  expect(describeRelay(MODEL, "web", []).service.user).toMatch(/^\d+$/);
+});

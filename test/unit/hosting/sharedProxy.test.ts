@@ -1,0 +1,44 @@
+import { checkEntrance } from "../../../hosting/checks/sharedProxy";
+import type { DeclaredLab, Host } from "../../../lib/checks/host";
+import { renderSite, parseSites, entranceOf } from "../../../hosting/sharedProxy";
+import { describeProxy } from "../../../lib/haproxy/proxySettings";
+import { splitOwnLines } from "../../../lib/haproxy/customSections";
+import { LAB } from "../../support/labConfig";
+import { renderFor } from "../../support/render";
+
+const shop = {
+  title: 'shop\n"x" (stack dev)',
+  names: ["shop.example", "www.shop.example"],
+  address: "10.0.0.42",
+  gateway: "10.0.0.1",
+  network: { name: "shop-heig", address: "10.0.0.4" },
+};
+
+test("other sites can read a site's file", () => {
+  const printed = renderSite(shop).split("\n")[0];
+  const { title, names, network } = shop;
+  expect(parseSites(`${printed}\n`)).toEqual([{ title, names, network }]);
+});
+
+test("sites with other ports have another entrance", () => {
+  const all = [{}, { httpPort: 81 }, { httpsPort: 444 }, { publishAddress: "127.0.0.2" }];
+  expect(new Set(all.map((it) => entranceOf({ ...LAB, ...it }))).size).toBe(4);
+});
+
+test("only the entrance can tell the balancer the visitor's address", () => {
+  const site = { ...LAB, domain: "shop.example", sharePorts: true };
+  const { entrance } = describeProxy(site, { path: "/", status: "200" }, splitOwnLines(""));
+  expect(renderFor(site)).toContain(`expect-proxy layer4 if { src ${entrance} }\n`);
+  expect(renderFor({ ...site, sharePorts: false })).not.toContain("expect-proxy");
+});
+
+test("a container that only has the name of the shared proxy is left alone", async () => {
+  const config = { ...LAB, sharePorts: true };
+  const name = entranceOf(config);
+  const host = { containers: [{ name }], networks: [] } as unknown as Host;
+  expect(await checkEntrance({ config } as DeclaredLab, host)).toEqual({
+    available: [],
+    problems: [expect.stringContaining(`docker rename ${name} NAME`)],
+    warnings: [],
+  });
+});

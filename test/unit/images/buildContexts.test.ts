@@ -1,0 +1,139 @@
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { buildSync } from "esbuild";
+import { BUNDLING } from "../../../images/buildContexts";
+import { leaveFiles, listStrayFiles } from "../../support/strayFiles";
+
+const original = resolve(__dirname, "../../..");
+let folder: string;
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), "build-contexts-"));
+  const options = { cwd: original, encoding: "utf8" } as const;
+  const listed = execFileSync("git", ["ls-files", "-co", "--exclude-standard", "-z"], options);
+  for (const file of listed.split("\0").filter(Boolean)) {
+    cpSync(join(original, file), join(folder, "repository", file), { force: true });
+  }
+  const git = (...args: string[]) =>
+    execFileSync("git", ["-c", "user.name=t", "-c", "user.email=t@t", ...args], {
+      cwd: join(folder, "repository"),
+      stdio: "ignore",
+    });
+  git("init");
+  git("add", "--all");
+  git("commit", "--message", "test");
+});
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const PREPARE = 'require("./images/buildContexts").prepareBuildContexts()';
+
+/** Clones the repository and prepares the build contexts. Returns the mode and the digest of every file. */
+function prepare(name: string, umask: string, ...options: string[]): Record<string, string> {
+  const clone = join(folder, name);
+  const shell = (script: string, cwd: string, ...args: string[]) =>
+    execFileSync("sh", ["-c", `umask ${umask} && ${script}`, "sh", ...args], {
+      cwd,
+      stdio: "pipe",
+    });
+  shell('git clone "$@"', folder, ...options, "repository", name);
+  symlinkSync(join(original, "node_modules"), join(clone, "node_modules"));
+  const run = 'node --require ./typescript.cjs --eval "$1"';
+  // The second run finds the folders complete, but with other modes.
+  shell(`${run} && chmod -R g+w images/dist && ${run}`, clone, PREPARE);
+  return describeContexts(clone);
+}
+
+function describeContexts(clone: string): Record<string, string> {
+  const contexts = join(clone, "images/dist");
+  const entries = readdirSync(contexts, { recursive: true, withFileTypes: true });
+  // Only this program reads the record of its sources.
+  const files = entries.filter(({ name }) => name !== "sources");
+  return Object.fromEntries(
+    files.map((entry) => {
+      const path = join(entry.parentPath, entry.name);
+      const content = entry.isFile() ? readFileSync(path) : "";
+      const digest = createHash("sha256").update(content).digest("hex");
+      return [relative(contexts, path), `${statSync(path).mode.toString(8)} ${digest}`];
+    }),
+  );
+}
+
+test("the build contexts do not depend on the path, the umask or the line endings of a checkout", () => {
+  const usual = prepare("usual", "022");
+  expect(Object.keys(usual)).toEqual(
+    expect.arrayContaining(["base/Dockerfile", "ha/configurator.js", "webapp/server.js"]),
+  );
+  expect(Object.values(usual).filter((it) => !/^(40755|100755|100644) /.test(it))).toEqual([]);
+  const options = ["--config", "core.autocrlf=true", "--config", "core.fileMode=false"];
+  expect(prepare("with a space", "077", ...options)).toEqual(usual);
+});
+
+test("files of desktops and editors change no build context", () => {
+  const before = prepare("opened", "022");
+  const clone = join(folder, "opened");
+  const prepareAgain = () => {
+    const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
+    execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
+    return describeContexts(clone);
+  };
+  const folders = ["lib/haproxy/parts", "images/base", "images/ha/src", "images/dist/webapp"];
+  // Git leaves the folder of a removed service if it has such files.
+  const services = ["app", "removed"].map((name) => `images/webapp/rootfs/etc/s6/${name}`);
+  for (const path of [...folders, ...services])
+    leaveFiles(join(clone, path), listStrayFiles("main.ts"));
+  expect(prepareAgain()).toEqual(before);
+  // Now the contexts are written again.
+  writeFileSync(join(clone, "lib/unused.ts"), "");
+  expect(prepareAgain()).toEqual(before);
+});
+
+/** Bundles a program without writing it. */
+const bundle = (absWorkingDir: string, entryPoint: string) =>
+  buildSync({
+    ...BUNDLING,
+    ...{ absWorkingDir, entryPoints: [entryPoint], outdir: "out" },
+    ...{ write: false, metafile: true },
+  });
+
+test.each(["images/ha/src/main.ts", "images/webapp/src/server.ts"])(
+  "%s stays the same program if its sources get other names and folders in an installed package",
+  (entryPoint) => {
+    const { metafile, outputFiles } = bundle(original, entryPoint);
+    const inputs = Object.entries(metafile.inputs);
+    const sources = inputs.filter(([path]) => !path.startsWith("node_modules/"));
+    const modules = join(folder, basename(entryPoint), "node_modules");
+    const moved = new Map(sources.map(([path], i) => [path, `${99 - i}/${i % 3}/z${99 - i}.ts`]));
+    for (const [path, { imports }] of sources) {
+      const target = join(modules, "lab", moved.get(path)!);
+      let text = readFileSync(join(original, path), "utf8");
+      for (const { path: imported, original: name } of imports) {
+        const place = moved.get(imported);
+        if (place === undefined) continue;
+        const from = relative(dirname(target), join(modules, "lab", place)).replace(/\.ts$/, "");
+        text = text.replace(
+          `from "${name}"`,
+          `from "${from.startsWith(".") ? from : `./${from}`}"`,
+        );
+      }
+      mkdirSync(dirname(target), { recursive: true });
+      writeFileSync(target, text);
+    }
+    for (const name of readdirSync(join(original, "node_modules"))) {
+      symlinkSync(join(original, "node_modules", name), join(modules, name));
+    }
+    const again = bundle(join(modules, "lab"), moved.get(entryPoint)!);
+    expect(again.outputFiles[0].text === outputFiles[0].text).toBe(true);
+  },
+);

@@ -1,0 +1,150 @@
+/** When the balancer tells the owner of a problem. */
+import { once } from "node:events";
+import { mkdtempSync, rmSync, type StatsFs } from "node:fs";
+import fs from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { Alerts } from "../../../../images/ha/src/alerts";
+import { paths } from "../../../../images/ha/src/paths";
+
+type Mocks = typeof import("../../../support/configuratorMocks");
+jest.mock("../../../../images/ha/src/paths", () =>
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").places(),
+);
+let mockServers: object[] = [];
+let mockServices = {};
+jest.mock("../../../../images/ha/src/haproxyProcess", () => ({
+  readWorker: async () =>
+    mockServers.length > 0 ? { id: "1", servers: mockServers, services: mockServices } : undefined,
+}));
+let mockUrl = "";
+const mockVersions = {
+  nodes: { at: 0, start: { requests: 1000, failed: 900 }, before: { requests: 300, failed: 0 } },
+  "nodes.api": { start: { requests: 0, failed: 0 }, before: { requests: 300, failed: 30 } },
+};
+jest.mock("../../../../images/ha/src/pushed", () => ({
+  readPushed: async () => {
+    const alerts = mockUrl ? { url: mockUrl, site: "shop.test" } : undefined;
+    return { alerts, settings: { health: { path: "/" }, others: [] }, versions: mockVersions };
+  },
+}));
+
+const folder = mkdtempSync(join(tmpdir(), "alerts-"));
+Object.assign(paths, { alerts: join(folder, "alerts.json") });
+let status = 200;
+const received: string[] = [];
+const receiver = createServer((request, response) => {
+  void text(request).then((body) => {
+    received.push((JSON.parse(body) as { text: string }).text);
+    response.writeHead(status).end();
+  });
+});
+beforeAll(async () => {
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  mockUrl = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+});
+afterAll(() => {
+  receiver.close();
+  receiver.closeAllConnections();
+  rmSync(folder, { recursive: true });
+});
+
+const now = jest.spyOn(Date, "now");
+let [time, certificates] = [1e12, [] as string[]];
+const alerts = new Alerts(async () => certificates);
+const server = (name: string, status: string, unchangedFor = 1000) => {
+  return { name, address: "10.0.0.1", port: 80, status, unchangedFor, check: "L4CON" };
+};
+
+/** @returns what arrives after this time, s */
+async function after(seconds: number, ...servers: object[]): Promise<string[]> {
+  now.mockReturnValue((time += 1000 * seconds));
+  mockServers = servers;
+  received.length = 0;
+  await alerts.look().catch(() => undefined);
+  return [...received];
+}
+
+test("each problem is sent once, and once when it is over", async () => {
+  const up = server("s1", "UP");
+  expect(await after(10, up)).toEqual([]);
+  // During an update or a restart, there can be no node for a moment.
+  expect(await after(10, server("s1", "DOWN", 5))).toEqual([]);
+  expect(await after(40, server("s1", "DOWN", 45))).toEqual(["shop.test: No node serves."]);
+  expect(await after(10, server("s1", "DOWN", 55))).toEqual([]);
+  expect(await after(10, up)).toEqual(["shop.test: It is over: No node serves."]);
+
+  certificates = ["shop.test gets no certificate"];
+  expect(await after(10, up)).toEqual(["shop.test: shop.test gets no certificate"]);
+  certificates = [];
+  expect(await after(10, up)).toHaveLength(1);
+
+  const down = server("s2", "DOWN", 400);
+  const text = "shop.test: s2 does not serve: no connection to 10.0.0.1:80 [L4CON].";
+  expect(await after(10, up, down)).toEqual([text]);
+  // A person has taken it out of use.
+  expect(await after(10, up, server("s2", "MAINT"))).toHaveLength(1);
+});
+
+test("a node that fails again and again is a problem, although it serves in between", async () => {
+  const seen: string[] = [];
+  for (let i = 0; i < 5; i++) {
+    seen.push(...(await after(60, server("s1", "UP"), server("s3", "UP", 7))));
+  }
+  expect(seen).toEqual(["shop.test: s3 fails again and again."]);
+  expect(await after(700, server("s1", "UP"), server("s3", "UP"))).toHaveLength(1);
+});
+
+test("the problem of a node is not over when no node serves, or HAProxy does not run", async () => {
+  const [up, down] = [server("s1", "UP"), server("s2", "DOWN", 400)];
+  expect(await after(10, up, down)).toHaveLength(1);
+  expect(await after(10, server("s1", "DOWN", 5), down)).toEqual([]);
+  expect(await after(10)).toEqual([]);
+  expect(await after(40, server("s1", "DOWN", 55), down)).toEqual(["shop.test: No node serves."]);
+  expect(await after(10, up, down)).toEqual(["shop.test: It is over: No node serves."]);
+  expect(await after(10, up, server("s2", "UP"))).toHaveLength(1);
+});
+
+test("if clearly more requests fail since a new version, the text recommends a rollback only at first", async () => {
+  const count = async (requests: number, failed: number) => {
+    const services = { nodes: { requests: 1000 + requests, failed: 900 + failed } };
+    mockServices = { ...services, "nodes.api": { requests: 400, failed: 50 } };
+    return after(10, server("s1", "UP"));
+  };
+  expect(await count(400, 1)).toEqual([]);
+  mockVersions.nodes.at = Date.now();
+  const rates = "5.0 % of the requests have failed since the last release, and 0.0 % before it.";
+  const text = `${rates} If the release is the cause, run: npx scaling-lab rollback`;
+  expect(await count(800, 40)).toEqual([`shop.test: ${text}`]);
+  expect(await count(900, 45)).toEqual([]);
+  expect(await count(9000, 45)).toEqual([`shop.test: It is over: ${text}`]);
+
+  // An hour later, the release is hardly the cause.
+  await after(3600, server("s1", "UP"));
+  expect(await count(10_000, 500)).toEqual([`shop.test: ${rates}`]);
+  expect(await count(90_000, 500)).toHaveLength(1);
+});
+
+test("what the address refuses is sent again", async () => {
+  certificates = ["a.test gets no certificate"];
+  status = 500;
+  expect(await after(10, server("s1", "UP"))).toHaveLength(1);
+  status = 200;
+  expect(await after(10, server("s1", "UP"))).toHaveLength(1);
+  expect(await after(10, server("s1", "UP"))).toEqual([]);
+});
+
+test("a nearly full disk is a problem, whatever its size", async () => {
+  const GIBIBYTE = 2 ** 30;
+  const disk = jest.spyOn(fs, "statfs");
+  const withFree = async (free: number, size: number) => {
+    disk.mockResolvedValue({ bsize: GIBIBYTE, bavail: free, blocks: size } as StatsFs);
+    return after(10, server("s1", "UP"));
+  };
+  expect(await withFree(20, 1000)).toEqual([]);
+  expect(await withFree(2, 25)).toEqual(["shop.test: The disk is nearly full: 2.0 GiB are free."]);
+  expect(await withFree(4, 25)).toEqual([expect.stringMatching(/It is over/)]);
+});

@@ -1,0 +1,46 @@
+import { splitRow } from "../../../../images/ha/src/haproxyProcess";
+import { describeCheck } from "../../../../lib/haproxy/protocol/control";
+
+test.each([
+  ["", "", "", "not checked yet"],
+  ["INI", "", "", "not checked yet"],
+  ["L7OK", "200", "", "GET /health answered 200 [L7OK]"],
+  ["L7STS", "404", "Not Found", "GET /health answered 404 [L7STS]"],
+  ["L7RSP", "", "", "GET /health got no HTTP answer [L7RSP]"],
+  ["L7TOUT", "", "", "GET /health not answered in time [L7TOUT]"],
+  ["L4TOUT", "", "", "no connection to 10.0.0.11:3000 in time [L4TOUT]"],
+  ["L4CON", "", "Connection refused", "10.0.0.11:3000 refused the connection [L4CON]"],
+  ["L4CON", "", "No route to host", "no connection to 10.0.0.11:3000 [L4CON]"],
+  [
+    "SOCKERR",
+    "",
+    "",
+    "10.0.0.11:3000 closed the connection before it had answered GET /health [SOCKERR]",
+  ],
+])("the description of a health check with %s %s %s", (check, checkStatus, checkDetail, words) => {
+  const server = {
+    name: "s1",
+    address: "10.0.0.11",
+    port: 3000,
+    status: "DOWN",
+    checking: false,
+    unchangedFor: 0,
+  };
+  expect(describeCheck({ ...server, check, checkStatus, checkDetail }, "/health")).toBe(words);
+});
+
+test.each([
+  ["MAINT", "HAProxy's admin CLI set it to MAINT"],
+  ["MAINT (resolution)", "Docker's DNS does not know its name"],
+])("the description of a server with the status %s", (status, words) => {
+  const server = { name: "s1", address: "", port: 0, check: "L7OK", checking: false };
+  expect(describeCheck({ ...server, status, unchangedFor: 0 }, "/health")).toBe(words);
+});
+
+test.each([
+  ["a,b,", ["a", "b", ""]],
+  ['a,"no, not now",10.0.0.11:3000', ["a", "no, not now", "10.0.0.11:3000"]],
+  ['"he said ""no""",,c', ['he said "no"', "", "c"]],
+])("splits a CSV row of HAProxy's statistics: %s", (row, cells) => {
+  expect(splitRow(row).slice(0, cells.length)).toEqual(cells);
+});

@@ -1,0 +1,194 @@
+/** The steps of an update, as the balancer does them. Every server passes its health checks at once. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { declare } from "../../../../lib/plan/declare";
+import { renderHaproxyConfig } from "../../../../lib/haproxy/render";
+import { planTopology } from "../../../../lib/plan/planTopology";
+import { serversOf } from "../../../../lib/plan/topology";
+import type { RollRequest } from "../../../../lib/haproxy/protocol/control";
+import { Configurator } from "../../../../images/ha/src/configurator";
+import { writeNodes } from "../../../../images/ha/src/nodesFolder";
+import { paths } from "../../../../images/ha/src/paths";
+import { readPushed, writePushed } from "../../../../images/ha/src/pushed";
+import type { Reconciler } from "../../../../images/ha/src/reconciler";
+import { FakeHaproxy } from "../../../support/fakeHaproxy";
+import { eventually } from "../../../support/observe";
+import { LAB } from "../../../support/labConfig";
+
+type Mocks = typeof import("../../../support/configuratorMocks");
+jest.mock("node:child_process", () =>
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
+);
+jest.mock("../../../../images/ha/src/paths", () =>
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").places(),
+);
+
+const PATH = process.env.PATH;
+const topology = planTopology({ ...LAB, nodeCount: 2, drainTimeout: 60 });
+const declaration = declare(topology, serversOf(topology));
+const { settings, template, nodes } = declaration;
+const spare = { ...nodes[0], name: "spare1", address: "10.20.30.200", hasAgent: false };
+
+let folder: string;
+let haproxy: FakeHaproxy;
+let configurator: Configurator;
+beforeEach(async () => {
+  jest.spyOn(console, "log").mockReturnValue();
+  folder = mkdtempSync(join(tmpdir(), "configurator-"));
+  haproxy = await FakeHaproxy.start(folder, paths);
+  writeFileSync(paths.config, renderHaproxyConfig(template, settings, nodes));
+  haproxy.startWorker();
+  await writeNodes(paths.nodes, nodes);
+  await writePushed(declaration);
+  configurator = new Configurator();
+  haproxy.answer = () => {
+    for (const server of haproxy.servers?.values() ?? []) {
+      server.cookie = `of-${server.name}`;
+      if (server.status === "DOWN") Object.assign(server, { status: "UP", check: "L7OK" });
+    }
+    return undefined;
+  };
+});
+afterEach(async () => {
+  await haproxy.stop();
+  rmSync(folder, { recursive: true });
+  process.env.PATH = PATH;
+  jest.restoreAllMocks();
+});
+
+const roll = (
+  arrived: typeof nodes,
+  leaving: string[],
+  options: Partial<RollRequest> = {},
+  onProgress: (line: string) => void = () => undefined,
+) => {
+  const request = { do: "roll", arrived, leaving, health: settings.health, ...options } as const;
+  return configurator.roll({ ...request, deadlineMs: 65_000 }, onProgress);
+};
+
+test("during an update, the clients of each node go to one that has the new version", async () => {
+  const successorsAfter = async (...step: Parameters<typeof roll>) => {
+    haproxy.commands.length = 0;
+    await roll(...step);
+    return haproxy.commands.filter((command) => /^add map virt@successors .*\/0 /.test(command));
+  };
+  const [s1, s2] = nodes;
+  expect(await successorsAfter([spare], ["s1"])).toEqual([
+    "add map virt@successors of-s1/0 spare1",
+  ]);
+  expect(haproxy.commands).toContain("add map virt@cookies spare1 of-spare1");
+  expect(await successorsAfter([s1], ["s2"])).toEqual(["add map virt@successors of-s2/0 s1"]);
+  expect(await successorsAfter([s1, s2], ["spare1"])).toEqual([
+    "add map virt@successors of-spare1/0 s2",
+  ]);
+  // In the next update, one spare node does not get the clients of two nodes.
+  expect(await successorsAfter([spare], ["s1", "s2"])).toEqual([
+    "add map virt@successors of-s1/0 spare1",
+  ]);
+});
+
+test("a new drainTimeout counts from the first step, which names the connections that it closes", async () => {
+  // The first change is a reload, and the simulated HAProxy keeps no connections then.
+  await roll([spare], []);
+  const s1 = haproxy.servers!.get("s1")!;
+  s1.sessions = 3;
+  haproxy.answer = (command) => {
+    if (command.startsWith("shutdown sessions")) s1.sessions = 0;
+    return undefined;
+  };
+  let isOver = false;
+  const { reconciler } = configurator as unknown as { reconciler: Reconciler };
+  const follow = async () => {
+    while (!isOver) await reconciler.reconcile("the test");
+  };
+  const done = roll([], ["s1"], { drainTimeout: 0 }).finally(() => (isOver = true));
+  const [{ warnings }] = await Promise.all([done, follow()]);
+  expect(warnings).toEqual([expect.stringContaining("still open after 0 s: 3 on s1; to wait")]);
+  expect((await readPushed())!.drainTimeout).toBe(0);
+});
+
+describe("the canary check", () => {
+  const canary = (leaving: string[], onProgress?: (line: string) => void, compareSeconds = 2) =>
+    roll([spare], [], { compareSeconds, replaces: leaving }, onProgress);
+  const listDeclared = async () => (await readPushed())!.nodes.map(({ name }) => name);
+  const listMoves = () =>
+    haproxy.commands.flatMap((it) => /^add map virt@successors (of-.*)/.exec(it)?.[1] ?? []);
+
+  /** Both versions get 20 requests in the current round. @param look is called at each look at the table */
+  function visit(failures: number, look: () => void = () => undefined) {
+    const { answer } = haproxy;
+    haproxy.idleSeconds = 0;
+    let round: string | undefined;
+    const row = (node: string, failed: number) =>
+      `0x7f: key=nodes\\ ${round}\\ ${node}\\ GET\\ /pay<{%fg%}> use=0 http_req_cnt=20 gpc0=${20 - failed} gpc1=0 gpc2=${failed} gpc3=0`;
+    haproxy.answer = (command) => {
+      if (command.includes("map virt@round")) round = command.split(" ")[4];
+      if (command !== "show table rollout-pages" || !round) return answer(command);
+      look();
+      return [row("spare1", failures), row("", 0)].join("\n");
+    };
+  }
+
+  test("a good version stays beside the old nodes", async () => {
+    visit(0);
+    const notes = [
+      "canary check: 0.0 % of 20 requests to the new version failed, and 0.0 % to the previous one",
+    ];
+    expect(await canary(["s1"])).toEqual({ notes, warnings: [] });
+    expect(await listDeclared()).toEqual(["s1", "s2", "spare1"]);
+    expect(haproxy.servers!.get("spare1")!.status).toBe("UP");
+  });
+
+  test("a worse one leaves, and its clients return to their nodes", async () => {
+    visit(15);
+    const { worse } = await canary(["s1"]);
+    expect(worse).toMatch(
+      /\n {2}GET \/pay\?\?%fg%\?\?: 15 of 20 requests returned 5xx, and 0 of 20 on the current version$/,
+    );
+    expect(await listDeclared()).toEqual(["s1", "s2"]);
+    expect(listMoves().at(-1)).toBe("of-spare1/1 s1");
+  });
+
+  test("an earlier program, which sends the whole step in one request, gets the same check", async () => {
+    visit(15);
+    expect(await roll([spare], ["s1"], { compareSeconds: 2 })).toHaveProperty("worse");
+    expect(await listDeclared()).toEqual(["s1", "s2"]);
+  });
+
+  test("one that stops serving leaves", async () => {
+    visit(0, () => (haproxy.servers!.get("spare1")!.status = "DOWN 1/2"));
+    expect((await canary(["s1"], undefined, 20)).worse).toMatch(/stopped passing its health check/);
+  });
+
+  test("a restart of HAProxy lets no version pass unchecked", async () => {
+    const { pid } = haproxy;
+    visit(15, () => (haproxy.pid = pid + 100));
+    expect(await canary(["s1"])).toHaveProperty("worse");
+  });
+
+  test("if nobody visits, there is none", async () => {
+    expect(await canary(["s1"])).toEqual({ notes: [], warnings: [] });
+  });
+
+  test("the only node keeps a half of its sticky clients, as the control group", async () => {
+    await roll([], ["s2"]);
+    visit(0);
+    await canary(["s1"]);
+    expect(listMoves().filter((move) => move.startsWith("of-s1"))).toEqual(["of-s1/0 spare1"]);
+  });
+
+  test("it is no manual change of HAProxy, and the next request ends it", async () => {
+    visit(0);
+    await new Promise((resolve) => void canary(["s1"], resolve, 600).catch(() => undefined));
+    await eventually(async () =>
+      expect(haproxy.commands).toContainEqual(expect.stringMatching(/^add map virt@round/)),
+    );
+    expect(await configurator.cluster()).toMatchObject({
+      servers: [{}, {}, { status: "DRAIN" }],
+      runtime: [],
+    });
+    await roll([], ["spare1"]);
+    expect(await listDeclared()).toEqual(["s1", "s2"]);
+  });
+});

@@ -1,0 +1,121 @@
+/** How an update waits for the nodes. The tests set the results of the health checks. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { readWorker } from "../../../../images/ha/src/haproxyProcess";
+import { writeNodes } from "../../../../images/ha/src/nodesFolder";
+import { paths } from "../../../../images/ha/src/paths";
+import { waitUntilDrained, waitUntilServing } from "../../../../images/ha/src/readiness";
+import { listServers } from "../../../../images/ha/src/servers";
+import { readPushed, writePushed, type Pushed } from "../../../../images/ha/src/pushed";
+import { planTopology } from "../../../../lib/plan/planTopology";
+import { FakeHaproxy, type FakeServer } from "../../../support/fakeHaproxy";
+import { renderFor } from "../../../support/render";
+import { LAB } from "../../../support/labConfig";
+
+jest.mock("../../../../images/ha/src/paths", () => ({
+  paths: {
+    ...jest.requireActual<{ paths: typeof paths }>("../../../../images/ha/src/paths").paths,
+  },
+}));
+
+const PATH = process.env.PATH;
+const text = renderFor({ ...LAB, nodeCount: 2 });
+const nodes = listServers(text);
+/** With an interval of 0, each result counts as a new health check. */
+const settings = { ...planTopology(LAB).balancer.proxy, checkIntervalMs: 0 };
+const handMade = { range: "10.20.30.224/27", port: 3000 };
+const declared = nodes.map((node) => ({ ...node, hasAgent: true }));
+const pushed: Pushed = { template: "", settings, nodes: declared, handMade, drainTimeout: 60 };
+
+let folder: string;
+let haproxy: FakeHaproxy;
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), "readiness-"));
+  haproxy = await FakeHaproxy.start(folder, paths);
+  writeFileSync(paths.config, text);
+  haproxy.startWorker();
+  await writeNodes(paths.nodes, nodes);
+});
+afterEach(async () => {
+  await haproxy.stop();
+  rmSync(folder, { recursive: true });
+  process.env.PATH = PATH;
+});
+
+const set = (name: string, change: Partial<FakeServer>) =>
+  Object.assign(haproxy.servers!.get(name)!, change);
+
+const serving = { status: "UP", check: "L7OK" };
+
+/** Waits at most `withinMs`. Returns the progress messages and the result. */
+async function wait(withinMs: number, during: (line: string) => void = () => undefined) {
+  const told: [line: string, waitingFor: string[]][] = [];
+  const worker = await readWorker();
+  const onProgress = (...line: [string, string[]]) => {
+    told.push(line);
+    during(line[0]);
+  };
+  const { signal } = new AbortController();
+  const deadline = Date.now() + withinMs;
+  const ended = await waitUntilServing(pushed, worker, { deadline, onProgress, signal }).then(
+    () => "all serve",
+    (error: Error) => error.message,
+  );
+  return { told, ended };
+}
+
+test("the wait ends when every node has passed a check; until then, it names the others", async () => {
+  expect(await wait(9000)).toEqual({ told: [], ended: "all serve" });
+  set("s1", { status: "DOWN", check: "L4CON" });
+  set("s2", { status: "DOWN", check: "L7STS" });
+  const course = await wait(9000, (line) =>
+    line.includes("s1") ? set("s1", serving) : set("s2", serving),
+  );
+  expect(course).toEqual({
+    told: [
+      [expect.stringMatching(/^waiting for s1 \(.*\), s2 \(.*\)$/), ["s1", "s2"]],
+      [expect.stringMatching(/^waiting for s2 \(.*\[L7STS\]\)$/), ["s2"]],
+    ],
+    ended: "all serve",
+  });
+});
+
+test.each<[string, () => void, RegExp]>([
+  [
+    "a node that never serves",
+    () => set("s2", { status: "DOWN", check: "L4CON" }),
+    /^not serving at the deadline: s2 \(.*\[L4CON\]\)$/,
+  ],
+  [
+    "a node that is not in HAProxy",
+    () => haproxy.servers!.delete("s2"),
+    /^not serving at the deadline: s2 \(not in haproxy\.cfg, .*\)$/,
+  ],
+])("at the deadline, the error message names %s", async (_, prepare, ended) => {
+  prepare();
+  expect((await wait(300)).ended).toMatch(ended);
+});
+
+test("for a node in maintenance, the error message shows the command that ends this state", async () => {
+  set("s2", { status: "MAINT" });
+  expect((await wait(300)).ended).toContain("set server nodes/s2 state ready");
+});
+
+test("while HAProxy does not run, the wait for open connections ends after drainTimeout", async () => {
+  const told: string[] = [];
+  const { signal } = new AbortController();
+  const onProgress = (line: string) => told.push(line);
+  // The wait is 5 s longer, because HAProxy needs some time to close the connections.
+  await waitUntilDrained({ open: new Map([["s2", 3]]) }, -4.9, { onProgress, signal });
+  expect(told).toEqual([
+    "the balancer waits at most -4.9 s (drainTimeout) for open connections: 3 on s2",
+  ]);
+});
+
+test("the saved declaration is read without changes", async () => {
+  const whole: Pushed = { ...pushed, template: "", statsPasswordHash: `$2b$04$${"x".repeat(53)}` };
+  expect(await readPushed()).toBeUndefined();
+  await writePushed(whole);
+  expect(await readPushed()).toEqual(whole);
+});

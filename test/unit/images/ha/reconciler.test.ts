@@ -1,0 +1,90 @@
+/** When the configurator works: at once after a change, and hardly ever while nothing happens. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Member } from "../../../../lib/haproxy/protocol/control";
+import { declare } from "../../../../lib/plan/declare";
+import { renderHaproxyConfig } from "../../../../lib/haproxy/render";
+import { planTopology } from "../../../../lib/plan/planTopology";
+import { serversOf } from "../../../../lib/plan/topology";
+import { Broadcast } from "../../../../images/ha/src/broadcast";
+import { writeNodes } from "../../../../images/ha/src/nodesFolder";
+import { paths } from "../../../../images/ha/src/paths";
+import { writePushed } from "../../../../images/ha/src/pushed";
+import { Reconciler } from "../../../../images/ha/src/reconciler";
+import { poll } from "../../../../lib/engine/poll";
+import { FakeHaproxy } from "../../../support/fakeHaproxy";
+import { LAB } from "../../../support/labConfig";
+
+type Mocks = typeof import("../../../support/configuratorMocks");
+jest.mock("node:child_process", () =>
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
+);
+jest.mock("../../../../images/ha/src/paths", () =>
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").places(),
+);
+
+// The long pause of a quiet configurator lasts an hour here, so that only news from Serf can end it.
+jest.mock("node:timers/promises", () => {
+  const timers = jest.requireActual<typeof import("node:timers/promises")>("node:timers/promises");
+  const setTimeout: typeof timers.setTimeout = (ms = 0, ...rest) =>
+    timers.setTimeout(ms >= 10_000 ? 3_600_000 : ms, ...rest);
+  return { ...timers, setTimeout };
+});
+
+/** The simulated Serf agent. */
+const agent = { members: [] as Member[], tell: () => undefined as void, hasEnded: false };
+jest.mock("../../../../images/ha/src/serf", () => ({
+  followSerf: (onNews: () => void) => (agent.tell = onNews),
+  readMembers: () =>
+    agent.hasEnded ? new Promise(() => undefined) : Promise.resolve(agent.members),
+}));
+
+const PATH = process.env.PATH;
+const topology = planTopology({ ...LAB, nodeCount: 2 });
+const declaration = declare(topology, serversOf(topology));
+const { settings, template, nodes } = declaration;
+const memberOf = (name: string, address: string): Member => ({
+  name,
+  address,
+  status: "alive",
+  role: "backend",
+  origin: "hand",
+});
+
+test("a new node is added at once, and HAProxy is asked nothing while nothing happens", async () => {
+  jest.spyOn(console, "log").mockReturnValue();
+  const folder = mkdtempSync(join(tmpdir(), "reconciler-"));
+  const haproxy = await FakeHaproxy.start(folder, paths);
+  try {
+    writeFileSync(paths.config, renderHaproxyConfig(template, settings, nodes));
+    haproxy.startWorker();
+    await writeNodes(paths.nodes, nodes);
+    await writePushed(declaration);
+    agent.members = nodes.map(({ name, address }) => memberOf(name, address));
+    void new Reconciler(new Broadcast(() => Promise.reject(new Error()))).follow();
+
+    const isQuiet = async () => {
+      const before = haproxy.commands.length;
+      await delay(2000);
+      return before > 0 && haproxy.commands.length === before;
+    };
+    const wait = { everyMs: 10, withinMs: 60_000 };
+    expect(await poll(isQuiet, Boolean, wait)).toBe(true);
+
+    const [first] = declaration.handMade.range.split("/");
+    const address = first.replace(/\d+$/, (last) => String(Number(last) + 1));
+    agent.members = [...agent.members, memberOf("s9", address)];
+    agent.tell();
+    const isThere = () => Promise.resolve(haproxy.servers!.has("s9"));
+    expect(await poll(isThere, Boolean, wait)).toBe(true);
+  } finally {
+    agent.hasEnded = true;
+    agent.tell();
+    await delay(100);
+    await haproxy.stop();
+    rmSync(folder, { recursive: true });
+    process.env.PATH = PATH;
+  }
+});

@@ -1,0 +1,125 @@
+/** The protocol between this program and the configurator in `ha`, of which each can be the older one. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { createConnection, createServer, type Server } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { askConfigurator } from "../../../../lib/haproxy/client";
+import type { Configurator } from "../../../../images/ha/src/configurator";
+import type { RollRequest } from "../../../../lib/haproxy/protocol/control";
+import { paths } from "../../../../images/ha/src/paths";
+import { serveRequest } from "../../../../images/ha/src/requests";
+
+jest.mock("../../../../lib/engine/connect", () => ({
+  connectDocker: () => ({ getContainer: (name: string) => name }),
+}));
+
+const lines: string[] = [];
+/** `drainTimeout` in the declaration of the balancer; absent before the first push. */
+let present: number | undefined;
+const evaluate = (code: string) => {
+  expect(code).toBe(`require('${paths.declaration}').drainTimeout`);
+  return present === undefined
+    ? { exitCode: 1, stdout: "" }
+    : { exitCode: 0, stdout: `${present}\n` };
+};
+let reply: (request: { do: string }) => string[];
+jest.mock("../../../../lib/engine/exec", () => ({
+  runInContainer: (
+    _name: string,
+    command: string[],
+    { stdin, onLine }: { stdin?: string; onLine: (line: string) => void },
+  ) => {
+    if (stdin === undefined) return Promise.resolve(evaluate(command.at(-1)!));
+    lines.push(stdin.trimEnd());
+    reply(JSON.parse(stdin) as { do: string }).forEach(onLine);
+    return Promise.resolve({ stderr: "" });
+  },
+}));
+
+describe("the configurator", () => {
+  const configurator = {
+    broadcast: { complain: jest.fn() },
+    status: () => Promise.resolve({ live: "global\n" }),
+    cluster: () => Promise.reject(new Error("no")),
+  } as unknown as Configurator;
+  let folder: string;
+  let server: Server;
+  beforeAll(async () => {
+    folder = mkdtempSync(join(tmpdir(), "requests-"));
+    server = createServer(
+      { allowHalfOpen: true },
+      (socket) => void serveRequest(socket, configurator),
+    );
+    await new Promise<void>((resolve) => server.listen(join(folder, "socket"), resolve));
+  });
+  afterAll(async () => {
+    await new Promise((resolve) => server.close(resolve));
+    rmSync(folder, { recursive: true });
+  });
+
+  async function ask(request: string): Promise<unknown> {
+    const socket = createConnection(join(folder, "socket"));
+    socket.end(request);
+    return JSON.parse(await text(socket));
+  }
+
+  test("answers with JSON, also if it fails", async () => {
+    const status = { live: "global\n" };
+    expect(await ask('{"do":"status"}')).toEqual({ done: true, status });
+    expect(await ask('{"do":"cluster"}')).toEqual({ error: "no" });
+  });
+
+  test.each([
+    ["GET / HTTP/1.1", "is not valid JSON"],
+    ["{}", "does not know the request undefined"],
+    ['{"do":"dance"}', 'does not know the request "dance"'],
+  ])("refuses the request %s", async (request, message) => {
+    expect(await ask(request)).toEqual({ error: expect.stringContaining(message) as string });
+  });
+});
+
+describe("a request to a balancer of an older version", () => {
+  /** Answers of the first released version, which does not answer unknown requests. */
+  const firstVersion: Record<string, string[]> = {
+    status: ['{"done":true,"status":{"live":"global\\n","runtime":[]}}'],
+    note: ['{"done":true}'],
+    roll: ['{"progress":"waiting for s1 (not checked yet)","waitingFor":["s1"]}', '{"done":true}'],
+  };
+  const note = { do: "note", text: "hello" } as const;
+  beforeEach(() => {
+    lines.length = 0;
+    reply = ({ do: kind }) => firstVersion[kind] ?? [];
+  });
+  afterEach(() => jest.restoreAllMocks());
+
+  test("gets an answer of the first version", async () => {
+    expect(await askConfigurator("ha", note)).toEqual({ done: true });
+    expect(lines).toEqual([JSON.stringify(note)]);
+    const onProgress = jest.fn();
+    const health = { path: "/", status: "200" };
+    const roll: RollRequest = { do: "roll", arrived: [], leaving: [], health, deadlineMs: 1 };
+    expect(await askConfigurator("ha", roll, { onProgress })).toEqual({ done: true });
+    expect(onProgress).toHaveBeenCalledWith("waiting for s1 (not checked yet)", ["s1"]);
+  });
+
+  test.each([
+    ["a smaller", 60, 120_000],
+    ["a larger", 1, 61_000],
+    ["the first", undefined, 65_000],
+  ])("with %s drainTimeout, new nodes have the same time to start", async (_, before, deadline) => {
+    present = before;
+    const health = { path: "/", status: "200" };
+    const request: Omit<RollRequest, "deadlineMs"> = {
+      do: "roll",
+      arrived: [{ name: "s1", address: "10.0.0.11", port: 80, hasAgent: false }],
+      leaving: [],
+      health,
+      drainTimeout: 5,
+    };
+    // A minute to start, and 5 s for the open connections.
+    await askConfigurator("ha", { ...request, deadlineMs: 65_000 });
+    // The balancer subtracts the value that it has.
+    expect(JSON.parse(lines[0])).toMatchObject({ deadlineMs: deadline });
+  });
+});

@@ -1,0 +1,50 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { planTopology } from "../../../../lib/plan/planTopology";
+import { checkContext, listFolderContext, mentionGit } from "../../../../lib/checks/checkContext";
+import { DOCKER_IGNORED } from "../../../../tools/init/ignored";
+import { LAB } from "../../../support/labConfig";
+
+const before = process.cwd();
+beforeEach(() => {
+  process.chdir(mkdtempSync(join(tmpdir(), "context-")));
+  writeFileSync("Dockerfile", "FROM debian\n");
+  writeFileSync("Pulumi.test.yaml", "");
+  for (const folder of [".pulumi-state/.pulumi", ".git", "shop"]) {
+    mkdirSync(folder, { recursive: true });
+  }
+  writeFileSync("shop/Dockerfile", "FROM debian\n");
+});
+afterEach(() => {
+  const folder = process.cwd();
+  process.chdir(before);
+  rmSync(folder, { recursive: true });
+});
+
+const check = (app: string) => {
+  const lab = { topology: planTopology({ ...LAB, app }) };
+  const contexts = listFolderContext(lab.topology.app.folder);
+  return [...checkContext(contexts, LAB.stack), ...mentionGit(contexts)].map((text) =>
+    text.split(": ").at(-1),
+  );
+};
+
+test("an image must not contain the state, and the message names the line that excludes it", () => {
+  expect(check(".")).toEqual([".pulumi-state", "Pulumi.*.yaml", ".git"]);
+  writeFileSync(".dockerignore", ".git\nPulumi.*.yaml\n");
+  expect(check(".")).toEqual([".pulumi-state"]);
+  writeFileSync(".dockerignore", DOCKER_IGNORED.join("\n"));
+  expect(check(".")).toEqual([]);
+});
+
+test("links to the state are allowed, also beside a file of the Finder", () => {
+  rmSync(".pulumi-state/.pulumi", { recursive: true });
+  symlinkSync("/elsewhere", ".pulumi-state/.pulumi");
+  writeFileSync(".pulumi-state/.DS_Store", "");
+  expect(check(".")).toEqual(["Pulumi.*.yaml", ".git"]);
+});
+
+test("an application in a folder of its own needs no such file", () => {
+  expect(check("shop")).toEqual([]);
+});

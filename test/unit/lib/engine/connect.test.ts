@@ -1,0 +1,119 @@
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import type { Agent } from "node:http";
+import { join } from "node:path";
+import type Docker from "dockerode";
+import { connectTo } from "../../../../lib/engine/connect";
+import { runDocker } from "../../../../lib/engine/dockerCli";
+import { poll } from "../../../../lib/engine/poll";
+import { connectProgram } from "../../../../lib/engine/programSocket";
+import { FakeEngine } from "../../../support/fakeEngine";
+
+let engine: FakeEngine;
+const { PATH } = process.env;
+
+afterEach(() => {
+  engine.stop();
+  process.env.PATH = PATH;
+});
+
+const connect = (address = engine.address) => connectTo({ address, source: "the test" });
+
+test.each([
+  ["1.41", "v1.41"],
+  ["1.99", "v1.45"],
+])("an engine with the API %s gets calls of %s, after one question", async (api, version) => {
+  engine = await FakeEngine.start(api);
+  const docker = connect();
+  await docker.info();
+  await docker.info();
+  const call = `GET /${version}/info`;
+  expect(engine.calls).toEqual(["GET /_ping", call, call]);
+});
+
+test("after an engine did not answer, the next call asks again", async () => {
+  engine = await FakeEngine.start("1.41", { "/_ping": [503, { message: "starting" }] });
+  const docker = connect();
+  await expect(docker.info()).rejects.toThrow("starting");
+  await expect(docker.info()).rejects.toThrow("starting");
+  expect(engine.calls).toEqual(["GET /_ping", "GET /_ping"]);
+});
+
+test("to start a container that runs is no error", async () => {
+  engine = await FakeEngine.start("1.41", { "/start": [304] });
+  await connect().getContainer("s1").start();
+});
+
+/** Replaces the program `ssh`. No test connects to another host. */
+function writeSsh(address: string, script: string): Docker {
+  writeFileSync(join(engine.folder, "ssh"), `#!/bin/sh\n${script}\n`);
+  chmodSync(join(engine.folder, "ssh"), 0o755);
+  process.env.PATH = `${engine.folder}:${PATH}`;
+  return connect(address);
+}
+
+/** @returns a command that does what `docker system dial-stdio` does */
+function writeRelay(): string {
+  const relay = `const s = require("net").connect(${JSON.stringify(engine.socket)});
+    process.stdin.pipe(s).on("close", () => process.exit()).pipe(process.stdout);`;
+  writeFileSync(join(engine.folder, "relay.js"), relay);
+  return `${process.execPath} ${engine.folder}/relay.js`;
+}
+
+test("an engine at ssh:// is called through the program ssh, which serves several calls", async () => {
+  engine = await FakeEngine.start("1.41", { "/info": [200, { Name: "far" }] });
+  const docker = writeSsh(
+    "ssh://me@far.invalid:2222/run/docker.sock",
+    `echo "$@" >> ${engine.folder}/arguments\nexec ${writeRelay()}`,
+  );
+  for (let i = 0; i < 3; i++) expect(await docker.info()).toEqual({ Name: "far" });
+  expect(engine.connections).toBe(1);
+  expect(readFileSync(join(engine.folder, "arguments"), "utf8")).toMatch(
+    /^-o BatchMode=yes -o ControlMaster=auto .* -T -- ssh:\/\/me@far\.invalid:2222 docker --host 'unix:\/\/\/run\/docker\.sock' system dial-stdio\n$/,
+  );
+});
+
+test("after a remote engine has closed an idle connection, the next call opens a new one", async () => {
+  engine = await FakeEngine.start("1.41", { "/info": [200, { Name: "far" }] });
+  const docker = writeSsh("ssh://far.invalid", `exec ${writeRelay()}`);
+  const { agent } = docker.modem as unknown as { agent: Agent };
+  const countIdle = async () => Object.keys(agent.freeSockets).length;
+  const awaitIdle = (count: number) =>
+    poll(countIdle, (idle) => idle === count, { everyMs: 20, withinMs: 20_000 });
+  await docker.info();
+  expect(await awaitIdle(1)).toBe(1);
+  engine.closeConnections();
+  expect(await awaitIdle(0)).toBe(0);
+  expect(await docker.info()).toEqual({ Name: "far" });
+  expect(engine.connections).toBe(2);
+});
+
+test("a connection that is closed ends its program, also one that ignores SIGTERM", async () => {
+  engine = await FakeEngine.start("1.41");
+  writeSsh("", 'trap "" TERM; echo $$; exec sleep 30');
+  const socket = connectProgram({ address: "ssh://far.invalid", source: "the test" });
+  const pid = Number(String(await once(socket, "data")));
+  socket.on("error", () => undefined).destroy();
+  const isRunning = async () => spawnSync("sh", ["-c", `kill -0 ${pid}`]).status === 0;
+  expect(await poll(isRunning, (runs) => !runs, { everyMs: 20, withinMs: 10_000 })).toBe(false);
+});
+
+test("if ssh fails, the error has its message", async () => {
+  engine = await FakeEngine.start("1.41");
+  const docker = writeSsh(
+    "ssh://far.invalid",
+    "echo 'Host key verification failed.' >&2; exit 255",
+  );
+  await expect(docker.info()).rejects.toThrow(
+    "the Docker engine at ssh://far.invalid (the test): Host key verification failed.",
+  );
+});
+
+test("Docker's CLI also shares the login", async () => {
+  engine = await FakeEngine.start("1.41");
+  // If ssh exits before it got the request, Docker's CLI sometimes reports only a broken pipe.
+  writeSsh("ssh://far.invalid", 'read -r request; echo "$@" >&2; exit 255');
+  const env: NodeJS.ProcessEnv = { ...process.env, DOCKER_HOST: "ssh://far.invalid" };
+  await expect(runDocker(["version"], { env })).rejects.toThrow("ControlMaster=auto");
+});

@@ -1,0 +1,67 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Interruption, runAside } from "../../../../lib/engine/spawnAsync";
+import { poll } from "../../../../lib/engine/poll";
+
+const node = (script: string) => [process.execPath, "--eval", script];
+
+test("returns the standard output; if the program fails, the error has the complete output", async () => {
+  const script = 'console.log("out"); console.error("err");';
+  expect(await runAside(node(script))).toBe("out\n");
+  const failing = runAside(node(`${script} process.exitCode = 3`));
+  await expect(failing).rejects.toThrow(/^(out\nerr|err\nout)$/);
+  await expect(runAside(["false"])).rejects.toThrow("false ended with 1");
+});
+
+test("the program reads its input, or ends without reading it", async () => {
+  expect(await runAside(["cat"], { input: "a\n" })).toBe("a\n");
+  expect(await runAside(["true"], { input: "a".repeat(2 ** 20) })).toBe("");
+});
+
+test("a character can arrive in two parts", async () => {
+  const script = `
+    process.stdout.write(Buffer.from([0xe2, 0x9c]));
+    setTimeout(() => process.stdout.write(Buffer.from([0x93])), 200);`;
+  expect(await runAside(node(script))).toBe("✓");
+});
+
+describe("an interruption", () => {
+  const folder = mkdtempSync(join(tmpdir(), "aside-"));
+  const file = join(folder, "said");
+  const script = `
+    const { writeFileSync } = require("node:fs");
+    const end = () => { writeFileSync(${JSON.stringify(file)}, "wound up"); process.exit(); };
+    process.on("SIGINT", () => setTimeout(end, 50));
+    setInterval(() => {}, 1000);
+    writeFileSync(${JSON.stringify(file)}, "ready");`;
+  const ready = () =>
+    poll(async () => existsSync(file), Boolean, { everyMs: 10, withinMs: 10_000 });
+  beforeEach(() => rmSync(file, { force: true }));
+  afterAll(() => rmSync(folder, { recursive: true }));
+
+  test("by a signal of the caller lets the program end, and throws the reason", async () => {
+    const interruption = new AbortController();
+    const { signal } = interruption;
+    const reason = new Error("told to end");
+    const running = runAside(node(script), { signal });
+    await ready();
+    interruption.abort(reason);
+    await expect(running).rejects.toBe(reason);
+    expect(readFileSync(file, "utf8")).toBe("wound up");
+    await expect(runAside(["true"], { signal })).rejects.toBe(reason);
+  });
+
+  test.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)(
+    "by %s lets the program end, and is an error also if the program ends with 0",
+    async (name) => {
+      const running = runAside(node(script));
+      await ready();
+      process.emit(name);
+      await expect(running).rejects.toThrow(Interruption);
+      expect(readFileSync(file, "utf8")).toBe("wound up");
+      expect(process.listenerCount(name)).toBe(0);
+    },
+    20_000,
+  );
+});

@@ -1,0 +1,10 @@
+import { compare } from "bcryptjs";
+import { hashPassword } from "../../../../lib/haproxy/statsPassword";
+
+test("the hash of a password is the same in each update, and another one in each lab", async () => {
+  const hash = await hashPassword("correct horse", "key");
+  expect(hash).toMatch(/^\$2b\$06\$.{53}$/);
+  expect(await compare("correct horse", hash)).toBe(true);
+  expect(await hashPassword("correct horse", "key")).toBe(hash);
+  expect(await hashPassword("correct horse", "other")).not.toBe(hash);
+});

@@ -1,0 +1,102 @@
+import { DiffResponse } from "@pulumi/pulumi/proto/provider_pb";
+import {
+  compare,
+  haproxyConfig,
+  type HaproxyConfigProperties,
+} from "../../../plugins/lab/haproxyConfig";
+import { planTopology } from "../../../lib/plan/planTopology";
+import { toDiffResponse } from "../../../plugins/protocol";
+import { UNKNOWN, type Context } from "../../../plugins/resourceType";
+import { LAB } from "../../support/labConfig";
+
+const { DIFF_SOME } = DiffResponse.DiffChanges;
+
+const state: HaproxyConfigProperties = {
+  container: "c1",
+  text: "global\n",
+  backends: { s1: "n1", s2: "n2" },
+  __declaration: {
+    template: "global\n",
+    settings: planTopology(LAB).balancer.proxy,
+    nodes: [],
+    drainTimeout: 60,
+    handMade: { range: "10.20.30.224/27", port: 3000 },
+  },
+  __steps: ["a", "b"],
+};
+const settings = { ...state.__declaration.settings, serverTimeoutMs: 31 };
+
+test.each([
+  ["nothing", {}, false, []],
+  ["the text", { text: "defaults\n" }, true, ["text"]],
+  ["the container", { container: "c2" }, true, ["container"]],
+  ["a new container", { container: UNKNOWN }, true, ["container"]],
+  ["a node's container", { backends: { s1: "n1", s2: UNKNOWN } }, true, ["backends.s2"]],
+  ["the password hash", { statsPasswordHash: "hash" }, true, ["statsPasswordHash"]],
+  ["only the number of nodes", { backends: { s1: "n1" } }, false, []],
+  ["a rolling step", { __steps: ["a", "c"] }, true, []],
+  [
+    "a setting that does not appear in haproxy.cfg",
+    { __declaration: { ...state.__declaration, settings } },
+    true,
+    [],
+  ],
+])(
+  "the diff shows a change of %s, if Pulumi may show it",
+  async (_what, change, changes, shown) => {
+    const response = toDiffResponse(await haproxyConfig.diff!(state, { ...state, ...change }));
+    expect(response.getChanges() === DIFF_SOME).toBe(changes);
+    expect([...response.getDetaileddiffMap().keys()]).toEqual(shown);
+  },
+);
+
+const expected = "global\n# s9\n";
+const runtime = ["frontend localnodes: got STOP, expected OPEN"];
+test.each([
+  ["that is as declared", { declared: state.text, expected, live: expected, runtime: [] }, state],
+  [
+    "with a manual change of haproxy.cfg",
+    { declared: state.text, expected, live: "edited\n", runtime: [] },
+    { ...state, text: "edited\n" },
+  ],
+  ["without haproxy.cfg", { declared: state.text, expected, runtime: [] }, { ...state, text: "" }],
+  [
+    "that was changed by the admin CLI",
+    { declared: state.text, expected, live: expected, runtime },
+    { ...state, runtime },
+  ],
+  ["without its declaration", { live: state.text, runtime }, { ...state, runtime }],
+  ["of an older version", { declared: state.text, expected, live: expected }, state],
+])("the state after a refresh of a balancer %s", (_what, status, recorded) => {
+  expect(compare({ ...state, ...{ runtime: ["of the last refresh"] } }, status)).toEqual(recorded);
+  const changes = haproxyConfig.diff!(recorded, state);
+  expect(Object.keys(changes).length > 0).toBe(recorded !== state);
+});
+
+test.each([
+  ["a new password hash", { statsPasswordHash: UNKNOWN }, "update"],
+  ["a removed password hash", { statsPasswordHash: undefined }, "delete"],
+])("the diff shows %s", (_what, change, statsPasswordHash) => {
+  const before = { ...state, statsPasswordHash: "hash" };
+  const news = { ...before, ...change };
+  expect(haproxyConfig.diff!(before, news)).toEqual({ statsPasswordHash });
+  expect(compare(before, { declared: state.text, expected, live: expected })).toEqual(before);
+});
+
+test("a preview says that an update interrupts the site, unless its visitors wait at the shared ports", () => {
+  const declare = (entrance: string) => {
+    const settings = { ...state.__declaration.settings, entrance };
+    return { ...state, __declaration: { ...state.__declaration, settings } };
+  };
+  const preview = (news: HaproxyConfigProperties, last?: HaproxyConfigProperties) => {
+    const log = jest.fn();
+    haproxyConfig.begin!(news, { log, preview: true } as unknown as Context, last);
+    return log.mock.calls.length;
+  };
+  const replaced = { container: UNKNOWN };
+  expect(preview({ ...state, ...replaced }, state)).toBe(1);
+  expect(preview({ ...declare("10.20.30.4"), ...replaced }, state)).toBe(1);
+  expect(preview({ ...declare("10.20.30.4"), ...replaced }, declare("10.20.30.4"))).toBe(0);
+  expect(preview({ ...state, ...replaced })).toBe(0);
+  expect(preview(state, state)).toBe(0);
+});

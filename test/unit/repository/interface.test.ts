@@ -1,0 +1,49 @@
+import { execFileSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { SETTINGS } from "../../../lib/settings/settings";
+import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
+import { describeUsage } from "../../../tools/cli/command";
+import { compareInterface } from "../../support/interface";
+
+/** Files that users edit or keep. */
+const FILES = ["Pulumi.yaml", "Pulumi.dev.yaml", "lib/haproxy/haproxy.cfg.hbs"];
+
+test("config keys keep their types and defaults, and files their places", () => {
+  const keys = Object.entries(SETTINGS).map(([key, { type, default: value }]) =>
+    type === "object" ? `config ${key} object` : `config ${key} ${type} ${JSON.stringify(value)}`,
+  );
+  const files = FILES.filter((file) => existsSync(file)).map((file) => `file ${file}`);
+  compareInterface(["config", "file"], [...keys, ...files]);
+});
+
+test("commands keep their options and exit codes, and have an npm script", () => {
+  const { scripts } = JSON.parse(readFileSync("package.json", "utf8")) as {
+    scripts: Record<string, string>;
+  };
+  const entries = Object.keys(COMMANDS).flatMap((name) => {
+    // `npm run init` would have no use: this checkout is a project already.
+    if (name !== "init") expect(scripts[name]).toMatch(new RegExp(` ${name}$`));
+    const declared = loadCommand(name);
+    const options = describeUsage(name, declared).matchAll(/^ +(--[a-z-]+(?: [A-Z]+)?)/gm);
+    const codes = /Exit codes: (.*)/.exec(declared.details ?? "")?.[1].matchAll(/\b\d\b/g) ?? [];
+    return [
+      `command ${name}`,
+      ...[...options].map(([, option]) => `command ${name} ${option}`),
+      ...[...codes].map(([code]) => `command ${name} exits with ${code}`),
+    ];
+  });
+  compareInterface(["command"], entries);
+});
+
+test("an installed package has each command that its own files name", () => {
+  const { files } = JSON.parse(readFileSync("package.json", "utf8")) as { files: string[] };
+  const folders = files.filter((file) => !file.startsWith("!"));
+  const options = ["-hoE", "npx scaling-lab [a-z]+|npm run [a-z]+", "--", ...folders];
+  const named = execFileSync("git", ["grep", ...options], { encoding: "utf8" })
+    .trim()
+    .split("\n");
+  // `npm run format` stands in comments for those who change the program.
+  const inComments = ["npm run format", "npm run typecheck"];
+  const missing = named.filter((line) => !existsSync(`tools/${line.split(" ")[2]}.ts`));
+  expect(missing.filter((line) => !inComments.includes(line))).toEqual([]);
+});

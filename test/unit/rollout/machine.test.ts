@@ -1,0 +1,283 @@
+/** Each failure in each phase of each stage. Afterwards a healthy node serves, and the message says truthfully which. */
+import {
+  isForPulumi,
+  isRecovery,
+  listPhases,
+  nextPhase,
+  type ForwardPhase,
+  type Phase,
+  type Stage,
+} from "../../../rollout/machine";
+import { PHASES } from "../../../rollout/phases";
+import { CanaryFailure, type Rollout } from "../../../rollout/rollout";
+import { runStage } from "../../../rollout/run";
+import { FakeSite, toNode, type FakeContainer } from "../../support/fakeSite";
+
+jest.mock("../../../lib/engine/poll", () => ({ poll: (look: () => unknown) => look() }));
+afterEach(() => jest.restoreAllMocks());
+
+interface Start {
+  stage: Stage;
+  /** The nodes in the balancer. */
+  serving: Record<string, FakeContainer["version"]>;
+  /** Replaced nodes that are not in the balancer yet. */
+  replaced?: string[];
+  trial?: string[];
+  leaving: string[];
+  isAdopted?: boolean;
+}
+
+const STARTS: Record<string, Start> = {
+  "start-first": {
+    stage: "start-first",
+    serving: { s1: "previous", s2: "previous" },
+    trial: ["spare1", "spare2"],
+    leaving: ["s1", "s2"],
+  },
+  "start-first with one node": {
+    stage: "start-first",
+    serving: { s1: "previous" },
+    trial: ["spare1"],
+    leaving: ["s1"],
+  },
+  "stop-first": {
+    stage: "stop-first",
+    serving: { s1: "previous" },
+    trial: ["s1"],
+    leaving: ["s1"],
+  },
+  "stop-first with Docker Compose": {
+    stage: "stop-first",
+    serving: { s1: "previous" },
+    trial: ["s1"],
+    leaving: ["s1"],
+    isAdopted: true,
+  },
+  "next group": {
+    stage: "next group",
+    serving: { spare1: "new", s2: "previous" },
+    replaced: ["s1"],
+    leaving: ["s2"],
+  },
+  "last stage": {
+    stage: "last stage",
+    serving: { spare1: "new" },
+    replaced: ["s1"],
+    leaving: ["spare1"],
+  },
+  migration: { stage: "migration", serving: {}, replaced: ["s1", "s2"], leaving: [] },
+};
+
+function begin({ isAdopted, leaving, replaced = [], serving, stage, trial }: Start) {
+  const site = new FakeSite(trial);
+  for (const [name, version] of Object.entries(serving)) site.add(name, version);
+  site.isOriginalRunning = stage === "migration";
+  const names = Object.keys(serving);
+  const rollout: Rollout = {
+    stage,
+    arriving: (trial ?? replaced).map(toNode),
+    ids: Object.fromEntries(replaced.map((name) => [name, site.add(name, "new", false)])),
+    leaving,
+    spares: names.filter((name) => name.startsWith("spare")),
+    before: { declared: names.map(toNode), serving: names },
+    previousHealth: { path: "/", status: "200" },
+    isAdopted,
+    ...(stage === "migration" && { originals: ["shop-web-1"] }),
+  };
+  return { site, rollout, interruption: new AbortController() };
+}
+
+type Scene = ReturnType<typeof begin>;
+
+const harm = (
+  site: FakeSite,
+  isVictim: (container: FakeContainer, name: string) => boolean,
+  change: Partial<FakeContainer>,
+) => {
+  for (const [name, container] of site.containers)
+    if (isVictim(container, name)) Object.assign(container, change);
+};
+
+/** What goes wrong in a phase. @param work does the phase itself */
+const FAILURES: Record<string, (scene: Scene, work: () => Promise<void>) => Promise<void>> = {
+  "an error at its start": () => Promise.reject(new Error("the engine is busy")),
+  async "an error at its end"(_, work) {
+    await work();
+    throw new Error("the engine is busy");
+  },
+  async "Ctrl-C"({ interruption }, work) {
+    await work();
+    interruption.abort(new Error("cancelled"));
+    throw new Error("cancelled");
+  },
+  async "the arriving nodes break"({ rollout, site }, work) {
+    await work();
+    harm(site, ({ id }) => Object.values(rollout.ids).includes(id), { isBroken: true });
+    throw new Error("they do not serve");
+  },
+  async "all containers are killed"({ site }, work) {
+    await work();
+    harm(site, () => true, { isRunning: false });
+    throw new Error("they have stopped");
+  },
+};
+
+function inject(scene: Scene, phase: Phase, failure: (typeof FAILURES)[string]): void {
+  const work = PHASES[phase as ForwardPhase];
+  jest
+    .spyOn(PHASES, phase as ForwardPhase)
+    .mockImplementation((...args) => failure(scene, () => work(...args)));
+}
+
+const run = ({ interruption, rollout, site }: Scene) =>
+  runStage(rollout, site.connect, interruption.signal);
+
+const messageOf = (running: Promise<unknown>) =>
+  running.then(
+    () => "no error",
+    ({ message }: Error) => message,
+  );
+
+function expectTrueReport(message: string, site: FakeSite): void {
+  const [, report = ""] = /Serving now: (.*)\.$/m.exec(message) ?? [];
+  const claims = [...report.matchAll(/([^;(]+) \((.*?)\)/g)].flatMap(([, names, version]) =>
+    names.split(",").map((name) => `${name.trim()}: ${version}`),
+  );
+  const truth = site.serving.map(
+    (name) => `${name}: ${site.containers.get(name)!.version} version`,
+  );
+  if (site.isOriginalRunning) truth.push("shop-web-1: started by Docker Compose");
+  expect(claims.sort()).toEqual(truth.sort());
+  expect(message.includes("No node serves.")).toBe(truth.length === 0);
+}
+
+const isServing = (site: FakeSite) => site.serving.length > 0 || site.isOriginalRunning;
+
+describe.each(Object.entries(STARTS))("%s", (_name, start) => {
+  const forward = listPhases(start.stage).filter((it) => !isRecovery(it) && !isForPulumi(it));
+  const cases = forward.flatMap((phase) =>
+    Object.keys(FAILURES).map((failure) => [phase, failure] as const),
+  );
+
+  /** Once the last container of the previous version is gone, a failure is one of the site, not of its rollout. */
+  const isBeyondHelp = (phase: Phase, failure: string) =>
+    phase === "clean up"
+      ? /break|killed/.test(failure)
+      : phase === "commit" && start.isAdopted === true && /break/.test(failure);
+
+  test.each(cases)("%s: %s", async (phase, failure) => {
+    const scene = begin(start);
+    inject(scene, phase, FAILURES[failure]);
+    const message = await messageOf(run(scene));
+    expect(message).toContain(`The rollout stopped in the phase "${phase}".`);
+    expectTrueReport(message, scene.site);
+    expect(isServing(scene.site)).toBe(!isBeyondHelp(phase, failure));
+    if (!message.includes("No node was replaced.")) return;
+    expect([...scene.site.containers].map(([name, { version }]) => [name, version]).sort()).toEqual(
+      Object.entries(start.serving),
+    );
+    expect(scene.site.serving.sort()).toEqual(Object.keys(start.serving));
+  });
+
+  const recoveries = listPhases(start.stage).filter(isRecovery);
+  test.each(forward.flatMap((phase) => recoveries.map((recovery) => [phase, recovery])))(
+    "%s fails, and then %s: the message is still true",
+    async (phase, recovery) => {
+      const scene = begin(start);
+      inject(scene, phase, FAILURES["an error at its end"]);
+      inject(scene, recovery, FAILURES["an error at its start"]);
+      expectTrueReport(await messageOf(run(scene)), scene.site);
+    },
+  );
+
+  test("if Pulumi ends in its own phase, a node serves", async () => {
+    const scene = begin(start);
+    const resume = await run(scene);
+    expect(resume === undefined).toBe(start.stage === "last stage");
+    if (resume) expectTrueReport(await messageOf(resume("interruption")), scene.site);
+    expect(isServing(scene.site)).toBe(true);
+  });
+
+  test("every path through the table ends, and only an undisturbed one succeeds", () => {
+    const walk = (phase: Phase, path: Phase[], hasFailed: boolean): void => {
+      expect(path).not.toContain(phase);
+      for (const outcome of ["success", "failure", "interruption"] as const) {
+        const isSpoiled = hasFailed || outcome !== "success";
+        const next = nextPhase(start.stage, phase, outcome);
+        if (next === "done" || next === "failed") expect(next).toBe(isSpoiled ? "failed" : "done");
+        else walk(next, [...path, phase], isSpoiled);
+      }
+    };
+    walk(listPhases(start.stage)[0], [], false);
+  });
+});
+
+describe.each(["start-first", "start-first with one node", "next group", "last stage"])(
+  "%s",
+  (name) => {
+    const phases = listPhases(STARTS[name].stage).filter(
+      (it) => !isRecovery(it) && !isForPulumi(it),
+    );
+    test.each(phases)("a node serves at every moment, also if %s fails", async (phase) => {
+      const scene = begin(STARTS[name]);
+      const moments: boolean[] = [];
+      scene.site.onChange = () => moments.push(isServing(scene.site));
+      inject(scene, phase, FAILURES["an error at its end"]);
+      await messageOf(run(scene));
+      expect(moments).not.toContain(false);
+    });
+  },
+);
+
+test("if the old nodes break during the drain, a failure keeps the spare nodes", async () => {
+  const scene = begin(STARTS["start-first"]);
+  inject(scene, "drain", async ({ site }, work) => {
+    await work();
+    harm(site, (_, name) => name !== "spare2", { isBroken: true });
+    throw new Error("spare1 has stopped");
+  });
+  expect(await messageOf(run(scene))).toMatch(
+    /"restore" failed too: none of s1, s2 serves.*\n.* spare2 \(new version\)\./,
+  );
+});
+
+test("the clients of withdrawn nodes do not move to a node that has just stopped", async () => {
+  const scene = begin(STARTS["start-first"]);
+  inject(scene, "canary", FAILURES["an error at its end"]);
+  const { withdraw } = PHASES;
+  jest.spyOn(PHASES, "withdraw").mockImplementation((...args) => {
+    harm(scene.site, (_, name) => name === "s1", { isRunning: false });
+    return withdraw(...args);
+  });
+  await messageOf(run(scene));
+  expect(scene.site.successors).toEqual(["s2"]);
+});
+
+test("a spare node of an interrupted update serves again if the next version fails", async () => {
+  const scene = begin({ ...STARTS["start-first"], serving: { spare3: "new" } });
+  inject(scene, "drain", FAILURES["the arriving nodes break"]);
+  expect(await messageOf(run(scene))).toContain(
+    "Serving now: spare3 (version of an interrupted update).",
+  );
+});
+
+test.each([
+  [new CanaryFailure("it is worse"), "compareSeconds 0"],
+  [new Error("spare1 does not serve"), "updateOrder stop-first"],
+])("after %s, the message names %s", async (error, command) => {
+  const scene = begin(STARTS["start-first"]);
+  inject(scene, "canary", () => Promise.reject(error));
+  expect(await messageOf(run(scene))).toMatch(
+    new RegExp(`^${error.message}\n[^]*npx pulumi config set ${command}$`),
+  );
+});
+
+test("a migration restores the original container, although the balancer has not noticed yet that the nodes are dead", async () => {
+  const { interruption, rollout, site } = begin(STARTS.migration);
+  const resume = await runStage(rollout, site.connect, interruption.signal);
+  site.declared.add("s1");
+  harm(site, () => true, { isRunning: false });
+  await expect(resume!("failure", new Error("s2 does not run"))).rejects.toThrow(
+    "Serving now: shop-web-1 (started by Docker Compose).",
+  );
+});

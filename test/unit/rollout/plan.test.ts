@@ -1,0 +1,27 @@
+import { planUpdate, splitIntoGroups } from "../../../rollout/plan";
+
+test("while s1 and s3 are replaced, spare nodes serve; while s2 and s4 are replaced, s1 and s3 do", () => {
+  expect(planUpdate(["s1", "s2", "s3", "s4"], ["spare1", "spare2"], 2)).toEqual([
+    { name: "group1", start: ["spare1", "spare2"], serve: [], replace: ["s1", "s3"] },
+    { name: "group2", serve: ["s1", "s3"], replace: ["s2", "s4"] },
+  ]);
+});
+
+test("without a spare node, the first group tries the new version itself", () => {
+  expect(planUpdate(["s1", "s2"], [], 2)).toEqual([
+    { name: "group1", start: ["s1"], serve: [], replace: ["s1"] },
+    { name: "group2", serve: ["s1"], replace: ["s2"] },
+  ]);
+});
+
+test.each([
+  [[1, 2], 4, [[1], [2], [], []]],
+  [[1, 2, 3, 4, 5, 6], 4, [[1, 5], [2, 6], [3], [4]]],
+  [[1, 2, 3, 4, 5, 6, 7], 4, [[1, 5], [2, 6], [3, 7], [4]]],
+  [[1, 2, 3], 1, [[1, 2, 3]]],
+  [[], 2, [[], []]],
+  [[1, 2, 3, 4], 0, [[1, 2, 3, 4]]],
+  [[1, 2, 3, 4, 5], 0, [[1, 5], [2], [3], [4]]],
+])("%j in %i groups: one more node does not move the other nodes", (nodes, groups, split) => {
+  expect(splitIntoGroups(nodes, groups)).toEqual(split);
+});

@@ -1,0 +1,81 @@
+import type { ClusterView, ServerStatus } from "../../../lib/haproxy/protocol/control";
+import { findWaiting } from "../../../rollout/checks/waiting";
+import { findFailing } from "../../../swarm/checks";
+import { planTopology } from "../../../lib/plan/planTopology";
+import type { Host } from "../../../lib/checks/host";
+import { LAB } from "../../support/labConfig";
+
+const config = { ...LAB, namePrefix: "x-", nodeCount: 2 };
+const lab = { config, topology: planTopology(config) };
+
+type Container = Host["containers"][number];
+const run = (name: string, more: Partial<Container> = {}): Container => {
+  return { name: `x-${name}`, own: true, state: "running", ports: [], ...more };
+};
+const isServer = (name: string, status = "UP") => ({ name, status }) as ServerStatus;
+
+const declared = ["s1", "s2"].map((name, i) => {
+  return { name, address: `10.0.0.${i}`, port: 80, hasAgent: true };
+});
+const cluster: ClusterView = {
+  ...{ declared, nodes: [], file: [] },
+  servers: [isServer("s1"), isServer("s2")],
+};
+const all = [run("ha"), run("s1"), run("s2")];
+
+function find(containers: Container[], seen: ClusterView | null = cluster, left = [""]) {
+  return findWaiting(lab, { containers, left }, seen ?? undefined);
+}
+const nothing = { waiting: {}, surplus: {}, unrecorded: [] };
+
+test.each<[string, ReturnType<typeof find>, Partial<typeof nothing> | object]>([
+  ["a site that serves", find(all), {}],
+  ["the first update", find([], null, ["x-ha", "x-s1", "x-s2"]), {}],
+  [
+    "a node that does not pass its health checks",
+    find(all, { ...cluster, servers: [isServer("s1"), isServer("s2", "DOWN")] }),
+    { waiting: { s2: "x-s2" } },
+  ],
+  [
+    "a node that HAProxy does not have",
+    find(all, { ...cluster, servers: [isServer("s1")] }),
+    { waiting: { s2: "x-s2" } },
+  ],
+  [
+    "a node that this update declares for the first time",
+    find(all, { ...cluster, declared: declared.slice(0, 1), servers: [isServer("s1")] }),
+    {},
+  ],
+  [
+    "a stopped node",
+    find([run("ha"), run("s1"), run("s2", { state: "exited" })]),
+    { waiting: { s2: "x-s2" } },
+  ],
+  ["a balancer that does not answer", find(all, null), { waiting: { ha: "x-ha" } }],
+  ["a node that is not declared", find([...all, run("s3")]), { surplus: { s3: "x-s3" } }],
+  ["a node added by hand", find([...all, run("s9", { hand: "s9" })]), {}],
+  ["a container of another site", find([...all, run("s3", { own: false })]), {}],
+  [
+    "a collector that an interrupted update has created, and nobody wants any more",
+    find([...all, run("logs")], cluster, ["x-logs"]),
+    { surplus: { logs: "x-logs" } },
+  ],
+  [
+    "a node that serves, and that an older state does not have",
+    find(all, cluster, ["x-s2"]),
+    { unrecorded: ["s2"] },
+  ],
+])("%s", (_what, found, expected) => {
+  expect(found).toEqual({ ...nothing, ...expected });
+});
+
+test.each<[string, ServerStatus[] | undefined, object]>([
+  ["serve", [isServer("s1"), isServer("s2")], {}],
+  ["are in maintenance or do not serve", [isServer("s1", "MAINT")], { s2: "x-s2" }],
+  ["are known only to a balancer that does not answer", undefined, { ha: "x-ha" }],
+])("an update of a Swarm waits for the nodes in the state that %s", (_what, servers, waiting) => {
+  const labels = new Map(["x-ha", "x-s1", "x-s2"].map((name) => [name, []]));
+  const seen = servers && { ...cluster, declared: [], servers };
+  expect(findFailing(lab, { labels } as never, seen)).toEqual(waiting);
+  expect(findFailing(lab, { labels: new Map() } as never, seen)).toEqual({});
+});

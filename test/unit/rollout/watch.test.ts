@@ -1,0 +1,92 @@
+import { buffer } from "node:stream/consumers";
+import { archiveOf } from "../../../lib/engine/archive";
+import { explainPort } from "../../../rollout/health/listeners";
+import { Watch } from "../../../rollout/health/watch";
+
+/** The files in a container that ends again and again, and the words that start it. */
+const mockFiles: Record<string, string> = {};
+let mockWords = ["sh"];
+let mockState = "restarting";
+let mockEnds = 0;
+jest.mock("../../../lib/engine/exec", () => ({
+  runInContainer: async () => ({ stdout: `@40 exitcode 0 app\n@5${mockEnds++} exitcode 1 serf\n` }),
+}));
+jest.mock("../../../lib/engine/connect", () => ({
+  connectDocker: () => ({
+    listContainers: async () => [{ Id: "1", Names: ["/x-s1"], State: mockState }],
+    getContainer: () => ({
+      inspect: async () => ({
+        ...{ RestartCount: 6, State: { Restarting: true, ExitCode: 127 } },
+        ...{ Path: mockWords[0], Args: mockWords.slice(1), Config: { WorkingDir: "/app" } },
+      }),
+      logs: async () =>
+        Buffer.from("2026-12-23 02:44:01.7  serf: ==> Error decoding a file\nWed Dec 23\n"),
+      getArchive: async ({ path }: { path: string }) => {
+        if (path in mockFiles) return [await buffer(archiveOf(path, mockFiles[path]))];
+        throw new Error("no such file");
+      },
+    }),
+  }),
+}));
+
+test.each([
+  [["./start.sh"], "/app/start.sh", "#!/bin/sh\r\nexec x\r\n", "start.sh"],
+  [["sh", "-c", "cd /;entry.sh web"], "/usr/local/bin/entry.sh", "#!/bin/sh\r\n", "entry.sh"],
+  [["s6-svscan", "/etc/s6"], "/etc/s6/app/run", "#!/bin/sh\r\n", "run"],
+  [["./start.sh"], "/app/start.sh", "#!/bin/sh\necho '\r\n'", undefined],
+])("after %j keeps ending, %s with %j is the reason: %s", async (words, path, text, file) => {
+  mockWords = words;
+  mockFiles[path] = text;
+  const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], isTrial: true };
+  const watch = new Watch(awaited, { log: () => undefined, urn: "" });
+  await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
+    file
+      ? `s1 keeps ending, because ${path} has Windows line ends; to change them: sed -i 's/\\r$//' ${file}`
+      : "s1 keeps ending: exitcode 127",
+  );
+  delete mockFiles[path];
+});
+
+test("the error names the process of a node that keeps ending, and has its last line", async () => {
+  mockState = "running";
+  const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], isTrial: true };
+  const watch = new Watch(awaited, { log: () => undefined, urn: "" });
+  await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
+    /^s1's gossip agent keeps ending: exitcode 1\n {2}==> Error decoding a file$/,
+  );
+});
+
+test("a node that the update restarts counts as stopped only after the restart", async () => {
+  mockState = "exited";
+  const restarting = new Set(["1"]);
+  const awaited = { names: { 1: "s1" }, appPort: 80, isTrial: true, restarting };
+  const watch = new Watch(awaited, { log: () => undefined, urn: "" });
+  await expect(watch.follow(AbortSignal.timeout(3000))).rejects.toThrow("aborted");
+  restarting.clear();
+  await expect(watch.follow(new AbortController().signal)).rejects.toThrow("s1 has stopped");
+});
+
+const dns = { address: "127.0.0.11", port: 40000 };
+const gossip = { address: "0.0.0.0", port: 7946 };
+const at = (address: string, port: number) => ({ address, port });
+
+test.each([
+  ["nothing yet", [], undefined],
+  ["the right port", [at("0.0.0.0", 80), at("0.0.0.0", 9404)], undefined],
+  ["the right port with IPv6", [at("::", 80)], undefined],
+  ["another port", [at("0.0.0.0", 8080)], /^listens on port 8080, but appPort is 80; /],
+  [
+    "only its own container",
+    [at("127.0.0.1", 80)],
+    /^listens on port 80 only for its own container/,
+  ],
+  [
+    "only itself, on another port",
+    [at("::1", 8080)],
+    /^listens on port 8080 only .* appPort is 80/,
+  ],
+])("an application that listens on %s", (_, own, said) => {
+  const text = explainPort([dns, gossip, ...own], 80);
+  if (said) expect(text).toMatch(said);
+  else expect(text).toBeUndefined();
+});

@@ -1,0 +1,28 @@
+/** What the package promises to a Pulumi program. test/e2e/library.test.ts uses the installed package. */
+import { readFileSync } from "node:fs";
+import { SETTINGS } from "../../../lib/settings/settings";
+import { generateTypes, TYPES_FILE } from "../../../workshop/types";
+
+const types = readFileSync(TYPES_FILE, "utf8");
+
+test("sdk/index.d.ts is what `npm run format` generates", () => {
+  expect(types).toBe(generateTypes());
+});
+
+test("the types ask for an output for each secret setting", () => {
+  const secrets = Object.entries(SETTINGS).filter(
+    ([key, { isSecret }]) => isSecret && key !== "appSecrets",
+  );
+  const [, typed] = /type SecretKey = (.*);/.exec(types)!;
+  expect(typed.split(" | ")).toEqual(secrets.map(([key]) => `"${key}"`).sort());
+});
+
+test("the manual lists each argument and output", () => {
+  const parts = types.matchAll(/(?:interface \w*SiteArgs|class SiteComponent) [^]*?^}/gm);
+  const members = [...parts].flatMap(([part]) => [
+    ...part.matchAll(/^\t(?:readonly )?(\w+)\??:/gm),
+  ]);
+  const listed = readFileSync("docs/your-program.md", "utf8").matchAll(/^\| `(\w+)`/gm);
+  const namesOf = (matches: Iterable<string[]>) => [...matches].map(([, name]) => name).sort();
+  expect(namesOf(listed)).toEqual(namesOf(members));
+});

@@ -1,0 +1,88 @@
+/** What the steps of an update on a Swarm wait for, and how long. */
+import type { Context } from "../../../plugins/resourceType";
+import { swarmServing } from "../../../swarm/resources/serving";
+import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
+import type { Seen } from "../../../swarm/resources/waiting";
+import type { Awaited } from "../../../rollout/health/watch";
+
+const mockPoll = jest.fn();
+jest.mock("../../../lib/engine/poll", () => ({
+  async poll(look: () => Promise<unknown>, _isEnough: unknown, options: { withinMs: number }) {
+    mockPoll(options.withinMs);
+    await look();
+    return look();
+  },
+}));
+const mockList = jest.fn();
+jest.mock("../../../swarm/resources/waiting", () => ({
+  isUp: () => true,
+  listWaiting({ nodes }: Seen, isLast: boolean) {
+    mockList(Object.keys(nodes), isLast);
+    return [];
+  },
+}));
+let mockBalancers: object[];
+jest.mock("../../../lib/engine/tasks", () => ({
+  readServices: () => Promise.resolve(mockBalancers),
+  findHere: () => Promise.resolve("balancer"),
+}));
+let mockServers: Partial<ServerStatus>[] = [];
+jest.mock("../../../lib/haproxy/client", () => ({
+  askConfigurator: () => Promise.resolve({ done: true, cluster: { servers: mockServers } }),
+}));
+
+let awaited: Awaited;
+jest.mock("../../../rollout/health/watch", () => ({
+  Watch: class {
+    constructor(given: Awaited) {
+      awaited = given;
+    }
+    follow = () => new Promise(() => undefined);
+  },
+}));
+
+const { signal } = new AbortController();
+const context = { timeoutSeconds: 10, log: jest.fn(), signal } as unknown as Context;
+const group = { balancer: "x-ha", runs: { s1: "1 a", s2: "2 a" } };
+const all = { ...group, text: "global", balancerRun: "3 a" };
+beforeEach(() => {
+  jest.clearAllMocks();
+  mockBalancers = [{ tasks: [{ isWanted: true }, { isWanted: true }, {}] }];
+});
+
+test.each<[string, Record<string, string>, string[] | undefined]>([
+  ["nothing if only a node is new", { ...group.runs, s3: "3 a" }, undefined],
+  ["the replaced nodes", { s1: "1 b", s2: "2 a", s3: "3 a" }, ["s1"]],
+])("a step between two groups waits for %s", async (_what, runs, awaited) => {
+  const changes = swarmServing.diff!(group, { ...group, runs });
+  expect(Object.keys(changes)).toEqual(awaited ? ["runs.s1"] : []);
+  await swarmServing.apply!({ ...group, runs }, context, group);
+  expect(mockList.mock.calls).toEqual(awaited ? [1, 2].map(() => [awaited, false]) : []);
+});
+
+test.each<[string, string | undefined, number]>([
+  ["a new site", undefined, 10],
+  ["the same balancers", "3 a", 10],
+  ["new balancers, which Swarm replaces one after the other", "3 old", 90],
+])("the last step waits for all nodes: %s", async (_what, balancerRun, seconds) => {
+  const last = balancerRun && { ...all, balancerRun };
+  await swarmServing.apply!(all, context, last || undefined);
+  expect(mockList).toHaveBeenCalledWith(["s1", "s2"], true);
+  expect(mockPoll).toHaveBeenCalledWith(seconds * 1000);
+});
+
+test("without balancers, there is nothing to wait for", async () => {
+  mockBalancers = [];
+  await swarmServing.apply!(all, context, all);
+  expect(mockPoll).not.toHaveBeenCalled();
+});
+
+test("the wait looks for the reason in the nodes on this engine that fail their health check", async () => {
+  mockServers = [
+    { name: "s1", port: 80, status: "UP", check: "L7OK" },
+    { name: "s2", port: 80, status: "DOWN", check: "L4CON" },
+  ];
+  mockBalancers = [{ tasks: [] }, { id: "2", tasks: [{ isHere: true, container: "c2" }] }];
+  await swarmServing.apply!(all, context, all);
+  expect(awaited).toMatchObject({ names: { c2: "s2" }, ports: { s2: 80 }, waitingFor: ["s2"] });
+});

@@ -1,0 +1,48 @@
+import { userInfo } from "node:os";
+import { findServer } from "../../../lib/engine/server";
+import { describeAccess, describeThisComputer } from "../../../tools/site/access";
+
+test.each([
+  ["unix:///var/run/docker.sock", undefined],
+  ["tcp://127.0.0.1:2375", undefined],
+  ["ssh://me@localhost", undefined],
+  ["tcp://10.0.0.5:2376", { host: "10.0.0.5", login: "10.0.0.5" }],
+  ["ssh://far.invalid", { host: "far.invalid", login: "far.invalid" }],
+  ["ssh://me@far.invalid:2222", { host: "far.invalid", login: "-p 2222 me@far.invalid" }],
+])("the engine at %s is on the server %j", (address, server) => {
+  expect(findServer({ address })).toEqual(server);
+});
+
+const server = { host: "192.0.2.7", login: "me@server" };
+const local = "http://127.0.0.1:80";
+
+test("a site for everybody also has the address of its machine", () => {
+  expect(describeAccess(local, "0.0.0.0", server)).toEqual([
+    "From other computers: http://192.0.2.7:80",
+  ]);
+});
+
+test("a site that only the server can open has the command that opens it elsewhere", () => {
+  expect(describeAccess(local, "127.0.0.1", server).slice(1)).toEqual([
+    "  ssh -N -L 8080:127.0.0.1:80 me@server",
+    "Then its address is http://127.0.0.1:8080",
+  ]);
+  expect(describeAccess("http://127.0.0.1:21000", "127.0.0.1", server)).toContain(
+    "  ssh -N -L 21000:127.0.0.1:21000 me@server",
+  );
+});
+
+test.each([
+  ["the URL has the name of the server", "http://server:80", "0.0.0.0", server],
+  ["the user is on the same computer", local, "127.0.0.1", { host: "192.0.2.7" }],
+])("if %s, nothing more is said", (_, url, publishAddress, place) => {
+  expect(describeAccess(url, publishAddress, place)).toEqual([]);
+});
+
+test("a user who has logged in with ssh gets the address that ssh has used", () => {
+  expect(describeThisComputer("198.51.100.2 50000 192.0.2.7 2222")).toEqual({
+    host: "192.0.2.7",
+    login: `-p 2222 ${userInfo().username}@192.0.2.7`,
+  });
+  expect(describeThisComputer("")).toEqual({ host: expect.stringMatching(/^\d+\./) as string });
+});

@@ -1,0 +1,163 @@
+import cleanCommand from "../../../tools/clean";
+import type { StoredResource } from "../../../tools/stack/ownership";
+import { writeConfig } from "../../../tools/stack/stackConfig";
+import { destroy } from "../../../tools/stack/update";
+
+const removed: string[] = [];
+/** Names of images and volumes that a container uses. */
+let used: string[] = [];
+const VERSIONS = ["dev.current", "dev.previous", "dev.previous.api"];
+/** Volumes by the label that a filter can ask for. */
+let mockVolumes: Record<string, string[]>;
+let mockPrefix: string;
+let mockResources: StoredResource[];
+let mockMounts: Map<string, { source: string }[]>;
+const part = (name: string) => ({
+  remove: async () => {
+    if (used.includes(name)) throw Object.assign(new Error("in use"), { statusCode: 409 });
+    removed.push(name);
+  },
+});
+
+jest.mock("../../../lib/engine/connect", () => ({
+  connectDocker: () => ({
+    listContainers: async () => [{ Id: "s1", NetworkSettings: { Networks: {} } }],
+    listNetworks: async () => [{ Id: "unrecorded" }, { Id: "recorded" }],
+    getContainer: (name: string) => ({
+      ...part(name),
+      inspect: async () => ({ Config: { Labels: {} } }),
+      stop: async () => undefined,
+    }),
+    getNetwork: part,
+    listImages: async () => [],
+    listVolumes: async ({ filters }: { filters: { label: string[] } }) => ({
+      Volumes: (mockVolumes[filters.label[0]] ?? []).map((Name) => ({ Name })),
+    }),
+    getImage: part,
+    getVolume: part,
+  }),
+}));
+jest.mock("../../../tools/repair", () => ({ repair: async () => undefined }));
+jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
+jest.mock("../../../tools/stack/stackConfig", () => ({
+  readConfig: (_stack: string, key: string) => ({ namePrefix: mockPrefix, rollback: "{}" })[key],
+  writeConfig: jest.fn(),
+}));
+const mockIds = new Set<string>();
+jest.mock("../../../tools/stack/state", () => ({
+  readResources: async () => mockResources,
+  readState: async () => ({
+    labels: new Map([["shop-ha", [{ label: "dynamic-scaling-lab.role", value: "balancer" }]]]),
+    mounts: mockMounts,
+    release: {
+      __imageName: "shop-lab-webapp:dev",
+      __previous: { image: "1", services: { api: { image: "2" } } },
+    },
+    ids: mockIds,
+    labId: "1f",
+    images: ["webapp", "ha", "base"].map((image) => `shop-lab-${image}:dev`),
+  }),
+}));
+jest.mock("../../../tools/stack/update", () => ({ destroy: jest.fn(async () => undefined) }));
+
+const clean = (options: object) =>
+  cleanCommand.run({ yes: true, certificates: false, volumes: false, ...options }, []);
+
+beforeEach(() => {
+  removed.length = 0;
+  used = [];
+  mockPrefix = "shop-";
+  mockResources = [];
+  mockMounts = new Map();
+  mockVolumes = {
+    "dynamic-scaling-lab.id=1f": ["logs"],
+    "dynamic-scaling-lab.stack=dev": ["shop-heig-certificates"],
+  };
+  jest.mocked(destroy).mockClear();
+  mockIds.clear();
+  for (const id of ["recorded", "handMade"]) mockIds.add(id);
+  jest.spyOn(console, "log").mockImplementation();
+});
+
+test("without a terminal, clean removes nothing, and names the complete command", async () => {
+  const { isTTY } = process.stdin;
+  process.stdin.isTTY = false;
+  await expect(clean({ yes: false })).rejects.toThrow(/npx scaling-lab clean --yes --stack dev$/);
+  await expect(clean({ yes: false, certificates: true, volumes: true })).rejects.toThrow(
+    /images, certificates and .*THE DATA.*\n.*clean --yes --certificates --volumes --stack dev$/,
+  );
+  process.stdin.isTTY = isTTY;
+  expect(destroy).not.toHaveBeenCalled();
+});
+
+test("after an interruption, what still runs keeps its images and volumes", async () => {
+  jest.mocked(destroy).mockRejectedValueOnce(new Error("interrupted"));
+  await expect(clean({})).rejects.toThrow(
+    /^interrupted\n.*npx scaling-lab clean --yes --stack dev$/,
+  );
+  expect(removed).toEqual([]);
+  expect(writeConfig).not.toHaveBeenCalled();
+});
+
+test("the next start deploys the present version, because that of a rollback is gone", async () => {
+  await clean({});
+  expect(writeConfig).toHaveBeenCalledWith("dev", "rollback", undefined);
+});
+
+test("clean does not say that it keeps what it removes", async () => {
+  const kept = ["logs", "shop-heig-certificates"].map((it) => `kept it: docker volume rm ${it}`);
+  jest.mocked(destroy).mockImplementationOnce(async (_, say) => kept.forEach(say));
+  await clean({});
+  const said = jest.mocked(console.log).mock.calls.map(([line]) => line as string);
+  expect(said.filter((line) => line.startsWith("kept"))).toEqual([kept[1]]);
+});
+
+test("certificates stay, unless the user removes them", async () => {
+  await clean({});
+  expect(removed).not.toContain("shop-heig-certificates");
+  await clean({ certificates: true });
+  expect(removed).toContain("shop-heig-certificates");
+});
+
+test("a namePrefix that is not deployed does not lead clean to the images and certificates of another site", async () => {
+  mockPrefix = "blog-";
+  mockMounts.set("shop-ha", [{ source: "shop-heig-closed" }, { source: "shop-heig-certificates" }]);
+  mockMounts.set("mail", [{ source: "blog-heig-certificates" }]);
+  await clean({ certificates: true });
+  expect(removed.filter((name) => name.startsWith("blog-"))).toEqual([]);
+  expect(removed).toContain("shop-heig-certificates");
+  expect(removed).toContain("shop-lab-webapp:dev.previous");
+});
+
+test.each(["aws:route53/record:Record", "docker:index/volume:Volume"])(
+  "clean refuses a stack to which the user has added a %s",
+  async (type) => {
+    const urn = `urn:pulumi:dev::lab::${type}::keep`;
+    mockResources = [{ urn, type, custom: true }];
+    await expect(clean({})).rejects.toThrow(`npx pulumi destroy --stack dev --exclude '${urn}'`);
+    expect(destroy).not.toHaveBeenCalled();
+  },
+);
+
+test("an image in use stays, and the others go", async () => {
+  used = ["shop-lab-webapp:dev.current"];
+  await clean({});
+  const others = ["dev", ...VERSIONS.slice(1)].map((it) => `webapp:${it}`);
+  others.push("ha:dev", "base:dev");
+  const expected = [...others.map((name) => `shop-lab-${name}`), "logs"];
+  expect(removed).toEqual(expect.arrayContaining(expected));
+  expect(removed).not.toContain("shop-lab-webapp:dev.current");
+});
+
+test("the base image stays for another checkout whose balancer uses the same images", async () => {
+  used = ["shop-lab-ha:dev"];
+  await clean({});
+  expect(removed).not.toContain("shop-lab-base:dev");
+});
+
+test("what a first update has created but not recorded goes before the rest", async () => {
+  mockIds.delete("handMade");
+  jest.mocked(destroy).mockImplementationOnce(async () => void removed.push("all others"));
+  await clean({});
+  expect(removed.slice(0, 3)).toEqual(["s1", "unrecorded", "all others"]);
+});

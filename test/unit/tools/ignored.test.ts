@@ -1,0 +1,100 @@
+/** Which files of a project stay out of its images. */
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import type { Service } from "../../../hosting/compose/model";
+import { isData, listWritten } from "../../../hosting/checks/writtenFolders";
+import { digestFiles } from "../../../lib/engine/buildFiles";
+import { STRAY_FILES } from "../../../lib/engine/strayFiles";
+import { listIgnored } from "../../../tools/init/ignored";
+import { leaveFiles, listStrayFiles } from "../../support/strayFiles";
+
+const before = process.cwd();
+let root: string;
+beforeEach(() => {
+  root = realpathSync(mkdtempSync(join(tmpdir(), "ignored-")));
+  process.chdir(root);
+  execFileSync("git", ["init", "--quiet"]);
+});
+afterEach(() => {
+  process.chdir(before);
+  rmSync(root, { recursive: true });
+});
+
+function write(path: string, text = ""): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+}
+
+/** An application whose web service mounts folders of the host. */
+const mounting = (context: string, ...sources: string[]) => {
+  const volumes = sources.map((source) => ({
+    type: "bind",
+    source: join(root, source),
+    target: "/x",
+  }));
+  const web: Service = { build: { context: join(root, context) }, volumes };
+  return { compose: { model: { name: "shop", services: { web } } } };
+};
+
+const STRAY = STRAY_FILES.map((name) => `**/${name}`);
+const OWN = [".pulumi-state", "Pulumi.*.yaml", "node_modules", ".git", ...STRAY];
+
+test("with the lines of init, files of desktops and editors are no new version", () => {
+  write("Dockerfile", "FROM x\nCOPY . .\n");
+  write("src/app.py");
+  write(".dockerignore", listIgnored({ folder: "." }).get(".dockerignore")!.join("\n"));
+  const files = { folder: ".", dockerfile: "Dockerfile" };
+  const before = digestFiles(files);
+  for (const folder of [".", "src"]) leaveFiles(folder, listStrayFiles("app.py"));
+  expect(digestFiles(files)).toBe(before);
+});
+
+test("the lines are in the file that Docker reads", () => {
+  expect(listIgnored({ folder: "." }).get(".dockerignore")).toEqual(OWN);
+  expect(listIgnored(mounting("api")).get(".dockerignore")).toEqual(OWN);
+  write("web.Dockerfile.dockerignore");
+  const { compose } = mounting(".");
+  compose.model.services.web.build!.dockerfile = "web.Dockerfile";
+  expect([...listIgnored({ compose }).keys()]).toEqual([
+    ".gitignore",
+    "web.Dockerfile.dockerignore",
+  ]);
+});
+
+test("a build above the project leaves out the state of the project", () => {
+  mkdirSync("apps/web", { recursive: true });
+  process.chdir("apps/web");
+  const ignored = listIgnored(mounting(".", "apps/web/uploads"));
+  expect([...ignored.keys()]).toEqual([".gitignore", "../../.dockerignore"]);
+  expect(ignored.get("../../.dockerignore")).toEqual([
+    ...["apps/web/.pulumi-state", "apps/web/Pulumi.*.yaml", "apps/web/node_modules"],
+    ...["node_modules", ".git", ...STRAY, "apps/web/uploads"],
+  ]);
+});
+
+test.each<[string, string, Record<string, string>, boolean | undefined]>([
+  ["it does not exist yet", "uploads", {}, true],
+  ["only .gitkeep is in it", "uploads", { "uploads/.gitkeep": "" }, true],
+  ["only Windows has written there", "uploads", { "uploads/Thumbs.db": "" }, true],
+  ["git ignores it", "uploads", { "uploads/a.jpg": "", ".gitignore": "uploads/*\n" }, true],
+  ["nobody knows what it is", "uploads", { "uploads/a.jpg": "" }, false],
+  ["Docker ignores it", "uploads", { ".dockerignore": "uploads\n" }, undefined],
+  ["the image needs it", "dist", { Dockerfile: "FROM x\nCOPY ./dist /x\n" }, undefined],
+  ["the image needs a part", "dist", { Dockerfile: 'COPY --link ["dist/a", "/"]' }, undefined],
+  ["it is the project itself", ".", {}, undefined],
+  ["it is outside", "../uploads", {}, undefined],
+])("a folder that a service writes is data if %s", (_, folder, files, expected) => {
+  for (const [path, text] of Object.entries(files)) write(path, text);
+  expect(listWritten(mounting(".", folder)).map(isData)).toEqual(
+    expected === undefined ? [] : [expected],
+  );
+});
+
+test("a folder whose files are in git is source code", () => {
+  write("src/deep/main.py");
+  write("uploads/deep/.gitkeep");
+  execFileSync("git", ["add", "."]);
+  expect(listWritten(mounting(".", "src", "uploads")).map(({ path }) => path)).toEqual(["uploads"]);
+});

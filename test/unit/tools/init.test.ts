@@ -1,0 +1,291 @@
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { parse } from "yaml";
+import type { Service } from "../../../hosting/compose/model";
+import { findWebPort } from "../../../hosting/compose/webService";
+import init from "../../../tools/init";
+import { describeSite, type Settings } from "../../../hosting/migration/deriveSettings";
+import { checkClone, continueLab } from "../../../tools/init/continueLab";
+import { describeFiles, fold, listExposed } from "../../../tools/init/files";
+import { completeIgnored } from "../../../tools/init/ignored";
+
+// As in an installed package.
+jest.mock("../../../tools/setup/paths", () => ({
+  ...jest.requireActual<object>("../../../tools/setup/paths"),
+  isPackage: true,
+}));
+
+const PORT = { target: 8000, published: "8000" };
+const DEPENDS = { condition: "service_started", required: true };
+
+test("the files hand over to the package, and Pulumi finds its plugins beside them", () => {
+  const files = describeFiles("lab", { name: "shop", settings: { app: ".", appPort: 80 } });
+  const read = (path: string) => files.find((file) => file.path === path)!.text;
+  const { main, plugins } = parse(read("Pulumi.yaml")) as {
+    main: string;
+    plugins: { providers: { name: string; path: string }[] };
+  };
+  expect(read(main)).toBe('module.exports = require("lab").program;\n');
+  for (const { name, path } of plugins.providers) {
+    expect(read(`${path.slice(2)}/pulumi-resource-${name}`)).toContain(
+      `/node_modules/lab/plugins/${name}/pulumi-resource-${name}"`,
+    );
+  }
+  expect(parse(read("Pulumi.dev.yaml"))).toMatchObject({
+    config: { "shop:app": ".", "shop:appPort": 80 },
+  });
+});
+
+test("a compose file with another name is no reason to start from scratch", async () => {
+  const before = process.cwd();
+  const folder = mkdtempSync(join(tmpdir(), "named-"));
+  writeFileSync(join(folder, "docker-compose.production.yml"), "services: {}");
+  writeFileSync(join(folder, "._docker-compose.production.yml"), "");
+  process.chdir(folder);
+  const found = Promise.resolve(init.run({ yes: true }, []));
+  await expect(found)
+    .rejects.toThrow("COMPOSE_FILE=docker-compose.production.yml")
+    .finally(() => process.chdir(before));
+  rmSync(folder, { recursive: true });
+});
+
+test.each([
+  ["", "a\nb\n"],
+  ["# mine\nc", "# mine\nc\na\nb\n"],
+  ["/a/\n", "/a/\nb\n"],
+  ["a/\r\nb\r\n", undefined],
+])("an ignore file %j gets only the lines that it lacks", (before, after) => {
+  const completed = completeIgnored(Buffer.from(before), ["a", "b"]);
+  expect(completed?.content.toString()).toBe(after);
+});
+
+test("an ignore file in UTF-16 becomes UTF-8, which git and Docker read", () => {
+  const written = Buffer.from("\ufeffa\r\nMüller\r\n", "utf16le");
+  expect(completeIgnored(written, ["a", "b"])).toEqual({
+    content: Buffer.from("a\r\nMüller\r\nb\n"),
+    added: ["b"],
+  });
+  expect(completeIgnored(written, ["a"])?.content).toEqual(Buffer.from("a\r\nMüller\r\n"));
+});
+
+test("an ignore file in another encoding keeps its bytes", () => {
+  const written = Buffer.from("Müller\n", "latin1");
+  expect(completeIgnored(written, ["a"])?.content).toEqual(
+    Buffer.concat([written, Buffer.from("a\n")]),
+  );
+});
+
+test.each([
+  ["EXPOSE 8000\n", [8000]],
+  ["expose 80/tcp 443 53/udp\n", [80, 443]],
+  ["EXPOSE $PORT\n# EXPOSE 1\n", []],
+  ["ENV NODE_ENV=production PORT=3000\nEXPOSE $PORT\n", [3000]],
+  ["ENV PORT 3000\nEXPOSE ${PORT}/tcp 3000\n", [3000]],
+  ["EXPOSE ${PORT:-5000}\n", [5000]],
+  ["FROM node AS build\nEXPOSE 5173\nFROM nginx\nEXPOSE 80\n", [80]],
+  ["FROM node AS base\nEXPOSE 3000\nFROM base\nCMD x\n", [3000]],
+])("the ports of a Dockerfile: %j", (text, ports) => {
+  expect(listExposed(text)).toEqual(ports);
+});
+
+test.each<[string, Service, Settings]>([
+  [
+    "port, address and number",
+    { ports: [{ target: 80, published: "80" }], scale: 3 },
+    { appService: "web", nodeCount: 3, httpPort: 80, publishAddress: "0.0.0.0,::", nodePorts: 0 },
+  ],
+  [
+    "a port that only this host can open",
+    { ports: [{ target: 80, published: "8080", host_ip: "127.0.0.1" }], deploy: { replicas: 1 } },
+    { appService: "web", nodeCount: 1, httpPort: 8080, publishAddress: "127.0.0.1" },
+  ],
+  ["no fixed port", { ports: [{ target: 80 }] }, { appService: "web" }],
+  [
+    "one node for the files of a database",
+    { expose: [80], volumes: [{ type: "volume", target: "/var/lib/mysql" }], scale: 2 },
+    { appService: "web", nodeCount: 1 },
+  ],
+])("init keeps what a site had with Docker Compose: %s", (_, web, settings) => {
+  const services = { web: { image: "shop", ...web } };
+  expect(describeSite({ name: "shop", services }).settings).toEqual(settings);
+});
+
+const publish = (...ports: string[]): Service => ({
+  image: "example.test/shop",
+  ports: ports.map((port) => {
+    const [published, target] = port.split(":");
+    return { published, target: Number(target) };
+  }),
+});
+const data = [{ type: "volume", source: "data", target: "/data" }];
+const built: Service = { build: { context: "/shop" } };
+
+test.each<[string, Record<string, Service>, string]>([
+  ["an application", { shop: publish("8080:80"), db: { image: "mariadb" } }, "shop:80 x2 at 8080"],
+  ["data", { wiki: { ...publish("80:3000"), volumes: data } }, "wiki:3000 x1 at 80"],
+  [
+    "only a dashboard",
+    { view: { ...publish("3000:3000"), image: "grafana/grafana" } },
+    "view:3000 x2 at 3000",
+  ],
+  [
+    "a dashboard beside databases and collectors",
+    {
+      search: { ...publish("9200:9200"), image: "elasticsearch:8" },
+      collector: { ...publish("5044:5044"), image: "logstash:8" },
+      view: { ...publish("5601:5601"), image: "kibana:8" },
+    },
+    "view:5601 x2 at 5601",
+  ],
+  ["a port that usually is a database's", { files: publish("9200:9200") }, "files:9200 x2 at 9200"],
+  [
+    "LDAP beside its page",
+    { people: publish("3890:3890", "17170:17170") },
+    "people:17170 x2 at 17170 and others",
+  ],
+  [
+    "a second program of the same image",
+    {
+      crm: publish("8080:80"),
+      push: { ...publish("8081:8080"), command: ["push"], depends_on: { crm: DEPENDS } },
+    },
+    "crm:80 x2 at 8080",
+  ],
+  [
+    "an API on port 80",
+    { shop: { ...built, ...publish("3000:3000") }, "shop-api": { ...built, ...publish("80:80") } },
+    "shop:3000 x2 at 3000",
+  ],
+  [
+    "its own certificate",
+    { chat: { ...publish("80:80", "443:443"), volumes: data } },
+    "chat:80 x1 at 80 and others",
+  ],
+  ["only HTTPS", { chat: publish("443:443") }, "chat:443 x2 at undefined and others"],
+  ["nothing that decides", { one: publish("8080:80"), two: publish("8081:80") }, "one or two"],
+])("init finds the web service, its port, nodes and address: %s", (_, services, expected) => {
+  const { candidates, settings } = describeSite({ name: "shop", services });
+  const { appPort, appService, httpPort, keepPorts, nodeCount = 2 } = settings;
+  const port = appPort ?? findWebPort(services[String(appService)] ?? {});
+  const found = `${appService}:${port} x${nodeCount} at ${httpPort}${keepPorts ? " and others" : ""}`;
+  expect(candidates?.join(" or ") ?? found).toBe(expected);
+});
+
+test("a choice between services keeps the address of each", () => {
+  const services = { one: publish("8080:80"), two: publish("8081:80") };
+  expect(describeSite({ name: "shop", services }, "two").settings).toMatchObject({
+    httpPort: 8081,
+  });
+  const { notes } = describeSite({ name: "shop", services });
+  expect(notes).toContain("  npx pulumi config set httpPort 8080");
+});
+
+const mount = (target: string, more: object = {}) => ({
+  type: "bind",
+  source: "/x",
+  target,
+  ...more,
+});
+
+test.each<[string, Service, number | undefined]>([
+  ["a folder", { volumes: [mount("/data")] }, 1],
+  ["a volume", { volumes: [{ type: "volume", source: "files", target: "/data" }] }, 1],
+  ["a folder, and the file asks for several copies", { volumes: [mount("/data")], scale: 3 }, 3],
+  ["nothing that others can change", { volumes: [mount("/data", { read_only: true })] }, undefined],
+  ["a volume without a name", { volumes: [{ type: "volume", target: "/data" }] }, 1],
+  ["a volume of its image", { allVolumes: [{ type: "volume", target: "/data" }] }, 1],
+  ["a cache", { volumes: [{ type: "volume", target: "/app/node_modules" }] }, undefined],
+  ["memory", { volumes: [{ type: "tmpfs", target: "/data" }] }, undefined],
+  ["a socket", { volumes: [mount("/x.sock", { source: "/run/x.sock" })] }, undefined],
+  ["its settings", { volumes: [mount("/etc/nginx/nginx.conf")] }, undefined],
+  ["a folder of Pi-hole", { volumes: [mount("/etc/pihole")] }, 1],
+  ["a volume below /etc", { volumes: [{ type: "volume", source: "x", target: "/etc/x" }] }, 1],
+])("a new site has one node if the web service writes to shared data: %s", (_, web, nodeCount) => {
+  const services = { web: { image: "shop", expose: [80], ...web } };
+  const { notes, settings } = describeSite({ name: "shop", services });
+  expect(settings.nodeCount).toBe(nodeCount);
+  expect(notes.join().includes("npx pulumi config set nodeCount 2")).toBe(nodeCount === 1);
+});
+
+test("a new site has one node if one of several possible web services writes to shared data", () => {
+  const a = { build: { context: "." }, expose: [80] };
+  const services = { a, b: { ...a, volumes: [mount("/data")] } };
+  expect(describeSite({ name: "shop", services }).settings).toEqual({ nodeCount: 1 });
+});
+
+test.each<[string, string[], Service]>([
+  ["an API", ["routes.api /api"], { build: { context: "." } }],
+  ["a port that only this host can open", [], { ports: [{ ...PORT, host_ip: "127.0.0.1" }] }],
+  ["a database", [], { image: "bitnami/postgresql:16" }],
+  ["a database of one's own", [], { volumes: [mount("/var/lib/mysql")] }],
+  ["an administrator's tool", [], { image: "adminer" }],
+  ["what a proxy finds by its labels", [], { labels: { "traefik.enable": "true" } }],
+])("init names the commands for routes: %s", (_, expected, api) => {
+  const web = { build: { context: "." }, ports: [PORT], depends_on: { api: DEPENDS } };
+  const services = { web, api: { image: "shop-api", ports: [PORT], ...api } };
+  const { notes, settings } = describeSite({ name: "shop", services });
+  const commands = notes.join("\n").matchAll(/npx pulumi config set --path (.*)/g);
+  expect([...commands].map(([, route]) => route)).toEqual(expected);
+  expect(settings).not.toHaveProperty("routes");
+});
+
+test("what init prints fits into a terminal with 80 columns", () => {
+  const files = describeFiles("lab", { name: "shop", settings: {} });
+  const width = Math.max(...files.map(({ path }) => path.length));
+  const port = { target: 80, published: "65535", host_ip: "192.168.100.100" };
+  const volumes = [mount("/data", { source: join(process.cwd(), "storage/uploads") })];
+  const services = {
+    frontend: { image: "nginx", ports: [port], volumes, depends_on: { application: DEPENDS } },
+    application: { build: { context: "." }, expose: [3000] },
+  };
+  const lines = [
+    ...files.map(({ about }) => " ".repeat(width + 2) + about),
+    ...fold(describeSite({ name: "shop", services }).notes.join("\n")).split("\n"),
+  ];
+  expect(lines.length).toBeGreaterThan(15);
+  expect(lines.filter((line) => line.length > 80)).toEqual([]);
+});
+
+describe("the lab of a clone", () => {
+  let folder: string;
+  beforeEach(() => {
+    folder = mkdtempSync(join(tmpdir(), "init-"));
+    for (const name of ["clone/.pulumi-state/.pulumi/stacks", "shop"]) {
+      mkdirSync(join(folder, name), { recursive: true });
+    }
+    for (const name of ["clone", "shop"]) {
+      writeFileSync(join(folder, name, "Pulumi.yaml"), "name: lab\n");
+    }
+  });
+  afterEach(() => rmSync(folder, { recursive: true }));
+
+  test.each([
+    ["../shop", "."],
+    ["../shop/compose.yaml", "compose.yaml"],
+    ["apps/blog", "../clone/apps/blog"],
+    ["/srv/blog", "/srv/blog"],
+  ])("continues with its state and settings; app %s becomes %s", (before, after) => {
+    const [clone, shop] = ["clone", "shop"].map((name) => join(folder, name));
+    writeFileSync(
+      join(clone, "Pulumi.dev.yaml"),
+      `config:\n  lab:app: ${before}\n  lab:nodeCount: 4\n`,
+    );
+    writeFileSync(join(clone, ".pulumi-state/passphrase"), "secret");
+    expect(checkClone(clone)).toBe("lab");
+    continueLab(clone, shop);
+    expect(parse(readFileSync(join(shop, "Pulumi.dev.yaml"), "utf8"))).toEqual({
+      config: { "lab:app": after, "lab:nodeCount": 4 },
+    });
+    expect(readFileSync(join(shop, ".pulumi-state/passphrase"), "utf8")).toBe("secret");
+    expect(existsSync(join(shop, ".pulumi-state/.pulumi/stacks"))).toBe(true);
+  });
+
+  test("is refused while an update runs there, and so is a folder without a lab", () => {
+    const locks = join(folder, "clone/.pulumi-state/.pulumi/locks/dev");
+    mkdirSync(locks, { recursive: true });
+    writeFileSync(join(locks, "1.json"), "{}");
+    expect(() => checkClone(join(folder, "clone"))).toThrow("npx scaling-lab repair");
+    expect(() => checkClone(join(folder, "shop"))).toThrow("expected the clone that runs a site");
+  });
+});

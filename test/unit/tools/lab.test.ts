@@ -1,0 +1,100 @@
+import type Docker from "dockerode";
+import { HAND_LABEL, LAB_LABEL, ROLE_LABEL, STACK_LABEL } from "../../../lib/engine/labels";
+import { toLab, type Lab, type LabContainer } from "../../../tools/site/inventory";
+import { findLab, requireBalancer } from "../../../tools/site/lab";
+import { formatTable } from "../../../tools/cli/table";
+
+jest.mock("../../../tools/stack/state", () => ({
+  readState: () => Promise.resolve({ network: "1a2b" }),
+}));
+
+/** A container as the engine lists it. */
+const info = (name: string, Labels: Record<string, string>, pinned: string, given = "") =>
+  ({
+    Id: `id-${name}`,
+    ImageID: "sha256:0123456789abcdef",
+    Names: [`/${name}`],
+    State: given ? "running" : "exited",
+    Status: "Up",
+    Labels,
+    NetworkSettings: {
+      Networks: {
+        "x-heig": { IPAddress: given, IPAMConfig: pinned ? { IPv4Address: pinned } : undefined },
+      },
+    },
+  }) as unknown as Docker.ContainerInfo;
+
+test("a lab has the containers with its label", () => {
+  const network = { Name: "x-heig", IPAM: { Config: [{ Subnet: "10.20.30.0/24" }] } };
+  const node = { [LAB_LABEL]: "1f", [ROLE_LABEL]: "backend" };
+  const lab = toLab({ id: "1f", stack: "dev" }, network as Docker.NetworkInspectInfo, [
+    info("x-s10", node, "10.20.30.20", "10.20.30.20"),
+    info("x-api.1", node, "10.20.30.223", "10.20.30.223"),
+    info("x-s2", node, "10.20.30.12"),
+    info("x-ha", { ...node, [ROLE_LABEL]: "balancer" }, "10.20.30.42", "10.20.30.42"),
+    info("x-s30", { ...node, [HAND_LABEL]: "s30" }, "10.20.30.254"),
+    info("Happy_Curie", { [STACK_LABEL]: "dev" }, "", "10.20.30.224"),
+    info("x-s4", { ...node, [LAB_LABEL]: "another" }, "", "10.20.30.225"),
+  ]);
+  const container = (name: string, address: string, more: Partial<LabContainer> = {}) => ({
+    id: `id-x-${name}`,
+    name,
+    containerName: `x-${name}`,
+    role: "backend",
+    origin: "pulumi",
+    state: "running",
+    status: "Up",
+    image: "0123456789ab",
+    address,
+    ...more,
+  });
+  const run = { id: "id-Happy_Curie", origin: "hand" } as const;
+  expect(lab).toEqual({
+    id: "1f",
+    stack: "dev",
+    namePrefix: "x-",
+    network: { name: "x-heig", subnet: "10.20.30.0/24" },
+    containers: [
+      container("ha", "10.20.30.42", { role: "balancer" }),
+      container("happy-curie", "10.20.30.224", { ...run, containerName: "Happy_Curie" }),
+      container("s2", "10.20.30.12", { state: "exited" }),
+      container("s10", "10.20.30.20"),
+      container("s30", "10.20.30.254", { origin: "hand", state: "exited" }),
+      container("api.1", "10.20.30.223"),
+    ],
+    relays: [],
+  });
+});
+
+test("for a lab without an id, the error message shows the command that takes it over", async () => {
+  await expect(findLab("dev")).rejects.toThrow("take it over with: npx pulumi up --stack dev");
+});
+
+const balancer = { containerName: "x-ha", role: "balancer", state: "running" } as LabContainer;
+const labWith = (...containers: LabContainer[]) => ({ stack: "dev", containers }) as Lab;
+
+test("if the balancer does not run, the error message shows the command that starts it", () => {
+  expect(requireBalancer(labWith(balancer))).toEqual(balancer);
+  expect(() => requireBalancer(labWith({ ...balancer, state: "exited" }))).toThrow(
+    "the balancer of stack dev does not run, its container x-ha is exited; " +
+      "start it with: npx pulumi up --refresh --stack dev",
+  );
+  expect(() => requireBalancer(labWith({ ...balancer, state: "paused" }))).toThrow(
+    "its container x-ha is paused; start it with: docker unpause x-ha",
+  );
+  expect(() => requireBalancer(labWith())).toThrow(
+    "the balancer of stack dev is gone; make it again with: npx pulumi up --refresh --stack dev",
+  );
+});
+
+test("the columns of a table are aligned", () => {
+  expect(
+    formatTable(
+      ["node", "state"],
+      [
+        ["s1", "running"],
+        ["another", "-"],
+      ],
+    ),
+  ).toEqual(["node     state", "s1       running", "another  -"]);
+});

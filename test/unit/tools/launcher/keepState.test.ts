@@ -1,0 +1,107 @@
+import fs, { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { lstatSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { keepState, listLocks } from "../../../../tools/launcher/keepState";
+import { leaveFiles, listDesktopFiles } from "../../../support/strayFiles";
+
+jest.mock("../../../../tools/setup/paths", () => ({
+  ...jest.requireActual<object>("../../../../tools/setup/paths"),
+  isPackage: true,
+}));
+
+let shop: string;
+const inside = (...path: string[]) => join(shop, ".pulumi-state", ...path);
+const write = (path: string, text: string) => {
+  mkdirSync(join(path, ".."), { recursive: true });
+  writeFileSync(path, text);
+};
+beforeEach(() => {
+  shop = join(mkdtempSync(join(tmpdir(), "keep-state-")), "shop");
+  process.env.XDG_STATE_HOME = join(shop, "../home");
+});
+afterEach(() => {
+  jest.restoreAllMocks();
+  rmSync(join(shop, ".."), { recursive: true });
+});
+
+const STACK = ".pulumi/stacks/shop/dev.json";
+function expectKept(): void {
+  for (const name of readdirSync(inside())) {
+    expect([name, lstatSync(inside(name)).isSymbolicLink()]).toEqual([name, true]);
+  }
+  expect(readFileSync(inside(STACK), "utf8")).toBe("state");
+  expect(readFileSync(inside("passphrase"), "utf8")).toBe("secret");
+}
+
+test("a new project has its state in a folder that only the user can open", () => {
+  const outside = keepState(shop);
+  expect(outside).toMatch(/home\/dynamic-scaling-lab\/shop-\w{6}$/);
+  expect(statSync(outside).mode & 0o777).toBe(0o700);
+  expect(keepState(shop)).toBe(outside);
+  write(inside(STACK), "state");
+  write(inside("passphrase"), "secret");
+  keepState(shop);
+  expectKept();
+  expect(readFileSync(join(outside, "passphrase"), "utf8")).toBe("secret");
+});
+
+test("the files of desktops are no locks, and are removed before Pulumi would read them", () => {
+  const stacks = inside(".pulumi/stacks/shop");
+  const locks = inside(".pulumi/locks/organization/shop/dev");
+  write(inside(STACK), "state");
+  write(join(stacks, "._stack.json"), "{}");
+  for (const folder of [stacks, locks]) leaveFiles(folder, listDesktopFiles("dev.json"));
+  expect(listLocks(inside())).toEqual([]);
+  keepState(shop);
+  expect(readdirSync(stacks).sort()).toEqual(["._stack.json", "dev.json"]);
+  expect(readdirSync(locks)).toEqual([]);
+});
+
+test("an existing state moves, and nothing is lost if the move is killed at any step", () => {
+  const steps = [
+    "mkdirSync",
+    "mkdtempSync",
+    "cpSync",
+    "renameSync",
+    "symlinkSync",
+    "rmSync",
+  ] as const;
+  for (let last = 0, isDone = false; !isDone; last++) {
+    write(inside(STACK), "state");
+    write(inside("passphrase"), "secret");
+    let step = 0;
+    for (const name of steps) {
+      const run = fs[name] as (...args: unknown[]) => unknown;
+      jest.spyOn(fs, name).mockImplementation(((...args: unknown[]) => {
+        if (step++ === last) throw new Error("killed");
+        return run(...args);
+      }) as never);
+    }
+    try {
+      keepState(shop);
+      isDone = true;
+    } catch (error) {
+      expect((error as Error).message).toBe("killed");
+    }
+    jest.restoreAllMocks();
+    keepState(shop);
+    expectKept();
+    rmSync(shop, { recursive: true });
+    if (isDone) expect(last).toBeGreaterThan(8);
+  }
+});
+
+test("the state stays where it is while an update runs", () => {
+  write(inside(STACK), "state");
+  write(inside(".pulumi/locks/organization/shop/dev/1.json"), "{}");
+  expect(keepState(shop)).toBe(inside());
+  expect(lstatSync(inside(".pulumi")).isDirectory()).toBe(true);
+});
+
+test("without the state, the message says where it is and how to bring it", () => {
+  const outside = keepState(shop);
+  rmSync(outside, { recursive: true });
+  expect(() => keepState(shop)).toThrow(`scp -r MACHINE:${outside} .pulumi-state\n`);
+  expect(existsSync(outside)).toBe(false);
+});

@@ -1,0 +1,209 @@
+import type { Sample, Views } from "../../../lib/haproxy/protocol/watch";
+import { Recorder } from "../../../tools/live/recorder";
+import { compareSamples } from "../../../tools/live/traffic";
+import type { State } from "../../../tools/site/judge";
+import type { LabModel, LabNode } from "../../../tools/site/siteModel";
+
+const NOON = 1_800_000_000_000;
+beforeEach(() => void jest.useFakeTimers({ now: NOON }));
+afterEach(() => void jest.useRealTimers());
+
+const views: Views = { declared: [], nodes: [], file: [] };
+const server = (name: string, requests: number) => ({
+  ...{
+    name,
+    address: "10.0.0.1",
+    port: 3000,
+    status: "UP",
+    check: "L7OK",
+    checking: false,
+    unchangedFor: 0,
+  },
+  ...{ sessions: 0, errors: 0, failed: 0, requests },
+});
+const sample = (ms: number, requests: number, errors = 0): { sample: Sample } => ({
+  sample: {
+    at: NOON + ms,
+    frontend: { sessions: 1, requests, errors, failed: errors },
+    servers: [server("s1", requests)],
+    times: { 0: requests },
+  },
+});
+const node = (name: string, state: State, command?: string): LabNode => ({
+  ...{ name, state, command, version: "abc", address: "10.0.0.1", details: {} },
+});
+const model = (...nodes: LabNode[]): LabModel => ({
+  ...{ stack: "dev", balancers: [node("ha", "serving")], nodes, problems: [] },
+});
+
+test("rates cover the last 1.5 s, and a restarted HAProxy counts from 0", () => {
+  const recorder = new Recorder();
+  const draw = () => recorder.draw(model(node("s1", "serving")));
+  expect(draw().traffic).toEqual({ requests: 0, errors: 0, p95: undefined });
+  for (const reply of [
+    sample(0, 0),
+    sample(2000, 500),
+    sample(2500, 520, 1),
+    sample(3000, 540, 2),
+  ]) {
+    recorder.take(reply);
+  }
+  const { traffic, nodes } = draw();
+  expect(traffic).toEqual({ requests: 40, errors: 2, p95: 5 });
+  expect(nodes[0]).toMatchObject({ name: "s1", requests: 40, errors: 0 });
+  recorder.take(sample(3000, 2));
+  expect(draw().traffic).toMatchObject({ requests: 2, errors: 0 });
+});
+
+test("a reload of HAProxy is not an outage, but a balancer that is silent for 3 s is down", () => {
+  const recorder = new Recorder();
+  expect([recorder.readCluster(), recorder.isConnecting()]).toEqual([undefined, true]);
+  recorder.take({ views });
+  expect(recorder.readCluster()?.servers).toBeUndefined();
+  recorder.take(sample(0, 0));
+  recorder.take({ sample: { at: NOON + 400, servers: [], times: {} } });
+  expect(recorder.readCluster()).toMatchObject({ ...views, servers: [{ name: "s1" }] });
+  recorder.take({ sample: { at: NOON + 2000, servers: [], times: {} } });
+  expect(recorder.readCluster()?.servers).toBeUndefined();
+  jest.advanceTimersByTime(3001);
+  expect([recorder.readCluster(), recorder.isConnecting()]).toEqual([undefined, false]);
+});
+
+test("after a restart of the balancer, what it said before does not count", () => {
+  const recorder = new Recorder();
+  recorder.take({ views });
+  recorder.take(sample(0, 0));
+  recorder.forget();
+  expect([recorder.readCluster(), recorder.isConnecting()]).toEqual([undefined, false]);
+  recorder.take({ sample: { at: NOON + 400, servers: [], times: {} } });
+  expect(recorder.readCluster()?.servers).toBeUndefined();
+});
+
+test("events are listed once, the newest first, even if the balancer repeats them", () => {
+  const recorder = new Recorder();
+  const apply = { what: "apply", way: "reload", ms: 5, reason: "push", change: "+s2" } as const;
+  const event = { event: { id: "1", at: NOON - 5, ...apply, diff: ["+ server s2"] } };
+  recorder.take(event);
+  const s1 = node("s1", "serving");
+  recorder.draw(model(s1));
+  for (const nodes of [
+    [s1, node("s2", "starting")],
+    [s1, node("s2", "serving")],
+    [node("s1", "stopped", "docker start s1"), node("s2", "serving")],
+    [node("s2", "serving")],
+  ]) {
+    jest.advanceTimersByTime(1000);
+    recorder.draw(model(...nodes));
+  }
+  recorder.take(event);
+  expect(recorder.draw(model(node("s2", "serving"))).events).toEqual([
+    { at: NOON + 4000, text: "s1 was removed." },
+    { at: NOON + 3000, text: "s1 is stopped." },
+    { at: NOON + 2000, text: "s2 serves after 1.0 s." },
+    { at: NOON + 1000, text: "s2 was added." },
+    {
+      at: NOON - 5,
+      text: "The balancer added s2 (reload, 5 ms).",
+      diff: ["+ server s2"],
+      isUpdate: true,
+    },
+  ]);
+});
+
+test("a node with the name of a removed one counts its own time until it serves", () => {
+  const recorder = new Recorder();
+  const look = (ms: number, ...nodes: LabNode[]) => {
+    jest.setSystemTime(NOON + ms);
+    return recorder.draw(model(...nodes)).events[0]?.text;
+  };
+  look(0, node("spare1", "serving"));
+  look(1000, node("spare1", "leaving"));
+  look(2000);
+  look(100_000, node("spare1", "starting"));
+  expect(look(102_000, node("spare1", "serving"))).toBe("spare1 serves after 2.0 s.");
+});
+
+test("the parts of the site are in the order in which they noticed the last change of a node", () => {
+  const recorder = new Recorder();
+  const at = (ms: number, status: string) => {
+    const { sample: it } = sample(ms, 0);
+    return { sample: { ...it, servers: [{ ...it.servers[0], status, unchangedFor: 60 }] } };
+  };
+  const details = {
+    container: "running",
+    gossip: "alive",
+    "/nodes": "yes",
+    cfg: "yes",
+    HAProxy: "UP",
+  };
+  const look = (container: number) =>
+    recorder
+      .draw(model({ ...node("s1", "serving"), details }), () => NOON + container)
+      .nodes[0].journey.map(({ part, says, after }) => `${part} ${says} ${after}`);
+  const times = { gossip: NOON + 300, "/nodes": NOON + 320, cfg: NOON + 330 };
+  recorder.take({ views: { ...views, changed: { s1: times } } });
+  recorder.take(at(200, "DOWN"));
+  recorder.take(at(900, "UP"));
+  expect(look(0)).toEqual([
+    "container running 0",
+    "gossip alive 300",
+    "/nodes yes 320",
+    "cfg yes 330",
+    "HAProxy UP 900",
+  ]);
+  // Only a health check has failed later.
+  recorder.take(at(60_000, "DOWN"));
+  expect(look(0)).toEqual(["HAProxy UP 0"]);
+  jest.advanceTimersByTime(661_000);
+  expect(look(0)).toEqual([]);
+});
+
+test("nodes with a problem come first", () => {
+  const nodes = [node("s1", "serving"), node("s2", "stopped", "docker start s2")];
+  expect(new Recorder().draw(model(...nodes)).nodes.map(({ name }) => name)).toEqual(["s2", "s1"]);
+});
+
+test("the last ten minutes are drawn in steps of 5 s, with a gap while HAProxy does not run", () => {
+  const recorder = new Recorder();
+  for (let second = 0; second <= 620; second++) {
+    const isDown = second >= 600 && second < 611;
+    const sent = second < 611 ? 30 * second : 30 * (second - 611);
+    if (!isDown) recorder.take(sample(1000 * second, sent, second < 601 ? 0 : 2));
+    if (second === 611) recorder.forget();
+  }
+  jest.advanceTimersByTime(622_000);
+  const { until, steps } = recorder.draw(model()).history;
+  expect(until).toBe(NOON + 620_000);
+  expect(steps[0]).toEqual({ at: NOON + 20_000, requests: 150, errors: 0, p95: 5 });
+  expect(steps.map(({ at }) => (at - NOON) / 1000).slice(-4)).toEqual([585, 590, 610, 615]);
+});
+
+test("only updates of the lab are marked, once", () => {
+  const recorder = new Recorder();
+  const reasons = [
+    "push 1a2b",
+    "replaced nodes",
+    "the replacement of s1",
+    '"s9" alive',
+    "a regular check",
+  ];
+  for (const [i, reason] of [...reasons, ...reasons].entries()) {
+    const id = i % reasons.length;
+    const apply = { what: "apply", way: "reload", ms: 5, change: "+s2" } as const;
+    recorder.take({ event: { id: String(id), at: NOON + id, reason, diff: [], ...apply } });
+  }
+  expect(recorder.draw(model()).history.updates).toEqual([NOON + 2, NOON + 1, NOON]);
+});
+
+test.each<[before: Sample["times"], after: Sample["times"], ms: number | undefined]>([
+  [{}, {}, undefined],
+  [{}, { 0: 95, 20: 5 }, 5],
+  [{}, { 0: 94, 20: 6 }, 25],
+  [{ 0: 1000 }, { 0: 1094, 20: 6 }, 25],
+])(
+  "between the counters %j and %j, 95 %% of the answers came within %s ms",
+  (before, after, ms) => {
+    const at = (times: Sample["times"]): Sample => ({ at: NOON, servers: [], times });
+    expect(compareSamples(at(before), at(after)).p95).toBe(ms);
+  },
+);

@@ -1,0 +1,35 @@
+import { isHealthCheck, parseCentralLines, parseLine, parseSince } from "../../../tools/logs";
+
+test("the time that s6 wrote is removed, because Docker adds the same time", () => {
+  const time = "2026-01-02T03:04:05.123456789Z";
+  const own = "2026-01-02 03:04:05.123456  app: s1 listens";
+  expect(parseLine("s1", `${time} ${own}`)).toEqual({ name: "s1", time, text: "app: s1 listens" });
+  const other = "2026-01-02 03:04:05.123 INFO: ready";
+  expect(parseLine("s1", `${time} ${other}`).text).toBe(other);
+});
+
+test("a line of the log collector has the name of its file and the time that s6 wrote", () => {
+  const output = "s1:2026-01-02 03:04:05.123456789  app: GET /: 200\nno line\n";
+  expect(parseCentralLines(output)).toEqual([
+    { name: "s1", time: "2026-01-02T03:04:05.123456789Z", text: "app: GET /: 200" },
+  ]);
+});
+
+test.each([
+  ["30s", 970],
+  ["5m", 700],
+  ["0h", 1000],
+])("--since %s", (text, seconds) => expect(parseSince(text, 1_000_400)).toBe(seconds));
+
+test.each(["5", "5 m", "-5m", "yesterday"])("--since %s is refused", (text) =>
+  expect(() => parseSince(text)).toThrow(`--since: got ${text}, expected a time such as`),
+);
+
+test.each([
+  ['"GET /?health-check HTTP/1.1" 200', undefined, true],
+  ['"GET /healthz HTTP/1.1" 200', "/healthz", true],
+  ['"GET /healthz HTTP/1.1" 200', undefined, false],
+  ['"GET / HTTP/1.1" 200', "/", false],
+])("whether %s is a health check, if the health path is %s: %s", (text, path, isCheck) =>
+  expect(isHealthCheck({ name: "s1", time: "", text }, path)).toBe(isCheck),
+);

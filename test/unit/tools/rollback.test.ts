@@ -1,0 +1,108 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { readHostingState } from "../../../hosting/state";
+import { describeRecorded, type RecordedResource } from "../../../lib/plan/recorded";
+import { confirm } from "../../../tools/cli/command";
+import rollback from "../../../tools/rollback";
+import { runPulumi } from "../../../tools/stack/runPulumi";
+
+const mockProject = mkdtempSync(join(tmpdir(), "rollback-"));
+const file = join(mockProject, "Pulumi.dev.yaml");
+const SETTINGS = 'config:\n  shop:nodeCount: "3"\n';
+
+jest.mock("../../../tools/setup/paths", () => ({
+  ...jest.requireActual<object>("../../../tools/setup/paths"),
+  get project() {
+    return mockProject;
+  },
+}));
+jest.mock("../../../tools/cli/command", () => ({
+  ...jest.requireActual<object>("../../../tools/cli/command"),
+  confirm: jest.fn(),
+}));
+jest.mock("../../../tools/stack/runPulumi", () => ({ runPulumi: jest.fn() }));
+jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
+/** The images that exist after the last update, and the versions that have served. */
+let mockResources: Partial<RecordedResource>[];
+jest.mock("../../../tools/stack/state", () => ({
+  readState: async () =>
+    readHostingState(
+      describeRecorded(
+        mockResources.map((it) => ({ urn: "", type: "", ...it })),
+        "dev",
+      ),
+    ),
+}));
+const describeRelease = (outputs: object) => ({ type: "lab:index:Release", outputs });
+
+const readSettings = () => readFileSync(file, "utf8");
+
+beforeEach(() => {
+  mockResources = [
+    { urn: "Image::webapp", outputs: { repoDigest: "sha256:new" } },
+    describeRelease({ image: "sha256:new", __previous: { image: "sha256:old" } }),
+  ];
+  writeFileSync(join(mockProject, "Pulumi.yaml"), "name: shop\n");
+  writeFileSync(file, SETTINGS);
+  jest.spyOn(console, "log").mockImplementation();
+});
+afterAll(() => rmSync(mockProject, { recursive: true }));
+
+test("the settings change only after the answer, so an end at the question leaves nothing", async () => {
+  const seen: Record<string, string[]> = {};
+  jest.mocked(runPulumi).mockImplementation(async (command, ...args) => {
+    const other = args[args.indexOf("--config-file") + 1];
+    seen[command] = [readSettings(), command === "preview" ? readFileSync(other, "utf8") : ""];
+  });
+  jest.mocked(confirm).mockImplementation(async () => {
+    seen.question = [readSettings()];
+    return true;
+  });
+  expect(await rollback.run({ yes: false }, [])).toBe(0);
+  const pinned = expect.stringContaining('shop:rollback: \'{"image":"sha256:old"}\'') as string;
+  expect(seen).toEqual({ preview: [SETTINGS, pinned], question: [SETTINGS], up: [pinned, ""] });
+});
+
+test("after the answer no, the settings are the same", async () => {
+  jest.mocked(confirm).mockResolvedValue(false);
+  expect(await rollback.run({ yes: false }, [])).toBe(1);
+  expect(readSettings()).toBe(SETTINGS);
+});
+
+test("after a return that has failed, the next one goes further back", async () => {
+  const [__previous, older] = [{ image: "sha256:old" }, { image: "sha256:older" }];
+  mockResources = [describeRelease({ image: "sha256:new", __previous, __older: [older] })];
+  await rollback.run({ yes: true }, []);
+  await rollback.run({ yes: true }, []);
+  expect(readSettings()).toContain('{"image":"sha256:older"}');
+});
+
+test("after a failed update of one service, that one returns, and one without a record keeps its image", async () => {
+  const id = (name: string) => `sha256:${name.repeat(12)}`;
+  const versionOf = (web: string, api?: string) => ({
+    ...{ image: id(web), ...(api && { services: { api: { image: id(api) } } }) },
+  });
+  const { image, services } = versionOf("b", "c");
+  const __previous = versionOf("a");
+  mockResources = [
+    {
+      type: "lab:index:ComposeServices",
+      outputs: {
+        ...{ __project: "shop", __web: "web", __others: ["api"], webImage: id("b") },
+        services: { web: { image: "registry/web" }, api: {} },
+      } as object,
+    },
+    { outputs: { imageName: "shop-api", repoDigest: id("d") } },
+    describeRelease({ image, __settings: { services }, __previous }),
+  ];
+  jest.mocked(confirm).mockResolvedValue(true);
+  await rollback.run({ yes: false }, []);
+  const [c, d] = ["c", "d"].map((name) => name.repeat(12));
+  expect(confirm).toHaveBeenLastCalledWith(`Return api from version ${d} to ${c}?`);
+  expect(readSettings()).toContain(JSON.stringify({ services, image }));
+
+  // The next time, only the version without a record of `api` is left.
+  await rollback.run({ yes: false }, []);
+  expect(readSettings()).toContain(JSON.stringify({ ...__previous, services }));
+});

@@ -1,0 +1,336 @@
+/** The scripts that `init` writes for a server, with programs in place of npm and of this program. */
+import { execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, delimiter, join, resolve } from "node:path";
+import { poll } from "../../../lib/engine/poll";
+import { findOnPath } from "../../../tools/setup/programs";
+import { listSteps, runsJob } from "../../support/workflow";
+
+/** The scripts run on a Linux server, and need its flock, setsid and /proc. */
+const onLinux = process.platform === "linux" ? test : test.skip;
+
+let folder: string;
+const at = (...path: string[]) => join(folder, ...path);
+const git = (place: string, ...args: string[]) =>
+  execFileSync("git", ["-C", at(place), "-c", "user.name=a", "-c", "user.email=a@b", ...args], {
+    encoding: "utf8",
+    stdio: "pipe",
+  }).trim();
+const commit = (message: string) => {
+  git("shop", "add", "--all");
+  git("shop", "commit", "--quiet", "--message", message);
+};
+
+/** Writes a program that the scripts find before that of this host. */
+function install(name: string, script: string) {
+  writeFileSync(at("bin", name), `#!/bin/sh\n${script}\n`);
+  chmodSync(at("bin", name), 0o755);
+}
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "deploy-"));
+  for (const name of ["bin", "shop/.scaling-lab"]) mkdirSync(at(name), { recursive: true });
+  install(
+    "npm",
+    `if [ "$1" = root ]; then echo "$PWD/node_modules"; exit; fi
+rm -rf node_modules; mkdir -p node_modules/dynamic-scaling-lab/tools
+cp -R "${resolve("tools/server")}" node_modules/dynamic-scaling-lab/tools
+touch node_modules/.package-lock.json; echo installed`,
+  );
+  // The start lasts until the file `end` is there, or the test has ended.
+  const wait = `while [ -e "${at("bin")}" ] && [ ! -e "${at("end")}" ]; do sleep 0.1; done`;
+  install("npx", `echo "started $*"; ${wait}; echo ended >>"${at("ended")}"`);
+  for (const name of ["deploy", "preview"]) {
+    cpSync(`tools/init/${name}`, at("shop/.scaling-lab", name));
+  }
+  writeFileSync(at("shop/package-lock.json"), "{}");
+  writeFileSync(at("shop/.gitignore"), "node_modules\n");
+  git("shop", "init", "--quiet");
+  commit("first");
+  git(".", "clone", "--quiet", at("shop"), at("server"));
+  execFileSync(at("bin/npm"), ["ci"], { cwd: at("server") });
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+function start(client: string, script: string, args: string[], given: NodeJS.ProcessEnv = {}) {
+  const PATH = [at("bin"), process.env.PATH].join(delimiter);
+  const env = { ...process.env, PATH, HOME: at(), SSH_CLIENT: `${client} 50000 22`, ...given };
+  const child = spawn(at("server/.scaling-lab", script), args, { cwd: "/", env, detached: true });
+  const printed = { stdout: "", stderr: "" };
+  for (const name of ["stdout", "stderr"] as const) {
+    child[name].setEncoding("utf8").on("data", (part: string) => (printed[name] += part));
+  }
+  return { child, printed, ended: once(child, "close") };
+}
+async function run(...command: Parameters<typeof start>) {
+  const { printed, ended } = start(...command);
+  await ended;
+  return [printed.stdout, printed.stderr];
+}
+const deploy = (client: string, ...args: string[]) =>
+  run(client, "deploy", [...args, "--stack", "server"]);
+const push = (name: string) => {
+  writeFileSync(at("shop/page"), name);
+  commit(name);
+};
+const until = async (isTrue: () => boolean) =>
+  expect(await poll(async () => isTrue(), Boolean, { everyMs: 50, withinMs: 20_000 })).toBe(true);
+const deployed = () => git("server", "log", "-1", "--format=%s");
+
+onLinux("waits for another person, then brings the newest commit", async () => {
+  push("second");
+  const first = deploy("192.0.2.1");
+  await until(() => deployed() === "second");
+  push("third");
+  const { printed, ended } = start("192.0.2.2", "deploy", ["--stack", "server"]);
+  await until(() => printed.stdout.includes("since"));
+  expect(printed.stdout).toMatch(
+    /^Waiting for another update:\n {2}\S+ updates this site from 192.0.2.1 since .*\d\n$/,
+  );
+  expect(deployed()).toBe("second");
+  push("fourth");
+  writeFileSync(at("end"), "");
+  expect((await first)[0]).toMatch(
+    /^Deploying \w+, "second"\nstarted --no scaling-lab start --stack server\n$/,
+  );
+  await ended;
+  expect(printed.stdout).toMatch(/\nDeploying \w+, "fourth"\nstarted .*\n$/);
+});
+
+onLinux("installs changed packages, and ends as the start does", async () => {
+  install("npx", "echo failed >&2; exit 3");
+  writeFileSync(at("shop/package-lock.json"), "{ }");
+  push("second");
+  const { printed, ended } = start("192.0.2.1", "deploy", []);
+  expect(await ended).toEqual([3, null]);
+  expect(printed.stdout).toMatch(/"second"\ninstalled\nfailed\n$/);
+});
+
+onLinux("finishes although the connection ends", async () => {
+  push("second");
+  const { child } = start("192.0.2.1", "deploy", []);
+  await until(() => deployed() === "second");
+  // With a terminal, its processes also get this signal.
+  child.stdout.destroy();
+  child.stderr.destroy();
+  process.kill(-child.pid!, "SIGHUP");
+  writeFileSync(at("end"), "");
+  await until(() => existsSync(at("ended")));
+  expect(readFileSync(at("server/.git/deploy.log"), "utf8")).toMatch(/"second"\nstarted .*\n$/);
+});
+
+onLinux("an older commit does not bring the site back", async () => {
+  writeFileSync(at("end"), "");
+  const first = git("shop", "rev-parse", "HEAD");
+  push("second");
+  const second = git("shop", "rev-parse", "HEAD");
+  push("third");
+  expect((await deploy("192.0.2.1", second))[0]).toMatch(/^Deploying \w+, "second"\nstarted/);
+  const [output] = await deploy("192.0.2.1", first);
+  expect(output).toMatch(
+    /^\w+ is older than .*, so it changes nothing\.\nDeploying \w+, "second"\nstarted .*server\n$/,
+  );
+});
+
+onLinux("waits while somebody runs Pulumi on the server", async () => {
+  writeFileSync(at("end"), "");
+  cpSync("/bin/sleep", at("bin/pulumi"));
+  const pulumi = spawn(at("bin/pulumi"), ["60"]);
+  const locks = at("server/.pulumi-state/.pulumi/locks/organization/shop/server");
+  mkdirSync(locks, { recursive: true });
+  const holder = { pid: pulumi.pid, username: "alice", hostname: "server" };
+  writeFileSync(join(locks, "1.json"), JSON.stringify(holder));
+  push("second");
+  const { printed, ended } = start("192.0.2.1", "deploy", []);
+  await until(() => printed.stdout.includes("alice"));
+  expect(printed.stdout).toBe(
+    `Waiting for the end of process ${pulumi.pid}:\n  alice runs Pulumi here\n`,
+  );
+  expect(deployed()).toBe("first");
+  pulumi.kill();
+  await ended;
+  expect(deployed()).toBe("second");
+});
+
+onLinux("installs the packages in a new clone, with the Node.js of nvm", async () => {
+  writeFileSync(at("end"), "");
+  rmSync(at("server/node_modules"), { recursive: true });
+  // A folder with the programs that a server has without Node.js.
+  const programs = "basename cat date dirname find flock git grep hostname id mktemp mv rm sed";
+  mkdirSync(at("system"));
+  for (const name of [...programs.split(" "), "setsid", "sh", "sleep", "tail", "touch"]) {
+    symlinkSync(findOnPath(name)!, at("system", name));
+  }
+  const env = { PATH: at("system") };
+  const [, error] = await run("192.0.2.1", "deploy", [], env);
+  expect(error).toMatch(/^Node\.js was not found\./);
+  mkdirSync(at(".nvm"));
+  // As the real one, it contains commands that fail.
+  writeFileSync(at(".nvm/nvm.sh"), `false\nPATH=${at("bin")}:$PATH:/bin`);
+  const [output, installed] = await run("192.0.2.1", "deploy", [], env);
+  expect(installed).toBe("installed\n");
+  expect(output).toMatch(/^Deploying \w+, "first"\nstarted/);
+  rmSync(at("server/node_modules"), { recursive: true });
+  const preview = await run("192.0.2.1", "preview", ["HEAD"], env);
+  expect(preview).toEqual([expect.stringContaining("pulumi preview"), "installed\n"]);
+});
+
+onLinux.each([
+  ["server/.scaling-lab/deploy --stack server", "start --stack server"],
+  ["~/server/.scaling-lab/deploy", "start"],
+  ["server/.scaling-lab/deploy HEAD --stack server", "start --stack server"],
+  ["server/.scaling-lab/preview topic", "preview --diff --non-interactive"],
+  ["server/.scaling-lab/preview topic --stack a", "preview --diff --non-interactive --stack a"],
+  ["server/.scaling-lab/preview topic --stack a --save-plan b", undefined],
+  ["server/.scaling-lab/preview --upload-pack=page", undefined],
+  ["server/.scaling-lab/preview topic:other", undefined],
+  ["server/.scaling-lab/deploy --stack a; touch page", undefined],
+  ["shop/.scaling-lab/deploy", undefined],
+  ["touch page", undefined],
+  [" ", undefined],
+])("a key that allows only deploy: %s", async (SSH_ORIGINAL_COMMAND, started) => {
+  writeFileSync(at("end"), "");
+  git("shop", "branch", "topic");
+  const [output, error] = await run("192.0.2.1", "deploy", [], { SSH_ORIGINAL_COMMAND });
+  if (started === undefined)
+    expect([output, error]).toEqual(["", expect.stringMatching(/^This key allows only/)]);
+  else expect(output).toMatch(new RegExp(`^started --no (scaling-lab|pulumi) ${started}$`, "m"));
+});
+
+onLinux(
+  "previews a branch in a copy with the packages and the files that git ignores",
+  async () => {
+    const show = 'pwd; cat page .env node_modules/package; echo "$*"';
+    writeFileSync(at("bin/npx"), `#!/bin/sh\n${show}\n`);
+    writeFileSync(at("server/node_modules/package"), "installed\n");
+    writeFileSync(at("server/.env"), "PASSWORD=a\n");
+    git("shop", "switch", "--quiet", "--create", "branch");
+    writeFileSync(at("shop/page"), "new\n");
+    commit("second");
+    const [output, error] = await run("192.0.2.1", "preview", ["branch", "--stack", "server"]);
+    const [place, ...lines] = output.trim().split("\n");
+    expect([basename(place), ...lines, error]).toEqual([
+      ...["server", "new", "PASSWORD=a", "installed"],
+      ...["--no pulumi preview --diff --non-interactive --stack server", ""],
+    ]);
+    expect(existsSync(place)).toBe(false);
+    expect(git("server", "status", "--short")).toBe("?? .env");
+  },
+);
+
+onLinux("deploys and previews the commit of a submodule", async () => {
+  git(".", "clone", "--quiet", at("shop"), at("theme"));
+  const change = (text: string) => {
+    writeFileSync(at("theme/page"), text);
+    git("theme", "add", "page");
+    git("theme", "commit", "--quiet", "--message", text);
+  };
+  const allow = ["-c", "protocol.file.allow=always"];
+  change("old");
+  git("shop", ...allow, "submodule", "--quiet", "add", at("theme"), "theme");
+  commit("second");
+  install("npx", "cat theme/page");
+  // Without it, git takes no submodule from a folder of this host.
+  const env = {
+    ...{ GIT_CONFIG_COUNT: "1", GIT_CONFIG_KEY_0: "protocol.file.allow" },
+    GIT_CONFIG_VALUE_0: "always",
+  };
+  expect((await run("192.0.2.1", "deploy", [], env))[0]).toMatch(/"second"\nold$/);
+  change("new");
+  git("shop/theme", "pull", "--quiet");
+  commit("third");
+  expect(await run("192.0.2.1", "preview", ["HEAD"], env)).toEqual(["new", ""]);
+  expect((await run("192.0.2.1", "deploy", [], env))[0]).toMatch(/"third"\nnew$/);
+});
+
+onLinux("previews with files of visitors, also if the branch removes their folder", async () => {
+  writeFileSync(at("bin/npx"), "#!/bin/sh\ncat uploads/*\n");
+  mkdirSync(at("shop/uploads"));
+  writeFileSync(at("shop/uploads/.gitkeep"), "");
+  commit("second");
+  git("server", "pull", "--quiet");
+  const files = ["Müller.pdf", ' "a" b '];
+  for (const name of files) writeFileSync(at("server/uploads", name), `${name}\n`);
+  git("shop", "rm", "--quiet", "uploads/.gitkeep");
+  commit("third");
+  const [output, error] = await run("192.0.2.1", "preview", ["HEAD"]);
+  expect([output, error]).toEqual(["Müller.pdf\n", ""]);
+});
+
+onLinux("previews after a deployment that runs", async () => {
+  push("second");
+  const first = deploy("192.0.2.1");
+  await until(() => deployed() === "second");
+  const { printed, ended } = start("192.0.2.2", "preview", ["HEAD"]);
+  await until(() => printed.stderr.includes("since"));
+  writeFileSync(at("end"), "");
+  await first;
+  await ended;
+  expect(printed.stdout).toContain("started --no pulumi preview");
+});
+
+onLinux("two previews at the same time show their own branches", async () => {
+  writeFileSync(at("bin/npx"), "#!/bin/sh\ncat page\n");
+  const branches = ["one", "two", "three", "four"];
+  for (const name of branches) {
+    git("shop", "switch", "--quiet", "--create", name);
+    writeFileSync(at("shop/page"), name);
+    commit(name);
+  }
+  // Between the download and the copy, another preview downloads its branch.
+  const outputs = await Promise.all(branches.map((name) => run("192.0.2.1", "preview", [name])));
+  expect(outputs).toEqual(branches.map((name) => [name, ""]));
+});
+
+onLinux("the workflow of the document deploys a merge, and previews a pull request", async () => {
+  writeFileSync(at("end"), "");
+  // Runs the command on this host, in the folder with the copy of the server.
+  writeFileSync(at("bin/ssh"), `#!/bin/sh\nshift; cd "${at()}" && eval "$*"\n`);
+  chmodSync(at("bin/ssh"), 0o755);
+  writeFileSync(at("shop/page"), "new");
+  commit("second");
+  git("shop", "update-ref", "refs/pull/1/merge", "HEAD");
+  const runJob = (event: "pull_request" | "push") => {
+    const given = {
+      ...{ HOME: at(), PROJECT: "server", GITHUB_REF: "refs/pull/1/merge" },
+      ...{ GITHUB_SHA: git("shop", "rev-parse", "HEAD"), GITHUB_STEP_SUMMARY: at("summary") },
+    };
+    for (const { run, env } of listSteps("docs/server.md", event, (name) => `the ${name}`)) {
+      const PATH = [at("bin"), process.env.PATH].join(delimiter);
+      const options = { cwd: at(), env: { ...process.env, ...env, ...given, PATH } };
+      execFileSync("bash", ["-e", "-c", run], { ...options, stdio: "pipe" });
+    }
+  };
+  runJob("pull_request");
+  expect(readFileSync(at("summary"), "utf8")).toBe(
+    "    started --no pulumi preview --diff --non-interactive --stack server\n",
+  );
+  expect(existsSync(at("server/page"))).toBe(false);
+  runJob("push");
+  expect(readFileSync(at("server/page"), "utf8")).toBe("new");
+  expect(readFileSync(at(".ssh/id_ed25519"), "utf8")).toBe("the DEPLOY_KEY\n");
+  expect(readFileSync(at(".ssh/known_hosts"), "utf8")).toBe("the KNOWN_HOSTS\n");
+});
+
+test.each([
+  ["a pull request of the repository", "me/shop", "me", true],
+  ["one from a fork, which gets no secrets", "you/shop", "you", false],
+  ["one of Dependabot, which gets none either", "me/shop", "dependabot[bot]", false],
+])("the workflow of the document previews %s: %s %s", (_, full_name, login, runs) => {
+  const event = { pull_request: { head: { repo: { full_name } }, user: { login } } };
+  const github = { event, event_name: "pull_request", repository: "me/shop" };
+  expect(runsJob("docs/server.md", github)).toBe(runs);
+  expect(runsJob("docs/server.md", { event: {}, event_name: "push" })).toBe(true);
+});

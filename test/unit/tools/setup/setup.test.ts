@@ -1,0 +1,88 @@
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { dockerEngine } from "../../../../tools/setup/dockerEngine";
+import { progress } from "../../../../tools/setup/progress";
+import { complete, type Step, type Way } from "../../../../tools/setup/step";
+
+test("the set-up does not replace a Docker engine that the user chose", async () => {
+  process.env.DOCKER_HOST = `unix://${__dirname}/no-engine.sock`;
+  await expect(complete(dockerEngine)).rejects.toThrow(
+    "no-engine.sock (DOCKER_HOST) does not answer",
+  );
+});
+
+test("the official Pulumi CLI is downloaded, and if this fails, the error has the reason", () => {
+  const folder = mkdtempSync(join(tmpdir(), "set-up-"));
+  const install = (curl: string) => {
+    const script = { mode: 0o755 };
+    writeFileSync(join(folder, "curl"), `#!/bin/sh\n${curl}\n`, script);
+    writeFileSync(join(folder, "go"), "#!/bin/sh\nexit 1\n", script);
+    const PATH = `${folder}:${process.env.PATH}`;
+    const env = { ...process.env, PATH, PULUMI_HOME: folder, XDG_CACHE_HOME: folder };
+    const args = ["--require", "./typescript.cjs", "tools/setup/pulumiCli.ts"];
+    return spawnSync(process.execPath, args, { env, encoding: "utf8" });
+  };
+  expect(install("echo no network >&2; exit 7")).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/download .*\n +no network\n.*compile it/) as string,
+  });
+  const installer = 'mkdir -p "$5/bin"; touch "$5/bin/pulumi"';
+  expect(install(`echo '${installer}'`)).toMatchObject({ status: 0, stderr: "" });
+  rmSync(folder, { recursive: true });
+});
+
+describe("a step", () => {
+  /** A step that is complete when one of its ways has called `set`. */
+  function makeStep(ways: (set: (value: string) => void) => Way[], found?: string) {
+    const step: Step = {
+      name: "Thing",
+      check: () => Promise.resolve(found),
+      ways: () => Promise.resolve(ways((value) => (found = value))),
+      help: "get it yourself",
+    };
+    const said: string[] = [];
+    jest.spyOn(progress, "print").mockImplementation((line) => void said.push(line));
+    return { said, done: complete(step) };
+  }
+  const way = (does: string, run: () => void): Way => ({
+    does,
+    run: () => Promise.resolve().then(run),
+  });
+
+  test("that is complete is skipped", async () => {
+    const { said, done } = makeStep(() => [way("never", () => undefined)], "1.0");
+    await done;
+    expect(said).toEqual(["✓ Thing: 1.0"]);
+  });
+
+  test("tries its ways until the check succeeds", async () => {
+    const { said, done } = makeStep((set) => [
+      way("download it", () => {
+        throw new Error("no network");
+      }),
+      way("pretend", () => undefined),
+      way("make it", () => set("2.0")),
+      way("never", () => set("3.0")),
+    ]);
+    await done;
+    expect(said.at(-1)).toBe("✓ Thing: 2.0 (0 s)");
+  });
+
+  test("names the reason of each failure and its help text if no way is left", async () => {
+    await expect(makeStep(() => []).done).rejects.toThrow("Thing: get it yourself");
+    const { done } = makeStep(() => [
+      way("download it", () => {
+        throw new Error("no network");
+      }),
+      way("pretend", () => undefined),
+    ]);
+    await expect(done).rejects.toThrow(
+      "Thing: this failed:\n" +
+        "  download it: no network\n" +
+        "  pretend: the command succeeded, but the result is missing\n" +
+        "  To continue, get it yourself",
+    );
+  });
+});

@@ -1,0 +1,65 @@
+import fs from "node:fs";
+import { chmodSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { statSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { readConfig, writeConfig } from "../../../tools/stack/stackConfig";
+
+let folder: string;
+let file: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "stack-config-"));
+  file = join(folder, "Pulumi.dev.yaml");
+  writeFileSync(join(folder, "Pulumi.yaml"), "name: dynamic-scaling-lab\n");
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+test("a value is set and removed; comments, secrets and other keys stay", () => {
+  const secure = `v1:${"x".repeat(200)} ${"y".repeat(200)}`;
+  const text = `# Ours
+encryptionsalt: v1:abc=
+config:
+  # Not 80, because nginx uses it.
+  dynamic-scaling-lab:httpPort: "8080"
+  dynamic-scaling-lab:statsPassword:
+    secure: ${secure}
+`;
+  const set = (value?: string) => writeConfig("dev", "nodeCount", value, folder);
+  writeFileSync(file, text);
+  expect(set("3")).toBeUndefined();
+  expect(readFileSync(file, "utf8")).toBe(`${text}  dynamic-scaling-lab:nodeCount: "3"\n`);
+  expect(set()).toBe("3");
+  expect(readFileSync(file, "utf8")).toBe(text);
+  writeFileSync(file, "encryptionsalt: v1:abc=\n");
+  set("4");
+  expect(readFileSync(file, "utf8")).toContain('config:\n  dynamic-scaling-lab:nodeCount: "4"\n');
+});
+
+test("a stack without a file has no settings, and gets a file with the first one", () => {
+  expect(readConfig("acme/dev", "nodeCount", folder)).toBeUndefined();
+  expect(writeConfig("acme/dev", "nodeCount", "3", folder)).toBeUndefined();
+  expect(readFileSync(file, "utf8")).toBe('config:\n  dynamic-scaling-lab:nodeCount: "3"\n');
+});
+
+test("a full disk leaves the settings as they were", () => {
+  writeFileSync(file, "# Ours\n");
+  const write = jest.spyOn(fs, "writeFileSync").mockImplementationOnce((path) => {
+    fs.closeSync(fs.openSync(String(path), "w"));
+    throw Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+  });
+  expect(() => writeConfig("dev", "nodeCount", "3", folder)).toThrow("no space left");
+  write.mockRestore();
+  expect(readFileSync(file, "utf8")).toBe("# Ours\n");
+});
+
+test("a link and the mode of the settings stay", () => {
+  const place = join(folder, "place");
+  writeFileSync(place, "# Ours\n");
+  chmodSync(place, 0o660);
+  symlinkSync(place, file);
+  writeConfig("dev", "nodeCount", "3", folder);
+  expect(lstatSync(file).isSymbolicLink()).toBe(true);
+  expect(statSync(place).mode & 0o777).toBe(0o660);
+  expect(readFileSync(place, "utf8")).toContain("nodeCount");
+  expect(readdirSync(folder).sort()).toEqual(["Pulumi.dev.yaml", "Pulumi.yaml", "place"]);
+});

@@ -1,0 +1,87 @@
+import { spawnSync } from "node:child_process";
+import { stripVTControlCharacters } from "node:util";
+import { chooseFrom } from "../../../tools/stack/stack";
+import { describeResult } from "../../../tools/start";
+import { describeSteps } from "../../../tools/stack/update";
+
+test("npm start ends with the URL, the state of the lab and the next commands", () => {
+  const node = { state: "serving" as const, version: "0123456789ab", address: "", details: {} };
+  const nodes = [
+    { ...node, name: "s1" },
+    { ...node, name: "s2" },
+    { ...node, name: "api.1" },
+  ];
+  const model = { stack: "dev", balancers: [{ ...node, name: "ha" }], nodes, problems: [] };
+  const lines = describeResult(model, "http://127.0.0.1:80", ["From other computers: …"])
+    .split("\n")
+    .map(stripVTControlCharacters);
+  expect(lines).toEqual([
+    "The site is up: http://127.0.0.1:80",
+    "From other computers: …",
+    "3 of 3 nodes serve version 0123456789ab behind 1 balancer.",
+    "",
+    "Watch the nodes and the traffic in a browser:",
+    "  npx scaling-lab live",
+    "Show the state of all nodes:",
+    "  npx scaling-lab status",
+    "Add a node:",
+    "  npx pulumi config set nodeCount 3 && npx pulumi up",
+  ]);
+  expect(describeResult(model, "", [], " --stack second")).toContain(
+    "npx scaling-lab status --stack second\n",
+  );
+});
+
+test("an update prints one line for each changed container and image, and names its spare nodes", () => {
+  const lines: string[] = [];
+  const describe = describeSteps((line) => lines.push(line));
+  const run = (type: string, op: string, name: string) => {
+    const event = { metadata: { type, op, urn: `urn:pulumi:dev::lab::${type}::${name}` } };
+    for (const kind of ["resourcePreEvent", "resOutputsEvent"])
+      describe({ [kind]: event } as never);
+  };
+  const tell = (type: string, message: string, ephemeral = false) => {
+    const event = { severity: "info", urn: `urn:${type}::x`, message, ephemeral };
+    describe({ diagnosticEvent: event } as never);
+  };
+  tell("lab:index:RollingStep", "<{%reset%}>spare1: starts first<{%reset%}>\n");
+  tell("lab:index:RollingStep", "waiting for spare1", true);
+  tell("docker:index/image:Image", "#1 DONE");
+  run("docker:index/container:Container", "create", "s1");
+  run("docker:index/image:Image", "update", "ha");
+  run("docker:index/container:Container", "same", "s2");
+  run("lab:index:RollingStep", "update", "group1");
+  expect(lines).toEqual([
+    "spare1: starts first",
+    "✓ s1 created (0.0 s)",
+    "✓ image ha updated (0.0 s)",
+  ]);
+});
+
+const stacks = [
+  { name: "second", current: true, resourceCount: 0 },
+  { name: "third", current: false, resourceCount: 0 },
+];
+test.each([
+  ["the stack of --stack", stacks, "third", "third"],
+  ["the selected stack, without --stack", stacks, undefined, "second"],
+  ["the stack dev, if there are no stacks", [], undefined, "dev"],
+])("npm start uses %s", (_, there, asked, stack) => {
+  expect(chooseFrom(there, asked, true)).toBe(stack);
+});
+
+test("an unknown stack is refused", () => {
+  expect(() => chooseFrom(stacks, "fourth", true)).toThrow(
+    "--stack: got fourth, expected one of the stacks that there are: second, third",
+  );
+});
+
+test.each([
+  [["--help"], /^usage: npx scaling-lab start \[OPTIONS\]\n[^]*--verbose [^]*--stack NAME /],
+  [["--nosuch"], /Unknown option '--nosuch'/],
+])("npm start -- %s deploys nothing", (args, said) => {
+  const script = ["tools/pulumi/bin/scaling-lab", "start", ...args];
+  const { stdout, stderr, status } = spawnSync(process.execPath, script, { encoding: "utf8" });
+  expect(stdout + stderr).toMatch(said);
+  expect(status).toBe(args[0] === "--help" ? 0 : 2);
+});

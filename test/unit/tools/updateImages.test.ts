@@ -1,0 +1,219 @@
+/** The decisions of `update`. test/e2e/slow/unattended.test.ts runs it with a registry. */
+import type { EngineEvent } from "@pulumi/pulumi/automation";
+import type { RecordedServices } from "../../../hosting/compose/stopped";
+import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
+import type { ForwardPhase, Stage } from "../../../rollout/machine";
+import { PHASES } from "../../../rollout/phases";
+import type { Rollout } from "../../../rollout/rollout";
+import { runStage } from "../../../rollout/run";
+import { nameMark } from "../../../tools/site/imageMarks";
+import type { LabContainer } from "../../../tools/site/inventory";
+import { listHung } from "../../../tools/update/hungNodes";
+import {
+  chooseWatched,
+  findSituation,
+  listStoppedByOwner,
+  selectServices,
+} from "../../../tools/update/plan";
+import type { Facts } from "../../../tools/update/plan";
+import { findFailedService } from "../../../tools/update/verdict";
+import { FakeSite, toNode } from "../../support/fakeSite";
+
+jest.mock("../../../lib/engine/poll", () => ({ poll: (look: () => unknown) => look() }));
+afterEach(() => jest.restoreAllMocks());
+
+const STARTED = { condition: "service_started", required: true };
+const SITE = {
+  project: "shop",
+  folder: "/",
+  web: "web",
+  others: ["api"],
+  ended: ["seed"],
+  services: {
+    web: {
+      image: "shop:web",
+      depends_on: { migrate: { ...STARTED, condition: "service_completed_successfully" } },
+    },
+    api: { image: "shop:api" },
+    migrate: { image: "shop:web", depends_on: { db: STARTED } },
+    seed: { image: "seed", depends_on: { db: STARTED } },
+    db: { image: "db:17" },
+    worker: { image: "shop:web" },
+    pinned: { image: `cache:7@sha256:${"0".repeat(64)}` },
+    imported: { image: "imported", pull_policy: "never" },
+    built: { build: { context: "." } },
+  },
+} as RecordedServices;
+
+describe("a service counts as stopped by its owner", () => {
+  const container = (service: string, State: string, Status = "") => ({
+    Labels: { "com.docker.compose.project": "shop", "com.docker.compose.service": service },
+    State,
+    Status,
+  });
+  test.each([
+    ["worker", "exited", "Exited (0)", true],
+    ["worker", "exited", "Exited (137)", true],
+    ["worker", "paused", "", true],
+    ["worker", undefined, "", true],
+    ["worker", "running", "", false],
+    ["worker", "restarting", "", false],
+    ["worker", "created", "", false],
+    ["migrate", "exited", "Exited (1)", false],
+    ["migrate", undefined, "", false],
+    ["seed", "exited", "Exited (0)", false],
+    ["web", undefined, "", false],
+  ])("%s, %s %s: %s", (service, state, status, isStopped) => {
+    const containers = state ? [container(service, state, status)] : [];
+    expect(listStoppedByOwner(SITE, containers).includes(service)).toBe(isStopped);
+  });
+});
+
+test.each([
+  [[], ["web", "api", "migrate", "seed", "db", "worker"]],
+  [["worker"], ["web", "api", "migrate", "seed", "db"]],
+  // The worker needs no database, but it has the image of services that do.
+  [["db"], ["api"]],
+])("with the stopped services %j, these follow their registry: %j", (stopped, watched) => {
+  const { images, notes } = chooseWatched(SITE, stopped);
+  expect(Object.keys(images)).toEqual(watched);
+  for (const name of stopped) expect(notes).toContain(`${name} is stopped, and stays as it is.`);
+});
+
+describe("after the pulls,", () => {
+  /** @param running the image of each container @param web the images of its nodes: released, and in the state */
+  function find(running: Record<string, string>, web: string[], more: Partial<Facts> = {}) {
+    const containers = Object.entries(running).map(([service, ImageID]) => ({
+      Labels: { "com.docker.compose.project": "shop", "com.docker.compose.service": service },
+      State: "running",
+      ImageID,
+    }));
+    return findSituation(SITE, {
+      containers,
+      digests: { "shop:web": ["web2"], "db:17": ["db2"], imported: ["imported2"] },
+      nodes: [{ service: "web", image: "shop:web", released: web[0], deployed: web[1] }],
+      refused: [],
+      stopped: [],
+      watched: ["web", "migrate", "worker", "db"],
+      ...more,
+    });
+  }
+
+  test("the services that run another image are newer", () => {
+    const { newer } = find({ db: "db1", worker: "web2" }, ["web1", "web1"]);
+    expect(newer).toEqual(["db", "web"]);
+    expect(find({ db: "db2", web: "web1" }, ["web2", "web2"]).newer).toEqual([]);
+  });
+
+  test("an update that has not finished continues", () => {
+    expect(find({}, ["web1", "web2"]).newer).toEqual(["web"]);
+  });
+
+  test("a worker leaves a refused image, and a migration does not run again", () => {
+    const found = find({ migrate: "web3", worker: "web3" }, ["web2", "web3"], {
+      refused: ["web3"],
+    });
+    expect(found).toMatchObject({ newer: ["worker"], restored: ["web"] });
+  });
+
+  test("an image that this run has not pulled is not deployed", () => {
+    const found = find({ db: "db1", imported: "imported1" }, ["web1", "web1"], { watched: [] });
+    expect(found).toEqual({ newer: [], restored: [], untouchable: ["db", "imported"] });
+  });
+});
+
+test.each([
+  ["a new worker starts nothing else", { newer: ["worker"] }, ["worker"]],
+  ["a migration precedes new nodes", { newer: ["web"] }, ["web", "migrate", "db"]],
+  ["a new database runs no job again", { newer: ["db"] }, ["db", "web"]],
+  ["the return to the serving image migrates nothing", { restored: ["web"] }, ["web"]],
+  ["what must stay is left out", { newer: ["web"], untouchable: ["db"] }, ["web", "migrate"]],
+])("%s", (_, situation, selected) => {
+  const limit = selectServices(SITE, { newer: [], restored: [], untouchable: [], ...situation });
+  expect(limit.selected).toEqual(selected);
+});
+
+test("each image name has a mark of its own, which is a valid tag", () => {
+  const images = ["shop:web", "shop:api", "127.0.0.1:5000/shop", SITE.services.pinned.image!];
+  const marks = images.map((it) => nameMark({ namePrefix: "x-", stack: "dev" }, "refused", it));
+  expect(new Set(marks).size).toBe(images.length);
+  for (const mark of marks) expect(mark).toMatch(/^x-lab-webapp:dev\.[\w.]{1,100}$/);
+});
+
+describe("an image is refused", () => {
+  const toEvent = (message: string, step = "group1") =>
+    ({
+      diagnosticEvent: { severity: "error", message, urn: `lab:index:RollingStep::${step}` },
+    }) as EngineEvent;
+
+  /** The message of a real rollout in which one phase fails. */
+  async function fail(stage: Stage, phase: ForwardPhase, cause: string, isOldBroken = false) {
+    const trial = stage === "start-first" ? ["spare1"] : ["s1"];
+    const site = new FakeSite(trial);
+    site.add("s1", "previous");
+    site.containers.get("s1")!.isBroken = isOldBroken;
+    const rollout: Rollout = {
+      stage,
+      arriving: trial.map(toNode),
+      ids: {},
+      leaving: ["s1"],
+      spares: [],
+      before: { declared: [toNode("s1")], serving: site.serving },
+      previousHealth: { path: "/", status: "200" },
+    };
+    jest.spyOn(PHASES, phase).mockRejectedValue(new Error(cause));
+    const run = runStage(rollout, site.connect, new AbortController().signal);
+    return ((await run.catch((error: Error) => error)) as Error).message;
+  }
+
+  test.each<[Stage, ForwardPhase, string, boolean]>([
+    ["start-first", "surge", 'exec: "perl": executable file not found in $PATH', true],
+    ["start-first", "surge", "the post_start hook of spare1 failed: exit code 1", true],
+    ["start-first", "surge", "no space left on device", false],
+    ["start-first", "surge", "context deadline exceeded", false],
+    ["start-first", "canary", "the canary check failed: 50 % of the requests", true],
+    ["start-first", "drain", "spare1 stopped passing the health check", true],
+    ["start-first", "drain", "ha was removed", false],
+    ["stop-first", "drain", "ha was removed", false],
+    ["stop-first", "park", "the engine is busy", false],
+    ["stop-first", "canary", "s1 keeps ending: exitcode 1", true],
+    ["stop-first", "verify", "not serving after 60 s", true],
+  ])("%s, %s, %s: %s", async (stage, phase, cause, isRefused) => {
+    const event = toEvent(await fail(stage, phase, cause));
+    expect(findFailedService(event, "web")).toBe(isRefused ? "web" : undefined);
+  });
+
+  test("only for the service whose first group has failed", async () => {
+    const message = await fail("start-first", "canary", "not serving");
+    expect(findFailedService(toEvent(message, "group1.api"), "web")).toBe("api");
+    expect(findFailedService(toEvent(message, "group2"), "web")).toBeUndefined();
+    expect(findFailedService(toEvent("nodeCount: got 0"), "web")).toBeUndefined();
+  });
+
+  test("only if the previous version serves", async () => {
+    const message = await fail("start-first", "canary", "not serving", true);
+    expect(findFailedService(toEvent(message), "web")).toBeUndefined();
+  });
+});
+
+test.each([
+  ["s1", "running", "DOWN", [], true],
+  ["s1", "restarting", "DOWN 1/2", ["worker"], true],
+  ["s1", "running", "UP", [], false],
+  ["s1", "running", "MAINT", [], false],
+  ["s1", "exited", "DOWN", [], false],
+  ["s1", "paused", "DOWN", [], false],
+  ["s1", "running", "DOWN", ["db"], false],
+  ["api.1", "running", "DOWN", ["db"], true],
+  ["manual", "running", "DOWN", [], false],
+])(
+  "%s, %s and %s with the stopped services %j, hangs: %s",
+  (name, state, status, stopped, hangs) => {
+    const cluster = {
+      declared: ["s1", "api.1"].map(toNode),
+      servers: [{ name, status } as ServerStatus],
+    };
+    const hung = listHung([{ name, state } as LabContainer], cluster, { site: SITE, stopped });
+    expect(hung.length > 0).toBe(hangs);
+  },
+);

@@ -1,0 +1,46 @@
+/**
+ * The fallback for machines that cannot download Pulumi's official Docker provider. It has a part of that provider's types and
+ * properties, with the same inputs and outputs, and refuses the others.
+ */
+import { chooseEndpoint } from "../../../lib/engine/endpoint";
+import { FALLBACK_REASON, IDENTIFY_FALLBACK } from "../../../lib/plan/dockerProvider";
+import { runPlugin, type ServerOptions } from "../../../plugins/pluginServer";
+import { unsupported } from "../../../plugins/resourceType";
+import { swarmService } from "../../../swarm/resources/service";
+import { container } from "../../../plugins/containers/container";
+import { image } from "./image";
+import { remoteImage } from "../../../plugins/containers/remoteImage";
+import { network, secret, serviceConfig, volume } from "./immutable";
+import { tag } from "./tag";
+
+// eslint-disable-next-line @typescript-eslint/no-require-imports
+const { version } = require("@pulumi/docker/package.json") as { version: string };
+
+/** This provider uses the engine and the logins of Docker's CLI. */
+function refuse(_version: string | undefined, _stack: string, settings: { host?: string }) {
+  const addressOf = (env: NodeJS.ProcessEnv) => chooseEndpoint(env).address;
+  const isSame = () => addressOf({ DOCKER_HOST: settings.host }) === addressOf(process.env);
+  const isOther = (name: string) => name !== "version" && !(name === "host" && isSame());
+  const names = Object.keys(settings).filter(isOther).join(", ");
+  return names === "" ? undefined : unsupported(`${names} in docker.Provider`).message;
+}
+
+export const plugin: ServerOptions = {
+  version,
+  refuse,
+  functions: { [IDENTIFY_FALLBACK]: () => ({ reason: process.env[FALLBACK_REASON] }) },
+  resources: {
+    "docker:index/container:Container": container,
+    "docker:index/image:Image": image,
+    "docker:index/network:Network": network,
+    "docker:index/remoteImage:RemoteImage": remoteImage,
+    "docker:index/secret:Secret": secret,
+    // plugins/lab has taken it over. It can still be in a state.
+    "docker:index/service:Service": swarmService,
+    "docker:index/serviceConfig:ServiceConfig": serviceConfig,
+    "docker:index/tag:Tag": tag,
+    "docker:index/volume:Volume": volume,
+  },
+};
+
+if (require.main === module) void runPlugin(plugin);

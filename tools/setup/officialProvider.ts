@@ -1,0 +1,69 @@
+/** Finds and installs Pulumi's official Docker provider. */
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
+import { delimiter, join, resolve } from "node:path";
+import { cache } from "../../lib/engine/cache";
+import { withSharedLogin } from "../../lib/engine/dockerCli";
+import { chooseEndpoint } from "../../lib/engine/endpoint";
+import { Interruption, runAside } from "../../lib/engine/spawnAsync";
+import { pulumiHome } from "../../lib/settings/pulumiFiles";
+
+// eslint-disable-next-line @typescript-eslint/no-require-imports
+const { version } = require("@pulumi/docker/package.json") as { version: string };
+
+const PROGRAM = "pulumi-resource-docker";
+
+/** Without a network, Pulumi tries a download for 10 s. After a failure, the commands of the next hour do not wait for that. */
+const RETRY_AFTER_MS = 60 * 60 * 1000;
+const FAILED_DOWNLOAD = join(cache, `docker-provider-${version}.failed`);
+
+/** Looks where Pulumi does: on the PATH, and then among the installed plugins. */
+export function findOfficial(): string | undefined {
+  const isOurs = (folder: string) => existsSync(resolve(folder, "../lab/pulumi-resource-lab"));
+  const onPath = (process.env.PATH ?? "").split(delimiter).filter((folder) => !isOurs(folder));
+  const installed = join(pulumiHome, "plugins", `resource-docker-v${version}`);
+  // Pulumi keeps this file beside a plugin until its installation is complete.
+  const folders = existsSync(`${installed}.partial`) ? onPath : [...onPath, installed];
+  return folders.map((folder) => join(folder, PROGRAM)).find((file) => existsSync(file));
+}
+
+/** False if the user has switched downloads off, or if one has just failed. */
+export function mayDownload(): boolean {
+  const isOff = /^(1|true)$/i.test(process.env.PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION ?? "");
+  const failedAt = statSync(FAILED_DOWNLOAD, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  return !isOff && Date.now() >= failedAt + RETRY_AFTER_MS;
+}
+
+/**
+ * @param cli Pulumi's
+ * @returns the provider, unless the download fails or the user has switched downloads off
+ */
+export async function downloadOfficial(cli: string): Promise<string | undefined> {
+  if (!mayDownload()) return;
+  try {
+    // In the project's folder, Pulumi would take the line in Pulumi.yaml for an installed provider.
+    await runAside([cli, "plugin", "install", "resource", "docker", version], { cwd: "/" });
+  } catch (error) {
+    if (error instanceof Interruption) throw error;
+    mkdirSync(cache, { recursive: true });
+    writeFileSync(FAILED_DOWNLOAD, (error as Error).message);
+  }
+  return findOfficial();
+}
+
+/** Variables that lead the official provider to the engine of Docker's CLI. The provider itself ignores Docker contexts. */
+export function describeEngine(): Record<string, string> {
+  const { address, context } = chooseEndpoint(process.env);
+  const certificates = context && findCertificates(context);
+  return {
+    DOCKER_HOST: address,
+    PATH: withSharedLogin(process.env).PATH!,
+    ...(certificates && { DOCKER_CERT_PATH: certificates, DOCKER_TLS_VERIFY: "1" }),
+  };
+}
+
+function findCertificates(context: string): string | undefined {
+  const inspect = ["context", "inspect", "--format", "{{.Storage.TLSPath}}", context];
+  const folder = join(execFileSync("docker", inspect, { encoding: "utf8" }).trim(), "docker");
+  return existsSync(join(folder, "cert.pem")) ? folder : undefined;
+}

@@ -1,0 +1,128 @@
+/** The decisions of `npx scaling-lab node`. Pure functions. */
+import { planAddresses } from "../../lib/settings/addressPlan";
+import { aliasesOf, describeSettings, KEY_FILE } from "../../lib/plan/containerSettings";
+import { addressAt, parseCidr } from "../../lib/settings/subnet";
+import { labLabels } from "../../lib/engine/labels";
+import { BALANCER_NAME, COLLECTOR_NAME, STOP_SECONDS } from "../../lib/plan/topology";
+import type { ClusterView } from "../../lib/haproxy/protocol/control";
+import { NODE_NAME } from "../../lib/haproxy/render";
+import { MEBIBYTE, type Inputs } from "../../plugins/containers/properties";
+import type { Lab, LabContainer, NodeModel } from "./inventory";
+import { UsageError } from "../cli/command";
+import { suffixOf } from "../../lib/settings/nodeName";
+
+const commandToScale = (nodes: number, stack: string) =>
+  `npx pulumi config set nodeCount ${nodes} --stack ${stack} && npx pulumi up --stack ${stack}`;
+
+/** @throws UsageError if a new node cannot have this name; Error if it is in use, or if nodes cannot be added by hand */
+export function checkName(name: string, { stack, containers }: Lab, cluster: ClusterView): void {
+  if (!NODE_NAME.test(name)) {
+    const allowed = "1 to 63 of a-z 0-9 and, inside, -";
+    throw new UsageError(`node name: got ${JSON.stringify(name)}, expected ${allowed}`);
+  }
+  // On a Swarm the balancer does not know which nodes are declared.
+  const own = listDeclared(containers);
+  const all = [...cluster.declared, ...own].map((node) => node.name);
+  const declared = [...new Set(all)].filter((it) => !suffixOf(it));
+  if (declared.includes(name)) {
+    throw new Error(
+      `${name} is a declared node, like all of ${summarize(declared)}. Choose another name, or declare one more node ` +
+        `with: ${commandToScale(declared.length + 1, stack)}`,
+    );
+  }
+  if (name === BALANCER_NAME) throw new Error(`${name} is the name of the balancer`);
+  if (name === COLLECTOR_NAME) throw new Error(`${name} is the name of the log collector`);
+  if ([...cluster.declared, ...(cluster.members ?? [])].some((it) => it.hasAgent === false)) {
+    throw new Error(
+      "the application's image has no Serf agent, so the balancer cannot find nodes added by hand; " +
+        `for more nodes run: ${commandToScale(own.length + 1, stack)}`,
+    );
+  }
+  const holder = containers.find((container) => container.name === name);
+  if (holder !== undefined) {
+    const { containerName, state } = holder;
+    const isHere = `${name} exists already: its container ${containerName} is ${state}`;
+    const start = state === "exited" ? `start it with: docker start ${containerName}, or ` : "";
+    throw new Error(
+      `${isHere}; ${start}remove it with: npx scaling-lab node remove ${name} --stack ${stack}`,
+    );
+  }
+}
+
+/** The nodes that `nodeCount` counts. */
+const listDeclared = (containers: LabContainer[]) =>
+  containers.filter(
+    ({ name, role, origin }) => role === "backend" && origin === "pulumi" && !suffixOf(name),
+  );
+
+function summarize(names: string[]): string {
+  return names.length > 2 ? `${names[0]} to ${names.at(-1)}` : names.join(", ");
+}
+
+/**
+ * Chooses the highest free address of Docker's range. Docker begins with the lowest, so a container from `docker run` does
+ * not get the address of a node that was just removed, and with it the node's requests.
+ */
+export function chooseAddress({ network, containers }: Lab): string {
+  const { dockersRange } = planAddresses(network.subnet);
+  const taken = containers.map(({ address }) => address);
+  // The last address of a network is its broadcast address.
+  for (let i = parseCidr(dockersRange)!.size - 2; i >= 0; i--) {
+    const address = addressAt(dockersRange, i);
+    if (!taken.includes(address)) return address;
+  }
+  throw new Error(`all addresses for nodes added by hand are in use: ${dockersRange}`);
+}
+
+/** Without an address, Docker chooses one, as on a Swarm. */
+interface Addition {
+  name: string;
+  address?: string;
+}
+
+/** Describes a node added by hand, as Pulumi describes a declared one. It has no host port. @param key for gossip */
+export function describeContainer(
+  { name, address }: Addition,
+  { id, stack, namePrefix, network }: Pick<Lab, "id" | "stack" | "namePrefix" | "network">,
+  { image, env, memory }: NodeModel,
+  key: string,
+): Inputs {
+  // The environment of a declared node decides whether the log lines are forwarded.
+  const added = { name, role: "backend", forwardsLogs: false } as const;
+  const settings = describeSettings(added, "hand", { env: {}, hasAgent: true });
+  return {
+    ...settings,
+    name: namePrefix + name,
+    image,
+    hostname: name,
+    // The last value of a variable counts.
+    envs: [...new Map([...env, ...settings.envs].map((it) => [it.split("=")[0], it])).values()],
+    labels: [...labLabels(id, stack), ...settings.labels],
+    stopTimeout: STOP_SECONDS,
+    ...{ memory: memory / MEBIBYTE, memorySwap: memory / MEBIBYTE },
+    networksAdvanced: [{ name: network.name, ipv4Address: address, aliases: aliasesOf(added) }],
+    uploads: [{ file: KEY_FILE.path, content: key, permissions: KEY_FILE.permissions }],
+    start: false,
+  };
+}
+
+/**
+ * Finds the container of a node that was added by hand.
+ *
+ * @throws Error for any other name, with the command to use instead
+ */
+export function chooseRemoval(name: string, { stack, containers }: Lab): LabContainer {
+  const container = containers.find((it) => [it.name, it.id.slice(0, 12)].includes(name));
+  if (container?.origin === "hand") return container;
+  if (name === BALANCER_NAME) throw new Error(`${name} is the balancer`);
+  if (container !== undefined) {
+    const fewer = Math.max(1, listDeclared(containers).length - 1);
+    const help = suffixOf(name)
+      ? "for fewer nodes change deploy.replicas in the compose file"
+      : `for fewer nodes run: ${commandToScale(fewer, stack)}`;
+    throw new Error(`${name} was not added by hand but is declared; ${help}`);
+  }
+  const byHand = containers.filter(({ origin }) => origin === "hand").map((it) => it.name);
+  const there = byHand.join(", ") || "none";
+  throw new UsageError(`there is no node ${name} added by hand; there is: ${there}`);
+}
