@@ -3,9 +3,34 @@ import tseslint from "typescript-eslint";
 
 const SEEDED = "Use test/support/random.ts, so that a failure can be repeated.";
 
+/** Shortcuts that save a line and cost clarity, and a verb that says nothing. */
+const UNCLEAR = [
+  {
+    selector: "ObjectExpression > SpreadElement > ObjectExpression",
+    message: "List the properties directly.",
+  },
+  { selector: "SpreadElement > ArrayExpression", message: "List the elements directly." },
+  {
+    selector: "VariableDeclarator[id.type=ArrayPattern][init.type=ArrayExpression]",
+    message: "Declare each variable on its own line.",
+  },
+  {
+    selector: ":matches(FunctionDeclaration, VariableDeclarator)[id.name=/^describe/]",
+    message: "Use a verb that says what the function does, such as build, format or parse.",
+  },
+];
+
 export default tseslint.config(
   { ignores: ["**/node_modules/", "**/dist/", ".pulumi-state/", "sdk/index.d.ts", "**/.[_#]*"] },
   eslint.configs.recommended,
+  {
+    rules: {
+      "id-denylist": ["error", "it"],
+      "no-restricted-syntax": ["error", ...UNCLEAR],
+      "no-sequences": ["error", { allowInParentheses: false }],
+      "one-var": ["error", "never"],
+    },
+  },
   {
     files: ["tools/live/page.js"],
     languageOptions: { globals: { document: false, EventSource: false } },

@@ -46,7 +46,10 @@ export function planHosting(
     // It also publishes the ports that the service has in the compose file.
     const isCalled = hasCallers || listPorts(model.services[service]).length > 0;
     return {
-      ...{ service, config: own, app, nodes },
+      service,
+      config: own,
+      app,
+      nodes,
       ...(isCalled && {
         relay: { ...planContainer(config, `${RELAY_NAME}.${service}`, "relay"), address: "" },
       }),

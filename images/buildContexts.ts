@@ -104,7 +104,7 @@ function copyFiles(image: string): void {
 function checkTypes(lastBuild: string): void {
   if (!existsSync(lastBuild) || !existsSync(join(program, "tsconfig.json"))) return;
   const built = statSync(lastBuild).mtimeMs;
-  const changed = PROGRAMS.map((it) => dirname(it.in))
+  const changed = PROGRAMS.map((program) => dirname(program.in))
     .flatMap((folder) => readdirSync(join(program, folder)).map((name) => join(folder, name)))
     .filter((file) => !isStray(file) && statSync(join(program, file)).mtimeMs > built);
   if (changed.length === 0) return;

@@ -69,7 +69,8 @@ export async function askUntilDone(
     return seen;
   };
   const asked = poll(look, (seen) => seen === undefined || !("unavailable" in seen), {
-    ...{ everyMs, signal },
+    everyMs,
+    signal,
     withinMs: seconds * 1000,
   });
   try {
@@ -132,7 +133,7 @@ export const awaitServing = (balancer: string, context: Context): Promise<unknow
       if (!("done" in outcome)) return outcome;
       const { declared, servers = [] } = outcome.cluster!;
       const waiting = declared.flatMap(({ name }) => {
-        const server = servers.find((it) => it.name === name);
+        const server = servers.find((server) => server.name === name);
         if (isServing(server)) return [];
         const path = pathOf(outcome.cluster!, name);
         return `${name} (${server ? describeCheck(server, path) : "not in haproxy.cfg"})`;

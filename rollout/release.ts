@@ -79,7 +79,9 @@ function listVersions(news: Inputs, last?: Inputs & Earlier): Version[] {
   for (const { services = {}, ...version } of orderFrom(current, before)) {
     const own = Object.entries(services).filter(([name]) => current.services?.[name]);
     const limited = { ...version, ...(own.length > 0 && { services: Object.fromEntries(own) }) };
-    const isNew = versions.every((it) => listChanged(imagesOf(it), imagesOf(limited)).length > 0);
+    const isNew = versions.every(
+      (version) => listChanged(imagesOf(version), imagesOf(limited)).length > 0,
+    );
     if (isNew) versions.push(limited);
   }
   return versions;

@@ -92,7 +92,9 @@ export async function follow(
   await checkChanges(stack, site);
   console.log(`The autoscaler begins with ${nodes} nodes.`);
   const moments: Moment[] = [];
-  let [knownAt, waitUntil, said] = [Date.now(), 0, ""];
+  let knownAt = Date.now();
+  let waitUntil = 0;
+  let said = "";
   while (!signal.aborted) {
     await delay(READ_EVERY_MS, undefined, { signal }).catch(() => undefined);
     const at = Date.now();

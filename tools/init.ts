@@ -131,7 +131,10 @@ async function findPlace(name: string, site: Settings = {}): Promise<Settings> {
   const areFree = await isFree([
     // The site may still run there.
     ...(site.httpPort === undefined ? [httpPort] : []),
-    ...[statsPort, adminPort, nodePorts, nodePorts + 1],
+    statsPort,
+    adminPort,
+    nodePorts,
+    nodePorts + 1,
   ]);
   const ports = areFree && !isBehind ? undefined : await findFreePorts(name);
   const isOpen = !isLoopback(String(site.publishAddress ?? ""));

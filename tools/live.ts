@@ -24,7 +24,8 @@ const FILES: Record<string, [file: string, type: string]> = {
 const HOST = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
 
 /** What the page's button sends: requests per second, for so long. */
-const [RATE, SENDS_FOR_MS] = [20, 60_000];
+const RATE = 20;
+const SENDS_FOR_MS = 60_000;
 
 /** Serves the page. `/events` is a stream with a message for each picture. @param visit sends requests to the site */
 function createPageServer(browsers: Set<ServerResponse>, visit: () => unknown) {
@@ -61,7 +62,8 @@ export async function serveLive(
   onReady: (url: string) => void,
 ): Promise<void> {
   const browsers = new Set<ServerResponse>();
-  let [visits, sending] = [[] as Exchange[], undefined as Promise<unknown> | undefined];
+  let visits = [] as Exchange[];
+  let sending = undefined as Promise<unknown> | undefined;
   const wait = () => delay(SENDS_FOR_MS, undefined, { signal });
   const visit = () =>
     (sending ??= readAddresses(stack)
@@ -74,7 +76,7 @@ export async function serveLive(
   });
   onReady(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
   const send = (picture: Picture) => {
-    const lost = visits.flatMap((it) => it.lost ?? []);
+    const lost = visits.flatMap((visit) => visit.lost ?? []);
     const sent = { isSending: !!sending, all: visits.length, lost: lost.length, why: lost.at(-1) };
     const message = `data: ${JSON.stringify({ ...picture, visits: sent })}\n\n`;
     // A slow browser misses pictures; each one is complete.
@@ -98,7 +100,8 @@ export default command({
     stack: STACK,
   },
   async run({ port: asked = "0", stack: name }) {
-    const [port, stack] = [readWhole("port", asked, 0, 65535), chooseStack(name)];
+    const port = readWhole("port", asked, 0, 65535);
+    const stack = chooseStack(name);
     const end = new AbortController();
     for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => end.abort());
     await serveLive(stack, port, end.signal, (url) => {

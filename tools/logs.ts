@@ -150,7 +150,7 @@ async function readLines(
 
 /** Whether the user wants the lines of a container. The name of a service in `routes` stands for all its nodes. */
 const isChosen = (name: string, nodes?: string[]) =>
-  nodes?.some((it) => it === name || `.${it}` === suffixOf(name)) ?? true;
+  nodes?.some((node) => node === name || `.${node}` === suffixOf(name)) ?? true;
 
 /** @throws UsageError if the lab does not have a node of this name */
 function chooseSources(lab: Lab, nodes: string[] | undefined): LogSource[] {

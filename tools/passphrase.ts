@@ -69,7 +69,8 @@ const hasOtherBackend = () =>
 
 /** Encrypts a stack with the passphrase, unless an interrupted run has done this. */
 async function encrypt(stack: string, passphrase: string, folder: string): Promise<void> {
-  const [file, before] = [settingsOf(stack), settingsOf(stack, folder)];
+  const file = settingsOf(stack);
+  const before = settingsOf(stack, folder);
   // Pulumi writes a new salt to the file of the stack and to the state.
   const salt = readStackFile(stack, project).encryptionsalt;
   if (existsSync(before) && salt !== readStackFile(stack, folder).encryptionsalt) {

@@ -30,12 +30,12 @@ async function findServing(lab: Lab, service?: string): Promise<string> {
   const { servers = [] } = await readCluster(requireBalancer(lab));
   const serving = servers.filter(isServing).map(({ name }) => name);
   const node = lab.containers.find(
-    (it) =>
-      serving.includes(it.name) &&
-      suffixOf(it.name) === suffix &&
-      it.origin === "pulumi" &&
-      !it.isElsewhere &&
-      !it.isSpare,
+    (container) =>
+      serving.includes(container.name) &&
+      suffixOf(container.name) === suffix &&
+      container.origin === "pulumi" &&
+      !container.isElsewhere &&
+      !container.isSpare,
   );
   if (node) return node.id;
   throw new Error(

@@ -36,7 +36,11 @@ function format(model: LabModel, hasDetails: boolean): string {
   const [header, ...rows] = formatTable(
     ["node", "state", "version", "address", ...parts],
     all.map(({ name, state, version, address, details }) => [
-      ...[name, state, version, address, ...parts.map((part) => details[part] ?? "-")],
+      name,
+      state,
+      version,
+      address,
+      ...parts.map((part) => details[part] ?? "-"),
     ]),
   );
   const serving = nodes.filter(({ state }) => state === "serving").length;

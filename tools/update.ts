@@ -84,7 +84,10 @@ function explainNoImages(
   const stopped = declared
     .map(({ name }) => name)
     .filter(
-      (name) => !containers.some((it) => it.name === name && !STOPPED_STATES.includes(it.state)),
+      (name) =>
+        !containers.some(
+          (container) => container.name === name && !STOPPED_STATES.includes(container.state),
+        ),
     );
   if (stopped.length === 0) return undefined;
   return `No image is updated while nodes are stopped: ${stopped.join(", ")}. To start them, run: npx pulumi up --stack ${stack}`;

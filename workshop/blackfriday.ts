@@ -18,9 +18,11 @@ const RULE = join(__dirname, "rule.ts");
 const FOLDER = join(program, "report");
 const MOST_NODES = 10;
 /** Each answer takes so long, and each node handles so many requests at the same time: 25 per second. */
-const [ANSWER_MS, CAPACITY] = [200, 5];
+const ANSWER_MS = 200;
+const CAPACITY = 5;
 /** The answers of the first node take longer, and so long that they are late. */
-const [SLOW_MS, LATE_MS] = [600, 500];
+const SLOW_MS = 600;
+const LATE_MS = 500;
 
 const BILL =
   "Each minute of a node costs 2 €, each lost request 10 cents, and each answer after more than 0.5 s 1 cent.";
@@ -69,7 +71,8 @@ export function describe({ balance, seconds }: Attempt, i: number): string {
 /** Draws what happened in each second. All plots have the same scales: one request per second is 1 high. */
 function plot({ seconds }: Attempt): string {
   const perNode = (1000 * CAPACITY) / ANSWER_MS;
-  const [width, height] = [750, MOST_NODES * perNode];
+  const width = 750;
+  const height = MOST_NODES * perNode;
   const draw = (read: (second: (typeof seconds)[0]) => number, style: string) => {
     const steps = seconds.map((it, second) => `L${second} ${height - read(it)}h1`);
     return `<path ${style} d="M0 ${height}${steps.join("")}V${height}"/>`;
@@ -139,7 +142,8 @@ export default command({
       });
     });
     const attempt = {
-      ...{ day: `${seed}, ${seconds} s`, rule: readFileSync(RULE, "utf8") },
+      day: `${seed}, ${seconds} s`,
+      rule: readFileSync(RULE, "utf8"),
       balance: /^ {2}balance (.+)$/m.exec(readTemplate())![1],
       seconds: count(exchanges, seconds),
     };

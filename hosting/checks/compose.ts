@@ -32,7 +32,9 @@ export function withoutProject(
   project: string,
   containers: Pick<Docker.ContainerInfo, "Id" | "Names" | "Labels">[],
 ): Host {
-  const found = new Map(containers.map((it) => [nameOf(it), serviceOf(it, project)]));
+  const found = new Map(
+    containers.map((container) => [nameOf(container), serviceOf(container, project)]),
+  );
   const release = (it: Host["containers"][number]) =>
     found.has(it.name) ? { ...it, own: it.own || !!found.get(it.name), written: [] } : it;
   return { ...host, containers: host.containers.map(release) };

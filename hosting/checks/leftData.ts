@@ -23,7 +23,7 @@ export async function checkName({ config, topology }: DeclaredLab, { recorded }:
 
 /** Warns about data that belongs to the containers of a `Dockerfile`, because those of the next version begin without it. */
 export function mentionVolumes({ topology }: DeclaredLab, { containers }: Host): string[] {
-  const nodes = topology.app.compose ? [] : topology.nodes.map((it) => it.containerName);
+  const nodes = topology.app.compose ? [] : topology.nodes.map((node) => node.containerName);
   const found = containers.filter(({ name, written = [] }) => nodes.includes(name) && written[0]);
   if (found.length === 0) return [];
   return [
@@ -40,7 +40,7 @@ export async function mentionStored(container: string): Promise<string[]> {
   const changes: unknown = await connectDocker().getContainer(container).changes();
   // Without a change, the engine answers `null`, and dockerode returns these bytes.
   const paths = Array.isArray(changes) ? (changes as { Path: string }[]).map((it) => it.Path) : [];
-  const [path] = paths.flatMap((it) => (isScratch(it) ? [] : (STORED.exec(it)?.[0] ?? [])));
+  const [path] = paths.flatMap((path) => (isScratch(path) ? [] : (STORED.exec(path)?.[0] ?? [])));
   if (path === undefined) return [];
   return [
     `app: ${container} has data outside of its volumes, which the nodes will not have: ${path}; to keep it, run ` +

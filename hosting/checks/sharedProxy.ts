@@ -31,7 +31,7 @@ async function checkOne(
   { config, topology }: DeclaredLab,
   { containers, networks }: Host,
 ): Promise<Entrances> {
-  const found = containers.find((it) => it.name === name);
+  const found = containers.find((container) => container.name === name);
   if (!found) return { available: [], problems: [], warnings: [] };
   if (found.entrance === undefined) {
     const problem =
@@ -43,14 +43,14 @@ async function checkOne(
   const none = { stdout: "" };
   const { stdout } = await runInContainer(container, LIST_SITES).catch(() => none);
   // An interrupted update can have left a site whose network is gone.
-  const present = networks.flatMap((it) => (it.own ? [] : it.name));
+  const present = networks.flatMap((network) => (network.own ? [] : network.name));
   const others = parseSites(stdout).filter(({ network }) => present.includes(network.name));
   if (!config.sharePorts)
     return { available: others.length === 0 ? [name] : [], problems: [], warnings: [] };
 
   const own = topology.balancer.proxy.domain.split(" ");
   const taken = others.flatMap(({ names, title }) =>
-    names.filter((it) => own.includes(it)).map((it) => `${it} leads to ${title}`),
+    names.filter((name) => own.includes(name)).map((name) => `${name} leads to ${title}`),
   );
   const allowed = `names that lead to no other site on this server (${list(taken)})`;
   const isOld = found.entrance < ENTRANCE_VERSION;

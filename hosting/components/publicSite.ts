@@ -30,11 +30,13 @@ export function declareBalancer(
       return new LabResource("Entrance", name, site, inputs, { parent, dependsOn: nodes.last });
     });
   const balancer = new LoadBalancer("balancer", {
-    ...{ site, image, nodes },
+    site,
+    image,
+    nodes,
     transform: (container) => ({
       ...container,
       // The entrance has the ports for visitors.
-      ports: config.sharePorts ? ports.filter((it) => !forVisitors.includes(it)) : ports,
+      ports: config.sharePorts ? ports.filter((port) => !forVisitors.includes(port)) : ports,
       mounts: [...container.mounts, ...(config.domain ? [describeCertificates(site)] : [])],
     }),
     // It returns the ports to this site before the balancer needs them.

@@ -81,7 +81,9 @@ export class ComposeServices extends LabComponent {
         ...(others.length > 0 && { __others: others }),
         __all: Object.keys(model.services),
         ...ofPart,
-        ...{ webImage: undefined, otherImages: undefined, done: undefined },
+        webImage: undefined,
+        otherImages: undefined,
+        done: undefined,
         // The plugin counts them. Without a value here, a preview would take those of earlier versions as unknown.
         __restarts: {},
       };

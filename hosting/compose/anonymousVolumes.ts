@@ -63,7 +63,7 @@ export async function listData(project: string, external: string[] = []): Promis
   const containers = [...own.filter((it) => serviceOf(it, project)), ...nodes];
   const unnamed = [
     ...Object.values(volumes.records),
-    ...containers.map((it) => listUnnamed(it, volumes)),
+    ...containers.map((container) => listUnnamed(container, volumes)),
   ];
   return [...new Set([...volumes.labelled, ...unnamed.flatMap((it) => Object.values(it))])];
 }
@@ -71,7 +71,7 @@ export async function listData(project: string, external: string[] = []): Promis
 /** The first container that Docker Compose has for a service in the user's project. */
 export function findOriginal(containers: Docker.ContainerInfo[], project: string, service: string) {
   const numberOf = ({ Labels }: Docker.ContainerInfo) => Number(Labels[NUMBER_LABEL]);
-  const own = containers.filter((it) => serviceOf(it, project) === service);
+  const own = containers.filter((container) => serviceOf(container, project) === service);
   return own.sort((a, b) => numberOf(a) - numberOf(b)).at(0);
 }
 
@@ -124,7 +124,10 @@ export async function listImageVolumes(service: Service, image: string): Promise
     .getImage(image)
     .inspect()
     .catch(() => undefined);
-  const paths = [...volumes.map(({ target }) => target), ...tmpfs.map((it) => it.split(":", 1)[0])];
+  const paths = [
+    ...volumes.map(({ target }) => target),
+    ...tmpfs.map((tmpf) => tmpf.split(":", 1)[0]),
+  ];
   const taken = paths.map(toMountPath);
   return Object.keys(found?.Config.Volumes ?? {}).filter((it) => !taken.includes(toMountPath(it)));
 }

@@ -96,7 +96,7 @@ export function describeComposeApp(
   const hasHttps = config.domain + config.tlsCertificate !== "";
   const isKept = (port: Port) =>
     config.keepPorts && others.includes(port) && !(hasHttps && isTls(port));
-  const kept = (service.ports ?? []).filter((it) => isTcp(it) && (isOther || isKept(it)));
+  const kept = (service.ports ?? []).filter((port) => isTcp(port) && (isOther || isKept(port)));
   const closed = others.filter((it) => !kept.includes(it));
   if (closed.length > 0) {
     const ports = closed.map(({ published }) => published).join(", ");
@@ -107,7 +107,13 @@ export function describeComposeApp(
   }
   const needs = Object.entries(service.depends_on ?? {});
   const app = {
-    ...{ folder: file.folder, model, service: name, port, kept, rivals, warnings },
+    folder: file.folder,
+    model,
+    service: name,
+    port,
+    kept,
+    rivals,
+    warnings,
     restartsWith: needs.filter(([, { restart }]) => restart).map(([needed]) => needed),
     isAwaited: Object.values(model.services).some(
       ({ depends_on: needed }) => needed?.[name]?.condition === "service_healthy",

@@ -32,8 +32,17 @@ export interface NodeModel extends Omit<ComposeModel, "services"> {
 
 /** Keys of the web service that do not concern a single container. */
 const ELSEWHERE = [
-  ...["attach", "build", "container_name", "depends_on", "deploy", "develop", "links", "ports"],
-  ...["profiles", "pull_policy", "scale"],
+  "attach",
+  "build",
+  "container_name",
+  "depends_on",
+  "deploy",
+  "develop",
+  "links",
+  "ports",
+  "profiles",
+  "pull_policy",
+  "scale",
 ];
 
 /**

@@ -33,8 +33,8 @@ const WEB_NAME = /(^|[-_.])(web|frontend|front|client|ui|www|site|nginx|proxy)$/
 
 /** Ports of databases, directories, queues, mail servers, shells, debuggers and test reports. */
 const NOT_WEB = new Set([
-  ...[21, 22, 25, 53, 1025, 1433, 1521, 1883, 2181, 3306, 5432, 5672, 5858, 6379, 7687],
-  ...[389, 636, 3890, 9042, 9092, 9200, 9229, 9300, 9323, 11211, 15672, 27017, 33060],
+  21, 22, 25, 53, 1025, 1433, 1521, 1883, 2181, 3306, 5432, 5672, 5858, 6379, 7687, 389, 636, 3890,
+  9042, 9092, 9200, 9229, 9300, 9323, 11211, 15672, 27017, 33060,
 ]);
 const TLS = [443, 8443];
 
@@ -85,7 +85,9 @@ function listPossible(model: Pick<ComposeModel, "services">): string[] {
   const others = [[DATA, NOT_PROPOSED], [DATA]];
   return (
     others
-      .map((kinds) => names.filter((name) => !kinds.some((it) => it.test(baseOf(services[name])))))
+      .map((kinds) =>
+        names.filter((name) => !kinds.some((kind) => kind.test(baseOf(services[name])))),
+      )
       .find((it) => it.length > 0) ?? []
   );
 }

@@ -64,7 +64,7 @@ export function readProxy(model: ComposeModel, name: string): Proxy | undefined 
   const service = model.services[name];
   const steps = listSteps(service);
   const image = baseOf(service);
-  const rules = RULES.find((it) => it.image.test(image));
+  const rules = RULES.find((rule) => rule.image.test(image));
   if (!rules) return undefined;
 
   const match = ({ text }: Line) => rules.known.map((it) => it.exec(text)).find((it) => it);
@@ -156,7 +156,7 @@ export const listLabels = ({ services }: ComposeModel, name: string): Line[] =>
     const port =
       /\.server\.port=(\d+)$/im.exec(labels.join("\n"))?.[1] ?? findWebPort(service) ?? 80;
     return [
-      ...labels.filter((it) => it.startsWith("traefik.")),
+      ...labels.filter((label) => label.startsWith("traefik.")),
       ...(key !== name && isLabelled(service) ? [`labels to ${key}:${port}`] : []),
     ].map((text) => ({ place: key, text }));
   });

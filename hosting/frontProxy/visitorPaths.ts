@@ -170,7 +170,7 @@ function listLabelGaps({ services }: ComposeModel, served: Served[]): Gap[] {
     // Only Traefik can be told to take the relay instead of the nodes.
     const isTraefik = !("caddy" in labels) && environment?.VIRTUAL_HOST === undefined;
     const direct = new RegExp(`^traefik\\.(tcp\\.|.*\\.(scheme=(?!http$)|port=(?!${app?.port}$)))`);
-    if (app?.hasCallers && isTraefik && !texts.some((it) => direct.test(it)))
+    if (app?.hasCallers && isTraefik && !texts.some((text) => direct.test(text)))
       return hideAll(`the proxy that reads the labels of ${name}`);
     const text = `the labels or VIRTUAL_HOST of ${name} lead a proxy to its containers directly`;
     return [{ kind: "bypass", text }];

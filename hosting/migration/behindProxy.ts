@@ -24,7 +24,7 @@ export function chooseBehind(model: ComposeModel, entry: string): Choice {
   const others = Object.keys(services).filter((name) => name !== entry && !isTool(model, name));
   // A site can consist of tools alone.
   const possible =
-    others.length > 0 ? targets.filter((it) => others.includes(it.service)) : targets;
+    others.length > 0 ? targets.filter((target) => others.includes(target.service)) : targets;
   // The proxy reaches the application in another way, such as FastCGI, or it has the pages itself.
   if (possible.length === 0) return { candidates: [entry, ...others] };
 

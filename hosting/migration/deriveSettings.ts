@@ -49,7 +49,9 @@ export function describeSite(
   const entry = chooseWebService(model, true);
   if ("candidates" in entry) {
     const choices = entry.candidates.map((name) => chooseBehind(model, name));
-    const candidates = choices.flatMap((it) => ("service" in it ? it.service : it.candidates));
+    const candidates = choices.flatMap((choice) =>
+      "service" in choice ? choice.service : choice.candidates,
+    );
     return describeChoice(model, [...new Set(candidates)], defaultAddress);
   }
   const chosen = chooseBehind(model, entry.service);
@@ -75,7 +77,7 @@ function describeService(
   const paths = new Map(targets.map(({ path, service }) => [service, path]));
   const service = model.services[name];
   const front = isReplaced ? model.services[entry] : service;
-  const open = findPublished(front) ?? front.ports?.find((it) => isTcp(it) && it.published);
+  const open = findPublished(front) ?? front.ports?.find((port) => isTcp(port) && port.published);
   const port = open && !isTls(open) ? open : undefined;
   // A compose file names a port once for each of its addresses.
   const bindings = (front.ports ?? []).filter(

@@ -286,8 +286,8 @@ function formatSelection({ __selected: selected }: ComposeServicesInputs, only?:
 
 /** Ends the nodes of a service that Compose runs again. They have its host ports, and perhaps a lock on its data. */
 async function endNodes(project: string, service: string): Promise<void> {
-  const own = (await listNodes(project)).filter((it) => {
-    const name = nodeOf(it, project) ?? "";
+  const own = (await listNodes(project)).filter((node) => {
+    const name = nodeOf(node, project) ?? "";
     return suffixOf(name) === `.${service}` || name === `${RELAY_NAME}.${service}`;
   });
   await Promise.all(own.map(({ Id }) => endContainer(connectDocker().getContainer(Id))));

@@ -114,7 +114,7 @@ async function create(site: Inputs, signal: AbortSignal): Promise<void> {
   const network = networkOf(name);
   await docker.createNetwork({ Name: network, CheckDuplicate: true }).catch(unlessTaken);
   const { IPAM }: Docker.NetworkInspectInfo = await docker.getNetwork(network).inspect();
-  const keys = __ports.map((it) => [`${it.internal}/tcp`, it] as const);
+  const keys = __ports.map((port) => [`${port.internal}/tcp`, port] as const);
   const bindings = keys.map(([key, { external, ip }]) => [
     key,
     [{ HostIp: ip, HostPort: String(external) }],

@@ -22,7 +22,7 @@ export const checkConflicts: Check = ({ config, topology }, { containers, networ
       .map((it) => `network ${attribute(it, config)}`),
     ...containers
       .filter(({ name, own }) => !own && names.includes(name))
-      .map((it) => `container ${attribute(it, config)}`),
+      .map((container) => `container ${attribute(container, config)}`),
   ];
   const missing = Object.entries(refused)
     .filter(([, code]) => code === "EADDRNOTAVAIL")

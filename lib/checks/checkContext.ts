@@ -16,7 +16,8 @@ const hasState = (folder: string) =>
   );
 
 export function checkContext(contexts: BuildFiles[], stack: string) {
-  const [state, settings] = [".pulumi-state", `Pulumi.${stack}.yaml`];
+  const state = ".pulumi-state";
+  const settings = `Pulumi.${stack}.yaml`;
   const forbidden = [
     {
       file: state,

@@ -19,7 +19,7 @@ export const checkHandMade: Check = ({ config, topology }, { containers, network
     .flatMap(({ name, address }) => [name, address])
     .filter(Boolean);
   const nodes = containers.flatMap(({ addresses = {}, entrance, hand, name, own }) => {
-    const network = networks.find((it) => it.own && it.name in addresses);
+    const network = networks.find((network) => network.own && network.name in addresses);
     if (network === undefined || entrance || (own && hand === undefined)) return [];
     const address = addresses[network.name];
     const isInTheWay = planned.includes(hand ?? "") || planned.includes(address);

@@ -35,7 +35,7 @@ export const checkPorts: Check = ({ config, topology }, host) => {
           refusal(config, key, `${allowed} (${list(holders)}); ${explainSharing(owner, config)}`),
         ];
     }
-    const help = holders.some((it) => it.startsWith(PROGRAM))
+    const help = holders.some((holder) => holder.startsWith(PROGRAM))
       ? `; to see it: ${formatListCommand(host)}`
       : "";
     const other = config.site ? "" : `; to choose another: npx pulumi config set ${key} PORT`;

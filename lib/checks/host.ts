@@ -132,7 +132,9 @@ export interface BackendFindings {
 
 /** What an engine has of a service before its first update. */
 export const NO_NODES: BackendFindings = {
-  ...{ running: new Set(), former: [], spares: { nodes: [], left: [] } },
+  running: new Set(),
+  former: [],
+  spares: { nodes: [], left: [] },
 };
 
 /** What an orchestrator finds on its engines. */
@@ -165,7 +167,11 @@ export interface Findings {
 
 /** What an orchestrator finds if there is nothing. */
 export const NOTHING: Findings = {
-  ...{ problems: [], stopped: [], waiting: {}, surplus: {}, unrecorded: [] },
+  problems: [],
+  stopped: [],
+  waiting: {},
+  surplus: {},
+  unrecorded: [],
   backends: [],
   generations: {},
 };

@@ -81,7 +81,9 @@ export function parseAnswer(answer: string, ports: HostPort[]): Machine {
     // Without the kernel's tables, nothing is known.
     if (!isIPv4(ip) && tcp6 === "") return tcp === "" ? "" : "EAFNOSUPPORT";
     if (!canBind(ip)) return "EADDRNOTAVAIL";
-    const isOnAll = listeners.some((it) => it.address === ALL_IPV6 && it.port === port);
+    const isOnAll = listeners.some(
+      (listener) => listener.address === ALL_IPV6 && listener.port === port,
+    );
     return isOnAll ? IN_USE_ON_IPV6 : "";
   };
   return {
@@ -91,7 +93,7 @@ export function parseAnswer(answer: string, ports: HostPort[]): Machine {
     missing: missing.split("\n").filter(Boolean),
     routes: [
       ...own.map((address) => {
-        const way = routes.find((it) => !it.gateway && isInNetwork(address, it.network));
+        const way = routes.find((route) => !route.gateway && isInNetwork(address, route.network));
         return { network: `${address}/32`, interface: way?.interface ?? "lo" };
       }),
       ...routes,

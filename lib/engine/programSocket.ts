@@ -31,7 +31,8 @@ export function connectProgram(endpoint: Endpoint): Duplex {
   const program = spawn(command, words, { env: withSharedLogin(process.env) });
   const { stdin, stdout, stderr } = program;
   // The end of the program says why it does not read or write any more.
-  const [writable, readable] = [new PassThrough(), new PassThrough()];
+  const writable = new PassThrough();
+  const readable = new PassThrough();
   writable.pipe(stdin.on("error", () => undefined));
   stdout.pipe(readable, { end: false });
   const socket = Duplex.from({ readable, writable });

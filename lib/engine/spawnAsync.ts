@@ -41,7 +41,8 @@ export async function runAside(
   signal?.addEventListener("abort", interrupt);
   const passed = detached && !signal ? INTERRUPTIONS : [];
   for (const name of passed) process.on(name, interrupt);
-  let [stdout, printed] = ["", ""];
+  let stdout = "";
+  let printed = "";
   child.stdout.on("data", (text: string) => (stdout += text));
   for (const stream of [child.stdout, child.stderr]) {
     // Decodes also a character whose bytes arrive in two chunks.

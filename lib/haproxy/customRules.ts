@@ -108,6 +108,8 @@ export function listIneffective(lines: ArrangedLines): [line: string, expected: 
     ],
   ];
   return checks.flatMap(([statements, pattern, expected]) =>
-    statements.filter((it) => pattern.test(it)).map((it): [string, string] => [it, expected]),
+    statements
+      .filter((statement) => pattern.test(statement))
+      .map((statement): [string, string] => [statement, expected]),
   );
 }

@@ -25,7 +25,7 @@ export function divide(passed: Map<string, string>): Divided {
     const value = readObject(passed.get(key));
     if (!value) continue;
     const own = value[main] ?? value[""];
-    for (const name of services.filter((it) => value[it] !== undefined)) {
+    for (const name of services.filter((service) => value[service] !== undefined)) {
       divided[name].set(key, print(value[name]));
       delete value[name];
     }
@@ -56,6 +56,8 @@ export function configOf(config: LabConfig, service: string, nodeCount: number):
     ...defaults,
     ...own,
     rollback: config.rollback?.services?.[service],
-    ...{ appService: service, nodeCount, set: new Set([...common, ...Object.keys(own)]) },
+    appService: service,
+    nodeCount,
+    set: new Set([...common, ...Object.keys(own)]),
   };
 }

@@ -2,8 +2,14 @@
 
 /** Those with an argument of their own. All others are in `settings`. */
 const ARGUMENTS: Record<string, string> = {
-  ...{ appPort: "port", appEnv: "environment", appSecrets: "secrets", domain: "domains" },
-  ...{ healthPath: "healthPath", httpPort: "httpPort", nodeCount: "replicas", subnet: "subnet" },
+  appPort: "port",
+  appEnv: "environment",
+  appSecrets: "secrets",
+  domain: "domains",
+  healthPath: "healthPath",
+  httpPort: "httpPort",
+  nodeCount: "replicas",
+  subnet: "subnet",
   namePrefix: "name",
 };
 

@@ -107,7 +107,7 @@ const toKeys = (keys: string[]) => Object.fromEntries(keys.map((key) => [key, {}
 export function toCreateOptions(inputs: Inputs): Docker.ContainerCreateOptions {
   const { capabilities, devices = [], ports = [], volumes = [], networksAdvanced = [] } = inputs;
   const [network] = networksAdvanced;
-  const places = devices.map((it) => ({ containerPath: it.hostPath, ...it }));
+  const places = devices.map((device) => ({ containerPath: device.hostPath, ...device }));
   const options: Docker.ContainerCreateOptions = toApi({ ...inputs, devices: places }, PROPERTIES);
   const PortBindings: Record<string, { HostIp?: string; HostPort: string }[]> = {};
   for (const port of ports) {

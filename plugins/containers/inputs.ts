@@ -91,10 +91,12 @@ export function compareInputs<Inputs extends object>(
 
     diff(oldInputs: Inputs, newInputs: Inputs) {
       // A state can be older than a default.
-      const [olds, news] = [complete(oldInputs, defaults), newInputs as Values];
+      const olds = complete(oldInputs, defaults);
+      const news = newInputs as Values;
       const changes: Changes = {};
       for (const name of Object.keys(table)) {
-        const [old, now] = [olds[name], news[name]];
+        const old = olds[name];
+        const now = news[name];
         if (isDeepStrictEqual(old, now)) continue;
         const kind = old === undefined ? "add" : now === undefined ? "delete" : "update";
         const need = needOf(name, old, now);

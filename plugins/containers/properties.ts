@@ -25,8 +25,13 @@ export const LIMITS: Table = {
 
 /** What Docker does not know. */
 const OWN: Table = {
-  ...{ start: {}, mustRun: {}, wait: {}, waitTimeout: {} },
-  ...{ destroyGraceSeconds: {}, removeVolumes: {}, containerReadRefreshTimeoutMilliseconds: {} },
+  start: {},
+  mustRun: {},
+  wait: {},
+  waitTimeout: {},
+  destroyGraceSeconds: {},
+  removeVolumes: {},
+  containerReadRefreshTimeoutMilliseconds: {},
 };
 
 /** What a container has in one of its networks. */
@@ -39,7 +44,8 @@ export const ENDPOINT: Table = {
 export const PROPERTIES: Table = {
   ...LIMITS,
   ...OWN,
-  ...{ name: {}, platform: {} },
+  name: {},
+  platform: {},
   ...named("image hostname domainname user workingDir tty stopSignal stopTimeout"),
   ...named("command:Cmd entrypoints:Entrypoint envs:Env stdinOpen:OpenStdin"),
   ...named(
@@ -55,8 +61,10 @@ export const PROPERTIES: Table = {
     to: "Healthcheck",
     of: {
       ...named("tests:Test retries"),
-      ...{ interval: time("Interval"), timeout: time("Timeout") },
-      ...{ startPeriod: time("StartPeriod"), startInterval: time("StartInterval") },
+      interval: time("Interval"),
+      timeout: time("Timeout"),
+      startPeriod: time("StartPeriod"),
+      startInterval: time("StartInterval"),
     },
   },
   ulimits: { to: "HostConfig.Ulimits", of: named("name soft hard") },
@@ -102,8 +110,13 @@ export const compared = compareInputs<Inputs>(
   // What the official plugin adds to the inputs.
   {
     "": {
-      ...{ networkMode: "bridge", restart: "no", mustRun: true, start: true, removeVolumes: true },
-      ...{ waitTimeout: 60, containerReadRefreshTimeoutMilliseconds: 15000 },
+      networkMode: "bridge",
+      restart: "no",
+      mustRun: true,
+      start: true,
+      removeVolumes: true,
+      waitTimeout: 60,
+      containerReadRefreshTimeoutMilliseconds: 15000,
     },
     devices: { permissions: "rwm" },
     healthcheck: { interval: "0s", timeout: "0s", startPeriod: "0s", startInterval: "0s" },

@@ -14,7 +14,8 @@ interface State {
 /** The random id and the gossip key of a lab. They are created once and kept in the state. */
 export const identity: ResourceType<object, State> = {
   async apply() {
-    const [labId, gossipKey] = [randomBytes(ID_BYTES), randomBytes(KEY_BYTES)];
+    const labId = randomBytes(ID_BYTES);
+    const gossipKey = randomBytes(KEY_BYTES);
     return { labId: labId.toString("hex"), gossipKey: secret(gossipKey.toString("base64")) };
   },
 };

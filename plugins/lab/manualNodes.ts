@@ -51,7 +51,9 @@ export const defineManualNodes = (
     const isOwn = ({ Labels }: Docker.ContainerInfo) =>
       labId !== undefined && Labels[LAB_LABEL] === labId;
     if (network) await refuseForeign(containers.filter(isIn), network, parseUrn(urn).stack);
-    const byHand = containers.filter((it) => isByHand(it.Labels) && (isOwn(it) || isIn(it)));
+    const byHand = containers.filter(
+      (container) => isByHand(container.Labels) && (isOwn(container) || isIn(container)),
+    );
     await Promise.all(
       byHand.map(async (node) => {
         await removeContainer(docker.getContainer(node.Id));
@@ -60,7 +62,9 @@ export const defineManualNodes = (
     );
     // Pulumi would stop one group of nodes after the other, and wait 10 s for each program that ignores SIGTERM. It also would
     // leave containers that are not in the state, after an interrupted update or with an older state.
-    const others = containers.filter((it) => isOwn(it) && !isByHand(it.Labels));
+    const others = containers.filter(
+      (container) => isOwn(container) && !isByHand(container.Labels),
+    );
     await beforeRemoval(others);
     await Promise.all(
       others.map(({ Id }) => endContainer(docker.getContainer(Id), warnIn({ log }))),

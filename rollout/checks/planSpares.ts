@@ -76,7 +76,7 @@ function refuseSpares(backend: Backend, host: Host): string | undefined {
   if (order) return order === "stop-first" ? "because the update order is stop-first" : undefined;
   // Several nodes share their volumes all the time.
   if (!rollout || others.length > 0) return undefined;
-  const present = host.containers.find((it) => it.name === containerName);
+  const present = host.containers.find((container) => container.name === containerName);
   const [written] = [...rollout.writableMounts, ...(present?.written ?? [])];
   const help = `if two containers may do this at once, run: ${commandToSet("updateOrder", name)} start-first`;
   return written && `because ${name} writes to ${written}; ${help}`;

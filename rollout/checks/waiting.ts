@@ -14,7 +14,8 @@ export function findWaiting(
   const own = containers.filter(({ own, hand }) => own && hand === undefined);
   const names = declared.map(({ containerName }) => containerName);
   const isUp = (name: string) =>
-    cluster?.servers?.some((it) => it.name === name && it.status.startsWith("UP")) ?? false;
+    cluster?.servers?.some((server) => server.name === name && server.status.startsWith("UP")) ??
+    false;
   const isPushed = (name: string) => cluster?.declared.some((it) => it.name === name) ?? false;
   const waiting = declared.filter(({ name, containerName, role }) => {
     const state = own.find((it) => it.name === containerName)?.state;

@@ -21,7 +21,7 @@ const DNS = "127.0.0.11";
 const isLocal = ({ address }: Listener) => address.startsWith("127.") || address === "::1";
 
 export const isReachable = (listeners: Listener[], appPort: number) =>
-  listeners.some((it) => it.port === appPort && !isLocal(it));
+  listeners.some((listener) => listener.port === appPort && !isLocal(listener));
 
 /** Says where the application listens, if that is not the port from which the balancer expects answers. */
 export function explainPort(

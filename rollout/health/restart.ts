@@ -49,9 +49,11 @@ export async function restartFailing(
     const outcome = await askConfigurator(balancer, { do: "cluster" }, { signal });
     const servers = ("done" in outcome && outcome.cluster?.servers) || [];
     const isUp = ({ status }: (typeof servers)[number]) => status.startsWith("UP");
-    const isBack = servers.some((it) => it.name === restarted.name && isUp(it));
+    const isBack = servers.some((server) => server.name === restarted.name && isUp(server));
     if (!isBack && Date.now() < restarted.until) continue;
-    for (const { name, unchangedFor } of servers.filter((it) => !isUp(it) && !isHeld(it))) {
+    for (const { name, unchangedFor } of servers.filter(
+      (server) => !isUp(server) && !isHeld(server),
+    )) {
       if (!left.has(name) || unchangedFor < FAILING_FOR_S) continue;
       const container = connectDocker().getContainer(left.get(name)!);
       const { State } = await container.inspect();

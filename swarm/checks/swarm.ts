@@ -86,7 +86,9 @@ export function checkSwarm(
 /** Names of the declared nodes whose services exist. */
 export function listRunning({ topology }: DeclaredLab, { recorded }: Host, { services }: Swarm) {
   // If no update has succeeded yet, the balancers may need this update before they can use a node.
-  const own = recorded.release ? services.filter((it) => it.own).map(({ name }) => name) : [];
+  const own = recorded.release
+    ? services.filter((service) => service.own).map(({ name }) => name)
+    : [];
   const nodes = topology.nodes.filter(({ containerName }) => own.includes(containerName));
   return new Set(nodes.map(({ name }) => name));
 }

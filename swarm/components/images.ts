@@ -19,7 +19,9 @@ export class SwarmImages extends LabResource implements Images {
   /** @param built the images in the registry */
   constructor(name: string, site: Site, { base, ha, webapp }: Images) {
     const inputs: SwarmImagesInputs = {
-      ...{ base, ha, webapp },
+      base,
+      ha,
+      webapp,
       __login: loginOf(site),
       __labId: site.labId,
       __prefix: site.topology.network.name,

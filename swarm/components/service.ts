@@ -69,7 +69,9 @@ export function createService(
     },
     // The old task ends before the new one starts, because both have the same name and, on one engine, the same ports.
     UpdateConfig: {
-      ...{ Order: "stop-first", Parallelism: 1, Monitor: 5 * SECOND },
+      Order: "stop-first",
+      Parallelism: 1,
+      Monitor: 5 * SECOND,
       ...(isBalancer
         ? { Delay: 5 * SECOND, FailureAction: "rollback" }
         : { FailureAction: "pause" }),

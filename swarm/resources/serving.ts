@@ -66,8 +66,8 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
       const find = (wanted: string) => services.find(({ id, name }) => [id, name].includes(wanted));
       const nodes = Object.fromEntries(names.map((name) => [name, find(idOf(name))]));
       const answer = await askHere(balancer, context.signal).catch(() => undefined);
-      const failing = answer?.cluster?.servers?.filter((it) => !isServing(it)) ?? [];
-      const hereOf = (name: string) => nodes[name]?.tasks.find((it) => it.isHere && isUp(it));
+      const failing = answer?.cluster?.servers?.filter((server) => !isServing(server)) ?? [];
+      const hereOf = (name: string) => nodes[name]?.tasks.find((task) => task.isHere && isUp(task));
       Object.assign(awaited, {
         names: Object.fromEntries(failing.map(({ name }) => [hereOf(name)?.container ?? "", name])),
         ports: Object.fromEntries(failing.map(({ name, port }) => [name, port])),

@@ -33,7 +33,7 @@ export function listWaiting({ nodes, balancers, answer }: Seen, isLast: boolean)
   for (const [name, service] of Object.entries(nodes)) {
     const task = service?.tasks.find(isUp);
     if (task === undefined) continue;
-    const server = cluster.servers?.find((it) => it.name === name);
+    const server = cluster.servers?.find((server) => server.name === name);
     if (server === undefined) lines.push(`${name} (out of rotation)`);
     else if (!Object.values(task.addresses).includes(server.address)) {
       lines.push(`${name} (still at ${server.address})`);

@@ -225,7 +225,8 @@ test("a closed site stays closed with its page, also after an update and a resta
 });
 
 test("the stats page requires the password, which is in no output, log or state", async () => {
-  const [first, second] = ["correct horse: 1", "battery staple~2"];
+  const first = "correct horse: 1";
+  const second = "battery staple~2";
   const answers = (...passwords: string[]) =>
     Promise.all(
       ["", ...passwords].flatMap((password) => {

@@ -114,7 +114,9 @@ test("add s3 and s4, stop both, add s5: all parts of the lab agree after each st
     expect(await expectAgreement(lab)).toEqual(nodes);
     expect(await listAnswering(lab, nodes.length)).toEqual(nodes);
   };
-  const [first, second, third] = ["s3", "s4", "s5"];
+  const first = "s3";
+  const second = "s4";
+  const third = "s5";
   try {
     await expectNodes(["s1", "s2"]);
     await addByHand(lab, first);

@@ -214,12 +214,12 @@ test("the gossip key and the agents' tokens are in no command line, log, image, 
     return (JSON.parse(secrets) as { rpc_auth: string }).rpc_auth;
   });
   const secrets = await Promise.all([key(), ...tokens]);
-  expect(new Set(secrets.map((it) => it.length))).toEqual(new Set([44, 32]));
+  expect(new Set(secrets.map((secret) => secret.length))).toEqual(new Set([44, 32]));
   const places = await Promise.all([
     // The host also sees the processes of the containers.
     promisify(exec)("cat /proc/[0-9]*/cmdline 2>/dev/null; true", { maxBuffer: 2 ** 26 }),
     ...images
-      .map((it) => engine.getImage(`${lab.config.namePrefix}lab-${it}:${lab.stack}`))
+      .map((image) => engine.getImage(`${lab.config.namePrefix}lab-${image}:${lab.stack}`))
       .flatMap((image) => [image.history(), image.inspect()]),
     ...containers
       .map((name) => lab.container(name))
@@ -228,7 +228,7 @@ test("the gossip key and the agents' tokens are in no command line, log, image, 
     lab.succeed("stack", "export", "--stack", lab.stack),
   ]);
   const texts = places.map((place) => JSON.stringify(place));
-  for (const secret of secrets) expect(texts.filter((it) => it.includes(secret))).toEqual([]);
+  for (const secret of secrets) expect(texts.filter((text) => text.includes(secret))).toEqual([]);
 });
 
 test("if another member forces a node to leave, the node returns by itself", async () => {
@@ -250,7 +250,8 @@ test("if a process uses too much memory, only this process ends, and the node st
 
 test("a setuid program does not give an application root rights", async () => {
   await inContainer(lab, "s1", "install", "-m", "4755", "/usr/bin/id", "/tmp/setuid-id");
-  const [own, setuid] = [await asWebapp("id", "-u"), await asWebapp("/tmp/setuid-id", "-u")];
+  const own = await asWebapp("id", "-u");
+  const setuid = await asWebapp("/tmp/setuid-id", "-u");
   await inContainer(lab, "s1", "rm", "/tmp/setuid-id");
   expect(own.exitCode).toBe(0);
   expect(own.stdout).not.toBe("0\n");

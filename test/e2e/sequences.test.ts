@@ -23,13 +23,20 @@ const SEQUENCES: Sequence[] = [
     // It moves in, and back to Docker Compose. Only the containers know the volumes.
     shop: { nodeCount: 1, data: "unnamed", store: "started" },
     steps: [
-      ...["docker compose up --detach", "up", "docker compose rm --force web", "change web", "up"],
-      ...["clean", "docker compose up --detach", "up"],
+      "docker compose up --detach",
+      "up",
+      "docker compose rm --force web",
+      "change web",
+      "up",
+      "clean",
+      "docker compose up --detach",
+      "up",
     ],
   },
 ];
 
 // The name of a test can be pasted into the list.
-test.each(SEQUENCES.map((it) => [JSON.stringify(it), it] as const))("%s", (_name, sequence) =>
-  runSequence("e2e-seq", sequence),
+test.each(SEQUENCES.map((sequence) => [JSON.stringify(sequence), sequence] as const))(
+  "%s",
+  (_name, sequence) => runSequence("e2e-seq", sequence),
 );

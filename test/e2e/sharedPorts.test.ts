@@ -217,7 +217,7 @@ test("with sitePassword, visitors need a password that the application does not 
   }
   const { body, cookies } = await ask("blog.test", basic("visitor"));
   expect(body).toBe("new");
-  const [cookie] = cookies.find((it) => it.startsWith("site-pass"))!.split(";");
+  const [cookie] = cookies.find((cooky) => cooky.startsWith("site-pass"))!.split(";");
   // The application has users of its own.
   const own = basic("admin", "of the blog");
   const answer = await ask("blog.test", { ...own, cookie });

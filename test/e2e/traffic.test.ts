@@ -156,7 +156,8 @@ test("every exchange has the same result, directly and through the balancer", as
       await askHaproxy(lab, `set server nodes/${name} state ${state}`);
   };
   await setOthers("maint");
-  const [direct, balanced] = [portOf(lab, "nodePorts"), portOf(lab, "httpPort")];
+  const direct = portOf(lab, "nodePorts");
+  const balanced = portOf(lab, "httpPort");
   const results = await Promise.all(
     EXCHANGES.map(async ({ name, run, difference }) => {
       const [without, through] = await Promise.all([run(direct), run(balanced)]);

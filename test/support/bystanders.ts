@@ -40,7 +40,8 @@ export async function createBystanders(engine: Docker, name: string) {
   // No container uses them, so Docker would not refuse their removal.
   const volumes = [`${name}-heig-certificates`, `${name}-s3-data`];
   for (const Name of volumes) await engine.createVolume({ Name });
-  const [repo, tag] = [`${name}-lab-webapp`, `${name}.previous.backup`];
+  const repo = `${name}-lab-webapp`;
+  const tag = `${name}.previous.backup`;
   await engine.getImage(BASE_IMAGE).tag({ repo, tag });
   return async () => {
     await container.remove({ force: true }).catch(orGone);

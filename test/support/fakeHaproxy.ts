@@ -68,7 +68,7 @@ export class FakeHaproxy {
   startWorker(): boolean {
     const text = existsSync(this.config) ? readFileSync(this.config, "utf8") : NOT_STARTED;
     if (text.includes(NOT_STARTED) || text.includes(NOT_PARSED)) return false;
-    const servers = listServers(text).map((it) => ({ ...it, status: "UP", check: "L7OK" }));
+    const servers = listServers(text).map((server) => ({ ...server, status: "UP", check: "L7OK" }));
     this.servers = new Map(servers.map((server) => [server.name, server]));
     this.pid++;
     return true;

@@ -105,7 +105,7 @@ export class FakeSite {
   private engine(): Containers {
     const { containers, parked } = this;
     const move = (names: string[], from: typeof parked, to: typeof parked, isRunning: boolean) => {
-      for (const name of names.filter((it) => from.has(it))) {
+      for (const name of names.filter((name) => from.has(name))) {
         to.set(name, { ...from.get(name)!, isRunning });
         from.delete(name);
       }

@@ -82,7 +82,8 @@ export class NestedEngine implements LabHost {
       }),
       environment: { SOCKET_GROUP: String(process.getgid!()) },
       volumes: [
-        ...[...ENGINE.volumes, { type: "bind", source: folder, target: SOCKET_FOLDER }],
+        ...ENGINE.volumes,
+        { type: "bind", source: folder, target: SOCKET_FOLDER },
         ...(isOwn
           ? PROGRAMS.map((path) => ({ type: "bind", source: path, target: path, read_only: true }))
           : []),
@@ -152,13 +153,22 @@ export class NestedEngine implements LabHost {
   runOnMachine(command: string[], env: NodeJS.ProcessEnv): Promise<string> {
     const variables = Object.entries({ ...env, DOCKER_HOST: this.dockerHost });
     return runAside([
-      ...["docker", "run", "--rm", "--pid=host", `--network=container:${this.name}`],
+      "docker",
+      "run",
+      "--rm",
+      "--pid=host",
+      `--network=container:${this.name}`,
       // For a user who is not root, Chromium's sandbox creates namespaces.
       "--cap-add=SYS_ADMIN",
-      ...["--volume=/:/host", "--entrypoint=chroot", BASE_IMAGE],
-      ...[`--userspec=${process.getuid!()}:${process.getgid!()}`, "/host"],
-      ...["env", "--ignore-environment", `--chdir=${process.cwd()}`],
-      ...variables.map((it) => it.join("=")),
+      "--volume=/:/host",
+      "--entrypoint=chroot",
+      BASE_IMAGE,
+      `--userspec=${process.getuid!()}:${process.getgid!()}`,
+      "/host",
+      "env",
+      "--ignore-environment",
+      `--chdir=${process.cwd()}`,
+      ...variables.map((variable) => variable.join("=")),
       ...command,
     ]);
   }

@@ -41,8 +41,12 @@ export class Pebble {
     const files = ["-keyout", "key.pem", "-out", "cert.pem"];
     execFileSync("openssl", [...request.split(" "), ...files], { cwd: folder, stdio: "ignore" });
     const settings = {
-      ...{ listenAddress: ":14000", managementListenAddress: ":15000", httpPort: 80, tlsPort: 443 },
-      ...{ certificate: "/run/pebble/cert.pem", privateKey: "/run/pebble/key.pem" },
+      listenAddress: ":14000",
+      managementListenAddress: ":15000",
+      httpPort: 80,
+      tlsPort: 443,
+      certificate: "/run/pebble/cert.pem",
+      privateKey: "/run/pebble/key.pem",
       profiles: { default: { description: "for tests", validityPeriod: lifetime } },
     };
     writeFileSync(join(folder, "config.json"), JSON.stringify({ pebble: settings }));

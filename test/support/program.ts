@@ -15,7 +15,8 @@ export interface Found {
 
 export const RUNNING: Found = {
   nodes: () => ({
-    ...{ running: new Set(["s1"]), former: [] },
+    running: new Set(["s1"]),
+    former: [],
     spares: { nodes: [], left: ["spare1"] },
   }),
 };
@@ -35,7 +36,7 @@ jest.mock("../../lib/checks/preflight", () => ({
       unrecorded: [],
       generations: {},
       ...mockFound.site,
-      backends: backendsOf(lab.topology).map((it) => mockFound.nodes(it)),
+      backends: backendsOf(lab.topology).map((backend) => mockFound.nodes(backend)),
     }),
 }));
 
@@ -65,7 +66,11 @@ export interface Registered {
 
 export const GOSSIP_KEY = "key of the gossip";
 const SECRETS = [
-  ...["statsPassword", "sitePassword", "registryPassword", "appSecrets", "alertUrl"],
+  "statsPassword",
+  "sitePassword",
+  "registryPassword",
+  "appSecrets",
+  "alertUrl",
   "tlsCertificate",
 ];
 
@@ -116,7 +121,9 @@ export async function runProgram(
     const dependenciesList = all.dependenciesList.sort();
     const options = { parent, dependenciesList, aliasesList, ignorechangesList };
     registered.push({
-      ...{ type, name, inputs },
+      type,
+      name,
+      inputs,
       options: { ...options, deletebeforereplace, customtimeouts },
     });
   }

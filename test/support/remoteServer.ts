@@ -63,9 +63,17 @@ exec /usr/sbin/sshd -D -e -p ${port} -h "${keys}/host" -o ListenAddress=127.0.0.
   remove();
   docker(["build", "--quiet", "--tag", name, "-"], DOCKERFILE);
   docker([
-    ...["run", "--detach", "--name", name, "--network", "host"],
+    "run",
+    "--detach",
+    "--name",
+    name,
+    "--network",
+    "host",
     ...mounts.flatMap(([from, to]) => ["--volume", `${from}:${to}`]),
-    ...[name, "sh", "-c", start],
+    name,
+    "sh",
+    "-c",
+    start,
   ]);
 
   const hosts = join(keys, "known_hosts");

@@ -62,7 +62,9 @@ export class ShopData {
   async noteVolumes(ids: string[]): Promise<void> {
     const containers = await Promise.all(ids.map((id) => engine.getContainer(id).inspect()));
     const mounts = containers.flatMap(({ Mounts }) => Mounts);
-    this.volumes = mounts.flatMap((it) => (it.Destination === "/data" ? (it.Name ?? []) : []));
+    this.volumes = mounts.flatMap((mount) =>
+      mount.Destination === "/data" ? (mount.Name ?? []) : [],
+    );
   }
 
   /** Expects that `clean --volumes` has removed the volumes. A folder of the host stays. */

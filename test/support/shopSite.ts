@@ -231,7 +231,7 @@ export class ShopSite {
     const services = ["web", "proxy", ...this.shop.others];
     const mayStay = (it: (typeof before)[number]) =>
       services.includes(it.name) && (isComposeUp || !hadSite || !(removesData || isRunning(it)));
-    const left = (await listContainers(this.lab)).filter((it) => !mayStay(it));
+    const left = (await listContainers(this.lab)).filter((container) => !mayStay(container));
     deepStrictEqual(left, [], `containers are left:\n${output}`);
     if (removesData && hadSite) {
       // Docker keeps the volumes of containers that exist, so the owner removes these first.
@@ -252,7 +252,7 @@ export class ShopSite {
     const real = args.map((it) => (/^(s\d|ha|ha-relay)$/.test(it) ? prefix + it : it));
     const isUp = args.includes("up");
     const present = (await listContainers(lab)).map(({ name }) => name);
-    const missing = isUp ? data.services.filter((it) => !present.includes(it)) : [];
+    const missing = isUp ? data.services.filter((service) => !present.includes(service)) : [];
     for (const service of missing) data.noteNewContainer(service);
     const isDone = await run("docker", real, { cwd: shop.folder }).then(Boolean, () => false);
     // Before the site and after it, Docker Compose has the data.
@@ -264,7 +264,8 @@ export class ShopSite {
   /** Runs `up` or `start`. After a refusal that is right, the owner follows its advice. */
   private async deploy(command: "up" | "start"): Promise<void> {
     const { lab, shop, visitors } = this;
-    const [before, ids] = [await visitors.ask(), await this.listIds()];
+    const before = await visitors.ask();
+    const ids = await this.listIds();
     const version = shop.readWebVersion();
     // Several nodes cannot lock the same data.
     const canServe = !isBroken(version) && !(shop.traits.locks && this.nodeCount > 1);
@@ -354,7 +355,8 @@ export class ShopSite {
   /** `update` brings a good image to the nodes, and changes nothing else. */
   private async updateImages(): Promise<void> {
     const { published } = this.shop;
-    const [before, running] = [await this.visitors.ask(), await this.listIds("running")];
+    const before = await this.visitors.ask();
+    const running = await this.listIds("running");
     const { code, output } = await this.lab.run("update");
     await withOutput(output, async () => {
       const after = await this.listIds("running");
@@ -375,7 +377,8 @@ export class ShopSite {
 
   /** The autoscaler adds and removes nodes, and changes nothing else. */
   private async autoscale(count: number): Promise<void> {
-    const [before, running] = [await this.visitors.ask(), await this.listIds("running")];
+    const before = await this.visitors.ask();
+    const running = await this.listIds("running");
     // Without a load to read, it would only wait.
     if (!before || !("ha" in running)) return;
     const output = await autoscaleTo(this.lab, count);

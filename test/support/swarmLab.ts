@@ -318,7 +318,11 @@ export const SWARM_FAULTS: SwarmFault[] = [
     async run(swarm) {
       await swarm.runMachines("kill", "1");
       const { code, output } = await swarm.lab.pulumi(
-        ...["up", "--yes", "--skip-preview", "--stack", swarm.lab.stack],
+        "up",
+        "--yes",
+        "--skip-preview",
+        "--stack",
+        swarm.lab.stack,
       );
       const isNamed = /Docker engine at tcp:\/\/127\.0\.0\.1:\d+/.test(output);
       deepStrictEqual({ isDone: code === 0, isNamed }, { isDone: false, isNamed: true }, output);

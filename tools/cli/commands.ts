@@ -4,9 +4,23 @@ import type { Command } from "./command";
 
 /** The names of the commands in `tools/`, which are for every day. Each is a file there. */
 const DAILY = [
-  ...["init", "start", "setup", "status", "logs", "live", "run", "node", "autoscale", "rollback"],
-  ...["update", "close", "open"],
-  ...["repair", "clean", "passphrase", "review"],
+  "init",
+  "start",
+  "setup",
+  "status",
+  "logs",
+  "live",
+  "run",
+  "node",
+  "autoscale",
+  "rollback",
+  "update",
+  "close",
+  "open",
+  "repair",
+  "clean",
+  "passphrase",
+  "review",
 ];
 /** Those in `workshop/`, for the course and for measurements. An installed package does not have them. */
 const OTHERS = ["machines", "exercise", "report", "blackfriday", "bench", "pictures"];

@@ -49,7 +49,8 @@ function describeApply({ change, way, ms }: Extract<Happening, { what: "apply" }
       .filter((word) => word.startsWith(sign))
       .map((word) => word.slice(1))
       .join(", ");
-  const [added, removed] = [list("+"), list("-")];
+  const added = list("+");
+  const removed = list("-");
   const parts = [added && `added ${added}`, removed && `removed ${removed}`].filter(Boolean);
   return `The balancer ${parts.join(" and ") || "changed its settings"} (${way}, ${ms} ms).`;
 }
@@ -198,7 +199,8 @@ export class Recorder {
   /** The traffic of the last moments, per second. */
   private measure(compare: (before: Sample, after: Sample) => Traffic): Traffic {
     const samples = this.samples.filter(({ frontend }) => frontend !== undefined);
-    const [first, last] = [samples[0], samples.at(-1)];
+    const first = samples[0];
+    const last = samples.at(-1);
     if (!last || first.at === last.at) return { requests: 0, errors: 0 };
     const seconds = (last.at - first.at) / 1000;
     const { requests, errors, p95 } = compare(first, last);

@@ -60,7 +60,10 @@ function diffOf({ before, after }: Findings["config"]): string {
 
 /** The whole change in one line. */
 function summarize({ steps, unchanged }: Findings, diff: string): string {
-  const counts = OPERATIONS.map((op) => ({ op, count: steps.filter((it) => it.op === op).length }));
+  const counts = OPERATIONS.map((op) => ({
+    op,
+    count: steps.filter((step) => step.op === op).length,
+  }));
   const parts = counts.filter(({ count }) => count).map(({ op, count }) => `${count} to ${op}`);
   const countLines = (sign: string) => diff.split("\n").filter((line) => line[0] === sign).length;
   const lines = diff ? `+${countLines("+")} −${countLines("-")} lines` : "unchanged";

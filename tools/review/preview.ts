@@ -23,7 +23,8 @@ export async function previewOnBase(
   head: string | undefined,
   say: (line: string) => void,
 ): Promise<Findings> {
-  const [before, after] = [findVersion(base), findVersion(head)];
+  const before = findVersion(base);
+  const after = findVersion(head);
   const folder = mkdtempSync(join(tmpdir(), "lab-review-"));
   const events = join(folder, "events");
   const env = {
@@ -75,6 +76,6 @@ export function readEvents(lines: string): Omit<Findings, "base" | "head" | "tex
     steps: steps
       .filter(({ type }) => !type.startsWith("pulumi:providers:"))
       .filter(({ op }) => !/^(same|create-replacement|delete-replaced)$/.test(op)),
-    unchanged: events.find((it) => it.summaryEvent)?.summaryEvent?.resourceChanges.same ?? 0,
+    unchanged: events.find((event) => event.summaryEvent)?.summaryEvent?.resourceChanges.same ?? 0,
   };
 }

@@ -50,6 +50,6 @@ export function describeThisComputer(connection = process.env.SSH_CONNECTION): P
   }
   const { routes = [] } = readKernel();
   const way = routes.find(({ network }) => network === "0.0.0.0/0")?.interface;
-  const own = routes.find((it) => it.interface === way && it.network.endsWith("/32"));
+  const own = routes.find((route) => route.interface === way && route.network.endsWith("/32"));
   return { host: own?.network.slice(0, -3) };
 }

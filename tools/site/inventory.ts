@@ -100,7 +100,7 @@ export async function inspectLab(stack: string, state: HostingState): Promise<La
   const others = recorded ? listServices(containers, recorded) : [];
   const stopped = recorded ? listStopped(recorded, containers) : [];
   for (const name of state.sharedProxies) {
-    const entrance = containers.find((it) => nameOf(it) === name);
+    const entrance = containers.find((container) => nameOf(container) === name);
     if (entrance) others.push({ ...describeContainer(entrance), name });
     if (entrance?.State !== "running") stopped.push(name);
   }
@@ -166,7 +166,9 @@ export function toLab(
     const { Labels } = container;
     const common = describeContainer(container);
     return {
-      ...{ ...common, name: toNodeName(Labels, common.containerName, namePrefix), address },
+      ...common,
+      name: toNodeName(Labels, common.containerName, namePrefix),
+      address,
       role: (Labels[ROLE_LABEL] ?? "backend") as Role,
       origin: isByHand(Labels) ? "hand" : "pulumi",
       ...(SPARE_LABEL in Labels && { isSpare: true }),

@@ -99,7 +99,8 @@ export function describeContainer(
     envs: [...new Map([...env, ...settings.envs].map((it) => [it.split("=")[0], it])).values()],
     labels: [...labLabels(id, stack), ...settings.labels],
     stopTimeout: STOP_SECONDS,
-    ...{ memory: memory / MEBIBYTE, memorySwap: memory / MEBIBYTE },
+    memory: memory / MEBIBYTE,
+    memorySwap: memory / MEBIBYTE,
     networksAdvanced: [{ name: network.name, ipv4Address: address, aliases: aliasesOf(added) }],
     uploads: [{ file: KEY_FILE.path, content: key, permissions: KEY_FILE.permissions }],
     start: false,
@@ -112,7 +113,9 @@ export function describeContainer(
  * @throws Error for any other name, with the command to use instead
  */
 export function chooseRemoval(name: string, { stack, containers }: Lab): LabContainer {
-  const container = containers.find((it) => [it.name, it.id.slice(0, 12)].includes(name));
+  const container = containers.find((container) =>
+    [container.name, container.id.slice(0, 12)].includes(name),
+  );
   if (container?.origin === "hand") return container;
   if (name === BALANCER_NAME) throw new Error(`${name} is the balancer`);
   if (container !== undefined) {
@@ -122,7 +125,9 @@ export function chooseRemoval(name: string, { stack, containers }: Lab): LabCont
       : `for fewer nodes run: ${commandToScale(fewer, stack)}`;
     throw new Error(`${name} was not added by hand but is declared; ${help}`);
   }
-  const byHand = containers.filter(({ origin }) => origin === "hand").map((it) => it.name);
+  const byHand = containers
+    .filter(({ origin }) => origin === "hand")
+    .map((container) => container.name);
   const there = byHand.join(", ") || "none";
   throw new UsageError(`there is no node ${name} added by hand; there is: ${there}`);
 }

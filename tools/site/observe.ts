@@ -48,7 +48,7 @@ export async function followLab(
   };
   const times = new Map<string, number>();
   const findTime = (name: string) =>
-    times.get(lab.containers.find((it) => it.name === name)?.id ?? "");
+    times.get(lab.containers.find((container) => container.name === name)?.id ?? "");
   const listening = Promise.all([
     keepListening(() => listenToBalancer().finally(() => recorder.forget())),
     keepListening(() => followTimes(times, Date.now() - HISTORY_MS, signal)),

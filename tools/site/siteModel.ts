@@ -51,17 +51,22 @@ export function describeLab(
   lastWords: Record<string, string | undefined> = {},
 ): LabModel {
   // Without `--name`, an engine before Docker 25 does not tell a container its name. The node then has its id.
-  const containers = found.containers.map((it) => {
-    const id = it.id.slice(0, 12);
-    return cluster?.members?.some(({ name }) => name === id) ? { ...it, name: id } : it;
+  const containers = found.containers.map((container) => {
+    const id = container.id.slice(0, 12);
+    return cluster?.members?.some(({ name }) => name === id)
+      ? { ...container, name: id }
+      : container;
   });
   const lab = { ...found, containers };
   const { stack, services = [] } = lab;
   const balancers = containers
     .filter(({ role }) => role === "balancer")
     .map((container) => ({
-      ...{ name: container.name, address: container.address, details: {} },
-      ...{ version: container.image || "-", ...judgeBalancer(container, stack, cluster) },
+      name: container.name,
+      address: container.address,
+      details: {},
+      version: container.image || "-",
+      ...judgeBalancer(container, stack, cluster),
     }));
   const nodes = listNames(containers, cluster).map((name) => {
     const node = describeNode(name, lab, cluster);
@@ -122,7 +127,7 @@ function listProblems(
     report(`The ${name} is ${part.state}. ${effect}.`, start);
   }
   for (const name of stopped) {
-    if (!services.some((it) => it.name === name)) report(`${name} has no container.`);
+    if (!services.some((service) => service.name === name)) report(`${name} has no container.`);
   }
   for (const { name, state, status, containerName } of services) {
     const isWell = state === "running" ? !status.includes("(unhealthy)") : !stopped.includes(name);
@@ -165,13 +170,17 @@ function listNames(containers: LabContainer[], cluster?: ClusterView): string[] 
 function describeNode(name: string, { stack, containers }: Lab, cluster?: ClusterView): LabNode {
   const find = <T extends { name: string }>(list?: T[]) => list?.find((it) => it.name === name);
   const container = find(containers.filter(({ role }) => role !== "balancer"));
-  const [declared, member] = [find(cluster?.declared), find(cluster?.members)];
-  const [entry, line, server] = [find(cluster?.nodes), find(cluster?.file), find(cluster?.servers)];
+  const declared = find(cluster?.declared);
+  const member = find(cluster?.members);
+  const entry = find(cluster?.nodes);
+  const line = find(cluster?.file);
+  const server = find(cluster?.servers);
   // On a Swarm the balancer does not know which nodes are declared.
   const isOfSwarm = container?.engine !== undefined && container.origin === "pulumi";
   const isDeclared = declared !== undefined || isOfSwarm;
   const isByHand = !isDeclared && (container ?? member)?.origin === "hand";
-  const [isInConfig, gossip] = [line !== undefined, member?.status];
+  const isInConfig = line !== undefined;
+  const gossip = member?.status;
   const hasJustLeft =
     ["leaving", "left"].includes(gossip!) &&
     Date.now() < (cluster?.changed?.[name]?.gossip ?? 0) + 1000 * STOP_SECONDS;

@@ -33,7 +33,8 @@ export function listOutsideSite(resources: Identified[], site: string | undefine
   const own = site === undefined ? [] : chooseSite(resources, site);
   const isComponent = ({ type, urn }: Identified) => isSite(type) && urn.endsWith(`::${site}`);
   return resources.filter(
-    (it) => !own.includes(it) && !isComponent(it) && !PREPARATION.test(it.type),
+    (resource) =>
+      !own.includes(resource) && !isComponent(resource) && !PREPARATION.test(resource.type),
   );
 }
 

@@ -57,7 +57,8 @@ export async function restartHung(lab: Lab, services: Services | undefined, sign
   const listFailing = async () => {
     const { servers = [] } = await readCluster(balancer);
     return hung.filter(
-      ({ name }) => !servers.some((it) => it.name === name && it.status.startsWith("UP")),
+      ({ name }) =>
+        !servers.some((server) => server.name === name && server.status.startsWith("UP")),
     );
   };
   const options = { everyMs: LOOK_EVERY_MS, withinMs: seconds * 1000, signal };

@@ -110,7 +110,9 @@ export class ImageUpdate {
   private async collectReplaceable(): Promise<void> {
     const { project, web } = this.site;
     const containers = await listContainers(project);
-    const own = containers.filter((it) => (serviceOf(it, project) ?? "") in this.watched);
+    const own = containers.filter(
+      (container) => (serviceOf(container, project) ?? "") in this.watched,
+    );
     const names = [...Object.values(this.watched), ...(await listMarks(this.owner))];
     // A new version pushes the oldest one out of the list for a rollback.
     const earlier = listEarlier(this.state.release ?? {})
@@ -159,7 +161,9 @@ export class ImageUpdate {
   /** After a failure, the owner's next deployment must not depend on an image that no node runs. */
   private async restoreUnused(): Promise<void> {
     const filters = { label: [`${LAB_LABEL}=${this.state.labId}`] };
-    const running = (await connectDocker().listContainers({ filters })).map((it) => it.ImageID);
+    const running = (await connectDocker().listContainers({ filters })).map(
+      (container) => container.ImageID,
+    );
     for (const node of this.listWatchedNodes()) {
       if (!running.includes((await readId(node.image)) ?? "")) await this.restoreName(node);
     }

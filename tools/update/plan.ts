@@ -14,7 +14,7 @@ export function listStoppedByOwner(site: RecordedServices, containers: Listed[])
   const jobs = listJobs(site);
   const stopped = listStopped(site, containers);
   return Object.keys(site.services).filter((name) => {
-    const own = containers.filter((it) => serviceOf(it, site.project) === name);
+    const own = containers.filter((container) => serviceOf(container, site.project) === name);
     if (own.some(({ State }) => State === "paused")) return true;
     if (jobs.includes(name) || !stopped.includes(name)) return false;
     // A container that keeps crashing, or that an update could not start, waits for a repaired image.
@@ -79,11 +79,13 @@ export function findSituation(site: RecordedServices, facts: Facts): Situation {
   const { project, services } = site;
   const ofNodes = nodes.map(({ service }) => service);
   // `docker compose up` can have left containers of the services that nodes run.
-  const containers = facts.containers.filter((it) => !ofNodes.includes(serviceOf(it, project)!));
+  const containers = facts.containers.filter(
+    (container) => !ofNodes.includes(serviceOf(container, project)!),
+  );
   const outdated = listOutdated({ name: project, services }, { containers, nodes: {} }, digests);
   const jobs = listJobs(site);
   const newer = watched.filter((name) => {
-    const own = containers.filter((it) => serviceOf(it, project) === name);
+    const own = containers.filter((container) => serviceOf(container, project) === name);
     // As in a rollback, an earlier migration does not run on data that a later one has changed.
     if (jobs.includes(name) && own.some(({ ImageID }) => refused.includes(ImageID))) return false;
     // A failed update leaves containers that it has never started.

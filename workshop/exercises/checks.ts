@@ -75,7 +75,7 @@ async function checkTag({ run }: RunningSite): Promise<string> {
   const plain = colours.filter(([, colour]) => !colour).map(([name]) => name);
   if (colours.length === 0) throw new NotYet("ha knows no member with the role backend");
   if (plain.length > 0) throw new NotYet(`ha knows no colour of ${plain.join(", ")}`);
-  return `ha knows the colours: ${colours.map((it) => it.join(" ")).join(", ")}`;
+  return `ha knows the colours: ${colours.map((colour) => colour.join(" ")).join(", ")}`;
 }
 
 async function checkHandler({ nodes, run }: RunningSite): Promise<string> {

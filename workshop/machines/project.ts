@@ -136,7 +136,9 @@ async function describeProject(numbers: number[]): Promise<ComposeModel> {
     const name = nameMachine(number);
     const own = describe(name, REGISTRY_OFFSET + number, "/var/lib/docker");
     const service = {
-      ...{ ...ENGINE, ...own, volumes: [...ENGINE.volumes, ...own.volumes] },
+      ...ENGINE,
+      ...own,
+      volumes: [...ENGINE.volumes, ...own.volumes],
       environment: { API_CLIENT: gateway, INSECURE_REGISTRY: REGISTRY },
       ports: PORTS.map((target, i) => {
         const published = String(firstPort + PORTS.length * number + i);
@@ -181,5 +183,10 @@ function keepPassword(): string {
 export const removeMachines = (say: (line: string) => void) =>
   runCompose(
     { project: PROJECT, folder: "/", onLine: say },
-    ...["down", "--volumes", "--rmi", "all", "--timeout", "0"],
+    "down",
+    "--volumes",
+    "--rmi",
+    "all",
+    "--timeout",
+    "0",
   );

@@ -62,7 +62,10 @@ function readReverseProxy({ block, place, words }: Directive): Finding[] {
   const addresses = [words, ...named(block, "to").map((it) => it.words)]
     .flatMap((it) => it.slice(1))
     .filter((word) => !/^[/@*]/.test(word));
-  return [...addresses.map((it) => parseUpstream(place, it)), ...block.flatMap(readOption)];
+  return [
+    ...addresses.map((address) => parseUpstream(place, address)),
+    ...block.flatMap(readOption),
+  ];
 }
 
 function readOption({ block, place, words }: Directive): Finding | Finding[] {

@@ -105,7 +105,7 @@ export function readApache(files: File[]): Finding[] {
     part.some(({ text }) => /^(ProxyPass|Redirect(\s+\w+)?)\s+"?\/"?\s+"?\w+:\/\//i.test(text));
   const hosts = lines.flatMap(({ text }, start) => {
     if (!/^<VirtualHost/i.test(text)) return [];
-    const end = lines.findIndex((it, i) => i > start && /^<\/VirtualHost/i.test(it.text));
+    const end = lines.findIndex((line, i) => i > start && /^<\/VirtualHost/i.test(line.text));
     return [lines.slice(start, end)];
   });
   // A virtual host inherits the directives outside of all of them.
@@ -129,7 +129,7 @@ export function readTraefik(lines: Line[], name: string): Finding[] {
   // The labels of one service can name several ports.
   const ports = lines.flatMap(({ place, text }) => {
     const [, port] = /^traefik\..*\.server\.port=(\d+)$/i.exec(text) ?? [];
-    const isEnabled = lines.some((it) => it.text.startsWith(`labels to ${place}:`));
+    const isEnabled = lines.some((line) => line.text.startsWith(`labels to ${place}:`));
     return port && isEnabled ? parseUpstream(place, `${place}:${port}`) : [];
   });
   return [

@@ -32,8 +32,8 @@ const UNKNOWN = /^((?!proxy_pass$)\w+_pass|stream|perl|js_content|\w+_by_lua\w*|
 export function readNginx(files: File[], environment: Record<string, string | null>): Finding[] {
   const fill = (text: string) =>
     text.replace(/\$\{?(\w+)\}?/g, (all, name: string) => environment[name] ?? all);
-  const filled = files.map((it) =>
-    it.path.endsWith(".template") ? { ...it, text: fill(it.text) } : it,
+  const filled = files.map((file) =>
+    file.path.endsWith(".template") ? { ...file, text: fill(file.text) } : file,
   );
   const top = joinFiles(filled);
   const all = flatten(top);
@@ -114,7 +114,7 @@ function servesFiles({ block, words }: Directive): boolean {
 function readPass({ place, words }: Directive, { all, headers, path }: Context): Finding[] {
   const valueOf = (variable: string) => {
     const values = named(all, "set").filter((it) => it.words[1] === variable);
-    const distinct = [...new Set(values.map((it) => it.words[2]))];
+    const distinct = [...new Set(values.map((value) => value.words[2]))];
     return distinct.length === 1 ? distinct[0] : variable;
   };
   const address = (words[1] ?? "").replace(/\$\w+/g, valueOf);

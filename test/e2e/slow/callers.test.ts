@@ -55,8 +55,10 @@ beforeAll(async () => {
     environment: { TO: service },
   });
   const services = {
-    ...{ web: serve("web"), "web-caller": { ...call("web"), depends_on: ["web"] } },
-    ...{ api: { ...serve("api"), ports: [`${apiPort()}:8000`] }, "api-caller": call("api") },
+    web: serve("web"),
+    "web-caller": { ...call("web"), depends_on: ["web"] },
+    api: { ...serve("api"), ports: [`${apiPort()}:8000`] },
+    "api-caller": call("api"),
     worker: { ...other, command: "sleep infinity", depends_on: ["api"] },
   };
   writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ name: PROJECT, services }));
@@ -97,7 +99,8 @@ async function changeAll(service: Name, version: string): Promise<void> {
     },
     {
       ...(service === "api" && { place: { host: "127.0.0.1", headers: { host: "api.test" } } }),
-      ...{ rate: 10, answers: { GET: 200, POST: 200 } },
+      rate: 10,
+      answers: { GET: 200, POST: 200 },
     },
   );
   expect(exchanges.filter(({ lost }) => lost)).toEqual([]);

@@ -84,7 +84,8 @@ const now = () => new Date().toISOString().replace("T", " ").replace("Z", "");
 test.each(FAULTS)("collector %s: no request and no log line is lost", async (what, cause) => {
   if (what === "full") await replaceVolume();
   const began = now();
-  let [from, to] = ["", ""];
+  let from = "";
+  let to = "";
   const { sent, lost } = await underLoad(
     lab,
     async () => {
@@ -97,7 +98,8 @@ test.each(FAULTS)("collector %s: no request and no log line is lost", async (wha
     { rate: 100 },
   );
   expect(lost).toEqual([]);
-  let [lines, late] = [0, 0];
+  let lines = 0;
+  let late = 0;
   for (const node of NODES) {
     const isNew = ({ time }: { time: string }) => time >= began;
     const written = linesOf(await readLogs(lab.container(node))).filter(isNew);

@@ -95,7 +95,8 @@ test("the site stays until the nodes run, and its data stays in use", async () =
   expect(await read()).toBe("Hello, Alice\n");
   const store = await inspect("store-1");
   expect(await typeSection("Start")).toBe("Hello, Alice\n");
-  const [former, node] = [await inspect("web-1"), await inspect("s1")];
+  const former = await inspect("web-1");
+  const node = await inspect("s1");
   expect(former.State.Running).toBe(false);
   expect(former.State.FinishedAt > node.State.StartedAt).toBe(true);
   expect(await inspect("store-1")).toMatchObject({

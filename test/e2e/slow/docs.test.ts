@@ -13,17 +13,21 @@ import { LONG } from "../../support/long";
 
 /** Commands that other files test, and commands that start the tests. */
 const ELSEWHERE = [
-  ...[
-    "npx scaling-lab autoscale",
-    "npx scaling-lab blackfriday",
-    "npx scaling-lab machines",
-    "npx scaling-lab report",
-  ],
+  "npx scaling-lab autoscale",
+  "npx scaling-lab blackfriday",
+  "npx scaling-lab machines",
+  "npx scaling-lab report",
   // test/e2e/plainPulumi.test.ts
-  ...["export PULUMI", "pulumi "],
-  ...["npx scaling-lab setup", "npm run test:", "npm test", "git pull"],
+  "export PULUMI",
+  "pulumi ",
+  "npx scaling-lab setup",
+  "npm run test:",
+  "npm test",
+  "git pull",
   // The packages of a copy are a link to those of this checkout, which an installation would remove.
-  ...["npm install", "npx dynamic-scaling-lab", "npx scaling-lab init"],
+  "npm install",
+  "npx dynamic-scaling-lab",
+  "npx scaling-lab init",
 ];
 
 /** Allowed exit codes, if not only 0. Just after a change, `npx scaling-lab status` can still report a problem. */

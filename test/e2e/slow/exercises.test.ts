@@ -185,7 +185,7 @@ test("each typical mistake is named", async () => {
   await lab.up();
   undo();
   const outcomes = await checkChanges();
-  const expected = MISTAKES.map((it) => expect.stringContaining(it.complaint) as string);
+  const expected = MISTAKES.map((mistake) => expect.stringContaining(mistake.complaint) as string);
   expect(outcomes.flatMap(({ output }) => complaintsOf(output))).toEqual(expected);
 });
 

@@ -41,7 +41,8 @@ const SITES: Record<string, (ports: string[]) => Site> = {
       proxy: {
         image: imageOf("caddy"),
         command: "caddy run --config /etc/caddy/Caddyfile",
-        ...{ ports, volumes: [certificate, "./Caddyfile:/etc/caddy/Caddyfile"] },
+        ports,
+        volumes: [certificate, "./Caddyfile:/etc/caddy/Caddyfile"],
         depends_on: ["shop"],
       },
     },
@@ -70,7 +71,9 @@ const SITES: Record<string, (ports: string[]) => Site> = {
     files: {
       "proxy/Dockerfile": `FROM ${imageOf("traefik")}\nCOPY traefik.yml /etc/traefik/\n`,
       "proxy/traefik.yml": JSON.stringify({
-        ...{ entryPoints, providers: { file: { filename: "/etc/traefik/traefik.yml" } }, tls },
+        entryPoints,
+        providers: { file: { filename: "/etc/traefik/traefik.yml" } },
+        tls,
         http: {
           routers: { shop: { rule: "Host(`shop.test`)", service: "shop", tls: {} } },
           services: { shop: { loadBalancer: { servers: [{ url: "http://shop:3000" }] } } },
@@ -90,7 +93,8 @@ const SITES: Record<string, (ports: string[]) => Site> = {
         ],
       },
       proxy: {
-        ...{ image: imageOf("traefik"), ports },
+        image: imageOf("traefik"),
+        ports,
         command:
           "traefik --providers.docker.exposedbydefault=false --providers.file.filename=/tls.yml --entrypoints.all.address=:443",
         volumes: [certificate, "./tls.yml:/tls.yml", "/var/run/docker.sock:/var/run/docker.sock"],

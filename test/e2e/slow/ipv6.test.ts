@@ -29,7 +29,8 @@ while (1) { my $client = $server->accept or next; my $text = $ENV{NAME};
 while (<$client>) { $text .= " $1" if /^x-forwarded-for: ([^\\r]*)/i; last if /^\\r?$/ }
 print $client "HTTP/1.1 200 OK\\r\\ncontent-length: " . length($text) . "\\r\\nconnection: close\\r\\n\\r\\n$text"; close $client }
 `;
-const [IPV4, IPV6] = ["127.0.0.1", "::1"];
+const IPV4 = "127.0.0.1";
+const IPV6 = "::1";
 
 const hasIpv6 = Object.values(networkInterfaces())
   .flat()

@@ -110,7 +110,8 @@ test("one address can have 1000 open requests", async () => {
 test("an upload can pause, but not for longer than the limit", async () => {
   const parts = [
     "POST / HTTP/1.1\r\nhost: shop.test\r\ncontent-type: application/json\r\ncontent-length: 4\r\n\r\n",
-    ...['{"a', "}"],
+    '{"a',
+    "}",
   ];
   // The application answers when the upload is complete. Otherwise HAProxy answers.
   const [short, long] = await Promise.all([send(parts, 500), send(parts, 2 * UPLOAD_PAUSE_MS)]);

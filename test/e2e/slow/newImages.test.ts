@@ -53,7 +53,8 @@ afterAll(async () => {
 });
 
 test("`docker compose pull` and `up` bring a new version with the same tag", async () => {
-  const [store, api] = [await idOf("store"), await idOf("api")];
+  const store = await idOf("store");
+  const api = await idOf("api");
   expect(await preview()).not.toContain("outdated");
   registry.push("shop", versionOf(2));
   expect(await preview()).not.toContain("outdated");

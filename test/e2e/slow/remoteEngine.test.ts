@@ -130,7 +130,8 @@ test("init opens the site to visitors of the server, on ports that are free ther
   const program = join(folder, "node_modules/dynamic-scaling-lab");
   mkdirSync(program, { recursive: true });
   cpSync(lab.folder, program, {
-    ...{ recursive: true, verbatimSymlinks: true },
+    recursive: true,
+    verbatimSymlinks: true,
     // npm ci would run in the copy if package-lock.json were newer than the installed packages.
     preserveTimestamps: true,
   });

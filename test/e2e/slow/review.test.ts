@@ -163,7 +163,8 @@ test.each([
   edit("Pulumi.yaml", "nodeCount: 2", "nodeCount: 0");
   git("commit", "--quiet", "--all", "--message=broken");
   expect(await review(...args)).toEqual({
-    ...{ code: 2, markdown: "" },
+    code: 2,
+    markdown: "",
     said: expect.stringMatching(said) as string,
   });
 });

@@ -6,8 +6,17 @@ const SEQUENCES: Sequence[] = [
   {
     shop: { nodeCount: 1, data: "volume", store: "started", isUnnamed: true },
     steps: [
-      ...["up", "close", "route store /store", "up", "restore", "up", "open", "route store", "up"],
-      ...["move", "up"],
+      "up",
+      "close",
+      "route store /store",
+      "up",
+      "restore",
+      "up",
+      "open",
+      "route store",
+      "up",
+      "move",
+      "up",
     ],
   },
   {
@@ -87,6 +96,7 @@ const SEQUENCES: Sequence[] = [
 ];
 
 // The name of a test can be pasted into the list.
-test.each(SEQUENCES.map((it) => [JSON.stringify(it), it] as const))("%s", (_name, sequence) =>
-  runSequence("e2e-ways", sequence),
+test.each(SEQUENCES.map((sequence) => [JSON.stringify(sequence), sequence] as const))(
+  "%s",
+  (_name, sequence) => runSequence("e2e-ways", sequence),
 );

@@ -261,7 +261,7 @@ test("lost data, and a lost state with its passphrase, come back from the backup
   await expect(onServer("cd shop && npx pulumi stack ls")).rejects.toThrow(
     "the state of this project",
   );
-  for (const command of commands.filter((it) => !isBackup(it))) await type(command);
+  for (const command of commands.filter((command) => !isBackup(command))) await type(command);
   expect(await read()).toBe(site);
   const preview = "cd shop && npx pulumi preview --stack server";
   expect(await onServer(preview)).toMatch(/Resources:\n +\d+ unchanged\n/);

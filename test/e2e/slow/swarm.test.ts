@@ -243,7 +243,7 @@ test("after the leader of three managers was killed, updates work through anothe
   };
   await setRoles("manager");
   await eventually(async () =>
-    expect((await swarm.listNodes()).map((it) => it.ManagerStatus?.Reachability)).toEqual(
+    expect((await swarm.listNodes()).map((node) => node.ManagerStatus?.Reachability)).toEqual(
       swarm.machines.map(() => "reachable"),
     ),
   );

@@ -65,7 +65,7 @@ const up = () => swarm.lab.pulumi("up", "--yes", "--skip-preview", "--stack", sw
 
 async function findNode(name: string): Promise<Docker.Container> {
   const [where, id] = (await swarm.readTasks())[name].split(" ");
-  return connectMachine(swarm.machines.find((it) => it.name === where)!).getContainer(id);
+  return connectMachine(swarm.machines.find((machine) => machine.name === where)!).getContainer(id);
 }
 
 /** Ends a node's container, and waits until Swarm has started another one. */
@@ -82,7 +82,9 @@ async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<
   const results = await swarm.load(work, swarm.machines, 5);
   console.log([what, ...results.map(describeLoad)].join("\n"));
   // Both commands of Docker end this server at once, also between the headers and the body of a response.
-  const lost = results.map((it) => (what.startsWith("docker") ? it.lostRetryable : it.lostGets));
+  const lost = results.map((result) =>
+    what.startsWith("docker") ? result.lostRetryable : result.lostGets,
+  );
   expect(lost).toEqual([[], [], []]);
 }
 

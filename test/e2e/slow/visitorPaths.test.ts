@@ -162,7 +162,7 @@ function describeAll(topology: Topology): ComposeModel {
     const relay = describeNode(node, backend.relay!, network).service;
     const own = Object.entries(renderConfigs(plan, []));
     configs = { ...configs, ...Object.fromEntries(own.map(([key, it]) => [name + key, it])) };
-    const files = relay.configs!.map((it) => ({ ...it, source: name + it.source }));
+    const files = relay.configs!.map((config) => ({ ...config, source: name + config.source }));
     services[`relay-of-${name}`] = { ...relay, image, configs: files };
     services[`node-of-${name}`] = describeNode(
       backend.app.node!,
@@ -286,7 +286,7 @@ async function expectOnAll(expected: unknown, look: (path: string) => Promise<un
   const names = Object.keys(PATHS);
   const results = await Promise.all(names.map(async (name) => [name, await look(name)] as const));
   expect(Object.fromEntries(results)).toEqual(
-    Object.fromEntries(names.map((it) => [it, expected])),
+    Object.fromEntries(names.map((name) => [name, expected])),
   );
 }
 

@@ -29,7 +29,8 @@ const listChanged = (before: Run, after: Run) =>
 test.each(ORCHESTRATORS)(
   "on %s, one more node adds one container and one line of haproxy.cfg",
   async (_, config) => {
-    const [two, three] = [await runProgram(config), await runProgram({ ...config, nodeCount: 3 })];
+    const two = await runProgram(config);
+    const three = await runProgram({ ...config, nodeCount: 3 });
     expect(listChanged(two, three)).toEqual(["s3"]);
     const linesOf = ({ registered }: Run) =>
       (registered.find(({ name }) => name === "haproxy.cfg")!.inputs.text as string).split("\n");
@@ -85,7 +86,9 @@ test.each(ORCHESTRATORS)(
     const sitePassword = config === LAB ? "of the visitors" : "";
     const run = await runProgram({ ...config, sitePassword, statsPassword, appSecrets });
     const passwords = [statsPassword, ...(sitePassword ? [sitePassword] : [])];
-    const hashes = await Promise.all(passwords.map((it) => hashPassword(it, GOSSIP_KEY)));
+    const hashes = await Promise.all(
+      passwords.map((password) => hashPassword(password, GOSSIP_KEY)),
+    );
     const inputs = run.registered.find(({ name }) => name === "haproxy.cfg")?.inputs;
     if (sitePassword) expect(inputs).toHaveProperty("sitePasswordHash");
     const hidden = [...passwords, appSecrets.database, "no one knows", ...hashes];

@@ -61,7 +61,11 @@ test.each([
 test("a service has the copies of the file, and a server line and a container for each", () => {
   const topology = plan({ routes: { api: "/api", admin: "admin.example.com" } });
   expect(serversOf(topology).map(({ name, port }) => `${name}:${port}`)).toEqual([
-    ...["s1:3000", "s2:3000", "api.1:8000", "api.2:8000", "admin.1:5000"],
+    "s1:3000",
+    "s2:3000",
+    "api.1:8000",
+    "api.2:8000",
+    "admin.1:5000",
   ]);
   expect(containersOf(topology).map(({ containerName }) => containerName)).toEqual(
     expect.arrayContaining(["x-api.2", "x-admin.1", "x-ha-relay.api", "x-ha-relay.admin"]),
@@ -194,10 +198,15 @@ test("settings can name their service", () => {
   ]);
   const { api } = divide(passed);
   expect(Object.fromEntries(api)).toEqual({
-    ...{ healthPath: "/ready", appPort: "9000", appEnv: '{"LEVEL":"1"}', nodeMemory: "128" },
+    healthPath: "/ready",
+    appPort: "9000",
+    appEnv: '{"LEVEL":"1"}',
+    nodeMemory: "128",
   });
   expect(Object.fromEntries(passed)).toMatchObject({
-    ...{ healthPath: "/health", appEnv: '{"LANGUAGE":"de"}', nodeMemory: "64" },
+    healthPath: "/health",
+    appEnv: '{"LANGUAGE":"de"}',
+    nodeMemory: "64",
   });
   expect(passed.has("appPort")).toBe(false);
 });

@@ -103,8 +103,11 @@ test("files of desktops and editors change no build context", () => {
 const bundle = (absWorkingDir: string, entryPoint: string) =>
   buildSync({
     ...BUNDLING,
-    ...{ absWorkingDir, entryPoints: [entryPoint], outdir: "out" },
-    ...{ write: false, metafile: true },
+    absWorkingDir,
+    entryPoints: [entryPoint],
+    outdir: "out",
+    write: false,
+    metafile: true,
   });
 
 test.each(["images/ha/src/main.ts", "images/webapp/src/server.ts"])(

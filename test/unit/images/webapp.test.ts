@@ -60,7 +60,8 @@ test("a node's colour depends only on its name, and successive nodes differ clea
 });
 
 test("each client has its own session", async () => {
-  const [one, two] = [await visit(), await visit()];
+  const one = await visit();
+  const two = await visit();
   expect(one.answer.id).not.toBe(two.answer.id);
 });
 

@@ -68,7 +68,7 @@ test.each([
   ["without its declaration", { live: state.text, runtime }, { ...state, runtime }],
   ["of an older version", { declared: state.text, expected, live: expected }, state],
 ])("the state after a refresh of a balancer %s", (_what, status, recorded) => {
-  expect(compare({ ...state, ...{ runtime: ["of the last refresh"] } }, status)).toEqual(recorded);
+  expect(compare({ ...state, runtime: ["of the last refresh"] }, status)).toEqual(recorded);
   const changes = haproxyConfig.diff!(recorded, state);
   expect(Object.keys(changes).length > 0).toBe(recorded !== state);
 });

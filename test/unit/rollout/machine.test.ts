@@ -154,7 +154,9 @@ function expectTrueReport(message: string, site: FakeSite): void {
 const isServing = (site: FakeSite) => site.serving.length > 0 || site.isOriginalRunning;
 
 describe.each(Object.entries(STARTS))("%s", (_name, start) => {
-  const forward = listPhases(start.stage).filter((it) => !isRecovery(it) && !isForPulumi(it));
+  const forward = listPhases(start.stage).filter(
+    (phase) => !isRecovery(phase) && !isForPulumi(phase),
+  );
   const cases = forward.flatMap((phase) =>
     Object.keys(FAILURES).map((failure) => [phase, failure] as const),
   );
@@ -216,7 +218,7 @@ describe.each(["start-first", "start-first with one node", "next group", "last s
   "%s",
   (name) => {
     const phases = listPhases(STARTS[name].stage).filter(
-      (it) => !isRecovery(it) && !isForPulumi(it),
+      (phase) => !isRecovery(phase) && !isForPulumi(phase),
     );
     test.each(phases)("a node serves at every moment, also if %s fails", async (phase) => {
       const scene = begin(STARTS[name]);

@@ -9,7 +9,11 @@ import { LAB } from "../../support/labConfig";
 type Container = Host["containers"][number];
 
 const container = (name: string, address: string, more: Partial<Container> = {}): Container => ({
-  ...{ name, own: true, state: "running", ports: [], addresses: { "x-heig": address } },
+  name,
+  own: true,
+  state: "running",
+  ports: [],
+  addresses: { "x-heig": address },
   ...more,
 });
 const s1 = container("x-s1", "10.20.30.11");

@@ -6,8 +6,11 @@ const rollingStep = defineRollingStep(composeStarter);
 const context = {} as Context;
 const versions = { s1: "a", s2: "b" };
 const old = {
-  ...{ balancer: "ha", versions, __labId: "1f", __arrived: [] },
-  ...{ __containers: {} },
+  balancer: "ha",
+  versions,
+  __labId: "1f",
+  __arrived: [],
+  __containers: {},
   __health: { path: "/", status: "200" },
   __appPort: 3000,
   __drainTimeout: 60,

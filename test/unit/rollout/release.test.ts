@@ -86,15 +86,18 @@ test("a version is what served together, and its images have names as long as th
   expect(images.flat()).toEqual(["web2", "api1", "web1", undefined]);
   const names = () => Object.fromEntries([...mockImages].filter(([, own]) => own.length > 0));
   expect(names()).toEqual({
-    ...{ x: [...OF_OTHERS], web1: ["shop:dev.previous2"] },
-    ...{ web2: ["shop:dev.current", "shop:dev.previous"] },
-    ...{ api1: ["shop:dev.previous.api"], api2: ["shop:dev.current.api"] },
+    x: [...OF_OTHERS],
+    web1: ["shop:dev.previous2"],
+    web2: ["shop:dev.current", "shop:dev.previous"],
+    api1: ["shop:dev.previous.api"],
+    api2: ["shop:dev.current.api"],
   });
 
   state = await deploy("web2", state);
   expect(names()).toEqual({
-    ...{ x: [...OF_OTHERS] },
-    ...{ web1: ["shop:dev.previous"], web2: ["shop:dev.current"] },
+    x: [...OF_OTHERS],
+    web1: ["shop:dev.previous"],
+    web2: ["shop:dev.current"],
   });
   await release.delete!(state, {} as Context);
   expect(Object.keys(names())).toEqual(["x"]);

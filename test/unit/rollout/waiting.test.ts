@@ -18,7 +18,9 @@ const declared = ["s1", "s2"].map((name, i) => {
   return { name, address: `10.0.0.${i}`, port: 80, hasAgent: true };
 });
 const cluster: ClusterView = {
-  ...{ declared, nodes: [], file: [] },
+  declared,
+  nodes: [],
+  file: [],
   servers: [isServer("s1"), isServer("s2")],
 };
 const all = [run("ha"), run("s1"), run("s2")];

@@ -16,8 +16,11 @@ jest.mock("../../../lib/engine/connect", () => ({
     listContainers: async () => [{ Id: "1", Names: ["/x-s1"], State: mockState }],
     getContainer: () => ({
       inspect: async () => ({
-        ...{ RestartCount: 6, State: { Restarting: true, ExitCode: 127 } },
-        ...{ Path: mockWords[0], Args: mockWords.slice(1), Config: { WorkingDir: "/app" } },
+        RestartCount: 6,
+        State: { Restarting: true, ExitCode: 127 },
+        Path: mockWords[0],
+        Args: mockWords.slice(1),
+        Config: { WorkingDir: "/app" },
       }),
       logs: async () =>
         Buffer.from("2026-12-23 02:44:01.7  serf: ==> Error decoding a file\nWed Dec 23\n"),

@@ -50,7 +50,9 @@ async function run(program: () => pulumi.ComponentResource[]): Promise<Map<strin
 
 const shop = (replicas: number) =>
   new LoadBalancedSite("shop", {
-    ...{ image: "shop:1", port: 8000, replicas },
+    image: "shop:1",
+    port: 8000,
+    replicas,
     environment: { DATABASE: pulumi.output(Promise.resolve("10.0.0.7")) },
     networks: ["data"],
     volumes: { "/files": pulumi.output("shop-files") },
@@ -59,7 +61,8 @@ const shop = (replicas: number) =>
   });
 
 test("one more replica adds one node and one line of haproxy.cfg", async () => {
-  const [two, three] = [await run(() => [shop(2)]), await run(() => [shop(3)])];
+  const two = await run(() => [shop(2)]);
+  const three = await run(() => [shop(3)]);
   const added = [...three.keys()].filter((key) => !two.has(key));
   expect(added).toEqual(["lab:index:ComposeNode::shop-s3"]);
   const linesOf = (all: typeof two) =>
@@ -75,7 +78,8 @@ test("outputs of other resources reach the nodes", async () => {
     volumes: { data0: { name: "shop-files", external: true } },
     configs: { value: { key: { content: "very secret" } } },
     service: {
-      ...{ image: "sha256:1", environment: { DATABASE: "10.0.0.7", PORT: "8000" } },
+      image: "sha256:1",
+      environment: { DATABASE: "10.0.0.7", PORT: "8000" },
       volumes: [{ type: "volume", source: "data0", target: "/files" }],
       configs: [{ source: "key", target: "/run/secrets/key" }],
     },
@@ -91,7 +95,9 @@ test("several sites have names, networks and subnets of their own", async () => 
   const all = await run(program);
   const networks = [...all].filter(([key]) => key.startsWith("docker:index/network:"));
   expect(networks.map(([, { name }]) => name).sort()).toEqual([
-    ...["lab-heig", "shop-api-heig", "shop-heig"],
+    "lab-heig",
+    "shop-api-heig",
+    "shop-heig",
   ]);
   const subnets = networks.map(([, { ipamConfigs }]) => JSON.stringify(ipamConfigs));
   expect(new Set(subnets).size).toBe(3);

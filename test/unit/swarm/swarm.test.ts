@@ -250,8 +250,14 @@ describe("the status that balancers exchange", () => {
 describe("after a change of the registry's password", () => {
   const login = { serveraddress: "registry.test", username: "someone", password: "new" };
   const images: SwarmImagesProperties = {
-    ...{ base: "base@1", ha: "ha@1", webapp: "webapp@1", __login: login, __labId: "1f" },
-    ...{ __prefix: "x-heig", __platform: "linux/amd64", __constraints: ["node.role==worker"] },
+    base: "base@1",
+    ha: "ha@1",
+    webapp: "webapp@1",
+    __login: login,
+    __labId: "1f",
+    __prefix: "x-heig",
+    __platform: "linux/amd64",
+    __constraints: ["node.role==worker"],
   };
   const log = jest.fn();
   const context = { name: "pulled", preview: false, log } as unknown as Context;
@@ -291,7 +297,7 @@ describe("after a change of the registry's password", () => {
           const other = { State: "pending", Err: "no suitable node (unsupported platform)" };
           const down = { NodeID: "down", Status: { State: "preparing" } };
           return [...states, { NodeID: "arm", Status: other }, down].map((task) => {
-            return { ...{ ServiceID, CreatedAt: "", Spec: {} }, ...task };
+            return { ServiceID, CreatedAt: "", Spec: {}, ...task };
           });
         });
         return Promise.resolve(tasks);
@@ -299,7 +305,8 @@ describe("after a change of the registry's password", () => {
       listNodes: () =>
         Promise.resolve(
           ["m1", "m2", "arm", "down"].map((ID) => ({
-            ...{ ID, Description: { Hostname: ID } },
+            ID,
+            Description: { Hostname: ID },
             Status: { State: ID === "down" ? "down" : "ready" },
           })),
         ),

@@ -112,7 +112,8 @@ test("more load never means fewer nodes", () => {
   fc.assert(
     fc.property(rules, loads, loads, fc.integer({ min: 0, max: 50 }), (rule, a, b, more) => {
       const nodes = Math.min(rule.max, rule.min + more);
-      const [less, greater] = [Math.min(a, b), Math.max(a, b)];
+      const less = Math.min(a, b);
+      const greater = Math.max(a, b);
       expect(recommend({ load: greater, nodes }, rule)).toBeGreaterThanOrEqual(
         recommend({ load: less, nodes }, rule),
       );

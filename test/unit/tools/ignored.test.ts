@@ -69,8 +69,13 @@ test("a build above the project leaves out the state of the project", () => {
   const ignored = listIgnored(mounting(".", "apps/web/uploads"));
   expect([...ignored.keys()]).toEqual([".gitignore", "../../.dockerignore"]);
   expect(ignored.get("../../.dockerignore")).toEqual([
-    ...["apps/web/.pulumi-state", "apps/web/Pulumi.*.yaml", "apps/web/node_modules"],
-    ...["node_modules", ".git", ...STRAY, "apps/web/uploads"],
+    "apps/web/.pulumi-state",
+    "apps/web/Pulumi.*.yaml",
+    "apps/web/node_modules",
+    "node_modules",
+    ".git",
+    ...STRAY,
+    "apps/web/uploads",
   ]);
 });
 

@@ -10,16 +10,17 @@ afterEach(() => void jest.useRealTimers());
 
 const views: Views = { declared: [], nodes: [], file: [] };
 const server = (name: string, requests: number) => ({
-  ...{
-    name,
-    address: "10.0.0.1",
-    port: 3000,
-    status: "UP",
-    check: "L7OK",
-    checking: false,
-    unchangedFor: 0,
-  },
-  ...{ sessions: 0, errors: 0, failed: 0, requests },
+  name,
+  address: "10.0.0.1",
+  port: 3000,
+  status: "UP",
+  check: "L7OK",
+  checking: false,
+  unchangedFor: 0,
+  sessions: 0,
+  errors: 0,
+  failed: 0,
+  requests,
 });
 const sample = (ms: number, requests: number, errors = 0): { sample: Sample } => ({
   sample: {
@@ -30,10 +31,18 @@ const sample = (ms: number, requests: number, errors = 0): { sample: Sample } =>
   },
 });
 const node = (name: string, state: State, command?: string): LabNode => ({
-  ...{ name, state, command, version: "abc", address: "10.0.0.1", details: {} },
+  name,
+  state,
+  command,
+  version: "abc",
+  address: "10.0.0.1",
+  details: {},
 });
 const model = (...nodes: LabNode[]): LabModel => ({
-  ...{ stack: "dev", balancers: [node("ha", "serving")], nodes, problems: [] },
+  stack: "dev",
+  balancers: [node("ha", "serving")],
+  nodes,
+  problems: [],
 });
 
 test("rates cover the last 1.5 s, and a restarted HAProxy counts from 0", () => {

@@ -39,7 +39,9 @@ const lab: Lab = {
 };
 const cluster: ClusterView = {
   declared: ["s1", "s2", "s3", "api.1"].map((name) => ({
-    ...{ name, address: "10.20.30.11", port: 3000 },
+    name,
+    address: "10.20.30.11",
+    port: 3000,
     hasAgent: true,
   })),
   nodes: [],
@@ -88,7 +90,11 @@ test("a node added by hand has the settings of a declared node, and its own name
   const env = ["PATH=/bin", "TAG=s1", "ORIGIN=pulumi", "PORT=8000"];
   const model = { image: "sha256:1", env, memory: 2 ** 28 };
   expect(describeContainer(addition, lab, model, "key")).toMatchObject({
-    ...{ name: "x-s11", hostname: "s11", image: "sha256:1", memory: 256, memorySwap: 256 },
+    name: "x-s11",
+    hostname: "s11",
+    image: "sha256:1",
+    memory: 256,
+    memorySwap: 256,
     envs: ["PATH=/bin", "TAG=s11", "ORIGIN=hand", "PORT=8000", "ROLE=backend"],
     labels: expect.arrayContaining([{ label: "dynamic-scaling-lab.hand", value: "s11" }]) as object,
     networksAdvanced: [{ ipv4Address: "10.20.30.254" }],

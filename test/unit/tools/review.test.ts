@@ -105,8 +105,11 @@ test("a version's settings keep their values, and each secret becomes a digest o
   writeFileSync(join(folder, "shop"), "");
   const take = (secure: string) => {
     const config = {
-      ...{ "lab:nodeCount": 3, "lab:app": "shop", "lab:domain": "shop.example" },
-      ...{ "lab:appEnv": { PLAIN: "a", KEY: { secure } }, "lab:tlsCertificate": { secure } },
+      "lab:nodeCount": 3,
+      "lab:app": "shop",
+      "lab:domain": "shop.example",
+      "lab:appEnv": { PLAIN: "a", KEY: { secure } },
+      "lab:tlsCertificate": { secure },
     };
     writeFileSync(join(folder, "Pulumi.dev.yaml"), stringify({ config, encryptionsalt: "v1:a" }));
     return JSON.parse(takeSettings(folder)) as object;

@@ -29,7 +29,7 @@ jest.mock("../../../tools/stack/state", () => ({
   readState: async () =>
     readHostingState(
       describeRecorded(
-        mockResources.map((it) => ({ urn: "", type: "", ...it })),
+        mockResources.map((mockResource) => ({ urn: "", type: "", ...mockResource })),
         "dev",
       ),
     ),
@@ -71,7 +71,8 @@ test("after the answer no, the settings are the same", async () => {
 });
 
 test("after a return that has failed, the next one goes further back", async () => {
-  const [__previous, older] = [{ image: "sha256:old" }, { image: "sha256:older" }];
+  const __previous = { image: "sha256:old" };
+  const older = { image: "sha256:older" };
   mockResources = [describeRelease({ image: "sha256:new", __previous, __older: [older] })];
   await rollback.run({ yes: true }, []);
   await rollback.run({ yes: true }, []);
@@ -81,7 +82,8 @@ test("after a return that has failed, the next one goes further back", async () 
 test("after a failed update of one service, that one returns, and one without a record keeps its image", async () => {
   const id = (name: string) => `sha256:${name.repeat(12)}`;
   const versionOf = (web: string, api?: string) => ({
-    ...{ image: id(web), ...(api && { services: { api: { image: id(api) } } }) },
+    image: id(web),
+    ...(api && { services: { api: { image: id(api) } } }),
   });
   const { image, services } = versionOf("b", "c");
   const __previous = versionOf("a");
@@ -89,7 +91,10 @@ test("after a failed update of one service, that one returns, and one without a 
     {
       type: "lab:index:ComposeServices",
       outputs: {
-        ...{ __project: "shop", __web: "web", __others: ["api"], webImage: id("b") },
+        __project: "shop",
+        __web: "web",
+        __others: ["api"],
+        webImage: id("b"),
         services: { web: { image: "registry/web" }, api: {} },
       } as object,
     },

@@ -222,8 +222,12 @@ onLinux(
     const [output, error] = await run("192.0.2.1", "preview", ["branch", "--stack", "server"]);
     const [place, ...lines] = output.trim().split("\n");
     expect([basename(place), ...lines, error]).toEqual([
-      ...["server", "new", "PASSWORD=a", "installed"],
-      ...["--no pulumi preview --diff --non-interactive --stack server", ""],
+      "server",
+      "new",
+      "PASSWORD=a",
+      "installed",
+      "--no pulumi preview --diff --non-interactive --stack server",
+      "",
     ]);
     expect(existsSync(place)).toBe(false);
     expect(git("server", "status", "--short")).toBe("?? .env");
@@ -244,7 +248,8 @@ onLinux("deploys and previews the commit of a submodule", async () => {
   install("npx", "cat theme/page");
   // Without it, git takes no submodule from a folder of this host.
   const env = {
-    ...{ GIT_CONFIG_COUNT: "1", GIT_CONFIG_KEY_0: "protocol.file.allow" },
+    GIT_CONFIG_COUNT: "1",
+    GIT_CONFIG_KEY_0: "protocol.file.allow",
     GIT_CONFIG_VALUE_0: "always",
   };
   expect((await run("192.0.2.1", "deploy", [], env))[0]).toMatch(/"second"\nold$/);
@@ -304,8 +309,11 @@ onLinux("the workflow of the document deploys a merge, and previews a pull reque
   git("shop", "update-ref", "refs/pull/1/merge", "HEAD");
   const runJob = (event: "pull_request" | "push") => {
     const given = {
-      ...{ HOME: at(), PROJECT: "server", GITHUB_REF: "refs/pull/1/merge" },
-      ...{ GITHUB_SHA: git("shop", "rev-parse", "HEAD"), GITHUB_STEP_SUMMARY: at("summary") },
+      HOME: at(),
+      PROJECT: "server",
+      GITHUB_REF: "refs/pull/1/merge",
+      GITHUB_SHA: git("shop", "rev-parse", "HEAD"),
+      GITHUB_STEP_SUMMARY: at("summary"),
     };
     for (const { run, env } of listSteps("docs/server.md", event, (name) => `the ${name}`)) {
       const PATH = [at("bin"), process.env.PATH].join(delimiter);

@@ -7,16 +7,31 @@ const addresses: Record<string, string> = { ha: "10.0.0.42", s1: "10.0.0.1", s9:
 const node = (name: string): ProxyNode => ({ name, address: addresses[name], port: 3000 });
 const member = (name: string, more: Partial<Member> = {}) =>
   ({
-    ...{ ...node(name), status: "alive", role: name === "ha" ? "balancer" : "backend" },
-    ...{ origin: name === "s9" ? "hand" : "pulumi", ...more },
+    ...node(name),
+    status: "alive",
+    role: name === "ha" ? "balancer" : "backend",
+    origin: name === "s9" ? "hand" : "pulumi",
+    ...more,
   }) as Member;
 const server = (name: string, more: Partial<ServerStatus> = {}): ServerStatus => ({
-  ...{ ...node(name), status: "UP", check: "L7OK", checking: false, unchangedFor: 0, ...more },
+  ...node(name),
+  status: "UP",
+  check: "L7OK",
+  checking: false,
+  unchangedFor: 0,
+  ...more,
 });
 const container = (name: string, more: Partial<LabContainer> = {}): LabContainer => ({
-  ...{ id: name, name, containerName: `x-${name}`, address: addresses[name], image: "abc" },
-  ...{ role: name === "ha" ? "balancer" : "backend", origin: name === "s9" ? "hand" : "pulumi" },
-  ...{ state: "running", status: "Up 5 minutes", ...more },
+  id: name,
+  name,
+  containerName: `x-${name}`,
+  address: addresses[name],
+  image: "abc",
+  role: name === "ha" ? "balancer" : "backend",
+  origin: name === "s9" ? "hand" : "pulumi",
+  state: "running",
+  status: "Up 5 minutes",
+  ...more,
 });
 const names = ["s1", "s9"];
 const cluster: ClusterView = {
@@ -158,7 +173,10 @@ test("a container without a name of its own is the node that has its id as name"
 test("a stopped node added by hand is not a problem", () => {
   const [ha, s1] = containers;
   const { nodes, problems } = describe([ha, s1, container("s9", { state: "exited" })], {
-    ...{ ...cluster, nodes: [node("s1")], file: [node("s1")], servers: [server("s1")] },
+    ...cluster,
+    nodes: [node("s1")],
+    file: [node("s1")],
+    servers: [server("s1")],
   });
   expect({ state: nodes[1].state, problems }).toEqual({ state: "stopped", problems: [] });
 });
@@ -194,7 +212,9 @@ test("on a Swarm, each balancer that does not run is a problem", () => {
   ];
   const view = { ...cluster, declared: [], file: [{ ...node("s1"), address: "s1" }] };
   const { nodes, problems } = describe(there, {
-    ...{ ...view, nodes: [node("s1")], servers: [server("s1")] },
+    ...view,
+    nodes: [node("s1")],
+    servers: [server("s1")],
     members: [member("ha", { name: "ha-m1" }), member("s1")],
   });
   expect(nodes).toMatchObject([{ name: "s1", state: "serving" }]);
@@ -222,7 +242,8 @@ test("an unknown member is listed, and control characters in its name are escape
   const name = "s3\n\x1b[2J\x9b2J";
   const rogue = member("s1", { name, address: "10.0.0.77" });
   const { nodes, problems } = describe(containers, {
-    ...{ ...cluster, members: [...cluster.members!, rogue] },
+    ...cluster,
+    members: [...cluster.members!, rogue],
   });
   const shown = nodes.find(({ state }) => state === "unknown");
   expect(shown).toMatchObject({ name: '"s3\\n\\u001b[2J?2J"', address: "10.0.0.77" });

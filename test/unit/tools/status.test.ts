@@ -13,7 +13,10 @@ test.each([
   async (gossip, isMissed) => {
     const nodes = [gossip, "none"].map((gossip, i): LabNode => {
       return {
-        ...{ name: `s${i}`, state: "serving", version: "", address: "" },
+        name: `s${i}`,
+        state: "serving",
+        version: "",
+        address: "",
         details: { gossip },
       };
     });

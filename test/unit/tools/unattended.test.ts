@@ -91,7 +91,8 @@ test.each([
 });
 
 test("a component whose arguments change is no step, because its parts have their own", () => {
-  const [type, component] = ["lab:index:Lab", { inputs: {} }];
+  const type = "lab:index:Lab";
+  const component = { inputs: {} };
   const metadata = { op: "update", type, urn: `${type}::shop`, old: component, new: component };
   expect(parseStep({ resourcePreEvent: { metadata } } as unknown as EngineEvent)).toBeUndefined();
 });

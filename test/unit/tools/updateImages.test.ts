@@ -135,7 +135,9 @@ test.each([
 
 test("each image name has a mark of its own, which is a valid tag", () => {
   const images = ["shop:web", "shop:api", "127.0.0.1:5000/shop", SITE.services.pinned.image!];
-  const marks = images.map((it) => nameMark({ namePrefix: "x-", stack: "dev" }, "refused", it));
+  const marks = images.map((image) =>
+    nameMark({ namePrefix: "x-", stack: "dev" }, "refused", image),
+  );
   expect(new Set(marks).size).toBe(images.length);
   for (const mark of marks) expect(mark).toMatch(/^x-lab-webapp:dev\.[\w.]{1,100}$/);
 });

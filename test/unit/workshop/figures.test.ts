@@ -55,7 +55,11 @@ describe("Black Friday", () => {
 
   /** The bill of a lab whose new nodes answer after 6 s, without the slow node. */
   function simulate(choose: (moments: Moment[]) => number, seed: string): number {
-    let [nodes, next, readyAt, waiting, bill] = [2, 2, 0, 0, 0];
+    let nodes = 2;
+    let next = 2;
+    let readyAt = 0;
+    let waiting = 0;
+    let bill = 0;
     const moments: Moment[] = [];
     for (let second = 0; second < 180; second += 0.1) {
       if (second >= readyAt) nodes = next;
@@ -78,7 +82,7 @@ describe("Black Friday", () => {
       const last = moments.at(-1)!;
       const before = moments.findLast(({ at }) => at < last.at - 3000) ?? last;
       const growth = Math.max(0, last.load - before.load) / 4;
-      const load = Math.max(...moments.slice(-10).map((it) => it.load)) + 8 * growth;
+      const load = Math.max(...moments.slice(-10).map((moment) => moment.load)) + 8 * growth;
       return Math.min(10, Math.max(2, Math.ceil(load / 3.5)));
     };
     const costOf = (choose: (moments: Moment[]) => number) =>

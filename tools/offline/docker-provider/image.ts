@@ -23,7 +23,9 @@ const platform = `linux/${process.arch === "x64" ? "amd64" : process.arch}`;
 
 const compared = compareInputs<Inputs>(
   {
-    ...{ imageName: {}, skipPush: {}, buildOnPreview: {} },
+    imageName: {},
+    skipPush: {},
+    buildOnPreview: {},
     registry: { of: named("server username password") },
     build: { of: named("context dockerfile args platform target network addHosts contextDigest") },
   },

@@ -87,7 +87,8 @@ test("the configuration wins over the file", () => {
   expect(describeWeb(web, settings)).toMatchObject({
     service: {
       environment: { COLOUR: "blue", SIZE: "10" },
-      ...{ mem_limit: "300m", memswap_limit: "300m" },
+      mem_limit: "300m",
+      memswap_limit: "300m",
       deploy: { resources: { limits: { cpus: 0.5, memory: "300m" } } },
       configs: [{ source: "secret-app-key", target: "/run/secrets/key" }],
     },

@@ -16,7 +16,8 @@ const recorded = { folder: "/shop", project: "shop", web: "web", services, ended
 
 const container = (service: string, State: string, Status: string, more = {}) => ({
   Labels: { "com.docker.compose.project": "shop", "com.docker.compose.service": service, ...more },
-  ...{ State, Status },
+  State,
+  Status,
 });
 const running = container("db", "running", "Up 5 minutes");
 const jobs = ["migration", "seed"].map((name) => container(name, "exited", "Exited (0) 1 day ago"));

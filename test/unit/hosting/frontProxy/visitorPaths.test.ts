@@ -29,7 +29,9 @@ function find(more: Record<string, Service>, change: Change = {}) {
       ]),
     ),
     networks: { default: { name: "shop_default" }, all: { name: "all", external: true } },
-    configs: Object.fromEntries(configs.map((it) => [it.source, { content: files[it.target] }])),
+    configs: Object.fromEntries(
+      configs.map((config) => [config.source, { content: files[config.target] }]),
+    ),
   };
   const common = { port: 8000, kept: [], hasCallers: true };
   const served = [

@@ -314,7 +314,8 @@ test("a preview names the volumes that the compose file does not name any more",
     return { services: { web: {} }, __web: "web", volumes };
   };
   const log = jest.fn();
-  const [last, news] = [describe("files", "uploads"), describe("files", "media")];
+  const last = describe("files", "uploads");
+  const news = describe("files", "media");
   composeServices.begin!(news as never, { log } as never, last as never);
   expect(log.mock.calls).toEqual([["warning", expect.stringContaining("volume shop_uploads ")]]);
 });

@@ -53,7 +53,8 @@ afterAll(() => {
 });
 
 const now = jest.spyOn(Date, "now");
-let [time, certificates] = [1e12, [] as string[]];
+let time = 1e12;
+let certificates = [] as string[];
 const alerts = new Alerts(async () => certificates);
 const server = (name: string, status: string, unchangedFor = 1000) => {
   return { name, address: "10.0.0.1", port: 80, status, unchangedFor, check: "L4CON" };
@@ -99,7 +100,8 @@ test("a node that fails again and again is a problem, although it serves in betw
 });
 
 test("the problem of a node is not over when no node serves, or HAProxy does not run", async () => {
-  const [up, down] = [server("s1", "UP"), server("s2", "DOWN", 400)];
+  const up = server("s1", "UP");
+  const down = server("s2", "DOWN", 400);
   expect(await after(10, up, down)).toHaveLength(1);
   expect(await after(10, server("s1", "DOWN", 5), down)).toEqual([]);
   expect(await after(10)).toEqual([]);

@@ -39,7 +39,11 @@ describe("how a change is applied", () => {
     }));
   const on = (text: string) => ({ id: "7 1", servers: serversOf(text), services: {}, load: 0 });
   const settled: Snapshot = {
-    ...{ text: two, isRepair: false, live: two, running: two, worker: on(two) },
+    text: two,
+    isRepair: false,
+    live: two,
+    running: two,
+    worker: on(two),
   };
   const wanting = (text: string) => ({ text });
 

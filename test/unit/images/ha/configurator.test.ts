@@ -113,7 +113,9 @@ describe("the canary check", () => {
     roll([spare], [], { compareSeconds, replaces: leaving }, onProgress);
   const listDeclared = async () => (await readPushed())!.nodes.map(({ name }) => name);
   const listMoves = () =>
-    haproxy.commands.flatMap((it) => /^add map virt@successors (of-.*)/.exec(it)?.[1] ?? []);
+    haproxy.commands.flatMap(
+      (command) => /^add map virt@successors (of-.*)/.exec(command)?.[1] ?? [],
+    );
 
   /** Both versions get 20 requests in the current round. @param look is called at each look at the table */
   function visit(failures: number, look: () => void = () => undefined) {

@@ -14,7 +14,11 @@ test.each([
 });
 
 const member = (address: string, status: Member["status"]): Member => ({
-  ...{ name: "s1", address, status, role: "backend", origin: "pulumi" },
+  name: "s1",
+  address,
+  status,
+  role: "backend",
+  origin: "pulumi",
 });
 
 test.each<[what: string, gossip: Member[], dns: Member, isUsed: boolean]>([

@@ -5,7 +5,9 @@ import { fc } from "../../../support/random";
 
 const declaration = {
   nodes: [1, 2].map((i) => ({
-    ...{ name: `s${i}`, address: `10.0.0.1${i}`, port: 3000 },
+    name: `s${i}`,
+    address: `10.0.0.1${i}`,
+    port: 3000,
     hasAgent: true,
   })),
   handMade: { range: "10.0.0.224/27", port: 3000 },
@@ -14,7 +16,11 @@ const [s1, s2] = declaration.nodes;
 const s9: ProxyNode = { name: "s9", address: "10.0.0.234", port: 3000 };
 
 const member = (node: Partial<Member>, status: Member["status"] = "alive"): Member => ({
-  ...{ name: "s1", address: "10.0.0.11", role: "backend", origin: "hand", status },
+  name: "s1",
+  address: "10.0.0.11",
+  role: "backend",
+  origin: "hand",
+  status,
   ...node,
 });
 
@@ -44,7 +50,7 @@ test.each<
     { members, current: [node], down: new Set([node.name]) },
     { members },
   ];
-  expect(situations.map((it) => namesFor(it).includes(node.name))).toEqual(isIn);
+  expect(situations.map((situation) => namesFor(situation).includes(node.name))).toEqual(isIn);
 });
 
 test.each<[what: string, members: Member[], current: ProxyNode[], names: string[]]>([
@@ -74,7 +80,9 @@ test("a new node can use the address of a failed node", () => {
 test("a node added by hand gets its new address from gossip", () => {
   const moved = { ...s9, address: "10.0.0.235" };
   const nodes = decideNodes({
-    ...{ declaration, current: [s9], down: new Set() },
+    declaration,
+    current: [s9],
+    down: new Set(),
     members: [member(moved)],
   });
   expect(nodes).toEqual([moved]);
@@ -85,7 +93,10 @@ test("with any members, declared nodes keep their addresses, and all other nodes
   const address = fc.constantFrom(s1.address, s2.address, s9.address, "10.0.0.235", "10.9.9.9", "");
   const status = fc.constantFrom<Member["status"]>("alive", "leaving", "left", "failed");
   const anyMember = fc.record({
-    ...{ name: text, address, status, origin: text },
+    name: text,
+    address,
+    status,
+    origin: text,
     role: fc.constantFrom("backend", "balancer", ""),
   });
   fc.assert(
@@ -107,12 +118,20 @@ test("with any members, declared nodes keep their addresses, and all other nodes
 
 test("a server counts as down when it has had no health or no address for 3 s", () => {
   const server = (name: string, status: string, unchangedFor: number) => ({
-    ...{ name, status, unchangedFor },
-    ...{ address: "10.0.0.11", port: 3000, check: "L4TOUT", checking: false },
+    name,
+    status,
+    unchangedFor,
+    address: "10.0.0.11",
+    port: 3000,
+    check: "L4TOUT",
+    checking: false,
   });
   const servers = [
-    ...[server("s1", "UP", 9), server("s2", "DOWN", 2), server("s3", "DOWN 1/2", 3)],
-    ...[server("s4", "MAINT", 9), server("s5", "MAINT (resolution)", 3)],
+    server("s1", "UP", 9),
+    server("s2", "DOWN", 2),
+    server("s3", "DOWN 1/2", 3),
+    server("s4", "MAINT", 9),
+    server("s5", "MAINT (resolution)", 3),
   ];
   expect(listDown(servers)).toEqual(new Set(["s3", "s5"]));
 });

@@ -7,7 +7,8 @@ import {
   type Certificate,
 } from "../../../../images/ha/src/renewal";
 
-const [MINUTE, DAY] = [60_000, 86_400_000];
+const MINUTE = 60_000;
+const DAY = 86_400_000;
 const NOW = Date.parse("2030-01-01T12:00:00Z");
 const SERVER = "https://authority.test";
 /** A certificate of which this share of its time is over. */

@@ -87,8 +87,11 @@ ifRoot(
 );
 
 const engine = {
-  ...{ address: "unix:///run/user/1000/docker.sock", source: "DOCKER_HOST" },
-  ...{ version: "28.5.2", api: "1.51", isPodman: false },
+  address: "unix:///run/user/1000/docker.sock",
+  source: "DOCKER_HOST",
+  version: "28.5.2",
+  api: "1.51",
+  isPodman: false,
 };
 const recorded = describeRecorded([], "test");
 const bare = { engine, networks: [], containers: [], left: [], refused: {}, recorded } as Host;

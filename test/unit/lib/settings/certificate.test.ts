@@ -17,8 +17,11 @@ beforeAll(() => {
   openssl("pkey -in leaf.key -aes256 -passout pass:secret -out locked.key");
   const read = (name: string) => readFileSync(join(folder, name), "utf8");
   part = {
-    ...{ leaf: read("leaf.pem"), key: read("leaf.key"), authority: read("ca.pem") },
-    ...{ authorityKey: read("ca.key"), locked: read("locked.key") },
+    leaf: read("leaf.pem"),
+    key: read("leaf.key"),
+    authority: read("ca.pem"),
+    authorityKey: read("ca.key"),
+    locked: read("locked.key"),
   };
   rmSync(folder, { recursive: true });
 });

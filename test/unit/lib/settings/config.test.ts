@@ -108,8 +108,14 @@ describe("a key counts as set", () => {
   });
 
   const VALUES: Record<(typeof OF_SERVICE)[number], unknown> = {
-    ...{ appPort: 9000, appEnv: { A: "b" }, appSecrets: { a: "b" }, nodeMemory: 64 },
-    ...{ updateOrder: "stop-first", healthPath: "/x", healthHost: "x", healthProtocol: "https" },
+    appPort: 9000,
+    appEnv: { A: "b" },
+    appSecrets: { a: "b" },
+    nodeMemory: 64,
+    updateOrder: "stop-first",
+    healthPath: "/x",
+    healthHost: "x",
+    healthProtocol: "https",
   };
 
   test.each(OF_SERVICE)("%s of one service changes no other service", (key) => {
@@ -152,11 +158,19 @@ test.each<Partial<LabConfig>>([
   ...[0, -1, 213, 2.5].map((nodeCount) => ({ nodeCount })),
   ...["192.168.42.5/24", "127.0.0.0/24", "10.0.0.0/27"].map((subnet) => ({ subnet })),
   ...["a b", "a..b", "a".repeat(100)].map((namePrefix) => ({ namePrefix })),
-  ...[{ stack: "-x" }, { publishAddress: "localhost" }, { adminAddress: "" }],
+  { stack: "-x" },
+  { publishAddress: "localhost" },
+  { adminAddress: "" },
   // Another key has the same port.
-  ...[{ httpPort: 0 }, { adminPort: 65536 }, { statsPort: 80 }, { httpPort: 4001 }],
-  ...[{ nodePorts: 65535 }, { nodePorts: -1 }],
-  ...[{ serverTimeout: 99 }, { rollingSteps: 11 }, { readyTimeout: 0 }],
+  { httpPort: 0 },
+  { adminPort: 65536 },
+  { statsPort: 80 },
+  { httpPort: 4001 },
+  { nodePorts: 65535 },
+  { nodePorts: -1 },
+  { serverTimeout: 99 },
+  { rollingSteps: 11 },
+  { readyTimeout: 0 },
 ])("%j is refused, and the error message names only this key", (change) => {
   const [[key, value]] = Object.entries(change);
   const shown = JSON.stringify(value).slice(0, 80);

@@ -34,20 +34,20 @@ function writeProgram(path: string, script: string): void {
 const original = join(__dirname, "../../../..");
 /** The files that the launcher needs. */
 const FILES = [
-  ...[
-    "lib/engine/cache.ts",
-    "lib/engine/strayFiles.ts",
-    "lib/settings/pulumiFiles.ts",
-    "lib/text/decodeText.ts",
-    "tools/cli/command.ts",
-    "tools/cli/scope.ts",
-    "tools/launcher",
-    "tools/pulumi",
-    "tools/setup/checkNode.cjs",
-    "tools/setup/dependencies.cjs",
-    "tools/stack/replaceFile.ts",
-  ],
-  ...["tools/setup/paths.ts", "tools/cli/table.ts", "typescript.cjs"],
+  "lib/engine/cache.ts",
+  "lib/engine/strayFiles.ts",
+  "lib/settings/pulumiFiles.ts",
+  "lib/text/decodeText.ts",
+  "tools/cli/command.ts",
+  "tools/cli/scope.ts",
+  "tools/launcher",
+  "tools/pulumi",
+  "tools/setup/checkNode.cjs",
+  "tools/setup/dependencies.cjs",
+  "tools/stack/replaceFile.ts",
+  "tools/setup/paths.ts",
+  "tools/cli/table.ts",
+  "typescript.cjs",
 ];
 
 const OFFICIAL = "home/versions/1.2.3/bin/pulumi";

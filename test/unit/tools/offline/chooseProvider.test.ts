@@ -26,7 +26,10 @@ function write(path: string, text: string, mode = 0o644): void {
 const writeScript = (path: string, script: string) => write(path, `#!/bin/sh\n${script}\n`, 0o755);
 
 function writeState(stack: string, ...outputs: object[]): void {
-  const resources = outputs.map((it) => ({ type: "docker:index/network:Network", outputs: it }));
+  const resources = outputs.map((output) => ({
+    type: "docker:index/network:Network",
+    outputs: output,
+  }));
   const state = { checkpoint: { latest: { resources } } };
   write(`.pulumi-state/.pulumi/stacks/lab/${stack}.json`, JSON.stringify(state));
 }

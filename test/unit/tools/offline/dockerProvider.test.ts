@@ -37,7 +37,9 @@ test("an engine that cannot limit the memory causes no changes", async () => {
 
 test("a program can declare a container of another kind, such as a database", () => {
   const inputs = {
-    ...{ image: "redis", memory: 64, dnsSearches: ["example.org"] },
+    image: "redis",
+    memory: 64,
+    dnsSearches: ["example.org"],
     healthcheck: { tests: ["CMD", "redis-cli", "ping"], interval: "1m30s" },
     devices: [{ hostPath: "/dev/fuse" }],
     volumes: [{ hostPath: "/etc/redis", containerPath: "/etc/redis", readOnly: true }],
@@ -45,7 +47,9 @@ test("a program can declare a container of another kind, such as a database", ()
   expect(toCreateOptions(container.check!(inputs, undefined) as typeof inputs)).toMatchObject({
     Healthcheck: { Test: inputs.healthcheck.tests, Interval: 90e9 },
     HostConfig: {
-      ...{ Memory: 2 ** 26, DnsSearch: ["example.org"], Binds: ["/etc/redis:/etc/redis:ro"] },
+      Memory: 2 ** 26,
+      DnsSearch: ["example.org"],
+      Binds: ["/etc/redis:/etc/redis:ro"],
       Devices: [
         { PathOnHost: "/dev/fuse", PathInContainer: "/dev/fuse", CgroupPermissions: "rwm" },
       ],
