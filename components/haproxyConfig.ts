@@ -1,50 +1,54 @@
 import * as pulumi from "@pulumi/pulumi";
+import type { Existing } from "../lib/checks/planSite";
+import type { Declaration } from "../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../lib/haproxy/render";
 import { hashPassword } from "../lib/haproxy/statsPassword";
-import { declare } from "../lib/plan/declare";
-import { readySeconds } from "../rollout/readySeconds";
-import { serversOf } from "../lib/plan/topology";
 import type { HaproxyConfigInputs } from "../plugins/lab/haproxyConfig";
 import { LabResource } from "../plugins/labResource";
+import type { DeclaredNodes } from "../rollout/resources";
+import type { Identity } from "./identity";
 import type { LoadBalancer } from "./loadBalancer";
-import type { Site } from "./site";
-import type { Nodes } from "./webapp";
 
 export interface HaproxyConfigArgs {
-  site: Site;
+  /** The template, its settings and the nodes. */
+  declaration: Declaration;
+  /** Password of HAProxy's statistics page; empty for none. */
+  statsPassword: string;
+  /** How long an update waits until the nodes are healthy and removed nodes are drained. */
+  timeoutSeconds: number;
   balancer: LoadBalancer;
-  nodes: Nodes;
-  /** What the balancer gets beside the file. */
-  more?: Partial<HaproxyConfigInputs>;
-  /** What has to be complete before, beside the nodes. */
-  after?: pulumi.Resource[];
+  nodes: DeclaredNodes;
+  identity: Identity;
+  existing: Pick<Existing, "waiting">;
+  /** Further inputs for the balancer, such as a certificate. */
+  extraInputs?: Partial<HaproxyConfigInputs>;
+  /** Further resources that have to be ready first. */
+  dependsOn?: pulumi.Resource[];
 }
-
-/** The hash of a password, which HAProxy can check. */
-export const hashFor = ({ gossipKey }: Site, password: string) =>
-  pulumi.secret(gossipKey).apply((key) => hashPassword(password, key));
 
 /**
- * haproxy.cfg in the balancer: lib/haproxy/haproxy.cfg.hbs with a line for each node. Its diff is the diff of the file. A
- * change updates the running balancer. The update ends when every declared node has passed a health check.
+ * haproxy.cfg in the running balancer, rendered from lib/haproxy/haproxy.cfg.hbs. The diff of this resource is the diff
+ * of the file. An update is complete when every declared node has passed a health check.
  */
 export class HaproxyConfig extends LabResource {
-  constructor(name: string, { site, balancer, nodes, more, after = [] }: HaproxyConfigArgs) {
-    const { config, found, topology } = site;
-    const { statsPassword } = config;
-    const declaration = declare(topology, serversOf(topology));
+  constructor(name: string, args: HaproxyConfigArgs) {
+    const { declaration, statsPassword, timeoutSeconds, balancer, nodes, identity } = args;
+    const { waiting } = args.existing;
     const inputs: HaproxyConfigInputs = {
-      container: balancer.container,
+      container: balancer.containerId,
       text: renderHaproxyConfig(declaration.template, declaration.settings, declaration.nodes),
-      backends: nodes.runs,
-      ...(statsPassword && { statsPasswordHash: hashFor(site, statsPassword) }),
-      ...(Object.keys(found.waiting).length > 0 && { waiting: found.waiting }),
+      backends: nodes.containerIds,
+      ...(statsPassword && { statsPasswordHash: hashForHaproxy(statsPassword, identity) }),
+      ...(Object.keys(waiting).length > 0 && { waiting }),
       __declaration: declaration,
       __steps: pulumi.all(nodes.steps),
-      ...more,
+      ...args.extraInputs,
     };
-    const seconds = readySeconds(config, topology.app) + topology.drainTimeout;
-    const dependsOn = [...nodes.last, ...after];
-    super("HaproxyConfig", name, site, inputs, { parent: balancer, dependsOn, seconds });
+    const dependsOn = [...nodes.replaced, ...(args.dependsOn ?? [])];
+    super("HaproxyConfig", name, inputs, { parent: balancer, dependsOn, timeoutSeconds });
   }
 }
+
+/** The salt comes from the gossip key, so the hash is the same in every run and shows no diff. */
+export const hashForHaproxy = (password: string, { gossipKey }: Identity) =>
+  pulumi.secret(gossipKey).apply((key) => hashPassword(password, key));

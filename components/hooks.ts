@@ -1,4 +1,4 @@
-/** What has to happen on the engine just before Pulumi creates a Docker resource. A preview runs no hooks. */
+/** Resource hooks that prepare the engine just before Pulumi creates a Docker resource. A preview runs no hooks. */
 import type { types } from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { isMocked } from "../lib/checks/isMocked";
@@ -19,16 +19,16 @@ interface Labelled {
 const resolve = <T>(value: T) =>
   new Promise<pulumi.Unwrap<T>>((done) => pulumi.output(value).apply(done));
 
-/** Makes the resource option `hooks`. */
+/** Builds the resource option `hooks`. */
 function beforeCreate<Inputs>(hook: (inputs: Inputs) => Promise<void>) {
-  // A review must change nothing on the engine, and with `setMocks` Pulumi would wait for a hook without end.
+  // `review` must not change the engine, and under `setMocks` Pulumi would wait for a hook forever.
   if (isPretended || isMocked()) return undefined;
   const run = async ({ newInputs }: pulumi.ResourceHookArgs) =>
     hook((await resolve(newInputs)) as Inputs);
   return { beforeCreate: [run] };
 }
 
-/** Whether an object on the engine has the site's id, as the declared one does. */
+/** Whether an object on the engine has the same site id as the declared resource. */
 function belongsToSite(found: Record<string, string> | undefined, { labels = [] }: Labelled) {
   const id = labels.find(({ label }) => label === LAB_LABEL)?.value;
   return id !== undefined && found?.[LAB_LABEL] === id;
@@ -36,7 +36,7 @@ function belongsToSite(found: Record<string, string> | undefined, { labels = [] 
 
 /**
  * Creates the volumes that have labels, because the official provider refuses `volumeOptions` on engines before Docker 26.
- * Removes a container of this name that the site has after an interrupted update or with an older state.
+ * Removes a container with the same name that belongs to the site but is not in the state, as after an interrupted update.
  */
 export const prepareContainer = (mounts: Mount[]) =>
   beforeCreate(async (inputs: Labelled) => {
@@ -50,7 +50,7 @@ export const prepareContainer = (mounts: Mount[]) =>
     if (belongsToSite(found?.Config.Labels, inputs)) await endContainer(container);
   });
 
-/** Removes a network of this name that the site has, but not the state. Docker removes none that is in use. */
+/** Removes a network with the same name that belongs to the site but is not in the state, and first its containers. */
 export const prepareNetwork = () =>
   beforeCreate(async (inputs: Labelled) => {
     const network = connectDocker().getNetwork(inputs.name);
@@ -67,8 +67,8 @@ interface ImageInputs {
 }
 
 /**
- * For an image that is in the state already, so that Pulumi creates it only after `--replace`. The provider always builds from
- * Docker's cache, and would return the same image. This build renews the cache, with current base images and packages.
+ * The hook for an image that is already in the state, which Pulumi creates again only after `--replace`. The provider always
+ * builds from Docker's cache and would return the same image, so this build first refreshes base images and packages.
  */
 export const rebuildWithoutCache = () =>
   beforeCreate(async ({ imageName, build }: ImageInputs) => {

@@ -1,40 +1,48 @@
-/** The two kinds of resources that only this program has. */
+/** Base classes for the components and resources whose types begin with `lab:`. */
 import * as pulumi from "@pulumi/pulumi";
 import { FORMAT_VERSION } from "../lib/plan/format";
-import { resourceName, type LabConfig } from "../lib/settings/labConfig";
 
-/** The site of a resource. */
-export interface Owner {
-  config: Pick<LabConfig, "site">;
-  /** The component of the site in a program of the user. The lab's own program has no such component. */
-  parent?: pulumi.Resource;
+/** The site to which a component belongs. Only sites in your Pulumi program have a name. */
+const siteNames = new WeakMap<pulumi.Resource, string>();
+
+/** Marks a component as the root of a named site. */
+export function registerSite(component: pulumi.Resource, name: string): void {
+  siteNames.set(component, name);
 }
 
-/** A part of the site. Pulumi shows its resources below it. */
+export const siteNameOf = (parent?: pulumi.Resource): string | undefined =>
+  parent && siteNames.get(parent);
+
+/** Prefixes the name of a resource with the name of its site, because a program can declare several sites. */
+export function resourceName(name: string, parent?: pulumi.Resource): string {
+  const site = siteNameOf(parent);
+  return site ? `${site}-${name}` : name;
+}
+
+/** A part of a site. Pulumi shows its resources below it. */
 export class LabComponent extends pulumi.ComponentResource {
-  constructor(type: string, name: string, { config, parent }: Owner) {
-    super(`lab:index:${type}`, resourceName(config, name), {}, { parent });
+  constructor(type: string, name: string, opts: pulumi.ComponentResourceOptions) {
+    super(`lab:index:${type}`, resourceName(name, opts.parent), {}, opts);
+    const site = siteNameOf(opts.parent);
+    if (site) siteNames.set(this, site);
   }
 }
 
-interface Options extends pulumi.CustomResourceOptions {
-  /** Longest time for its creation, and for each update. */
-  seconds?: number;
+export interface LabResourceOptions extends pulumi.CustomResourceOptions {
+  /** Time limit for the creation of the resource, and for each update. */
+  timeoutSeconds?: number;
 }
 
-/** A resource that plugins/lab manages. */
+/** A resource that the `lab` provider manages. */
 export class LabResource extends pulumi.CustomResource {
-  /** @param type one of the types in plugins/lab/main.ts, without the name of the package */
-  constructor(
-    type: string,
-    name: string,
-    { config, parent }: Owner,
-    inputs: object,
-    { seconds, ...opts }: Options = {},
-  ) {
-    const timeout = seconds && `${seconds}s`;
-    const customTimeouts = timeout ? { create: timeout, update: timeout } : undefined;
-    const own = { version: FORMAT_VERSION, customTimeouts, parent };
-    super(`lab:index:${type}`, resourceName(config, name), inputs, { ...own, ...opts });
+  /** @param type one of the types in plugins/lab/main.ts, without `lab:index:` */
+  constructor(type: string, name: string, inputs: object, options: LabResourceOptions) {
+    const { timeoutSeconds, ...opts } = options;
+    const timeout = `${timeoutSeconds}s`;
+    super(`lab:index:${type}`, resourceName(name, opts.parent), inputs, {
+      version: FORMAT_VERSION,
+      customTimeouts: timeoutSeconds ? { create: timeout, update: timeout } : undefined,
+      ...opts,
+    });
   }
 }

@@ -1,156 +1,190 @@
-/** The stages of a rollout as Pulumi resources. provider.ts carries them out. */
+/** Declares the nodes and the steps of their rollout as Pulumi resources. provider.ts carries out the steps. */
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
-import type { FoundBackend, PlannedSite } from "../lib/checks/planSite";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { HAND_LABEL, SPARE_LABEL, type Label } from "../lib/engine/labels";
 import type { Hooks } from "../lib/engine/lifecycle";
 import { completeHealth } from "../lib/haproxy/proxySettings";
-import { readySeconds } from "./readySeconds";
-import type { Step } from "./plan";
 import { asOriginal } from "../lib/text/asOriginal";
-import { LabResource, type Owner } from "../plugins/labResource";
+import { LabResource, type LabResourceOptions } from "../plugins/labResource";
 import type { RollingStepInputs, SpareNodesInputs, Spares, StepInputs } from "./inputs";
+import { planUpdate, type Step } from "./plan";
+import type { RolloutPlan } from "./planRollout";
 
-export interface NodeOptions {
-  parent: pulumi.Resource;
-  dependsOn: pulumi.Resource[];
-}
-
-/** What runs the nodes. */
-export interface Runner {
-  /** Changes with the image, and with what else needs new containers of all nodes. */
+/** Creates the nodes: as `docker.Container` in the lab, or with Docker Compose. */
+export interface NodeFactory {
+  /** @param step runs before the node is replaced, and may already have started its next container */
+  create(
+    node: ContainerPlan,
+    dependsOn: pulumi.Resource[],
+    step: RollingStep,
+  ): pulumi.CustomResource;
+  /** The inputs of a node or a spare node. A step starts a container from them before Pulumi does. */
+  buildInputs(node: ContainerPlan, isSpare: boolean): { name: string; labels: Label<unknown>[] };
+  /** Changes with the image, and with anything else that replaces all nodes. */
   version: pulumi.Input<string>;
-  /** What needs a new container of this node, if it changes. */
-  settingsOf(node: ContainerPlan): unknown;
-  /** The container of a node, or of a spare node that runs beside it. An update starts it before Pulumi does. */
-  describe(node: ContainerPlan, isSpare: boolean): { name: string; labels: Label<unknown>[] };
-  /** @param step comes before the container is replaced. It can have started the next one already */
-  create(node: ContainerPlan, step: RollingStep, opts: NodeOptions): pulumi.CustomResource;
+  /** The settings of a node that cannot change without a new container. */
+  listFixedSettings(node: ContainerPlan): unknown;
   /** Whether `create` keeps a container that the step has started. */
   adoptsTrial?: true;
-  /** The image that checks the nodes before they replace containers of `docker compose up`. */
+  /** The image that checks the nodes' health in a migration, when there is no balancer yet. */
   probeImage?: pulumi.Input<string>;
-  /** The hooks of these containers. */
+  /** The lifecycle hooks of the original containers in a migration. */
   hooks?: pulumi.Input<Hooks>;
-  /** Declares what has to be complete before a node is replaced. */
-  prepare?(parent: pulumi.Resource): pulumi.Resource[];
 }
 
-/** What the steps of an update have in common. */
-interface Service {
-  site: PlannedSite & Owner & Record<"gossipKey" | "labId", pulumi.Output<string>>;
-  backend: FoundBackend;
-  runner: Runner;
-  /** Container ids of the replaced nodes, by name. */
-  runs: Record<string, pulumi.Input<string>>;
+export interface RolloutArgs {
+  nodes: ContainerPlan[];
+  factory: NodeFactory;
+  rollout: RolloutPlan;
+  network: pulumi.Resource;
+  identity: Record<"gossipKey" | "labId", pulumi.Output<string>>;
+  /** Resources that have to be ready before the first step. */
+  dependsOn?: pulumi.Resource[];
 }
 
+/** What the balancer needs to know about the nodes. */
+export interface DeclaredNodes {
+  /** By node name. */
+  containerIds: Record<string, pulumi.Output<string>>;
+  /** One value for each step, which changes when the step runs. */
+  steps: pulumi.Output<string>[];
+  /** Depend on these resources to wait until all running nodes are replaced. */
+  replaced: pulumi.Resource[];
+}
+
+/**
+ * Declares the nodes so that a new version replaces them without losing a request. With s1 to s4 in two groups:
+ *
+ * 1. `group1` starts spare1 and spare2 with the new version. Once they serve, it drains s1 and s3, and Pulumi replaces
+ *    these two.
+ * 2. `group2` waits until s1 and s3 serve. It then drains s2 and s4, and Pulumi replaces them.
+ * 3. `spare` waits until all nodes serve, and removes spare1 and spare2.
+ *
+ * machine.ts lists the phases of each step, and what happens when one fails.
+ */
+export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): DeclaredNodes {
+  const { nodes, factory, rollout, network, dependsOn = [] } = args;
+  const { running, spares, surplus, suffix, timeoutSeconds } = rollout;
+  const containerIds: DeclaredNodes["containerIds"] = {};
+  const steps: DeclaredNodes["steps"] = [];
+
+  for (const group of planUpdate(nodes, spares.nodes, rollout.rollingSteps)) {
+    const inputs = buildGroupInputs(group, containerIds, args);
+    const step = new RollingStep(group.name + suffix, inputs, {
+      parent,
+      dependsOn,
+      timeoutSeconds,
+    });
+    steps.push(step.done);
+    for (const node of group.replace) {
+      // A new node has no visitors, so it starts at once, unless a surplus node could still hold a lock or a port.
+      const mustWait = running.has(node.name) || Object.keys(surplus).length > 0;
+      containerIds[node.name] = factory.create(
+        node,
+        mustWait ? [network, step] : [network],
+        step,
+      ).id;
+    }
+  }
+
+  const { former } = rollout;
+  const inputs: SpareNodesInputs = {
+    ...buildStepInputs(nodes, containerIds, args),
+    left: spares.left,
+    ...(former.length > 0 && { former, __probeImage: factory.probeImage, __hooks: factory.hooks }),
+    __steps: steps,
+  };
+  const last = new LabResource("SpareNodes", `spare${suffix}`, inputs, { parent, timeoutSeconds });
+  return { containerIds, steps, replaced: [last] };
+}
+
+/** Prepares the replacement of one group of nodes. */
 export class RollingStep extends LabResource {
-  /** Changes with each update of this resource. The balancer then needs its complete configuration again. */
+  /** Changes with each update of this resource, after which the balancer needs its complete configuration again. */
   declare readonly done: pulumi.Output<string>;
   declare readonly versions: pulumi.Output<Record<string, string>>;
-  /** The versions, if this step itself has started the next containers of its nodes. */
+  /** The versions of the nodes, if this step starts their next containers itself. */
   readonly tried?: pulumi.Output<Record<string, string>>;
 
-  constructor(step: Step, rollout: Service, opts: pulumi.CustomResourceOptions) {
-    const { name, replace, serve, start } = step;
-    const { backend, site } = rollout;
-    const { surplus } = backend;
-    const spares = start && describeTrial(start, rollout);
-    const before = replace.flatMap(({ name }) => {
-      const version = site.versions?.[name];
-      return version ? [[name, version]] : [];
-    });
-    const unknown = site.found.unrecorded.filter((node) => replace.some((it) => it.name === node));
-    const inputs: RollingStepInputs = {
-      ...describeRoll(serve, rollout),
-      versions: digestVersions(replace, rollout),
-      ...(before.length > 0 && { __before: Object.fromEntries(before) as Record<string, string> }),
-      __spares: spares,
-      ...(start && Object.keys(surplus).length > 0 && { surplus }),
-      ...(unknown.length > 0 && { __unrecorded: unknown }),
-    };
-    const all = { ...inputs, done: undefined };
-    const seconds = limitRoll(rollout);
-    super("RollingStep", name + suffixFor(backend), site, all, { seconds, ...opts });
-    if (spares?.inPlace) this.tried = this.versions;
+  constructor(name: string, inputs: RollingStepInputs, opts: LabResourceOptions) {
+    super("RollingStep", name, { ...inputs, done: undefined }, opts);
+    if (inputs.__spares?.inPlace) this.tried = this.versions;
   }
 }
 
-/** The end of an update. When all nodes serve, the spare nodes are removed. */
-export function removeSpares(
-  rollout: Service,
-  steps: pulumi.Input<string>[],
-  opts: pulumi.CustomResourceOptions,
-): pulumi.Resource {
-  const { backend, runner, site } = rollout;
-  const { former, nodes, spares } = backend;
-  const inputs: SpareNodesInputs = {
-    ...describeRoll(nodes, rollout),
-    left: spares.left,
-    ...(former.length > 0 && { former, __probeImage: runner.probeImage, __hooks: runner.hooks }),
-    __steps: steps,
+function buildGroupInputs(
+  { replace, serve, start }: Step,
+  containerIds: DeclaredNodes["containerIds"],
+  args: RolloutArgs,
+): RollingStepInputs {
+  const { surplus, versions } = args.rollout;
+  const recorded = replace.flatMap(({ name }) =>
+    versions?.[name] ? [[name, versions[name]] as const] : [],
+  );
+  const unrecorded = args.rollout.unrecorded.filter((name) =>
+    replace.some((node) => node.name === name),
+  );
+  return {
+    ...buildStepInputs(serve, containerIds, args),
+    versions: digestVersions(replace, args),
+    ...(recorded.length > 0 && { __before: Object.fromEntries(recorded) }),
+    __spares: start && buildTrial(start, args),
+    ...(start && Object.keys(surplus).length > 0 && { surplus }),
+    ...(unrecorded.length > 0 && { __unrecorded: unrecorded }),
   };
-  const options = { seconds: limitRoll(rollout), ...opts };
-  return new LabResource("SpareNodes", `spare${suffixFor(backend)}`, site, inputs, options);
 }
 
-/** The containers that try the new version: spare nodes, or those of the first group. */
-function describeTrial(nodes: ContainerPlan[], { backend, runner }: Service): Spares {
-  const { app, running, spares } = backend;
-  const { nodes: beside, warning } = spares;
+/** @param serving the nodes that already have the new version */
+function buildStepInputs(
+  serving: ContainerPlan[],
+  containerIds: DeclaredNodes["containerIds"],
+  { identity, rollout }: RolloutArgs,
+): StepInputs {
+  const { hasAgent, health, port } = rollout.app;
+  return {
+    balancer: rollout.balancer,
+    __labId: identity.labId,
+    __arrived: serving.map(({ name, address }) => ({ name, address, port, hasAgent })),
+    __containers: Object.fromEntries(serving.map(({ name }) => [name, containerIds[name]])),
+    __health: completeHealth(health),
+    __appPort: port,
+    __drainTimeout: rollout.drainTimeout,
+    __compareSeconds: rollout.compareSeconds,
+    __stopAfter: rollout.stopAfter,
+    ...(rollout.isMigration && { __isMigration: true }),
+    ...(rollout.suffix && { __suffix: rollout.suffix }),
+  };
+}
+
+/** The containers that try the new version: spare nodes, or with stop-first the nodes of the first group. */
+function buildTrial(nodes: ContainerPlan[], { factory, rollout }: RolloutArgs): Spares {
+  const { app, running, spares } = rollout;
+  const { warning } = spares;
   if (running.size === 0) return { nodes: [], warning };
-  const isSpare = beside.length > 0;
-  const tried = nodes.map((node) => {
+  const isSpare = spares.nodes.length > 0;
+  const trialNodes = nodes.map((node) => {
     const { name, address } = node;
-    const container = runner.describe(node, isSpare);
-    const own = isSpare ? [HAND_LABEL, SPARE_LABEL].map((label) => ({ label, value: name })) : [];
-    const labels = [...container.labels, ...own];
-    const hasAgent = !isSpare && app.hasAgent;
-    return { name, address, hasAgent, container: { ...container, labels } };
+    const inputs = factory.buildInputs(node, isSpare);
+    const spareLabels = [HAND_LABEL, SPARE_LABEL].map((label) => ({ label, value: name }));
+    const labels = isSpare ? [...inputs.labels, ...spareLabels] : inputs.labels;
+    return { name, address, hasAgent: !isSpare && app.hasAgent, container: { ...inputs, labels } };
   });
   return {
-    nodes: tried,
-    ...(!isSpare && { inPlace: true, isAdopted: runner.adoptsTrial }),
+    nodes: trialNodes,
+    ...(!isSpare && { inPlace: true, isAdopted: factory.adoptsTrial }),
     warning,
   };
 }
 
-/** The gossip key is random and secret, so nobody can guess the application's secrets from a digest. */
-function digestVersions(nodes: ContainerPlan[], { runner, site }: Service) {
-  const versions = pulumi.all([runner.version, site.gossipKey]).apply(([version, key]) => {
+/** Each digest includes the secret gossip key, so that nobody can guess the application's secrets from it. */
+function digestVersions(nodes: ContainerPlan[], { factory, identity }: RolloutArgs) {
+  const versions = pulumi.all([factory.version, identity.gossipKey]).apply(([version, key]) => {
     const digest = (node: ContainerPlan) =>
       createHash("sha256")
-        .update(JSON.stringify(asOriginal([key, version, runner.settingsOf(node)])))
+        .update(JSON.stringify(asOriginal([key, version, factory.listFixedSettings(node)])))
         .digest("hex");
     return Object.fromEntries(nodes.map((node) => [node.name, digest(node).slice(0, 12)]));
   });
   return pulumi.unsecret(versions);
 }
-
-/** @param serving the nodes that have the new version */
-function describeRoll(serving: ContainerPlan[], { backend, runs, site }: Service): StepInputs {
-  const { balancer, drainTimeout } = site.topology;
-  const { hasAgent, health, port } = backend.app;
-  return {
-    balancer: balancer.containerName,
-    __labId: site.labId,
-    __arrived: serving.map(({ name, address }) => ({ name, address, port, hasAgent })),
-    __containers: Object.fromEntries(serving.map(({ name }) => [name, runs[name]])),
-    __health: completeHealth(health),
-    __appPort: port,
-    __drainTimeout: drainTimeout,
-    // A rollback is urgent.
-    __compareSeconds: site.config.rollback ? 0 : site.config.compareSeconds,
-    __stopAfter: site.config.stopAfter,
-    ...(site.backends.some(({ former }) => former.length > 0) && { __isMigration: true }),
-    ...(backend.service && { __suffix: suffixFor(backend) }),
-  };
-}
-
-const limitRoll = ({ backend: { app, config }, site }: Service) =>
-  readySeconds(config, app) + site.topology.drainTimeout;
-
-/** What the names of the steps and of the nodes end with. */
-const suffixFor = ({ service }: FoundBackend) => service && `.${service}`;

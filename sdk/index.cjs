@@ -1,4 +1,4 @@
-// The entry of the installed package. Node.js finds the names for `import` in these assignments.
+// The entry point of the installed package. Node.js finds the names for `import` in these assignments.
 require(".../typescript.cjs");
 const sites = require("./sites.ts");
 Object.defineProperty(exports, "__esModule", { value: true });

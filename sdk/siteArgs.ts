@@ -2,7 +2,7 @@
 import type { Input, Output } from "@pulumi/pulumi";
 import type { SETTINGS } from "../lib/settings/settings";
 
-/** A component has no compose file and no Swarm, and its name is the prefix. Environment and secrets are arguments of their own. */
+/** A component supports neither a compose file nor a Swarm. Its name is the prefix, and environment and secrets are separate arguments. */
 export const NOT_FOR_COMPONENTS = [
   "app",
   "appEnv",
@@ -21,7 +21,7 @@ type Settings = Omit<typeof SETTINGS, (typeof NOT_FOR_COMPONENTS)[number]>;
 type SecretKey =
   "alertUrl" | "registryPassword" | "sitePassword" | "statsPassword" | "tlsCertificate";
 
-/** The settings in docs/reference.md. A preview has to know their values. */
+/** The settings in docs/reference.md. Their values must be known during a preview. */
 export type SiteSettings = {
   [Key in keyof Settings]?: Key extends SecretKey
     ? Output<string>
@@ -29,9 +29,9 @@ export type SiteSettings = {
 };
 
 export interface SiteArgs {
-  /** Port of this machine for visitors. @default 80 */
+  /** Host port for visitors. @default 80 */
   httpPort?: number;
-  /** Network of the site, such as `10.1.2.0/24`. @default one that the site's name decides */
+  /** Network of the site, such as `10.1.2.0/24`. @default derived from the site's name */
   subnet?: string;
   /** Other settings, such as `{ drainTimeout: 10, statsPassword: pulumi.secret("…") }`. */
   settings?: SiteSettings;
@@ -40,7 +40,7 @@ export interface SiteArgs {
 export interface LoadBalancedSiteArgs extends SiteArgs {
   /** Image of the application: a name such as `shop:1.4`, or the id of an image that this program builds. */
   image: Input<string>;
-  /** Number of nodes. It is plain, because it decides how many resources there are. @default 2 */
+  /** Number of nodes. A plain number, because it decides how many resources exist. @default 2 */
   replicas?: number;
   /** Port on which the application listens. @default 3000 */
   port?: number;
@@ -49,11 +49,11 @@ export interface LoadBalancedSiteArgs extends SiteArgs {
   /** Host names of a public site. The balancer gets their certificates. */
   domains?: string[];
   environment?: Input<Record<string, Input<string>>>;
-  /** Files in `/run/secrets`, by their names. Pulumi's state has them encrypted. */
+  /** Content of files in `/run/secrets`, by file name. Pulumi's state stores it encrypted. */
   secrets?: Input<Record<string, Input<string>>>;
-  /** Names of Docker volumes, by their paths in a node. All nodes have the same ones. */
+  /** Names of Docker volumes, by mount path. All nodes share them. */
   volumes?: Record<string, Input<string>>;
-  /** Names of more networks for the nodes, such as that of a database. */
+  /** Names of additional networks for the nodes, such as a database's network. */
   networks?: Input<Input<string>[]>;
 }
 

@@ -1,20 +1,16 @@
-/** What the package exports: complete sites, for the user's Pulumi program. */
+/** What the package exports: complete sites, for your Pulumi program. */
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
-import { LabNetwork } from "../components/network";
-import { describeOutputs } from "../components/outputs";
-import { openSite } from "../components/site";
 import {
   NOT_FOR_COMPONENTS,
   type LabArgs,
   type LoadBalancedSiteArgs,
   type SiteArgs,
 } from "./siteArgs";
-import { declareHosting, hosting } from "../hosting";
-import { readImage } from "../hosting/apps";
-import type { Given } from "../hosting/components/composeNode";
-import { planHosting } from "../hosting/plan";
+import { declareHosting } from "../hosting";
+import type { ExternalInputs } from "../hosting/components/nodeInputs";
 import declareSite from "../index";
+import { readRecorded } from "../lib/checks/readRecorded";
 import { isInline } from "../lib/checks/isInline";
 import { isMocked } from "../lib/checks/isMocked";
 import { checkKeys } from "../lib/settings/configKeys";
@@ -23,14 +19,14 @@ import { checkConfig } from "../lib/settings/readConfig";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArguments } from "../lib/settings/siteArguments";
-import { LabResource, type Owner } from "../plugins/labResource";
+import { LabResource, registerSite } from "../plugins/labResource";
 
 export type { LabArgs, LoadBalancedSiteArgs, SiteArgs, SiteSettings } from "./siteArgs";
 
-/** What a kind of site makes of its arguments. */
-interface Described {
+/** The arguments of a site, translated for the program. */
+interface SiteDefinition {
   settings: Partial<LabConfig>;
-  given?: Given;
+  external?: ExternalInputs;
 }
 
 abstract class SiteComponent extends pulumi.ComponentResource {
@@ -44,12 +40,14 @@ abstract class SiteComponent extends pulumi.ComponentResource {
     type: string,
     name: string,
     args: SiteArgs,
-    describe: (parent: pulumi.Resource) => Described,
+    define: (parent: pulumi.Resource) => SiteDefinition,
     opts?: pulumi.ComponentResourceOptions,
   ) {
     const children = new Map<string, pulumi.Resource>();
-    const collect: pulumi.ResourceTransformation = (child) =>
-      void children.set(child.type, child.resource);
+    const collect: pulumi.ResourceTransformation = (child) => {
+      children.set(child.type, child.resource);
+      return undefined;
+    };
     super(
       `lab:index:${type}`,
       name,
@@ -57,8 +55,9 @@ abstract class SiteComponent extends pulumi.ComponentResource {
       pulumi.mergeOptions(opts, { transformations: [collect] }),
     );
 
-    const declared = declareIn(this, name, args, describe(this));
-    // The commands find the outputs in the state. Until they are registered, Pulumi does not take the program for complete.
+    registerSite(this, name);
+    const declared = declareIn(this, name, args, define(this));
+    // The commands find the outputs in the state. Pulumi also waits for them before it considers the program complete.
     this.registerOutputs(declared);
     const idOf = (childType: string) => (children.get(childType) as pulumi.CustomResource).id;
     const outputs = pulumi.output(declared);
@@ -74,7 +73,7 @@ async function declareIn(
   parent: pulumi.Resource,
   name: string,
   { httpPort = DEFAULTS.httpPort, subnet = chooseSubnet(name), ...args }: SiteArgs,
-  { given, settings }: Described,
+  { external, settings }: SiteDefinition,
 ) {
   try {
     const config = checkConfig({
@@ -91,14 +90,15 @@ async function declareIn(
       stack: pulumi.getStack(),
       namePrefix: `${name}-`,
     });
-    // Each run of the program has a connection of its own to Pulumi.
+    // The connection to Pulumi identifies this run of the program.
     refuseTaken(config, pulumi.runtime.getMonitor()!);
-    return await (given ? declareGiven(config, parent, given) : declareSite(config, parent));
+    if (!external) return await declareSite(config, parent);
+    return await declareHosting(config, await readRecorded(name), { parent }, external);
   } catch (error) {
-    // Other resources of the program can have changed.
+    // Other resources of the program may have changed, so the message speaks only of this site.
     const message = nameArguments((error as Error).message);
     (error as Error).message = message.replace(/^nothing was/, `the site ${name} was not`);
-    if (isInline() && !isMocked()) await failUpdate(parent, name, (error as Error).message);
+    if (isInline() && !isMocked()) await failUpdate(parent, (error as Error).message);
     throw error;
   }
 }
@@ -107,16 +107,16 @@ async function declareIn(
  * After an error in a promise, the Automation API still tells Pulumi that the program is complete, and Pulumi would delete the
  * resources that the site has not declared. A resource that its provider refuses stops the update first.
  */
-async function failUpdate(parent: pulumi.Resource, site: string, reason: string): Promise<void> {
-  const { urn } = new LabResource("Refusal", "refusal", { config: { site }, parent }, { reason });
+async function failUpdate(parent: pulumi.Resource, reason: string): Promise<void> {
+  const { urn } = new LabResource("Refusal", "refusal", { reason }, { parent });
   await (urn as unknown as { promise(): Promise<string> }).promise().catch(() => undefined);
 }
 
-/** What the sites of each run of a program have, with their names. */
+/** For each run of a program: the ports and subnets that are taken, with the name of the site that has each. */
 const RUNS = new WeakMap<object, Map<string, string>>();
 
 /**
- * Docker would refuse the second of two sites with the same port or network, when the first one is there.
+ * Refuses a port or subnet that another site of the program has. Docker would refuse it only after the first site exists.
  *
  * @internal
  */
@@ -135,19 +135,6 @@ export function refuseTaken(config: LabConfig, run: object): void {
     return owner ? [refusal(config, key, `a value that the site ${owner} does not have`)] : [];
   });
   refuseIfAny(problems);
-}
-
-/** As declareSite, for an application whose image and environment come from other resources. */
-async function declareGiven(config: LabConfig, parent: pulumi.Resource, given: Given) {
-  const own = {
-    ...hosting,
-    fits: () => true,
-    plan: () => planHosting(config, undefined, [readImage(config, Object.keys(given.volumes))]),
-  };
-  const plan = await openSite(config, [own], parent);
-  const site = { ...plan, network: new LabNetwork("network", plan) };
-  declareHosting(site, given);
-  return describeOutputs(site);
 }
 
 const ALLOWED = KEYS.filter((key) => !NOT_FOR_COMPONENTS.some((other) => other === key));
@@ -169,25 +156,27 @@ async function readSettings(name: string, settings: SiteArgs["settings"] = {}) {
     return [];
   });
   const values = await Promise.all(read);
-  // What follows is a command for the settings of a stack.
+  // The part after the semicolon is a command for stack settings, which does not help here.
   refuseIfAny(problems.map((problem) => `${name}: settings: ${problem.split(";", 1)[0]}`));
   return Object.fromEntries(values) as Partial<LabConfig>;
 }
 
-/** The name decides, so that the network stays the same. Docker itself takes no network from this range. */
+/** Derives the subnet from the name, so that it stays the same. Docker assigns no networks from this range. */
 function chooseSubnet(name: string): string {
   const [a, b] = createHash("sha256").update(name).digest();
   return `10.${128 + (a % 64)}.${b}.0/24`;
 }
 
-function describeApplication(
-  name: string,
-  args: LoadBalancedSiteArgs,
-  parent: pulumi.Resource,
-): Described {
-  const { domains = [], environment = {}, healthPath, image, networks = [] } = args;
-  const { secrets = {}, volumes = {} } = args;
-  const { imageId } = new SiteImage(image, { config: { site: name }, parent });
+function defineApplication(args: LoadBalancedSiteArgs, parent: pulumi.Resource): SiteDefinition {
+  const {
+    domains = [],
+    environment = {},
+    healthPath,
+    networks = [],
+    secrets = {},
+    volumes = {},
+  } = args;
+  const { imageId } = new SiteImage(args.image, parent);
   const settings = {
     nodeCount: args.replicas ?? DEFAULTS.nodeCount,
     appPort: args.port ?? DEFAULTS.appPort,
@@ -195,28 +184,29 @@ function describeApplication(
     healthPath: healthPath ?? DEFAULTS.healthPath,
     publishAddress: domains.length > 0 ? "0.0.0.0" : DEFAULTS.publishAddress,
   };
-  const given = {
+  const external = {
     image: imageId,
-    environment: pulumi.output(environment) as Given["environment"],
-    networks: pulumi.output(networks) as Given["networks"],
-    secrets: pulumi.secret(secrets) as Given["secrets"],
+    environment: pulumi.output(environment) as ExternalInputs["environment"],
+    networks: pulumi.output(networks) as ExternalInputs["networks"],
+    secrets: pulumi.secret(secrets) as ExternalInputs["secrets"],
     volumes,
   };
-  return { given, settings };
+  return { external, settings };
 }
 
+/** Resolves the name of an image to its id, and pulls the image if necessary. */
 class SiteImage extends LabResource {
   declare readonly imageId: pulumi.Output<string>;
 
-  constructor(image: pulumi.Input<string>, owner: Owner) {
-    super("SiteImage", "image", owner, { name: image, imageId: undefined });
+  constructor(image: pulumi.Input<string>, parent: pulumi.Resource) {
+    super("SiteImage", "image", { name: image, imageId: undefined }, { parent });
   }
 }
 
 /** Nodes with your application behind HAProxy. A new version replaces the old one without a lost request. */
 export class LoadBalancedSite extends SiteComponent {
   constructor(name: string, args: LoadBalancedSiteArgs, opts?: pulumi.ComponentResourceOptions) {
-    super("LoadBalancedSite", name, args, (site) => describeApplication(name, args, site), opts);
+    super("LoadBalancedSite", name, args, (site) => defineApplication(args, site), opts);
   }
 }
 
@@ -228,5 +218,5 @@ export class Lab extends SiteComponent {
   }
 }
 
-/** The program that the settings of the stack describe. The one that `npx scaling-lab init` writes hands over to it. */
+/** The program that the stack's settings describe. The index file that `npx scaling-lab init` writes calls it. */
 export const program = (): Promise<object> => declareSite();

@@ -1,6 +1,6 @@
-/** The images that Docker Compose builds. They have the names that Compose gives them. */
+/** The images that Docker Compose builds. They keep the names that Compose gives them. */
 import * as pulumi from "@pulumi/pulumi";
-import type { Site } from "../../components/site";
+import type { Existing } from "../../lib/checks/planSite";
 import type { ComposeApp } from "../compose/app";
 import { listBasesOf, nameContexts } from "../compose/bases";
 import { imageOf } from "../compose/model";
@@ -12,28 +12,33 @@ class ComposeImage extends LabResource {
   declare readonly repoDigest: pulumi.Output<string>;
 }
 
+export interface ComposeImagesArgs {
+  compose: ComposeApp;
+  /** Whether the nodes of a service run an earlier image, so that the service needs no build. */
+  isRolledBack: (service: string) => boolean;
+  existing: Pick<Existing, "buildArgs">;
+}
+
 /**
- * Declares an image for each service with `build`. An image is built after those on which it is based.
+ * Declares an image for each service with `build`, after the images on which it is based.
  *
- * @param isRolledBack whether the nodes of a service run an earlier image, so that it is not built
- * @returns the ids by name
+ * @returns the ids by image name
  */
 export function buildImages(
-  site: Site,
-  { folder, model, service: web }: ComposeApp,
-  isRolledBack: (service: string) => boolean,
+  { compose, isRolledBack, existing }: ComposeImagesArgs,
   parent: pulumi.Resource,
 ): Record<string, pulumi.Output<string>> {
+  const { folder, model, service: web } = compose;
   const ids: Record<string, pulumi.Output<string>> = {};
-  const left = new Map(
+  const undeclared = new Map(
     Object.entries(model.services)
       .filter(([key, { build }]) => build && !isRolledBack(key))
       .map(([key, service]) => [imageOf(model, key, service), key]),
   );
   const build = (imageName: string): pulumi.Output<string> | undefined => {
-    const key = left.get(imageName);
-    // Another service builds the image too, or nobody does.
-    if (!key || !left.delete(imageName)) return ids[imageName];
+    const key = undeclared.get(imageName);
+    // The image is already declared, or no service builds it.
+    if (!key || !undeclared.delete(imageName)) return ids[imageName];
     const service = model.services[key];
     const named = nameContexts(service.build!, model);
     const bases = listBasesOf(named).flatMap((name) => {
@@ -46,7 +51,6 @@ export function buildImages(
     const image = new ComposeImage(
       "ComposeImage",
       key === web ? "webapp" : `service-${key}`,
-      site,
       {
         build: hidden,
         imageName,
@@ -54,16 +58,17 @@ export function buildImages(
         ...(bases.length > 0 && { bases }),
         ...(service.build!.secrets ? { secrets: pulumi.secret(model.secrets) } : {}),
         repoDigest: undefined,
-        ...(site.buildArgs.has(imageName) && { __isRecorded: true }),
+        ...(existing.buildArgs.has(imageName) && { __isRecorded: true }),
         __service: key,
         __project: model.name,
         __folder: folder,
       },
-      // Earlier versions built the images with Docker's plugin.
+      // In older states, the Docker provider manages the images.
       { parent, aliases: [{ type: "docker:index/image:Image" }] },
     );
-    return (ids[imageName] = image.repoDigest);
+    ids[imageName] = image.repoDigest;
+    return image.repoDigest;
   };
-  for (const imageName of [...left.keys()]) build(imageName);
+  for (const imageName of [...undeclared.keys()]) build(imageName);
   return ids;
 }

@@ -1,6 +1,4 @@
-/**
- * Hides what can contain passwords from previews, and encrypts it in the state. Everything can, except what is listed here.
- */
+/** Marks the values of a compose file as secrets, which previews hide and the state encrypts. Only the keys listed here are shown. */
 import * as pulumi from "@pulumi/pulumi";
 import { mapValues, type ComposeModel, type NamedPart } from "../compose/model";
 
@@ -9,43 +7,43 @@ interface Shown {
   [key: string]: true | Shown;
 }
 
-const all = (...keys: string[]): Shown => Object.fromEntries(keys.map((key) => [key, true]));
+const show = (...keys: string[]): Shown => Object.fromEntries(keys.map((key) => [key, true]));
 
 /** A preview shows the names, such as those of variables, but no value. */
 const NAMES: Shown = {};
 
 const SERVICE: Shown = {
-  ...all("cap_add", "cap_drop", "cgroup", "cgroup_parent", "configs", "container_name", "cpus"),
-  ...all("cpu_count", "cpu_percent", "cpu_period", "cpu_quota", "cpu_shares", "cpuset", "devices"),
-  ...all("depends_on", "dns", "dns_opt", "dns_search", "domainname", "expose", "external_links"),
-  ...all("extra_hosts", "gpus", "group_add", "hostname", "image", "init", "ipc", "links"),
-  ...all("mac_address", "mem_limit", "mem_reservation", "mem_swappiness", "memswap_limit"),
-  ...all("models", "network_mode", "oom_kill_disable", "oom_score_adj", "pid", "pids_limit"),
-  ...all("platform", "ports", "privileged", "profiles", "pull_policy", "read_only", "restart"),
-  ...all("runtime", "scale", "secrets", "security_opt", "shm_size", "stdin_open", "stop_signal"),
-  ...all("stop_grace_period", "sysctls", "tmpfs", "tty", "ulimits", "user", "userns_mode"),
-  ...all("volumes", "volumes_from", "working_dir"),
+  ...show("cap_add", "cap_drop", "cgroup", "cgroup_parent", "configs", "container_name", "cpus"),
+  ...show("cpu_count", "cpu_percent", "cpu_period", "cpu_quota", "cpu_shares", "cpuset", "devices"),
+  ...show("depends_on", "dns", "dns_opt", "dns_search", "domainname", "expose", "external_links"),
+  ...show("extra_hosts", "gpus", "group_add", "hostname", "image", "init", "ipc", "links"),
+  ...show("mac_address", "mem_limit", "mem_reservation", "mem_swappiness", "memswap_limit"),
+  ...show("models", "network_mode", "oom_kill_disable", "oom_score_adj", "pid", "pids_limit"),
+  ...show("platform", "ports", "privileged", "profiles", "pull_policy", "read_only", "restart"),
+  ...show("runtime", "scale", "secrets", "security_opt", "shm_size", "stdin_open", "stop_signal"),
+  ...show("stop_grace_period", "sysctls", "tmpfs", "tty", "ulimits", "user", "userns_mode"),
+  ...show("volumes", "volumes_from", "working_dir"),
   environment: NAMES,
   build: {
-    ...all("additional_contexts", "context", "dockerfile", "network", "no_cache", "platforms"),
-    ...all("privileged", "pull", "secrets", "shm_size", "target"),
+    ...show("additional_contexts", "context", "dockerfile", "network", "no_cache", "platforms"),
+    ...show("privileged", "pull", "secrets", "shm_size", "target"),
     args: NAMES,
   },
-  deploy: all("mode", "placement", "replicas", "resources", "restart_policy", "update_config"),
+  deploy: show("mode", "placement", "replicas", "resources", "restart_policy", "update_config"),
   logging: { driver: true, options: NAMES },
   networks: {
-    "*": all("aliases", "interface_name", "ipv4_address", "ipv6_address", "mac_address"),
+    "*": show("aliases", "interface_name", "ipv4_address", "ipv6_address", "mac_address"),
   },
 };
 
-/** A network or a volume. The options of a driver can have the password of a file server. */
+/** A network or a volume. The options of a driver can contain the password of a file server. */
 const NAMED: Shown = {
-  ...all("attachable", "driver", "enable_ipv4", "enable_ipv6", "external", "internal", "ipam"),
+  ...show("attachable", "driver", "enable_ipv4", "enable_ipv6", "external", "internal", "ipam"),
   name: true,
-  driver_opts: all("device", "type"),
+  driver_opts: show("device", "type"),
 };
 
-/** Such as in `https://user:password@example.com/shop.git`. */
+/** Whether a value contains credentials, as in `https://user:password@example.com/shop.git`. */
 const hasLogin = (value: unknown) => /:\/\/[^/\s"]*@/.test(JSON.stringify(value));
 
 function hide(value: unknown, shown?: true | Shown): unknown {

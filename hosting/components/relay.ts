@@ -1,23 +1,22 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Site } from "../../components/site";
+import type { Identity } from "../../components/identity";
 import { describeRelay, listPorts, type RelayPlan } from "../compose/relay";
 import { matchNodes } from "../frontProxy/visitorPaths";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import type { Backend, Topology } from "../../lib/plan/topology";
 import { LabResource } from "../../plugins/labResource";
-import { describeComposeNode } from "./composeNode";
+import { buildComposeNodeInputs } from "./nodeInputs";
 
-/** The container of a backend's relay, and what its haproxy.cfg is made of. */
+/** Plans the container of a service's relay, and the values for the relay's haproxy.cfg. */
 export function planRelay(
-  { balancer, config }: Topology,
-  { app, nodes, relayPort, service: name }: Backend,
+  { balancer, config }: Pick<Topology, "balancer" | "config">,
+  { app, nodes, relayPort, service: route }: Backend,
 ) {
   const { address, proxy } = balancer;
   const { kept, model, port, service } = app.compose!;
-  const isOther = name !== "";
   const hasVisitors = proxy.callers?.relays.includes(service);
   const node = describeRelay(model, service, kept, hasVisitors);
-  const http = isOther ? undefined : PROXY_PORTS.http;
+  const http = route === "" ? PROXY_PORTS.http : undefined;
   const plan: RelayPlan = {
     port,
     balancer: { address, relay: relayPort, ...(http && { http }) },
@@ -30,24 +29,24 @@ export function planRelay(
   return { node, plan };
 }
 
-/**
- * Creates the container that leads other containers of a compose file to the nodes.
- *
- * @param image of the nodes; it says which ports the application has
- * @param ha image of the balancer
- */
-export function createRelay(
-  site: Site,
-  backend: Backend,
-  image: pulumi.Input<string>,
-  ha: pulumi.Input<string>,
-  opts: pulumi.CustomResourceOptions,
-) {
-  const { node, plan } = planRelay(site.topology, backend);
+export interface RelayArgs {
+  backend: Backend;
+  /** Id of the nodes' image, which declares the application's ports. */
+  image: pulumi.Input<string>;
+  /** Id of the image `ha`, which the relay runs. */
+  balancerImage: pulumi.Input<string>;
+  topology: Pick<Topology, "app" | "balancer" | "config" | "network">;
+  identity: Identity;
+}
+
+/** Creates the container through which the other containers of a compose file call the nodes. */
+export function createRelay(args: RelayArgs, opts: pulumi.CustomResourceOptions) {
+  const { backend, image, balancerImage, topology, identity } = args;
+  const { node, plan } = planRelay(topology, backend);
   const inputs = {
-    ...describeComposeNode(site, backend.relay!, ha, node),
+    ...buildComposeNodeInputs(backend.relay!, node, { image: balancerImage, topology, identity }),
     __plan: plan,
     __webImage: image,
   };
-  return new LabResource("ComposeRelay", backend.relay!.name, site, inputs, opts);
+  return new LabResource("ComposeRelay", backend.relay!.name, inputs, opts);
 }

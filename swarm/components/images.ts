@@ -1,33 +1,35 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Images } from "../../components/images";
-import type { Site } from "../../components/site";
-import { listConstraints } from "../plan";
+import type { ImageIds } from "../../components/images";
 import { LabResource } from "../../plugins/labResource";
 import type { SwarmImagesInputs } from "../resources/images";
-import { loginOf } from "./service";
+import type { SwarmContext } from "./service";
+
+export interface SwarmImagesArgs {
+  /** The images in the registry. */
+  pushed: ImageIds;
+  swarm: Pick<SwarmContext, "constraints" | "identity" | "login" | "network" | "platform">;
+}
 
 /**
- * The lab's images on the engines of a Swarm, managed by plugins/lab. The services use the outputs of this resource.
- * Therefore, each engine has pulled a new image before a service changes. Swarm would first stop the old task, and then
- * pull the image.
+ * Pulls the images on all engines. The services use the outputs of this resource, so they change only after the pull.
+ * Swarm itself would stop the old task first and then pull.
  */
-export class SwarmImages extends LabResource implements Images {
+export class SwarmImages extends LabResource implements ImageIds {
   declare readonly base: pulumi.Output<string>;
   declare readonly ha: pulumi.Output<string>;
   declare readonly webapp: pulumi.Output<string>;
 
-  /** @param built the images in the registry */
-  constructor(name: string, site: Site, { base, ha, webapp }: Images) {
+  constructor(name: string, { pushed, swarm }: SwarmImagesArgs, opts: pulumi.ResourceOptions) {
     const inputs: SwarmImagesInputs = {
-      base,
-      ha,
-      webapp,
-      __login: loginOf(site),
-      __labId: site.labId,
-      __prefix: site.topology.network.name,
-      __platform: site.platform,
-      __constraints: listConstraints(site.config),
+      base: pushed.base,
+      ha: pushed.ha,
+      webapp: pushed.webapp,
+      __login: swarm.login,
+      __labId: swarm.identity.labId,
+      __prefix: swarm.network.plannedName,
+      __platform: swarm.platform,
+      __constraints: swarm.constraints,
     };
-    super("SwarmImages", name, site, inputs);
+    super("SwarmImages", name, inputs, opts);
   }
 }

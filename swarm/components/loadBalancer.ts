@@ -1,37 +1,41 @@
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import { hashFor } from "../../components/haproxyConfig";
+import { hashForHaproxy } from "../../components/haproxyConfig";
+import type { Existing } from "../../lib/checks/planSite";
 import { revisionOf } from "../../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import { declare } from "../../lib/plan/declare";
-import { serversOf } from "../../lib/plan/topology";
+import { serversOf, type Topology } from "../../lib/plan/topology";
 import { LabResource, LabComponent } from "../../plugins/labResource";
 import type { ServingInputs } from "../resources/serving";
 import { createSecret, fileAt, secretFile } from "./secret";
-import { createService, type SwarmSite } from "./service";
-import type { SwarmNodes } from "./webapp";
+import { createService, type SwarmContext } from "./service";
+import type { SwarmWebApp } from "./webapp";
 
 /** The files in which images/ha finds its configuration on a Swarm; see images/ha/src/paths.ts. */
 const DECLARATION = "/etc/lab/declaration.json";
 const PASSWORD_HASH = "/etc/lab/stats-password-hash";
 const CERTIFICATE = "/etc/lab/tls.pem";
 
+export interface SwarmLoadBalancerArgs {
+  topology: Topology;
+  image: pulumi.Input<string>;
+  nodes: SwarmWebApp;
+  existing: Pick<Existing, "waiting">;
+  swarm: SwarmContext;
+}
+
 /** A balancer on each engine of a Swarm, and their common configuration. */
 export class SwarmLoadBalancer extends LabComponent {
-  constructor(
-    name: string,
-    site: SwarmSite,
-    image: pulumi.Input<string>,
-    { runs, last }: SwarmNodes,
-  ) {
-    super("SwarmLoadBalancer", name, site);
-    const { config, found, topology } = site;
-    const { readyTimeout, statsPassword, tlsCertificate: pem } = config;
+  constructor(name: string, args: SwarmLoadBalancerArgs, opts: pulumi.ComponentResourceOptions) {
+    super("SwarmLoadBalancer", name, opts);
+    const { topology, image, nodes, existing, swarm } = args;
+    const { readyTimeout, statsPassword, tlsCertificate } = topology.config;
     const { balancer } = topology;
+    const { identity, network } = swarm;
     const child = { parent: this };
 
-    // The declaration has no nodes, so it does not change when nodes are added or removed. A change restarts all
-    // balancers.
+    // A change of the declaration restarts all balancers. It lists no nodes, so that scaling does not change it.
     const declaration = declare(topology, []);
     const data = JSON.stringify(declaration);
     const file = new docker.ServiceConfig(
@@ -42,35 +46,36 @@ export class SwarmLoadBalancer extends LabComponent {
       },
       { ...child, deleteBeforeReplace: false },
     );
-    const hash = hashFor(site, statsPassword);
-    const password = createSecret("stats", site, hash, child);
-
-    const certificate = pem && createSecret("tls", site, pulumi.secret(pem), child);
+    const hash = hashForHaproxy(statsPassword, identity);
+    const password = createSecret("stats", { content: hash, network, identity }, child);
+    const certificate =
+      tlsCertificate &&
+      createSecret("tls", { content: pulumi.secret(tlsCertificate), network, identity }, child);
 
     const service = createService(
-      site,
       {
-        member: balancer,
+        container: balancer,
         image,
+        swarm,
         secrets: [
           secretFile(password, PASSWORD_HASH),
           ...(certificate ? [secretFile(certificate, CERTIFICATE)] : []),
         ],
         configs: [{ ConfigID: file.id, ConfigName: file.name, File: fileAt(DECLARATION, 0o444) }],
       },
-      { ...child, dependsOn: last },
+      { ...child, dependsOn: nodes.replaced },
     );
     const { template, settings } = declaration;
     const inputs: ServingInputs = {
       balancer: balancer.containerName,
       balancerRun: service.run,
-      runs,
-      ...(Object.keys(found.waiting).length > 0 && { waiting: found.waiting }),
+      runs: nodes.runs,
+      ...(Object.keys(existing.waiting).length > 0 && { waiting: existing.waiting }),
       text: renderHaproxyConfig(template, settings, serversOf(topology)),
       __proxy: { template, settings },
     };
-    const options = { ...child, seconds: readyTimeout };
-    new LabResource("SwarmHaproxyConfig", "haproxy.cfg", site, inputs, options);
+    const options = { ...child, timeoutSeconds: readyTimeout };
+    new LabResource("SwarmHaproxyConfig", "haproxy.cfg", inputs, options);
     this.registerOutputs({});
   }
 }

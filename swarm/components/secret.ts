@@ -1,41 +1,45 @@
 import { createHash } from "node:crypto";
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import type { Site } from "../../components/site";
+import type { Identity } from "../../components/identity";
+import type { LabNetwork } from "../../components/network";
 
-/**
- * A secret of a Swarm. Its name changes with its content, because Docker can neither change a secret nor remove one
- * that is in use.
- *
- * @param version the name contains a digest of this text. Set it if the content could be guessed from its own digest
- */
+export interface SecretArgs {
+  content: pulumi.Output<string>;
+  /** The text whose digest goes into the name. Set it if the content could be guessed from its digest. */
+  version?: pulumi.Output<string>;
+  network: LabNetwork;
+  identity: Identity;
+}
+
+/** Creates a Swarm secret. Its name changes with its content, because Docker can neither change a secret nor remove one in use. */
 export function createSecret(
   name: string,
-  { labels, topology }: Site,
-  content: pulumi.Output<string>,
-  opts?: pulumi.CustomResourceOptions,
-  version = content,
+  { content, version = content, network, identity }: SecretArgs,
+  opts: pulumi.CustomResourceOptions,
 ): docker.Secret {
-  const digest = version.apply((text) => createHash("sha256").update(text).digest("hex"));
+  const digest = version.apply((text) =>
+    createHash("sha256").update(text).digest("hex").slice(0, 12),
+  );
   return new docker.Secret(
     name,
     {
+      // Docker allows 64 characters.
       name: pulumi.unsecret(
-        // Docker allows 64 characters.
-        pulumi.interpolate`${topology.network.name}-${name.slice(0, 12)}-${digest.apply((it) => it.slice(0, 12))}`,
+        pulumi.interpolate`${network.plannedName}-${name.slice(0, 12)}-${digest}`,
       ),
       data: pulumi.secret(content.apply((text) => Buffer.from(text).toString("base64"))),
-      labels,
+      labels: identity.labels,
     },
     { deleteBeforeReplace: false, ...opts },
   );
 }
 
-/** A secret as a file; without a mode only root can read it. */
-export const secretFile = (secret: docker.Secret, path: string, mode = 0o400) => {
+/** Mounts a secret as a file, which by default only root can read. */
+export function secretFile(secret: docker.Secret, path: string, mode = 0o400) {
   return { SecretID: secret.id, SecretName: secret.name, File: fileAt(path, mode) };
-};
+}
 
-export const fileAt = (path: string, mode: number) => {
+export function fileAt(path: string, mode: number) {
   return { Name: path, UID: "0", GID: "0", Mode: mode };
-};
+}

@@ -1,22 +1,37 @@
 import type * as docker from "@pulumi/docker";
-import * as pulumi from "@pulumi/pulumi";
+import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
-import { describeLogVolume } from "../../components/commands";
-import type { Site } from "../../components/site";
+import type { Identity } from "../../components/identity";
+import { buildLogMount } from "../../components/logCollector";
+import type { LabNetwork } from "../../components/network";
+import type { App } from "../../lib/plan/app";
 import type { ContainerPlan, Role } from "../../lib/engine/containerPlan";
 import { aliasesOf, describeSettings, KEY_FILE } from "../../lib/plan/containerSettings";
-import { listConstraints } from "../plan";
+import type { LabConfig } from "../../lib/settings/labConfig";
 import { LabResource } from "../../plugins/labResource";
 import type { Deep, SwarmServiceInputs, ServiceSpec } from "../resources/service";
 import { secretFile } from "./secret";
 
-export interface SwarmSite extends Site {
+/** What all services of a site have in common. */
+export interface SwarmContext {
+  app: App;
+  /** Such as `linux/amd64`. */
+  platform: string;
+  network: LabNetwork;
+  identity: Identity;
+  /** Placement constraints of the nodes. */
+  constraints: string[];
+  /** How the balancer publishes its ports: `host` or `ingress`. */
+  publishMode: LabConfig["publishMode"];
+  /** Secret login to the registry. */
+  login: pulumi.Output<Docker.AuthConfig>;
   /** The Docker secret that contains the gossip key. */
   gossipSecret: docker.Secret;
 }
 
 export interface ServiceArgs {
-  member: ContainerPlan;
+  container: ContainerPlan;
+  swarm: SwarmContext;
   /** Name of the image in the registry, with its digest. */
   image: pulumi.Input<string>;
   /** Secrets in addition to the gossip key. */
@@ -25,7 +40,7 @@ export interface ServiceArgs {
 }
 
 export class SwarmService extends LabResource {
-  /** Its id, a space, and a text that changes when its tasks are replaced. */
+  /** The service's id, a space, and a text that changes when its tasks are replaced. */
   declare readonly run: pulumi.Output<string>;
 }
 
@@ -33,24 +48,16 @@ const MEBIBYTE = 1024 * 1024;
 /** Docker's API has durations in ns. */
 const SECOND = 1e9;
 
-/**
- * Creates a service of the lab. It has the same settings as the container on one engine. The balancer has a task on each
- * engine, and all others have one.
- */
-export function createService(
-  site: SwarmSite,
-  args: ServiceArgs,
-  opts?: pulumi.CustomResourceOptions,
-): SwarmService {
-  const { member, image, secrets = [], configs } = args;
-  const { app } = site.topology;
-  const { publishMode } = site.config;
-  const settings = describeSettings(member, "pulumi", app);
-  const [OS, Architecture] = site.platform.split("/");
-  const isBalancer = member.role === "balancer";
-  const hasAgent = isBalancer || (member.role === "backend" && app.hasAgent);
+/** Creates a service with the settings that the container has on one engine. Only the balancer has a task on every engine. */
+export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOptions): SwarmService {
+  const { container, image, secrets = [], configs, swarm } = args;
+  const { app, identity, network, publishMode } = swarm;
+  const settings = describeSettings(container, "pulumi", app);
+  const [OS, Architecture] = swarm.platform.split("/");
+  const isBalancer = container.role === "balancer";
+  const hasAgent = isBalancer || (container.role === "backend" && app.hasAgent);
   const constraints: Partial<Record<Role, string[]>> = {
-    backend: listConstraints(site.config),
+    backend: swarm.constraints,
     // `npx scaling-lab logs --central` reads the files through a manager.
     logs: ["node.role==manager"],
   };
@@ -59,7 +66,7 @@ export function createService(
     EndpointSpec: {
       Mode: isBalancer && publishMode === "ingress" ? "vip" : "dnsrr",
       Ports: isBalancer
-        ? member.ports.map(({ internal, external }) => ({
+        ? container.ports.map(({ internal, external }) => ({
             TargetPort: internal,
             PublishedPort: external,
             PublishMode: publishMode,
@@ -67,7 +74,7 @@ export function createService(
           }))
         : undefined,
     },
-    // The old task ends before the new one starts, because both have the same name and, on one engine, the same ports.
+    // The old task stops before the new one starts, because both have the same name and, on one engine, the same ports.
     UpdateConfig: {
       Order: "stop-first",
       Parallelism: 1,
@@ -79,53 +86,50 @@ export function createService(
     TaskTemplate: {
       ContainerSpec: {
         Image: image,
-        Hostname: isBalancer ? `${member.name}-{{.Node.Hostname}}` : member.name,
+        Hostname: isBalancer ? `${container.name}-{{.Node.Hostname}}` : container.name,
         Env: [...settings.envs, ...(isBalancer ? ["ORCHESTRATOR=swarm"] : [])].sort(),
         CapabilityAdd: settings.capabilities?.adds,
         CapabilityDrop: settings.capabilities?.drops,
-        Secrets: [...(hasAgent ? [secretFile(site.gossipSecret, KEY_FILE.path)] : []), ...secrets],
+        Secrets: [...(hasAgent ? [secretFile(swarm.gossipSecret, KEY_FILE.path)] : []), ...secrets],
         Configs: configs,
-        Mounts: member.role === "logs" ? [describeLogMount(site)] : undefined,
-        StopGracePeriod: member.stopSeconds * SECOND,
+        Mounts: container.role === "logs" ? [toLogMount(swarm)] : undefined,
+        StopGracePeriod: container.stopSeconds * SECOND,
         Isolation: "default",
       },
-      // Sorted as in earlier versions, so that an update of the program replaces no task without another reason.
-      Networks: [{ Target: site.network.id, Aliases: aliasesOf(member).sort() }],
+      // Deployed services have sorted aliases, and another order would replace their tasks.
+      Networks: [{ Target: network.id, Aliases: aliasesOf(container).sort() }],
       RestartPolicy: { Condition: "any", Delay: SECOND },
       Resources: { Limits: { MemoryBytes: settings.memory! * MEBIBYTE } },
-      Placement: { Constraints: constraints[member.role] ?? [], Platforms: [{ OS, Architecture }] },
+      Placement: {
+        Constraints: constraints[container.role] ?? [],
+        Platforms: [{ OS, Architecture }],
+      },
       LogDriver: { Name: settings.logDriver, Options: settings.logOpts },
     },
   };
   const inputs: SwarmServiceInputs = {
-    name: member.containerName,
-    labels: site.labels,
+    name: container.containerName,
+    labels: identity.labels,
     spec,
-    login: loginOf(site),
+    login: swarm.login,
   };
   return new SwarmService(
     "SwarmService",
-    member.name,
-    site,
+    container.name,
     { ...inputs, run: undefined },
     {
-      // Earlier versions created the services with Docker's plugin.
+      // In older states, the Docker provider manages the services.
       aliases: [{ type: "docker:index/service:Service" }],
       ...opts,
     },
   );
 }
 
-function describeLogMount(site: Site) {
-  const { type: Type, source: Source, target: Target } = describeLogVolume(site);
-  const Labels = Object.fromEntries(site.labels.map(({ label, value }) => [label, value]));
-  // dockerode's type also wants what Docker does not need.
-  const mount: object = { Type, Source, Target, VolumeOptions: { Labels } };
+/** The log volume in the form of Docker's API. */
+function toLogMount(swarm: SwarmContext) {
+  const { type, source, target, volumeOptions } = buildLogMount(swarm);
+  const Labels = Object.fromEntries(volumeOptions.labels.map(({ label, value }) => [label, value]));
+  // dockerode's type requires fields that Docker does not need.
+  const mount: object = { Type: type, Source: source, Target: target, VolumeOptions: { Labels } };
   return mount as Deep<Docker.MountSettings>;
-}
-
-/** The login to the registry; secret. */
-export function loginOf({ topology }: Site): pulumi.Output<Docker.AuthConfig> {
-  const { server, username, password } = topology.registry!;
-  return pulumi.secret({ serveraddress: server, username, password });
 }

@@ -1,50 +1,61 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Nodes } from "../../components/webapp";
+import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { SECRETS } from "../../lib/plan/containerSettings";
+import { LabComponent, LabResource } from "../../plugins/labResource";
 import { splitIntoGroups } from "../../rollout/plan";
-import { LabResource, LabComponent } from "../../plugins/labResource";
 import type { ServingInputs } from "../resources/serving";
 import { createSecret, secretFile } from "./secret";
-import { createService, type SwarmSite } from "./service";
+import { createService, type SwarmContext } from "./service";
 
-export type SwarmNodes = Pick<Nodes, "runs" | "last">;
+export interface SwarmWebAppArgs {
+  nodes: ContainerPlan[];
+  image: pulumi.Input<string>;
+  /** Names of the nodes that already run. An update replaces them group by group. */
+  running: ReadonlySet<string>;
+  /** Name of the balancer's service. */
+  balancer: string;
+  rollingSteps: number;
+  readyTimeout: number;
+  swarm: SwarmContext;
+}
 
-/**
- * The web nodes on a Swarm. Each node is a service of its own. With one service for all nodes, Swarm would choose which
- * replica to remove.
- */
-export class SwarmWebApp extends LabComponent implements SwarmNodes {
-  readonly runs: Nodes["runs"] = {};
-  readonly last: Nodes["last"];
+/** The web nodes on a Swarm. Each node is a service, because with replicas of one service Swarm would choose which to remove. */
+export class SwarmWebApp extends LabComponent {
+  /** The output `run` of each node's service, by node name. */
+  readonly runs: Record<string, pulumi.Output<string>> = {};
+  /** Depend on these resources to wait until all running nodes are replaced. */
+  readonly replaced: pulumi.Resource[];
 
-  constructor(name: string, site: SwarmSite, image: pulumi.Input<string>) {
-    super("SwarmWebApp", name, site);
-    const { config, gossipKey, topology } = site;
-    const [{ app, nodes, running }] = site.backends;
+  constructor(name: string, args: SwarmWebAppArgs, opts: pulumi.ComponentResourceOptions) {
+    super("SwarmWebApp", name, opts);
+    const { nodes, image, running, balancer, rollingSteps, readyTimeout, swarm } = args;
+    const { app, identity, network } = swarm;
+
     const secrets = Object.entries(app.secrets).map(([file, text]) => {
       const content = pulumi.secret(text);
-      const version = pulumi.interpolate`${gossipKey} ${file} ${content}`;
-      const secret = createSecret(file, site, content, { parent: this }, version);
+      const version = pulumi.interpolate`${identity.gossipKey} ${file} ${content}`;
+      const secret = createSecret(file, { content, version, network, identity }, { parent: this });
       return secretFile(secret, `${SECRETS.folder}/${file}`, parseInt(SECRETS.permissions, 8));
     });
-    // A new task starts when the old one has ended.
-    const seconds = nodes[0].stopSeconds + config.readyTimeout;
-    let before: LabResource | undefined;
-    for (const [i, group] of splitIntoGroups(nodes, config.rollingSteps || 4).entries()) {
-      const inTurn = { parent: this, dependsOn: before ? [before] : [] };
-      for (const member of group) {
-        const options = running.has(member.name) ? inTurn : { parent: this };
-        const service = createService(site, { member, image, secrets }, options);
-        this.runs[member.name] = service.run;
+
+    // A new task starts only after the old one has stopped.
+    const timeoutSeconds = nodes[0].stopSeconds + readyTimeout;
+    let previousGroup: pulumi.Resource[] = [];
+    for (const [i, group] of splitIntoGroups(nodes, rollingSteps || 4).entries()) {
+      for (const node of group) {
+        const dependsOn = running.has(node.name) ? previousGroup : [];
+        const service = createService(
+          { container: node, image, secrets, swarm },
+          { parent: this, dependsOn },
+        );
+        this.runs[node.name] = service.run;
       }
-      const runs = Object.fromEntries(group.map((it) => [it.name, this.runs[it.name]]));
-      const inputs: ServingInputs = { balancer: topology.balancer.containerName, runs };
-      before = new LabResource("SwarmNodesReady", `group${i + 1}`, site, inputs, {
-        ...inTurn,
-        seconds,
-      });
+      const runs = Object.fromEntries(group.map((node) => [node.name, this.runs[node.name]]));
+      const inputs: ServingInputs = { balancer, runs };
+      const options = { parent: this, dependsOn: previousGroup, timeoutSeconds };
+      previousGroup = [new LabResource("SwarmNodesReady", `group${i + 1}`, inputs, options)];
     }
-    this.last = running.size > 0 ? [before!] : [];
+    this.replaced = running.size > 0 ? previousGroup : [];
     this.registerOutputs({});
   }
 }

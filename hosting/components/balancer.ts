@@ -1,0 +1,131 @@
+/** The lab's balancer with what a public site adds: certificates, a password, alerts, and ports shared with other sites. */
+import { isIPv4 } from "node:net";
+import * as pulumi from "@pulumi/pulumi";
+import { HaproxyConfig, hashForHaproxy } from "../../components/haproxyConfig";
+import type { Identity } from "../../components/identity";
+import { LoadBalancer } from "../../components/loadBalancer";
+import type { LabNetwork } from "../../components/network";
+import type { Existing } from "../../lib/checks/planSite";
+import { STACK_LABEL } from "../../lib/engine/labels";
+import { listVisitorPorts } from "../../lib/haproxy/ipv6";
+import { PROXY_PORTS } from "../../lib/haproxy/ports";
+import { declare } from "../../lib/plan/declare";
+import { serversOf, type Topology } from "../../lib/plan/topology";
+import { certificateVolume } from "../../lib/settings/certificate";
+import type { LabConfig } from "../../lib/settings/labConfig";
+import { LabResource } from "../../plugins/labResource";
+import type { DeclaredNodes } from "../../rollout/resources";
+import type { EntranceInputs } from "../resources/sharedProxy";
+import { ENTRANCE_VERSION, entranceOf } from "../sharedProxy";
+
+export interface PublicBalancerArgs {
+  topology: Topology;
+  /** Id of the image `ha`, which the shared proxy runs too. */
+  image: pulumi.Input<string>;
+  timeoutSeconds: number;
+  /** Changes with the other services of a compose file. The nodes then have to pass their health check again. */
+  serviceChanges?: pulumi.Input<string | undefined>;
+  nodes: DeclaredNodes;
+  network: LabNetwork;
+  identity: Identity;
+  existing: Pick<Existing, "generations" | "leavesEntrance" | "mounts" | "waiting">;
+}
+
+export function declareBalancer(
+  args: PublicBalancerArgs,
+  opts: pulumi.ResourceOptions,
+): HaproxyConfig {
+  const { topology, image, timeoutSeconds, serviceChanges, nodes, network, identity, existing } =
+    args;
+  const { config } = topology;
+  const { ports, proxy } = topology.balancer;
+
+  // With `sharePorts`, the shared proxy publishes the ports for visitors.
+  const visitorPorts = [...listVisitorPorts(ports, "http"), ...listVisitorPorts(ports, "https")];
+  const published = config.sharePorts
+    ? ports.filter((port) => !visitorPorts.includes(port))
+    : ports;
+  const balancer = new LoadBalancer(
+    "balancer",
+    {
+      container: { ...topology.balancer, ports: published },
+      image,
+      mounts: config.domain ? [buildCertificateMount(config)] : [],
+      // A site that stops sharing its ports gets them back from the shared proxy before the balancer needs them.
+      prepare: (parent) => (existing.leavesEntrance ? declareSharedProxies([], args, parent) : []),
+      nodes,
+      network,
+      identity,
+      existing,
+    },
+    opts,
+  );
+  // The shared proxy takes the ports as soon as the old balancer releases them, and holds visitors until the new one runs.
+  const sharedProxies = config.sharePorts ? declareSharedProxies(proxy.names, args, balancer) : [];
+
+  const { alertUrl, domain, sitePassword, stack, statsPassword, tlsCertificate } = config;
+  const alerts = { url: alertUrl, site: domain.split(",")[0] || stack };
+  return new HaproxyConfig("haproxy.cfg", {
+    declaration: declare(topology, serversOf(topology)),
+    statsPassword,
+    timeoutSeconds,
+    balancer,
+    nodes,
+    identity,
+    existing,
+    extraInputs: {
+      ...(sitePassword && { sitePasswordHash: hashForHaproxy(sitePassword, identity) }),
+      ...(tlsCertificate && { tlsCertificate: pulumi.secret(tlsCertificate) }),
+      ...(alertUrl && { alerts: pulumi.secret(alerts) }),
+      __steps: pulumi
+        .all([pulumi.all(nodes.steps), serviceChanges])
+        .apply(([steps, changes]) => (changes ? [...steps, changes] : steps)),
+    },
+    dependsOn: sharedProxies,
+  });
+}
+
+function buildCertificateMount({ namePrefix, stack }: LabConfig) {
+  return {
+    type: "volume",
+    source: certificateVolume(namePrefix),
+    // images/ha/src/certificates.ts writes here.
+    target: "/var/lib/acme",
+    volumeOptions: { labels: [{ label: STACK_LABEL, value: stack }] },
+  };
+}
+
+/**
+ * Registers the site with the shared proxy of each address family.
+ *
+ * @param names the site's host names; none to leave the shared proxy
+ */
+function declareSharedProxies(
+  names: string[],
+  { image, network, nodes, topology }: PublicBalancerArgs,
+  parent: pulumi.Resource,
+): pulumi.Resource[] {
+  const { address, containerName, ports, proxy } = topology.balancer;
+  return listVisitorPorts(ports, "http").map(({ ip }) => {
+    const ipv6 = isIPv4(ip) ? undefined : proxy.ipv6;
+    const inputs: EntranceInputs = {
+      names,
+      container: entranceOf(topology.config, ip),
+      version: ENTRANCE_VERSION,
+      title: `${containerName} of stack ${topology.stack}`,
+      address,
+      gateway: ipv6?.client || proxy.gateway,
+      network: { name: network.name, address: ipv6?.entrance ?? proxy.entrance },
+      // Inside its container, the shared proxy listens on the usual ports for both families.
+      __ports: (["http", "https"] as const).flatMap((scheme) =>
+        listVisitorPorts(ports, scheme)
+          .filter((port) => port.ip === ip)
+          .map((port) => ({ ...port, internal: PROXY_PORTS[scheme] })),
+      ),
+      __balancer: containerName,
+      __image: image,
+    };
+    const name = isIPv4(ip) ? "entrance" : "entrance-ipv6";
+    return new LabResource("Entrance", name, inputs, { parent, dependsOn: nodes.replaced });
+  });
+}

@@ -1,0 +1,164 @@
+import * as pulumi from "@pulumi/pulumi";
+import type { Identity } from "../../components/identity";
+import type { LabNetwork } from "../../components/network";
+import type { FoundBackend } from "../../lib/checks/planSite";
+import { completeHealth } from "../../lib/haproxy/proxySettings";
+import type { Topology } from "../../lib/plan/topology";
+import { LabComponent, LabResource } from "../../plugins/labResource";
+import type { RolloutPlan } from "../../rollout/planRollout";
+import { readySeconds } from "../../rollout/readySeconds";
+import { declareRollout, type DeclaredNodes, type NodeFactory } from "../../rollout/resources";
+import { listImageVolumes } from "../compose/anonymousVolumes";
+import type { Restarts } from "../compose/changes";
+import { mapValues, omit } from "../compose/model";
+import { describeNode, findHooks, type NodeModel } from "../compose/nodeModel";
+import { isScratch, listShared } from "../compose/sharedData";
+import type { Marks } from "../resources/composeNode";
+import { buildComposeNodeInputs, type ExternalInputs } from "./nodeInputs";
+import { createRelay } from "./relay";
+
+export interface ComposeWebAppArgs {
+  /** The service that the nodes run. */
+  backend: FoundBackend;
+  /** Id of the nodes' image. */
+  image: pulumi.Input<string>;
+  rollout: RolloutPlan;
+  /** Resources that have to be ready before a node starts. */
+  after: pulumi.Resource[];
+  topology: Pick<Topology, "app" | "balancer" | "config" | "network">;
+  /** Id of the image `ha`. The relay runs it, and so do health checks while there is no balancer. */
+  balancerImage: pulumi.Input<string>;
+  /** How often each of the other services has been replaced. `depends_on` with `restart` then replaces the nodes too. */
+  restarts?: pulumi.Input<Restarts>;
+  external?: ExternalInputs;
+  network: LabNetwork;
+  identity: Identity;
+}
+
+/** The nodes of one service, started by Docker Compose, and the relay through which other containers call them. */
+export class ComposeWebApp extends LabComponent implements DeclaredNodes {
+  readonly containerIds: DeclaredNodes["containerIds"];
+  readonly steps: DeclaredNodes["steps"];
+  readonly replaced: DeclaredNodes["replaced"];
+
+  constructor(name: string, args: ComposeWebAppArgs, opts: pulumi.ComponentResourceOptions) {
+    super("WebApp", name, opts);
+    const { backend, rollout, after, network, identity } = args;
+    const declareRelay = (prerequisites: pulumi.Resource[]) => {
+      const dependsOn = [network, ...after, ...prerequisites];
+      return backend.relay ? [createRelay(args, { parent: this, dependsOn })] : [];
+    };
+
+    // In older states, running nodes have the service's DNS names, so the relay has to start before they are replaced.
+    // In a migration it comes last, because the original containers hold its names and ports.
+    const isRelayFirst = backend.running.size > 0 && backend.former.length === 0;
+    const earlyRelay = isRelayFirst ? declareRelay([]) : [];
+    const factory = createFactory(args, this);
+    const dependsOn = [network, ...after, ...earlyRelay];
+    const { containerIds, steps, replaced } = declareRollout(
+      { nodes: backend.nodes, factory, rollout, network, identity, dependsOn },
+      this,
+    );
+    const relay = isRelayFirst ? earlyRelay : declareRelay(replaced);
+
+    this.containerIds = containerIds;
+    this.steps = steps;
+    // Services that start after the balancer call the nodes through the relay.
+    this.replaced = [...replaced, ...relay];
+    this.registerOutputs({});
+  }
+}
+
+function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFactory {
+  const { backend, image, after, topology, balancerImage, external } = args;
+  const { app, config, nodes, volumes } = backend;
+  const model: NodeModel = { ...app.node!, __volumes: volumes };
+  const hooks = findHooks(model.service);
+  const restarts = selectRestarts(args);
+  const version = pulumi
+    .all([image, restarts, external && omit(external, "image")])
+    .apply(([id, ...others]) => {
+      const texts = others.flatMap((value) => (value ? JSON.stringify(value) : []));
+      return texts.length > 0 ? [id, ...texts].join(" ") : id;
+    });
+
+  const ifFirstStartsAlone = planFirstStart(backend, image);
+  const firstCheck = {
+    address: nodes[0].address,
+    health: completeHealth(app.health),
+    image: balancerImage,
+    port: app.port,
+  };
+  let first: pulumi.Resource | undefined;
+
+  return {
+    version,
+    // A new port alone changes no container. It counts here so that spare nodes show whether the application listens there.
+    listFixedSettings: (node) => [describeNode(app.node!, node, topology.network.name), app.port],
+    buildInputs: (node, isSpare) =>
+      buildComposeNodeInputs(node, isSpare ? withoutAddresses(model) : model, args),
+    adoptsTrial: true,
+    probeImage: balancerImage,
+    hooks: hooks && pulumi.secret(hooks),
+
+    create(node, dependsOn, { tried }) {
+      const isFirst = ifFirstStartsAlone && !first;
+      const marks: Marks = {
+        restarts,
+        ...(tried && { __digest: tried.apply((versions) => versions[node.name]) }),
+        ...(isFirst && { __first: ifFirstStartsAlone(firstCheck, undefined) }),
+      };
+      const inputs = { ...buildComposeNodeInputs(node, model, args), ...marks };
+      const before = [...dependsOn, ...after];
+      const resource = new LabResource("ComposeNode", node.name, inputs, {
+        // In older states, the Docker provider manages the nodes.
+        aliases: [{ type: "docker:index/container:Container" }],
+        timeoutSeconds: isFirst ? readySeconds(config, app) : undefined,
+        dependsOn: first ? ifFirstStartsAlone!([...before, first], before) : before,
+        parent,
+      });
+      if (isFirst) first = resource;
+      return resource;
+    },
+  };
+}
+
+/** The restart counts of the services with which the nodes restart; undefined if there are none. */
+function selectRestarts({ backend, restarts }: ComposeWebAppArgs) {
+  const services = backend.app.compose?.restartsWith ?? [];
+  return pulumi.output(restarts).apply((counts = {}) => {
+    const selected = Object.entries(counts).filter(([name]) => services.includes(name));
+    return selected.length > 0 ? Object.fromEntries(selected) : undefined;
+  });
+}
+
+type Choose = <T>(ifAlone: T, otherwise: T) => T | pulumi.Output<T>;
+
+/**
+ * In a first deployment, one node starts before the others if it fills shared volumes, or if other services wait for it.
+ * That can depend on the `VOLUME`s of an image that only the update builds or pulls, so the result is a function.
+ *
+ * @returns undefined if all nodes start together with any image
+ */
+function planFirstStart(backend: FoundBackend, image: pulumi.Input<string>): Choose | undefined {
+  const { app, nodes, running, service, shareable } = backend;
+  if (running.size > 0) return undefined;
+
+  const sharesData = nodes.length > 1 && listShared(app.node!.service).length > 0;
+  const isAwaited = service !== "" && app.compose?.isAwaited;
+  if (sharesData || isAwaited) return (ifAlone) => ifAlone;
+
+  const mayShareImageVolume = shareable === "all" || (shareable ?? []).length > 0;
+  if (!mayShareImageVolume) return undefined;
+  return <T>(ifAlone: T, otherwise: T) =>
+    pulumi
+      .output(image)
+      .apply((id) => listImageVolumes(app.node!.service, id))
+      .apply((paths) => (paths.every(isScratch) ? otherwise : ifAlone));
+}
+
+/** A single node can have fixed addresses in the compose file. Its spare node runs at the same time, so it gets none. */
+function withoutAddresses({ service, ...model }: NodeModel): NodeModel {
+  const networks = mapValues(service.networks ?? {}, (network) => ({ aliases: network?.aliases }));
+  return { ...model, service: { ...omit(service, "mac_address"), networks } };
+}

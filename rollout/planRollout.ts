@@ -1,0 +1,54 @@
+/** Collects the settings and findings that decide how a new version replaces the nodes of one service. */
+import type { BackendFindings, ContainerNames } from "../lib/checks/host";
+import type { Existing, FoundBackend, PlannedSite } from "../lib/checks/planSite";
+import type { App } from "../lib/plan/app";
+import { readySeconds } from "./readySeconds";
+
+export interface RolloutPlan
+  extends
+    Pick<BackendFindings, "former" | "running" | "spares">,
+    Pick<Existing, "unrecorded" | "versions"> {
+  /** Such as `.api` for the names of a routed service's steps; empty for the web service. */
+  suffix: string;
+  /** How the balancer reaches the nodes and checks their health. */
+  app: Pick<App, "hasAgent" | "health" | "port">;
+  /** Name of the balancer's container. */
+  balancer: string;
+  /** Nodes that run, but are no longer declared. */
+  surplus: ContainerNames;
+  /** Whether any service of the site still runs in the original containers of `docker compose up`. */
+  isMigration: boolean;
+  /** The settings with these names; see docs/reference.md. */
+  rollingSteps: number;
+  compareSeconds: number;
+  drainTimeout: number;
+  stopAfter: number;
+  /** Time limit of one step: new nodes become healthy, and old ones drain. */
+  timeoutSeconds: number;
+}
+
+/** @param backend by default, the web service */
+export function planRollout(
+  { backends, config, existing, topology }: PlannedSite,
+  backend: FoundBackend = backends.at(-1)!,
+): RolloutPlan {
+  const { app, former, running, service, spares, surplus } = backend;
+  return {
+    suffix: service && `.${service}`,
+    app,
+    balancer: topology.balancer.containerName,
+    former,
+    running,
+    spares,
+    surplus,
+    unrecorded: existing.unrecorded,
+    versions: existing.versions,
+    isMigration: backends.some((other) => other.former.length > 0),
+    rollingSteps: config.rollingSteps,
+    // A rollback is urgent, so it skips the canary check.
+    compareSeconds: config.rollback ? 0 : config.compareSeconds,
+    drainTimeout: topology.drainTimeout,
+    stopAfter: config.stopAfter,
+    timeoutSeconds: readySeconds(backend.config, app) + topology.drainTimeout,
+  };
+}
