@@ -1,4 +1,4 @@
-/** The own applications that web nodes run. */
+/** Reads the user's application: a folder with a Dockerfile, a compose file or an image. */
 import { describeComposeApp, openComposeFile } from "./compose/app";
 import { listNeeded } from "./compose/model";
 import { describeWebService } from "./compose/nodeModel";
@@ -13,14 +13,14 @@ import { refusal, type LabConfig } from "../lib/settings/labConfig";
 import { configOf } from "../lib/settings/serviceSettings";
 import { refuse } from "../lib/settings/refuseIfAny";
 
-/** A service that nodes run, with the configuration as it is for them. */
+/** A service that runs on nodes, with the settings that apply to it. */
 export type Part = Pick<Backend, "config" | "app">;
 
 /**
- * Describes the configured application: first the service that visitors open, then those to which `routes` leads. Of these,
- * the ones that others need come first, because an update replaces them first.
+ * Reads the configured application: first the web service, then the services in `routes`. Among the routed services,
+ * dependencies come before their dependents, because an update replaces them first.
  *
- * @throws pulumi.RunError if its folder has no Dockerfile, or if its compose file cannot be used
+ * @throws pulumi.RunError if the application's folder has no Dockerfile, or if its compose file cannot be used
  */
 export function readApps(config: LabConfig): [main: Part, ...others: Part[]] {
   const file = findComposeFile(config.app);
@@ -30,17 +30,19 @@ export function readApps(config: LabConfig): [main: Part, ...others: Part[]] {
       refusal(config, "routes", "nothing without a compose file, which describes the services"),
     );
   }
-  if (!file) return [{ config, app: describeAlone(config, readApp(config)) }];
+  if (!file) return [{ config, app: addNodeModel(config, readApp(config)) }];
   const opened = openComposeFile(file, config.appProject);
   const { services } = opened.model;
   const main = { config, app: readComposeApp(config, opened, false) };
-  const { rivals = {}, service } = main.app.compose!;
-  const possible = Object.keys(services).filter((name) => name !== service && !(name in rivals));
-  if (!names.every((name) => possible.includes(name))) {
-    refuse(refusal(config, "routes", `services among ${possible.join(", ")}`));
+  const { frontProxies = {}, service } = main.app.compose!;
+  const routable = Object.keys(services).filter(
+    (name) => name !== service && !(name in frontProxies),
+  );
+  if (!names.every((name) => routable.includes(name))) {
+    refuse(refusal(config, "routes", `services among ${routable.join(", ")}`));
   }
   main.app.compose!.warnings.push(
-    ...possible
+    ...routable
       .filter((name) => !names.includes(name) && config.appEnv[name]?.startsWith("{"))
       .map(
         (name) =>
@@ -48,21 +50,24 @@ export function readApps(config: LabConfig): [main: Part, ...others: Part[]] {
           `to remove it: npx pulumi config rm --path appEnv.${name}`,
       ),
   );
-  const model = withoutReplaced(opened.model, rivals);
+  const model = withoutReplaced(opened.model, frontProxies);
   const countNeeded = (name: string) => listNeeded(model, name).length;
   const others = names
     .sort((a, b) => countNeeded(a) - countNeeded(b))
     .map((name) => {
-      const own = configOf(config, name, countCopies(services[name]) || 1);
-      return { config: own, app: readComposeApp(own, { ...opened, model }, true) };
+      const serviceConfig = configOf(config, name, countCopies(services[name]) || 1);
+      return {
+        config: serviceConfig,
+        app: readComposeApp(serviceConfig, { ...opened, model }, true),
+      };
     });
   return [main, ...others];
 }
 
 /**
- * An application whose image another resource of the user's program provides.
+ * Builds the application for an image that another resource of the user's Pulumi program provides.
  *
- * @param paths where the nodes have volumes
+ * @param paths mount points of the nodes' volumes
  */
 export const readImage = (config: LabConfig, paths: string[]): Part => {
   const version = {
@@ -70,36 +75,36 @@ export const readImage = (config: LabConfig, paths: string[]): Part => {
     hasAgent: false,
     health: chooseHealth(config, ANY_HEALTH),
   };
-  return { config, app: describeAlone(config, readApp(config, version), paths) };
+  return { config, app: addNodeModel(config, readApp(config, version), paths) };
 };
 
-/** Adds the nodes of an application that has only a Dockerfile, as Docker Compose runs them. */
-function describeAlone(config: LabConfig, app: App, paths: string[] = []): App {
-  // Those on the lab's base image run as in the lab.
+/** Adds the Compose model of the nodes to an application that has no compose file. */
+function addNodeModel(config: LabConfig, app: App, paths: string[] = []): App {
+  // Nodes that are built on the lab's base image run without Compose, as in the lab.
   if (app.hasAgent) return app;
-  // Compose allows no dots. No prefix has three underscores in a row, so two sites never share a project.
+  // Project names cannot contain dots. No prefix has three underscores in a row, so two sites never share a project.
   const name = `${config.namePrefix.replaceAll(".", "___")}lab-webapp`;
   const mounts = paths.map((target, i) => ({ type: "volume", source: `data${i}`, target }));
   const web = {
     logging: LOGGING,
-    // A volume of the image belongs to one node, so two may run at the same time.
+    // Each node has its own copy of the image's volumes, so the old and the new version may run at the same time.
     ...(mounts.length === 0 && { deploy: { update_config: { order: "start-first" } } }),
     ...(mounts.length > 0 && { volumes: mounts }),
   };
   const volumes = Object.fromEntries(paths.map((path, i) => [`data${i}`, { name: path }]));
-  const wanted = { ...config, appEnv: app.env };
+  const nodeConfig = { ...config, appEnv: app.env };
   const model = { name, services: { web }, volumes };
-  const node = describeWebService(model, "web", wanted, {});
+  const node = describeWebService(model, "web", nodeConfig, {});
   return { ...app, node, rollout: readRolloutHints(node) };
 }
 
 function readComposeApp(
   config: LabConfig,
   file: ReturnType<typeof openComposeFile>,
-  isOther: boolean,
+  isRouted: boolean,
 ): App {
   const { appSecrets: secrets, rollback } = config;
-  const { app: compose, node } = describeComposeApp(file, config, isOther);
+  const { app: compose, node } = describeComposeApp(file, config, isRouted);
   const health = chooseHealth(config, ANY_HEALTH);
   const { port } = compose;
   const rollout = readRolloutHints(node);

@@ -18,18 +18,18 @@ import {
 } from "../lib/plan/topology";
 import { readApps, type Part } from "./apps";
 
-/** Addresses of nodes by name, as the state has them. */
+/** The recorded addresses of the nodes, by node name. */
 export type Addresses = ReadonlyMap<string, string>;
 
 /**
- * Plans a site with an own application. A compose file also needs relays for its other services, and nodes for those to
- * which `routes` leads.
+ * Plans a site that runs the user's application. For a compose file, the plan also has relays, through which other
+ * services call the nodes, and nodes for the services in `routes`.
  *
- * @param present addresses of nodes that the state has
+ * @param recorded the addresses of the nodes in Pulumi's state
  */
 export function planHosting(
   config: LabConfig,
-  present: Addresses = new Map(),
+  recorded: Addresses = new Map(),
   [{ app }, ...parts]: [main: Part, ...others: Part[]] = readApps(config),
 ): Topology {
   const site = planOnEngine(config, app);
@@ -39,15 +39,15 @@ export function planHosting(
   const planned = parts.map(({ config: { appService, nodeCount } }) =>
     planNodes(config, `${appService}.`, nodeCount),
   );
-  const addresses = chooseAddresses(config, planned.flat(), present);
-  const routed = parts.map(({ config: own, app }, i): Backend => {
+  const addresses = chooseAddresses(config, planned.flat(), recorded);
+  const routed = parts.map(({ config: serviceConfig, app }, i): Backend => {
     const { hasCallers, model, service } = app.compose!;
-    const nodes = planned[i].map((it) => ({ ...it, address: addresses.get(it.name)! }));
-    // It also publishes the ports that the service has in the compose file.
+    const nodes = planned[i].map((node) => ({ ...node, address: addresses.get(node.name)! }));
+    // The relay also publishes the service's ports from the compose file.
     const isCalled = hasCallers || listPorts(model.services[service]).length > 0;
     return {
       service,
-      config: own,
+      config: serviceConfig,
       app,
       nodes,
       ...(isCalled && {
@@ -71,17 +71,17 @@ export function planHosting(
   return { ...site, balancer, ...(hasRelay && { relay }), relayPort, routed, drainTimeout };
 }
 
-/** A compose file always has `gaps`, so `close` can tell its site from one that an earlier version has deployed. */
+/** A site with a compose file always gets `gaps`, even if empty, so that `close` can recognize older deployments. */
 function planVisitorPaths({ app, balancer, config }: Topology, routed: Backend[]) {
   if (!app.compose) return {};
-  const served = [app.compose, ...routed.map((it) => it.app.compose!)];
+  const served = [app.compose, ...routed.map((backend) => backend.app.compose!)];
   const isGuarded =
     config.sitePassword !== "" || classifyRules(balancer.proxy.ownLines) === "restricting";
   const paths = findVisitorPaths(app.compose.model, served, config, isGuarded);
   return { ...paths, gaps: [...(balancer.proxy.gaps ?? []), ...paths.gaps] };
 }
 
-/** `drainTimeout` decides if the user has set it. Otherwise, requests have at least the time that `docker compose stop` gives them. */
+/** An explicit `drainTimeout` wins. Otherwise, requests get at least the grace period of `docker compose stop`. */
 function chooseDrainTimeout(config: LabConfig, backends: Pick<Backend, "app">[]): number {
   if (isSet(config, "drainTimeout")) return config.drainTimeout;
   const periods = backends.map(({ app }) => {
@@ -92,23 +92,24 @@ function chooseDrainTimeout(config: LabConfig, backends: Pick<Backend, "app">[])
 }
 
 /**
- * Chooses addresses that no web node has. A node keeps its own, whatever other services come and go.
+ * Chooses addresses for routed nodes, outside the range of the web nodes. A node keeps its address when other services
+ * are added or removed.
  *
  * @throws pulumi.RunError if the subnet is too small
  */
 function chooseAddresses(
   config: LabConfig,
   nodes: { name: string }[],
-  present: Addresses,
+  recorded: Addresses,
 ): Addresses {
   const { nodeCount, subnet } = config;
-  const possible = planAddresses(subnet).listSpare(nodeCount);
-  const taken = [...present.values()];
-  const free = possible.filter((address) => !taken.includes(address));
+  const candidates = planAddresses(subnet).listSpare(nodeCount);
+  const taken = [...recorded.values()];
+  const free = candidates.filter((address) => !taken.includes(address));
   const allowed = `a larger network, for ${nodeCount + nodes.length} nodes`;
   const chosen = nodes.map(({ name }) => {
-    const own = present.get(name);
-    const address = own && possible.includes(own) ? own : free.shift();
+    const current = recorded.get(name);
+    const address = current && candidates.includes(current) ? current : free.shift();
     return [name, address ?? refuse(refusal(config, "subnet", allowed))] as const;
   });
   return new Map(chosen);

@@ -1,64 +1,65 @@
 /**
- * Several sites on one engine can share the ports for visitors. A container, the entrance, then has these ports. It leads each
- * visitor to the balancer of the site whose host name is in the request, and belongs to no site.
+ * Several sites on one engine can share the public ports. The shared proxy, a container that belongs to no site, then
+ * publishes these ports, and forwards each visitor to the balancer of the site whose host name is in the request.
  *
- * It joins the network of each site. Docker publishes its ports through the network whose name comes first in the alphabet, so
- * its own one begins with `0`: otherwise, visitors would be interrupted whenever a site comes or goes.
+ * The proxy joins the network of each site. Docker publishes a container's ports through the network whose name sorts
+ * first, so the name of the proxy's own network begins with `0`. Otherwise, adding or removing a site would interrupt
+ * the others.
  *
- * IPv6 has an entrance of its own. So sites with and without IPv6 share their ports, and no site opens another one on IPv6.
+ * IPv6 has a separate proxy, so that sites with and without IPv6 can share ports, and no site exposes another on IPv6.
  */
 import { isIPv4 } from "node:net";
 import type { LabConfig } from "../lib/settings/labConfig";
 import { ALL_IPV4, ALL_IPV6, listAddresses } from "../lib/settings/publishAddress";
 import { PROXY_PORTS } from "../lib/haproxy/ports";
 
-/** A higher number replaces the container, which interrupts all sites. */
+/** Raising this number replaces the container, which interrupts all sites. */
 export const ENTRANCE_VERSION = 2;
 
-/** Folder with a file for each site. */
+/** Folder in the container with one configuration file per site. */
 export const SITES = "/var/lib/sites";
 
 /**
- * Name of the container and of its volume. Sites with other ports have another entrance.
+ * Name of the shared proxy's container and volume. Each combination of address and ports has a separate proxy.
  *
- * @param address one of `publishAddress`; by default, the first
+ * @param address one of the addresses in `publishAddress`; by default, the first
  */
 export function entranceOf(
   { httpPort, httpsPort, publishAddress }: LabConfig,
   address = listAddresses(publishAddress)[0],
 ): string {
-  return `sites-${formatPlace(address)}${httpPort}-${httpsPort}`;
+  return `sites-${formatAddressPart(address)}${httpPort}-${httpsPort}`;
 }
 
-function formatPlace(address: string): string {
+function formatAddressPart(address: string): string {
   if (isIPv4(address)) return address === ALL_IPV4 ? "" : `${address}-`;
-  // Docker's names have no colons.
+  // Container names cannot contain colons.
   return address === ALL_IPV6 ? "ipv6-" : `ipv6-${address.replaceAll(":", "-")}-`;
 }
 
-export const networkOf = (entrance: string) => `0-${entrance}`;
+export const networkOf = (proxyName: string) => `0-${proxyName}`;
 
-/** What leads to a site. */
+/** What the shared proxy needs to route visitors to a site. */
 export interface SharedSite {
-  /** For messages of other sites: the balancer's container and the stack. */
+  /** Identifies the site in the messages of other sites: the balancer's container and the stack. */
   title: string;
   names: string[];
   /** Address of the balancer in the site's network. */
   address: string;
-  /** Address that visitors have there if Docker hides theirs. */
+  /** Gateway of the site's network. Replaces the visitor's address if Docker has hidden the real one. */
   gateway: string;
-  /** The site's network, and the address of the entrance there. */
+  /** The site's network, and the shared proxy's address in it. */
   network: { name: string; address: string };
 }
 
-/** The backends of a site in the haproxy.cfg of the entrance. */
+/** Renders a site's backends for the haproxy.cfg of the shared proxy. */
 export const renderSite = ({ title, names, network, ...site }: SharedSite): string =>
   [
     `# ${JSON.stringify({ title, names, network })}`,
-    ...names.map((name) => renderName(name, site)),
+    ...names.map((name) => renderBackends(name, site)),
   ].join("\n");
 
-const renderName = (
+const renderBackends = (
   name: string,
   { address, gateway }: Pick<SharedSite, "address" | "gateway">,
 ) => `
@@ -73,12 +74,12 @@ backend https:${name}
   server balancer ${address}:${PROXY_PORTS.https} send-proxy-v2
 `;
 
-/** What other sites can read. */
+/** The fields of a site that other sites can read. */
 export type ListedSite = Pick<SharedSite, "title" | "names" | "network">;
 
-/** Prints the first line of each site's file, which has the name of the site's network. */
+/** Command that prints the first line of each site's file: a comment with the {@link ListedSite} as JSON. */
 export const LIST_SITES = ["sh", "-c", `cd ${SITES} && grep -hm 1 "^# " *.cfg`];
 
-/** The sites of an entrance. @param output of {@link LIST_SITES} */
+/** Parses the output of {@link LIST_SITES}. */
 export const parseSites = (output: string) =>
   [...output.matchAll(/^# (.*)$/gm)].map(([, site]) => JSON.parse(site) as ListedSite);

@@ -21,7 +21,7 @@ export interface HostingState extends Recorded {
   externalVolumes: string[];
 }
 
-/** The host, as the checks of this folder see it. */
+/** The inspected host, with the recorded state that hosting's checks need. */
 export type HostingHost = Host & { recorded: HostingState };
 
 export type HostingResource = RecordedResource & {
@@ -38,8 +38,8 @@ export type HostingResource = RecordedResource & {
 
 export function readHostingState(recorded: Recorded): HostingState {
   const resources: HostingResource[] = recorded.resources;
-  const outputsOf = (wanted: string) =>
-    resources.filter(({ type }) => type === wanted).map(({ outputs }) => outputs);
+  const outputsOf = (resourceType: string) =>
+    resources.filter(({ type }) => type === resourceType).map(({ outputs }) => outputs);
   const [project] = outputsOf("lab:index:ComposeProject");
   const services = readRecordedServices(resources);
   return {
@@ -71,9 +71,11 @@ function readDeployed(resources: HostingResource[], recorded?: RecordedServices)
   if (!recorded) return webapp?.repoDigest ? { "": webapp.repoDigest } : {};
   const { project, others = [], services, web } = recorded;
   const pulled = resources.find(({ type }) => type === "lab:index:ComposeServices")?.outputs;
-  const find = (name: string) =>
+  const findImage = (name: string) =>
     built.get(imageOf({ name: project }, name, services[name])) ??
     (name === web ? pulled?.webImage : pulled?.otherImages?.[name]);
-  const images = [web, ...others].map((name) => [name === web ? "" : name, find(name)] as const);
+  const images = [web, ...others].map(
+    (name) => [name === web ? "" : name, findImage(name)] as const,
+  );
   return Object.fromEntries(images.filter(([, image]) => image)) as Images;
 }

@@ -1,4 +1,4 @@
-/** Decides with which anonymous volumes each service of a compose file continues. */
+/** Decides which anonymous volumes each service of a compose file continues to use. */
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import type { DeclaredLab } from "../../lib/checks/host";
@@ -14,7 +14,7 @@ import {
 } from "../compose/volumeRecord";
 import { nameOf } from "../../lib/engine/containerName";
 
-/** What the engine has of a project. */
+/** The containers and volumes of a project that exist on the engine. */
 export interface FoundProject {
   /** The containers of the user's project. */
   containers: Docker.ContainerInfo[];
@@ -34,31 +34,35 @@ interface VolumePlan {
 export function planVolumes(
   lab: DeclaredLab,
   { recorded }: Pick<HostingHost, "recorded">,
-  found: FoundProject,
+  existing: FoundProject,
 ): VolumePlan {
   const { model, service: web } = lab.topology.app.compose!;
   const deployed = recorded.services?.project === model.name ? recorded.services : undefined;
   const plan: VolumePlan = { chosen: {}, problems: [], warnings: [] };
   for (const service of Object.keys(model.services)) {
-    // `appService` can have been another one.
-    const before = firstNodeOf(service, deployed?.web ?? web);
+    // `appService` may have changed since the last update.
+    const previousNode = firstNodeOf(service, deployed?.web ?? web);
     const hadNodes = service === deployed?.web || (deployed?.others ?? []).includes(service);
-    const { conflicts, volumes } = chooseVolumes(lab, found, { service, node: before, hadNodes });
+    const { conflicts, volumes } = chooseVolumes(lab, existing, {
+      service,
+      node: previousNode,
+      hadNodes,
+    });
     const node = firstNodeOf(service, web);
     plan.chosen[node] = volumes;
-    if (!isDeepStrictEqual(found.volumes.records[node] ?? {}, volumes)) {
+    if (!isDeepStrictEqual(existing.volumes.records[node] ?? {}, volumes)) {
       plan.unrecorded = { ...plan.unrecorded, [node]: volumes };
     }
     for (const { container, path, recordedName } of conflicts) {
-      const fact = `app: ${container} has another volume at ${path} than ${service} had in the site`;
+      const conflict = `app: ${container} has another volume at ${path} than ${service} had in the site`;
       if (deployed) {
         plan.warnings.push(
-          `${fact}, and keeps it; the earlier data stays in volume ${recordedName}`,
+          `${conflict}, and keeps it; the earlier data stays in volume ${recordedName}`,
         );
       } else {
         plan.problems.push(
-          `${fact}; to continue with the site's data in volume ${recordedName}, run: docker rm --force ${container}; ` +
-            `to continue with the container's data, run: docker volume rm ${nameRecord(model.name, before)}`,
+          `${conflict}; to continue with the site's data in volume ${recordedName}, run: docker rm --force ${container}; ` +
+            `to continue with the container's data, run: docker volume rm ${nameRecord(model.name, previousNode)}`,
         );
       }
     }
@@ -66,14 +70,17 @@ export function planVolumes(
   return plan;
 }
 
-/** A path at which Docker Compose has given a service a new volume, because it does not read the record. */
+/** A path at which Docker Compose, which does not read the volume record, has given a service a new volume. */
 interface Conflict {
   container: string;
   path: string;
   recordedName: string;
 }
 
-/** What ran the service last has its data: a node, or a container of Docker Compose. The record stands in for a removed one. */
+/**
+ * Takes the volumes from whatever ran the service last: a node, or a container of Docker Compose. If that container
+ * has been removed, the volume record is used instead.
+ */
 function chooseVolumes(
   { config, topology }: DeclaredLab,
   { containers, nodes, volumes }: FoundProject,
@@ -82,19 +89,20 @@ function chooseVolumes(
   const project = topology.app.compose!.model.name;
   const containerName = config.namePrefix + node;
   const record = volumes.records[node] ?? {};
-  // The nodes of the first version with compose files do not have Compose's labels.
-  const isFirstNode = (it: Docker.ContainerInfo) =>
-    nodeOf(it, project) === node || nameOf(it) === containerName;
-  const first = nodes.find(isFirstNode);
-  if (first) return { volumes: { ...record, ...listUnnamed(first, volumes) }, conflicts: [] };
+  // The oldest nodes have no Compose labels, so the container name is compared too.
+  const isFirstNode = (container: Docker.ContainerInfo) =>
+    nodeOf(container, project) === node || nameOf(container) === containerName;
+  const firstNode = nodes.find(isFirstNode);
+  if (firstNode)
+    return { volumes: { ...record, ...listUnnamed(firstNode, volumes) }, conflicts: [] };
 
   const original = findOriginal(containers, project, service);
   const mounted = listUnnamed(original, volumes);
   if (hadNodes) {
-    // The nodes of earlier versions have no record, and some began with new volumes.
+    // Older nodes have no record, and some of them were started with new volumes instead of the original ones.
     const newest = Object.entries(mounted).map(([path, name]) => {
-      const own = nameVolume(project, containerName, path);
-      return [path, volumes.anonymous.has(own) ? own : name] as const;
+      const nodeVolume = nameVolume(project, containerName, path);
+      return [path, volumes.anonymous.has(nodeVolume) ? nodeVolume : name] as const;
     });
     return { volumes: { ...Object.fromEntries(newest), ...record }, conflicts: [] };
   }

@@ -1,4 +1,4 @@
-/** Finds what would make the services of a compose file fail, or use the same data twice. */
+/** Finds problems that would make the services of a compose file fail, or write to data that is already in use. */
 import type Docker from "dockerode";
 import type { ComposeApp } from "../compose/app";
 import { serviceOf } from "../compose/containers";
@@ -9,8 +9,8 @@ import { collides, keyOf, type DeclaredLab, type Host } from "../../lib/checks/h
 import { attribute, list } from "../../lib/checks/messages";
 import { findHolder } from "../../lib/checks/checkPorts";
 
-/** Names that lead to the lab's own containers in its network. */
-const OWN_NAME = /^(ha|logs|members|s\d+)$/;
+/** Host names of the site's own containers in the site's network. */
+const RESERVED_NAME = /^(ha|logs|members|s\d+)$/;
 
 /** @param nodes names of the containers that `listNodes` finds */
 export const findComposeProblems = (lab: DeclaredLab, host: Host, nodes: string[]): string[] => {
@@ -24,19 +24,22 @@ export const findComposeProblems = (lab: DeclaredLab, host: Host, nodes: string[
 };
 
 /**
- * The host without what the containers of a project hold. They leave their ports and data to the site, or to their
- * successors. A container of `docker compose run` keeps its ports.
+ * The host without the ports and data that a project's containers hold, because the site or the recreated containers
+ * take them over. A container of `docker compose run` keeps its ports.
  */
 export function withoutProject(
   host: Host,
   project: string,
   containers: Pick<Docker.ContainerInfo, "Id" | "Names" | "Labels">[],
 ): Host {
-  const found = new Map(
+  const serviceByContainer = new Map(
     containers.map((container) => [nameOf(container), serviceOf(container, project)]),
   );
-  const release = (it: Host["containers"][number]) =>
-    found.has(it.name) ? { ...it, own: it.own || !!found.get(it.name), written: [] } : it;
+  const release = (container: Host["containers"][number]) => {
+    if (!serviceByContainer.has(container.name)) return container;
+    const isService = Boolean(serviceByContainer.get(container.name));
+    return { ...container, own: container.own || isService, written: [] };
+  };
   return { ...host, containers: host.containers.map(release) };
 }
 
@@ -47,11 +50,11 @@ function checkServiceNames({ model }: ComposeApp): string[] {
     ...Object.values(service.networks ?? {}).flatMap((network) => network?.aliases ?? []),
   ]);
   return [...new Set(names)]
-    .filter((name) => OWN_NAME.test(name))
+    .filter((name) => RESERVED_NAME.test(name))
     .map((name) => `app: the site itself uses the name ${name}; give the service another name`);
 }
 
-/** Refuses a project that another lab runs. */
+/** Refuses a project that another site already runs. */
 function checkOwner(
   { config }: DeclaredLab,
   { model }: ComposeApp,
@@ -66,7 +69,7 @@ function checkOwner(
   ];
 }
 
-/** Refuses data that a container outside the project can change at the same time. Two databases would destroy it. */
+/** Refuses data that a running container outside the project also writes to. Two databases would corrupt it. */
 function checkData({ config }: DeclaredLab, app: ComposeApp, { containers }: Host): string[] {
   const { model, service: web } = app;
   const isActive = (state: string) => ["running", "restarting", "paused"].includes(state);
@@ -75,17 +78,17 @@ function checkData({ config }: DeclaredLab, app: ComposeApp, { containers }: Hos
     .filter(([name]) => name !== web)
     .flatMap(([name, service]) =>
       listWritable(service, model).flatMap((source) => {
-        const user = outside.find(({ written = [] }) => written.includes(source));
-        if (user === undefined) return [];
-        const holder = attribute(user, config);
+        const writer = outside.find(({ written = [] }) => written.includes(source));
+        if (writer === undefined) return [];
+        const holder = attribute(writer, config);
         return [
-          `app: ${name} would write to ${source} while ${holder} does; first run: docker stop ${user.name}`,
+          `app: ${name} would write to ${source} while ${holder} does; first run: docker stop ${writer.name}`,
         ];
       }),
     );
 }
 
-/** The host ports of the services, and of the web service those beside the balancer's. A range has no fixed port. */
+/** The fixed TCP ports that the services publish; for the web service, only the relay's ports. Ranges are skipped. */
 export const listPublished = ({ kept, model, service: web }: ComposeApp) =>
   Object.entries(model.services).flatMap(([name, { ports = [] }]) =>
     (name === web ? kept : ports)
@@ -94,18 +97,18 @@ export const listPublished = ({ kept, model, service: web }: ComposeApp) =>
   );
 
 function checkPublished({ config, topology }: DeclaredLab, app: ComposeApp, host: Host): string[] {
-  const own = containersOf(topology).flatMap(({ name, ports }) =>
+  const sitePorts = containersOf(topology).flatMap(({ name, ports }) =>
     ports.map(({ ip, external }) => ({ name, ip, port: external })),
   );
   return listPublished(app).flatMap(({ name, ...wanted }) => {
-    const rival = own.find((port) => collides(port, wanted));
-    const more = app.rivals?.[name];
-    const way = more
-      ? `it does not replace ${list(more)}; remove ${name} from the compose file, or let the nodes run it: ` +
+    const conflict = sitePorts.find((port) => collides(port, wanted));
+    const extras = app.frontProxies?.[name];
+    const hint = extras
+      ? `it does not replace ${list(extras)}; remove ${name} from the compose file, or let the nodes run it: ` +
         `npx pulumi config set appService ${name}`
       : "remove this port from the compose file, or set httpPort, statsPort, adminPort or nodePorts to another one";
-    const holder = rival
-      ? `the site's ${rival.name} does too; ${way}`
+    const holder = conflict
+      ? `the site's ${conflict.name} does too; ${hint}`
       : findHolder(wanted, config, host);
     return holder ? [`app: ${name} publishes ${keyOf(wanted)}, but ${holder}`] : [];
   });

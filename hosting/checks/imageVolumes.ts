@@ -1,6 +1,6 @@
 /**
- * Decides which `VOLUME`s of an image several nodes may share. Only the update knows an image that it builds or pulls, so
- * hosting/resources/composeVolumes.ts refuses the others.
+ * Decides which `VOLUME`s of an image several nodes may share. An image that the update builds or pulls is not known
+ * yet, so hosting/resources/composeVolumes.ts enforces the decision later.
  */
 import type { BackendFindings } from "../../lib/checks/host";
 import type { HostingHost } from "../state";
@@ -10,16 +10,16 @@ import type { VolumeNames } from "../compose/volumeRecord";
 import type { Backend } from "../../lib/plan/topology";
 import { isSet } from "../../lib/settings/labConfig";
 
-/** Whether the user has chosen several nodes. The default of `nodeCount` is no choice. */
+/** Whether the user has chosen the number of nodes explicitly. The default of `nodeCount` does not count. */
 function isCountChosen({ app, config }: Backend): boolean {
   const { model, service } = app.compose!;
   return isSet(config, "nodeCount") || (countCopies(model.services[service]) ?? 1) > 1;
 }
 
 /**
- * A user who chooses several nodes accepts the volumes that the image has then, but not those of a later image.
+ * By choosing several nodes, the user accepts the volumes of the current image, but not those that a later image adds.
  *
- * @param volumes the anonymous volumes that the service has
+ * @param volumes the service's current anonymous volumes
  */
 export function listShareable(
   backend: Backend,
@@ -33,11 +33,11 @@ export function listShareable(
     ({ name }) => isSameService && recorded.addresses.has(name),
   );
   if (isCountChosen(backend)) return isDeployed ? Object.keys(volumes) : "all";
-  // Earlier versions did not refuse this, and their sites continue.
+  // Older sites may already share a volume between nodes, and have to keep working.
   return hasSeveral ? Object.keys(volumes) : [];
 }
 
-/** Warns about a site whose nodes use a `VOLUME` together, although the user has not chosen their number. */
+/** Warns if nodes share a `VOLUME` although the user has not chosen the number of nodes. */
 export function mentionShared(backend: Backend, shareable: BackendFindings["shareable"]): string[] {
   if (!Array.isArray(shareable) || isCountChosen(backend)) return [];
   const { model, service } = backend.app.compose!;

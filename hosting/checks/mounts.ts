@@ -28,7 +28,8 @@ export const checkMounts: Check = ({ topology }, { engine, missing = [] }) =>
     );
 
 /**
- * Warns if an update could not restore a node. Without spare nodes, it stops the previous version before it tries the new one.
+ * Warns if a failed update could not restore a node. Without spare nodes, the old version stops before the new one is
+ * tried.
  *
  * @param nodes the containers of all nodes of the project
  */

@@ -1,6 +1,6 @@
 /**
- * Folders of the project that a service changes while it runs, such as the visitors' uploads, and that are also in an image.
- * Each change there would be a new version of the application.
+ * Finds folders that a service writes to at run time, such as uploads, and that are also part of a build context. Each
+ * change in such a folder would count as a new version of the application.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
@@ -13,21 +13,22 @@ import { listContexts, type Sources } from "../compose/buildContexts";
 import type { DeclaredLab } from "../../lib/checks/host";
 
 export interface WrittenFolder {
-  /** Name of the service that mounts it. */
+  /** Name of the service that mounts the folder. */
   service: string;
-  /** In the build context. */
+  /** Relative to the build context. */
   path: string;
   files: BuildFiles;
 }
 
-/** Lists these folders. If git has their files, people write them. If the Dockerfile names a folder, the image needs it. */
+/** Skips folders that git tracks, which hold source files, and folders that the Dockerfile copies by name. */
 export function listWritten(app: Sources): WrittenFolder[] {
-  const mounts = Object.entries(app.compose?.model.services ?? {}).flatMap(([service, it]) =>
-    listShared(it)
-      .filter(({ type, source }) => type === "bind" && isFolder(source))
-      .map(({ source }) => ({ service, source })),
+  const mounts = Object.entries(app.compose?.model.services ?? {}).flatMap(
+    ([service, definition]) =>
+      listShared(definition)
+        .filter(({ type, source }) => type === "bind" && isFolder(source))
+        .map(({ source }) => ({ service, source })),
   );
-  const found = listContexts(app).flatMap((files) =>
+  const folders = listContexts(app).flatMap((files) =>
     mounts
       .map(({ service, source }) => ({ service, path: relative(files.folder, source), files }))
       .filter(({ path }) => path !== "" && !path.startsWith(".."))
@@ -35,10 +36,12 @@ export function listWritten(app: Sources): WrittenFolder[] {
       .filter(({ path }) => !isCopied(path, files) && !isTracked(join(files.folder, path))),
   );
   const keyOf = ({ path, files }: WrittenFolder) => join(findIgnoreFile(files), path);
-  return [...new Map(found.reverse().map((it) => [keyOf(it), it])).values()].reverse();
+  // Several services can mount the same folder. It is listed once, with the first of them.
+  const unique = new Map(folders.reverse().map((folder) => [keyOf(folder), folder]));
+  return [...unique.values()].reverse();
 }
 
-/** Docker creates a missing folder. */
+/** A missing path counts as a folder, because Docker creates one there. */
 const isFolder = (path: string) => !existsSync(path) || statSync(path).isDirectory();
 
 /** Whether a build would fail without a folder, because a line such as `COPY uploads /uploads` names it. */
@@ -52,7 +55,7 @@ function isCopied(path: string, { dockerfile }: BuildFiles): boolean {
 const git = (folder: string, ...args: string[]) =>
   spawnSync("git", args, { cwd: folder, encoding: "utf8" });
 
-/** Whether git has a file of a folder, apart from those that only keep the folder, such as `.gitkeep`. */
+/** Whether git tracks a file in a folder, apart from placeholders such as `.gitkeep`. */
 function isTracked(folder: string): boolean {
   const names = existsSync(folder) ? (git(folder, "ls-files").stdout ?? "").split("\n") : [];
   return names.some((name) => /^[^.]/.test(basename(name)) && !isStray(name));
@@ -64,13 +67,13 @@ export function isData({ path, files }: WrittenFolder): boolean {
   try {
     if (readdirSync(folder).every((name) => name.startsWith(".") || isStray(name))) return true;
   } catch {
-    // It does not exist yet, or it belongs to the user of a container, such as a database.
+    // The folder does not exist yet, or belongs to the user of a container, such as a database.
     return true;
   }
   return git(folder, "check-ignore", "--quiet", "new-file").status === 0;
 }
 
-/** Warns about them, with the line that keeps them out of the image. */
+/** Warns about each such folder, and names the line that excludes it from the image. */
 export const mentionWritten = ({ topology: { app } }: Pick<DeclaredLab, "topology">): string[] =>
   listWritten(app).map(
     ({ service, path, files }) =>

@@ -1,4 +1,4 @@
-/** Turns a compose file into the application of the lab. */
+/** Turns a compose file into the application that the nodes run. */
 import { statSync } from "node:fs";
 import { mentionFiles, separate } from "./copy";
 import { isSet, type LabConfig } from "../../lib/settings/labConfig";
@@ -28,11 +28,11 @@ export interface ComposeApp {
   port: number;
   /** The ports that the relay publishes. */
   kept: Port[];
-  /** Whether other containers can call the web service, or use its ports, so that the site needs a relay. */
+  /** Whether the site needs a relay, because other containers can call the web service or it has further ports. */
   hasCallers: boolean;
-  /** See {@link findRivals}. Those that only pass requests on do not run. */
-  rivals?: Record<string, string[]>;
-  /** The services after whose replacement its nodes have to start again. */
+  /** See {@link findRivals}. A proxy that only forwards requests is not started. */
+  frontProxies?: Record<string, string[]>;
+  /** The services whose replacement restarts this service's nodes. */
   restartsWith: string[];
   /** Whether other services start only when this one is healthy. */
   isAwaited: boolean;
@@ -49,30 +49,30 @@ export function openComposeFile(file: ComposeFile, project: string) {
 }
 
 /**
- * Describes a service that nodes run.
+ * Builds the application and the node model for a service that runs on nodes.
  *
- * @param isOther whether it is one of the other services that visitors reach
- * @throws pulumi.RunError with what prevents its use
+ * @param isRouted whether this is a service in `routes` rather than the web service
+ * @throws pulumi.RunError with the reasons why nodes cannot run the service
  */
 export function describeComposeApp(
-  { file, model: whole, warnings: found }: ReturnType<typeof openComposeFile>,
+  { file, model: fullModel, warnings: fileWarnings }: ReturnType<typeof openComposeFile>,
   config: LabConfig,
-  isOther: boolean,
+  isRouted: boolean,
 ): { app: ComposeApp; node: NodeModel } {
-  // Only what the user has set replaces what the file says.
+  // Only explicit settings override the compose file; defaults do not.
   const appPort = isSet(config, "appPort") ? config.appPort : undefined;
   const nodeMemory = isSet(config, "nodeMemory") ? config.nodeMemory : undefined;
-  const name = findService(whole, config.appService);
-  const rivals = findRivals(whole, name, config.httpPort, config.replacedProxy);
-  const original = withoutReplaced(whole, rivals);
-  const warnings = [...found];
-  const countKey = isOther ? `${name}: deploy.replicas` : "nodeCount";
+  const name = findService(fullModel, config.appService);
+  const frontProxies = findRivals(fullModel, name, config.httpPort, config.replacedProxy);
+  const original = withoutReplaced(fullModel, frontProxies);
+  const warnings = [...fileWarnings];
+  const countKey = isRouted ? `${name}: deploy.replicas` : "nodeCount";
   const model = config.appProject ? separate(original, kindOf) : original;
   warnings.push(...mentionFiles(original, model));
   const service = model.services[name];
-  warnings.push(...mentionPreStart(name, service, config.nodeCount));
+  warnings.push(...listPreStartWarnings(name, service, config.nodeCount));
 
-  const { texts, missing } = readTexts(file, model, service);
+  const { texts, missing } = readSecretVariables(file, model, service);
   const problems = [
     ...[...refuseKeys(service, config), ...missing].map((text) => `${name}: ${text}`),
     ...refuseSharing(model, name),
@@ -88,16 +88,18 @@ export function describeComposeApp(
     appPort ??
     findWebPort(original.services[name]) ??
     refuse(
-      `appPort: expected the port on which ${name} answers; ${commandToSet("appPort", isOther ? `${name}.` : "")} PORT`,
+      `appPort: expected the port on which ${name} listens; ${commandToSet("appPort", isRouted ? `${name}.` : "")} PORT`,
     );
 
-  const isOwn = ({ published }: Port) => published === String(config.httpPort);
-  const others = listOtherPorts(original.services[name]).filter((it) => !isOwn(it));
+  const isHttpPort = ({ published }: Port) => published === String(config.httpPort);
+  const otherPorts = listOtherPorts(original.services[name]).filter(
+    (candidate) => !isHttpPort(candidate),
+  );
   const hasHttps = config.domain + config.tlsCertificate !== "";
   const isKept = (port: Port) =>
-    config.keepPorts && others.includes(port) && !(hasHttps && isTls(port));
-  const kept = (service.ports ?? []).filter((port) => isTcp(port) && (isOther || isKept(port)));
-  const closed = others.filter((it) => !kept.includes(it));
+    config.keepPorts && otherPorts.includes(port) && !(hasHttps && isTls(port));
+  const kept = (service.ports ?? []).filter((port) => isTcp(port) && (isRouted || isKept(port)));
+  const closed = otherPorts.filter((candidate) => !kept.includes(candidate));
   if (closed.length > 0) {
     const ports = closed.map(({ published }) => published).join(", ");
     warnings.push(
@@ -112,7 +114,7 @@ export function describeComposeApp(
     service: name,
     port,
     kept,
-    rivals,
+    frontProxies,
     warnings,
     restartsWith: needs.filter(([, { restart }]) => restart).map(([needed]) => needed),
     isAwaited: Object.values(model.services).some(
@@ -131,55 +133,56 @@ function kindOf(path: string) {
   return stats.isFile() ? "file" : "other";
 }
 
-const set = (key: string, value: string) => `npx pulumi config set ${key} ${value}`;
-
 function findService(model: ComposeModel, wanted: string): string {
   const names = Object.keys(model.services);
-  const describe = (name: string) => {
+  const formatCandidate = (name: string) => {
     const port = findWebPort(model.services[name]);
     return port === undefined ? name : `${name} (port ${port})`;
   };
-  const expect = (text: string, candidates: string[]) =>
+  const refuseChoice = (text: string, candidates: string[]) =>
     refuse(
-      `appService: ${text}, expected one of ${candidates.map(describe).join(", ")}; ${set("appService", "NAME")}`,
+      `appService: ${text}, expected one of ${candidates.map(formatCandidate).join(", ")}; ` +
+        "npx pulumi config set appService NAME",
     );
-  if (wanted) return names.includes(wanted) ? wanted : expect(`got ${wanted}`, names);
+  if (wanted) return names.includes(wanted) ? wanted : refuseChoice(`got ${wanted}`, names);
   const choice = chooseWebService(model);
   if ("service" in choice) return choice.service;
   if (choice.candidates.length > 0)
-    return expect("several services can be the one that visitors open", choice.candidates);
+    return refuseChoice("several services can be the one that visitors open", choice.candidates);
   return refuse(
     `app: ${names.join(", ")} cannot be opened in a browser; ` +
       "add a service that starts your application, for example with `build: .`",
   );
 }
 
-/** Lists what cannot work for the copies of a service behind a balancer. */
+/** Lists the keys of a service that cannot work for replicas behind a balancer. */
 export function refuseKeys(
   { network_mode, mac_address, networks, read_only }: Service,
   { appSecrets, nodeCount }: Pick<LabConfig, "appSecrets" | "nodeCount">,
 ): string[] {
-  const mode = "network_mode: the balancer reaches the nodes through the site's network";
-  const fixed = Object.entries(networks ?? {}).flatMap(([name, network]) =>
+  const networkModeProblem =
+    "network_mode: the balancer reaches the nodes through the site's network";
+  const fixedAddresses = Object.entries(networks ?? {}).flatMap(([name, network]) =>
     Object.keys(network ?? {})
       .filter((key) => key.endsWith("_address"))
       .map((key) => `networks.${name}.${key}`),
   );
-  const single = nodeCount > 1 ? [...(mac_address ? ["mac_address"] : []), ...fixed] : [];
+  const uniqueKeys =
+    nodeCount > 1 ? [...(mac_address ? ["mac_address"] : []), ...fixedAddresses] : [];
   const reason = "several containers of this service run, and each needs its own";
-  const files =
+  const readOnlyProblem =
     "read_only: Docker cannot add appSecrets to such a container; " +
     "write them into files, and name these in `secrets` of the compose file";
-  const cannotAdd = read_only && Object.keys(appSecrets).length > 0;
+  const blocksSecrets = read_only && Object.keys(appSecrets).length > 0;
   return [
-    ...(network_mode ? [mode] : []),
-    ...(cannotAdd ? [files] : []),
-    ...single.map((key) => `${key}: ${reason}`),
+    ...(network_mode ? [networkModeProblem] : []),
+    ...(blocksSecrets ? [readOnlyProblem] : []),
+    ...uniqueKeys.map((key) => `${key}: ${reason}`),
   ];
 }
 
-/** Compose runs `pre_start` once for all containers of a service, but to Compose, each node is a service of its own. */
-function mentionPreStart(name: string, { pre_start }: Service, nodeCount: number): string[] {
+/** Compose runs `pre_start` once per service, but each node is a separate service to Compose. */
+function listPreStartWarnings(name: string, { pre_start }: Service, nodeCount: number): string[] {
   if (!pre_start || nodeCount === 1) return [];
   return [
     `app: ${name}: pre_start runs before each of the ${nodeCount} nodes, and for several at the same time; to run a command ` +
@@ -188,7 +191,7 @@ function mentionPreStart(name: string, { pre_start }: Service, nodeCount: number
   ];
 }
 
-/** Lists the services that would share something with the only container of the web service. */
+/** Lists the services that share a namespace or volumes with the web service, which has no single container here. */
 export function refuseSharing({ services }: ComposeModel, web: string): string[] {
   const uses = (value: unknown) =>
     value === `service:${web}` ||
@@ -200,8 +203,8 @@ export function refuseSharing({ services }: ComposeModel, web: string): string[]
   );
 }
 
-/** Reads the variables whose values are secrets or configs of a service, so that a preview shows their changes. */
-function readTexts(
+/** Reads the variables that provide a service's secrets and configs, so that a preview shows when they change. */
+function readSecretVariables(
   file: ComposeFile,
   model: ComposeModel,
   { secrets = [], configs = [] }: Service,
@@ -224,7 +227,7 @@ function readTexts(
 const DATABASE_FOLDER =
   /^\/(var\/lib\/(mysql|postgresql|mongodb|neo4j|cassandra|elasticsearch)|data\/db|bitnami\/(mysql|mariadb|postgresql|mongodb))(\/|$)/;
 
-/** The folder of a database that a service can write; several containers would destroy it. */
+/** The database folder that a service mounts writable, if any. Several containers would corrupt it. */
 export const findDatabaseFolder = ({ services }: ComposeModel, name: string): string | undefined =>
   services[name].volumes?.find(
     ({ target, read_only }) => !read_only && DATABASE_FOLDER.test(`${target}/`),

@@ -1,11 +1,11 @@
-/** The images on which the images of a compose file are based. */
+/** The base images of the builds in a compose file. */
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { listBases } from "../../lib/engine/baseImages";
 import { imageOf, mapValues, type Build, type ComposeModel } from "./model";
 
-/** How BuildKit names an image as an additional context. */
-const IMAGE = "docker-image://";
+/** BuildKit's prefix for an additional context that is an image. */
+const IMAGE_SCHEME = "docker-image://";
 
 /** The Dockerfile of a build; empty if it is missing. */
 export function readDockerfileOf({
@@ -21,21 +21,21 @@ export function readDockerfileOf({
 export function listBasesOf(build: Build): string[] {
   const { additional_contexts: contexts = {}, args } = build;
   const text = readDockerfileOf(build);
-  const named = Object.values(contexts).filter((source) => source.startsWith(IMAGE));
+  const imageContexts = Object.values(contexts).filter((source) => source.startsWith(IMAGE_SCHEME));
   return [
-    // An additional context wins over an image with its name.
+    // An additional context overrides an image of the same name.
     ...listBases(text, args).filter((name) => !(name in contexts)),
-    ...named.map((source) => source.slice(IMAGE.length)),
+    ...imageContexts.map((source) => source.slice(IMAGE_SCHEME.length)),
   ];
 }
 
-/** Replaces services as additional contexts by their images, because Compose gets a model with only one service. */
+/** Replaces `service:` contexts with the services' images, because the model of a build has only one service. */
 export function nameContexts(build: Build, model: ComposeModel): Build {
   const { additional_contexts: contexts } = build;
   if (contexts === undefined) return build;
   const rename = (source: string) => {
     const [, service] = /^service:(.*)/.exec(source) ?? [];
-    return service ? IMAGE + imageOf(model, service, model.services[service]) : source;
+    return service ? IMAGE_SCHEME + imageOf(model, service, model.services[service]) : source;
   };
   return { ...build, additional_contexts: mapValues(contexts, rename) };
 }

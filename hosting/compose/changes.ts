@@ -1,9 +1,9 @@
-/** What a change of the compose file means for parts that Docker Compose does not replace by itself. */
+/** Changes to the compose file that Docker Compose does not apply by itself. */
 import { isDeepStrictEqual } from "node:util";
 import type { ComposeModel, NamedPart, Service } from "./model";
 import { listChangedNetworks, listMembers, listNetworksOf } from "./networks";
 
-/** The names of the volumes whose settings have changed. Compose keeps such a volume, because its data would be lost. */
+/** Names of the volumes whose settings have changed. Compose does not recreate them, because that would lose data. */
 export const listKept = (
   olds: ComposeModel["volumes"] = {},
   news: ComposeModel["volumes"] = {},
@@ -15,10 +15,10 @@ export const listKept = (
     .map(([, { name }]) => name);
 };
 
-/** How often Compose has replaced a service, by its name. */
+/** How often Compose has replaced each service, by service name. */
 export type Restarts = Record<string, number>;
 
-/** What decides whether Compose replaces the containers of a service. */
+/** The inputs that determine whether Compose replaces the containers of a service. */
 export interface Replaceable extends Pick<ComposeModel, "services" | "networks"> {
   /** Ids of the built images, by service. */
   images: Record<string, string>;
@@ -29,13 +29,13 @@ export interface Replaceable extends Pick<ComposeModel, "services" | "networks">
 }
 
 /**
- * Counts how often Compose has replaced or started the services after which nodes have to start again, because `depends_on`
- * of their service has `restart: true`. Without a change, the result stays the same.
+ * Counts how often Compose has replaced or started each dependency that has `restart: true` in the `depends_on` of a
+ * service on nodes. A higher count restarts the nodes. Without a change, the counts stay the same.
  *
- * @param last what the last update has started; undefined before the first one
+ * @param last the inputs of the last update; undefined before the first one
  */
 export function countRestarts(
-  ofNodes: (Service | undefined)[],
+  nodeServices: (Service | undefined)[],
   news: Replaceable,
   last?: Replaceable,
 ): Restarts {
@@ -46,7 +46,7 @@ export function countRestarts(
       listMembers(news, listChangedNetworks(last, news)).includes(name) ||
       !isDeepStrictEqual(listNetworksOf(last, name), listNetworksOf(news, name)) ||
       !isDeepStrictEqual(last.services[name], news.services[name]));
-  const needs = ofNodes.flatMap((service) => Object.entries(service?.depends_on ?? {}));
+  const needs = nodeServices.flatMap((service) => Object.entries(service?.depends_on ?? {}));
   const restarting = needs.filter(([name, { restart }]) => restart && name in news.services);
   const counts = [...new Set(restarting.map(([name]) => name))]
     .map((name) => [name, (last?.__restarts?.[name] ?? 0) + Number(isReplaced(name))] as const)

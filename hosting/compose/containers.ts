@@ -9,9 +9,9 @@ export const ONE_OFF_LABEL = "com.docker.compose.oneoff";
 const HOOK_LABEL = "com.docker.compose.hook";
 
 /**
- * Filter of the engine for the containers of a project, or of one of its services.
+ * Engine filter for the containers of a project, or of one of its services.
  *
- * The containers of `docker compose run` are left out: a person has started them for one command, and they end with it.
+ * Excludes the one-off containers of `docker compose run`, which the user starts for a single command.
  */
 export const ofProject = (project: string, service?: string) => ({
   label: [
@@ -21,12 +21,12 @@ export const ofProject = (project: string, service?: string) => ({
   ],
 });
 
-/** Filter of the engine for the containers in which Compose runs the `pre_start` hooks of a service. */
+/** Engine filter for the containers in which Compose runs the `pre_start` hooks of a service. */
 export const ofHooks = (project: string, service: string) => ({
   label: [`${COMPOSE_LABEL}=${project}`, `${COMPOSE_SERVICE_LABEL}=${service}`, HOOK_LABEL],
 });
 
-/** Name of the project's service that a container belongs to; undefined for all containers outside {@link ofProject}. */
+/** The service that a container belongs to; undefined for containers that {@link ofProject} does not match. */
 export const serviceOf = (
   { Labels }: Pick<Docker.ContainerInfo, "Labels">,
   project: string,
@@ -38,14 +38,18 @@ export const serviceOf = (
 /** The second project for nodes; see {@link chooseProject}. */
 const alternateOf = (nodesProject: string) => `${nodesProject}-alternate`;
 
-/** Name of the node or relay that runs in a container. @param project the user's project */
+/**
+ * Name of the node or relay that runs in a container.
+ *
+ * @param project the user's project
+ */
 export const nodeOf = (container: Pick<Docker.ContainerInfo, "Labels">, project: string) =>
   serviceOf(container, nodesOf(project)) ?? serviceOf(container, alternateOf(nodesOf(project)));
 
 /**
- * Chooses the project in which Compose starts a node. Compose starts or replaces all containers of a service, so a node that
- * takes the place of a parked container has to be in another project than that one. A container that still has the node's
- * name can only be replaced in its own project.
+ * Chooses the project in which Compose starts a node. Compose starts or replaces all containers of a service, so a node
+ * that succeeds a parked container must be in a different project than that container. A container that still has the
+ * node's name can only be replaced within its own project.
  *
  * @param name of the node's container
  */

@@ -1,4 +1,4 @@
-/** A second copy of an application, which changes no data of the first one. */
+/** Isolates a second copy of an application (`appProject`), so that it cannot change the data of the original. */
 import {
   mapValues,
   omit,
@@ -9,20 +9,20 @@ import {
 } from "./model";
 import { hasSettings } from "./sharedData";
 
-/** What a path of the host is. Something else is for example a socket, which contains no data. */
-type Kind = "folder" | "file" | "other";
+/** What a host path points to. An example of "other" is a socket, which holds no data. */
+type PathKind = "folder" | "file" | "other";
 
 /**
- * Gives a copy volumes and networks of its own. Folders of the host that the services can write become volumes, and files
- * become read-only. Fixed container names and ports of the host exist only once, so the copy gets aliases and no ports.
+ * Gives a copy its own volumes and networks. Writable host folders become volumes, and files become read-only. Fixed
+ * container names and host ports can exist only once, so the copy gets aliases instead, and publishes no ports.
  *
  * @param model read with the copy's project name
- * @param kindOf a missing path will be a folder
+ * @param kindOf has to report a missing path as a folder
  */
-export function separate(model: ComposeModel, kindOf: (path: string) => Kind): ComposeModel {
+export function separate(model: ComposeModel, kindOf: (path: string) => PathKind): ComposeModel {
   const { name } = model;
-  const added: string[] = [];
-  // The first copy keeps the images that it has built.
+  const addedVolumes: string[] = [];
+  // The copy builds under different image names, so that it does not overwrite the original's images.
   const images = new Map(
     Object.entries(model.services).flatMap(([key, { build, image }]) =>
       build && image ? [[image, `${name}-${key}`]] : [],
@@ -33,10 +33,10 @@ export function separate(model: ComposeModel, kindOf: (path: string) => Kind): C
     if (type !== "bind" || read_only) return volume;
     const kind = kindOf(source!);
     if (kind === "other") return volume;
-    // A copy needs the settings, but must not change them.
+    // The copy needs the original's configuration, but must not change it.
     if (kind === "file" || hasSettings(volume)) return { ...volume, read_only: true };
     const key = `${service}${target.replace(/\W+/g, "-")}`;
-    added.push(key);
+    addedVolumes.push(key);
     return { type: "volume", source: key, target };
   };
   const separateService = (service: Service, key: string): Service => {
@@ -61,18 +61,18 @@ export function separate(model: ComposeModel, kindOf: (path: string) => Kind): C
     }));
   const services = mapValues(model.services, separateService);
   const volumes = { ...model.volumes };
-  for (const key of added) volumes[key] = { name: `${name}_${key}` };
+  for (const key of addedVolumes) volumes[key] = { name: `${name}_${key}` };
   return {
     ...model,
     services,
-    // With their options, volumes can be folders of the host or of a file server, which contain the data of the original.
+    // Driver options can point a volume at a host folder or a file server that holds the original's data.
     volumes: rename(volumes, "driver", "driver_opts"),
-    // Two networks cannot have one subnet.
+    // Two networks cannot share a subnet.
     networks: rename(model.networks, "ipam"),
   };
 }
 
-/** Says which files the services of a copy cannot change. They seldom change their settings. */
+/** Warns about files that are read-only in the copy, except configuration files, which services rarely write. */
 export function mentionFiles(model: ComposeModel, copy: ComposeModel): string[] {
   return Object.entries(copy.services).flatMap(([name, { volumes = [] }]) =>
     volumes
@@ -80,7 +80,7 @@ export function mentionFiles(model: ComposeModel, copy: ComposeModel): string[] 
       .filter((volume) => !hasSettings(volume))
       .map(
         ({ source, target }) =>
-          `appProject: ${name} can only read ${target} in this copy, because ${source} belongs to the first one. ` +
+          `appProject: ${name} can only read ${target} in this copy, because ${source} belongs to the original. ` +
           "To give the copy data of its own, mount the folder of the file in the compose file",
       ),
   );

@@ -7,34 +7,34 @@ import { mapValues, type ComposeModel, type Service } from "./model";
 type Services = ComposeModel["services"];
 
 /**
- * Limits the log files of services without settings of their own. Docker's usual log driver would let them fill the disk.
+ * Limits the log size of services without a `logging` key. With Docker's default log driver, logs could fill the disk.
  *
- * @param last the services of the last update. A container without the limit that has not changed since keeps its log,
- *   because Compose would replace it otherwise.
+ * @param last the services of the last update. An unchanged service whose container has no limit stays without one,
+ *   because adding the limit would make Compose recreate the container.
  */
 export async function limitLogs(
   services: Services,
   project: string,
   last: Services,
 ): Promise<Services> {
-  const limited = await limitLog();
+  const addLimit = await limitLog();
   const docker = connectDocker();
   const containers = await docker.listContainers({ all: true, filters: ofProject(project) });
-  const kept = new Set<string | undefined>();
+  const unlimited = new Set<string | undefined>();
   for (const container of containers) {
     const name = serviceOf(container, project);
     const { HostConfig } = await docker.getContainer(container.Id).inspect();
     const options = HostConfig.LogConfig?.Config as Partial<typeof LOGGING.options> | undefined;
-    if (options?.["max-size"] !== LOGGING.options["max-size"]) kept.add(name);
+    if (options?.["max-size"] !== LOGGING.options["max-size"]) unlimited.add(name);
   }
   return mapValues(services, (service, name) =>
-    kept.has(name) && isDeepStrictEqual(service, last[name] ?? service)
+    unlimited.has(name) && isDeepStrictEqual(service, last[name] ?? service)
       ? service
-      : limited(service),
+      : addLimit(service),
   );
 }
 
-/** @returns adds the limit to a new container, if the engine's log driver writes files without one */
+/** @returns a function that adds the log limit to a service, if the engine's log driver is the unlimited `json-file` */
 export async function limitLog(): Promise<(service: Service) => Service> {
   const { LoggingDriver } = (await connectDocker().info()) as { LoggingDriver?: string };
   const logging = LoggingDriver === "json-file" ? { logging: LOGGING } : {};

@@ -1,9 +1,9 @@
 /** The part of Compose's normalized model that this program reads. All other keys stay as they are. */
 import type { Hooks } from "../../lib/engine/lifecycle";
 
-/** What `docker compose config --format json` prints, with single `$`. */
+/** The output of `docker compose config --format json`, with `$$` unescaped. */
 export interface ComposeModel {
-  /** Name of the project, with which Compose names containers, volumes and networks. */
+  /** Name of the project, which prefixes the names of containers, volumes and networks. */
   name: string;
   services: Record<string, Service>;
   networks?: Record<string, NamedPart>;
@@ -22,7 +22,7 @@ export interface Service extends Hooks {
   ports?: Port[];
   expose?: (string | number)[];
   volumes?: Volume[];
-  /** Also those that only its image has. `init` asks the engine for them. */
+  /** `volumes` plus the `VOLUME`s of the image, which `init` reads from the engine. */
   allVolumes?: Volume[];
   tmpfs?: string[];
   networks?: Record<string, { aliases?: string[]; ipv4_address?: string } | null>;
@@ -85,7 +85,7 @@ export interface NamedPart {
   [key: string]: unknown;
 }
 
-/** A secret or a config: a file, a variable, or a text. */
+/** A secret or a config, whose content is in a file, in a variable, or inline. */
 export interface FilePart {
   name?: string;
   file?: string;
@@ -99,16 +99,19 @@ export interface FileReference {
   target?: string;
 }
 
-/** Compose prints each `$` twice, because it reads `$` as the start of a variable. */
+/** Compose escapes each `$` as `$$` in its output, because a single `$` starts a variable. */
 export function parseModel(text: string): ComposeModel {
   const model = JSON.parse(text.replaceAll("$$", () => "$")) as ComposeModel;
-  // A service can name others whose profile is not active.
-  for (const { depends_on = {} } of Object.values(model.services))
-    for (const name of Object.keys(depends_on)) if (!model.services[name]) delete depends_on[name];
+  // `depends_on` can name services whose profile is not active.
+  for (const { depends_on = {} } of Object.values(model.services)) {
+    for (const name of Object.keys(depends_on)) {
+      if (!model.services[name]) delete depends_on[name];
+    }
+  }
   return model;
 }
 
-/** The model as Compose reads it again. */
+/** Serializes a model for Compose, with `$` escaped again. */
 export const printModel = (model: ComposeModel): string =>
   JSON.stringify(model).replaceAll("$", () => "$$");
 
@@ -121,7 +124,7 @@ export const omit = <T extends object, K extends keyof T>(value: T, ...keys: K[]
 export const mapValues = <T, U>(parts: Record<string, T>, change: (part: T, key: string) => U) =>
   Object.fromEntries(Object.entries(parts).map(([key, part]) => [key, change(part, key)]));
 
-/** The parts of a model that only Compose reads, such as `models`. Extensions have no meaning. */
+/** The top-level sections that only Compose reads, such as `models`. Extensions (`x-`) have no effect. */
 export const listOthers = (model: ComposeModel): object => {
   const known = ["name", "services", "networks", "volumes", "secrets", "configs"];
   const parts = Object.entries(model).filter(([key]) => !known.includes(key) && !/^x-/.test(key));
@@ -132,18 +135,18 @@ export const listOthers = (model: ComposeModel): object => {
 export const listExternal = ({ volumes = {} }: Pick<ComposeModel, "volumes">): string[] =>
   Object.values(volumes).flatMap(({ external, name }) => (external ? [name] : []));
 
-/** The services that a service needs, directly or through others. */
+/** The direct and transitive dependencies of a service. */
 export function listNeeded({ services }: Pick<ComposeModel, "services">, name: string): string[] {
-  const found = new Set<string>();
+  const dependencies = new Set<string>();
   const visit = (service: string) => {
     for (const needed of listDirectlyNeeded(services[service])) {
-      if (found.has(needed) || !(needed in services)) continue;
-      found.add(needed);
+      if (dependencies.has(needed) || !(needed in services)) continue;
+      dependencies.add(needed);
       visit(needed);
     }
   };
   visit(name);
-  return [...found];
+  return [...dependencies];
 }
 
 const listDirectlyNeeded = ({ depends_on, links }: Service) => [

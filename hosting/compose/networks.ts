@@ -11,7 +11,7 @@ type Project = Pick<ComposeModel, "networks" | "services">;
 export const listOwnNetworks = ({ networks = {} }: Networks): Record<string, NamedPart> =>
   Object.fromEntries(Object.entries(networks).filter(([, { external }]) => !external));
 
-/** Names of the networks that the project keeps with other settings. */
+/** Names of the networks whose settings have changed while their name stays the same. */
 export function listChangedNetworks(last: Networks, next: Networks): string[] {
   const olds = Object.values(listOwnNetworks(last));
   const isChanged = (network: NamedPart) =>
@@ -24,7 +24,7 @@ export function listChangedNetworks(last: Networks, next: Networks): string[] {
     .map(({ name }) => name);
 }
 
-/** Versions of Compose differ in the defaults that they print, and extensions have no effect. */
+/** Drops default values, which versions of Compose print differently, and extensions, which have no effect. */
 const readSettings = (network: NamedPart) =>
   Object.fromEntries(
     Object.entries(network).filter(([key, value]) => {
@@ -37,7 +37,7 @@ const readSettings = (network: NamedPart) =>
 export const listNetworksOf = ({ networks = {}, services }: Project, service: string): string[] =>
   Object.keys(services[service]?.networks ?? {}).flatMap((key) => networks[key]?.name ?? []);
 
-/** The services in some networks, also those that use the network stack of such a service. */
+/** The services in the given networks, including those that share the network stack of such a service. */
 export function listMembers(project: Project, networks: string[]): string[] {
   const isMember = (service: string): boolean => {
     const [, host] = /^service:(.*)/.exec(project.services[service]?.network_mode ?? "") ?? [];
@@ -52,13 +52,13 @@ export function listDetached(
   model: ComposeModel,
   containers: Pick<Docker.ContainerInfo, "Labels" | "NetworkSettings">[],
 ): string[] {
-  // The model of a service can name an external network by its id.
-  const own = { ...model, networks: listOwnNetworks(model) };
+  // External networks are skipped, because the model can refer to them by id instead of by name.
+  const withOwnNetworks = { ...model, networks: listOwnNetworks(model) };
   return Object.keys(model.services).filter((service) =>
     containers
       .filter((container) => serviceOf(container, model.name) === service)
       .some(({ NetworkSettings }) =>
-        listNetworksOf(own, service).some((name) => !NetworkSettings.Networks?.[name]),
+        listNetworksOf(withOwnNetworks, service).some((name) => !NetworkSettings.Networks?.[name]),
       ),
   );
 }

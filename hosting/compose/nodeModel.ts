@@ -17,21 +17,25 @@ export const COMPOSE_LABEL = "com.docker.compose.project";
 
 /** The lab's network in the model of a node. */
 export const LAB_NETWORK = "dynamic-scaling-lab";
-/** Name of all nodes of a service in this network. The relay uses it. @param node name of one of them */
+/**
+ * The DNS name that all nodes of a service share in the lab's network. The relay resolves it.
+ *
+ * @param node name of any of these nodes
+ */
 export const aliasOfNodes = (node: string) => `nodes${suffixOf(node)}.${LAB_NETWORK}`;
 
-/** Name of the Compose project with the nodes of a project. */
+/** Name of the Compose project that holds the nodes of the user's project. */
 export const nodesOf = (project: string) => `${project}-nodes`;
 
 /** One service, and the parts of the model that it uses. */
 export interface NodeModel extends Omit<ComposeModel, "services"> {
   service: Service;
-  /** The volumes that it already has, and that have no name in the compose file, by their paths. */
+  /** Names of the service's existing anonymous volumes, by mount path. */
   __volumes?: Record<string, string>;
 }
 
-/** Keys of the web service that do not concern a single container. */
-const ELSEWHERE = [
+/** Keys of the web service that do not apply to a single container. */
+const SERVICE_LEVEL_KEYS = [
   "attach",
   "build",
   "container_name",
@@ -46,11 +50,11 @@ const ELSEWHERE = [
 ];
 
 /**
- * What all nodes have in common. They run in a project of their own, so no `docker compose` command in the user's folder
- * touches them. There, networks and volumes of the user's project are external.
+ * Builds the model that all nodes of a service share. Nodes run in a separate project, so that no `docker compose`
+ * command in the user's folder touches them. To that project, the user's networks and volumes are external.
  *
- * @param config wins over the file
- * @param texts values of the variables that are secrets or configs
+ * @param config overrides the compose file
+ * @param texts values of the variables that provide secrets or configs
  */
 export function describeWebService(
   model: ComposeModel,
@@ -61,7 +65,7 @@ export function describeWebService(
   const { secrets = [], configs = [], networks = {}, ...service } = model.services[web];
   const textOf = ({ source }: FileReference) => texts[model.secrets![source].environment ?? ""];
   const files = secrets.filter((secret) => textOf(secret) === undefined);
-  // Compose takes the content of a config from the model, but not that of a secret.
+  // Compose accepts inline content for configs but not for secrets, so such secrets become configs.
   const added = [
     ...secrets
       .filter((secret) => !files.includes(secret))
@@ -70,17 +74,17 @@ export function describeWebService(
       ([source, text]) => [toConfig({ source: `app-${source}`, target: source }), text] as const,
     ),
   ];
-  // Since Docker 25, the host name of a container is also a name in the DNS. The relay has the names of the web service.
+  // Since Docker 25, a container's host name is also a DNS name. The names of the web service belong to the relay.
   const names = listNames(model, web);
-  const isCalled = names.includes(service.hostname as string);
+  const isServiceName = names.includes(service.hostname as string);
   const hasRelay = hasCallers(model, web);
   const common: NodeModel = {
     name: nodesOf(model.name),
     service: {
-      ...omit(service, ...ELSEWHERE, ...(isCalled ? ["hostname"] : [])),
+      ...omit(service, ...SERVICE_LEVEL_KEYS, ...(isServiceName ? ["hostname"] : [])),
       ...withoutEmpty({
-        ...shareWithOthers(model, web),
-        ...limit(service, nodeMemory),
+        ...resolveServiceReferences(model, web),
+        ...buildMemoryAndRestart(service, nodeMemory),
         environment: { ...service.environment, ...appEnv },
         networks: mapValues(networks, (settings) => {
           const { aliases, ...others } = settings ?? {};
@@ -90,12 +94,16 @@ export function describeWebService(
         configs: [...configs, ...added.map(([config]) => config)],
       }),
     },
-    networks: choose(model.networks, Object.keys(networks), toExternal),
-    volumes: choose(model.volumes, service.volumes?.map(({ source }) => source) ?? [], toExternal),
+    networks: pickParts(model.networks, Object.keys(networks), toExternal),
+    volumes: pickParts(
+      model.volumes,
+      service.volumes?.map(({ source }) => source) ?? [],
+      toExternal,
+    ),
     models: service.models ? model.models : undefined,
-    secrets: choose(model.secrets, listSources(files)),
+    secrets: pickParts(model.secrets, listSources(files)),
     configs: {
-      ...choose(model.configs, listSources(configs), (config) =>
+      ...pickParts(model.configs, listSources(configs), (config) =>
         config.environment ? { content: texts[config.environment] } : config,
       ),
       ...Object.fromEntries(added.map(([{ source }, content]) => [source, { content }])),
@@ -104,24 +112,24 @@ export function describeWebService(
   return withoutEmpty(common);
 }
 
-/** The model that runs one node. */
+/** Builds the model of one node. */
 export function describeNode(
   { service, ...model }: NodeModel,
   { address, containerName, name, ports, role }: ContainerPlan,
   network: string,
 ): NodeModel {
-  const place = {
+  const endpoint = {
     ...(address && { ipv4_address: address }),
     ...(role === "backend" && { aliases: [aliasOfNodes(name)] }),
   };
   return {
     ...model,
     service: {
-      // The name of a service can have characters that a host name cannot.
+      // A service name can contain underscores, but a host name cannot.
       hostname: name.replace(/_/g, "-"),
       ...service,
       container_name: containerName,
-      networks: { ...service.networks, [LAB_NETWORK]: place },
+      networks: { ...service.networks, [LAB_NETWORK]: endpoint },
       ...(ports.length > 0 && {
         ports: ports.map(({ internal, external, ip }) => {
           return { target: internal, published: String(external), host_ip: ip, protocol: "tcp" };
@@ -136,7 +144,7 @@ export function describeNode(
 export const findHooks = ({ post_start, pre_stop }: Service): Hooks | undefined =>
   post_start || pre_stop ? { post_start, pre_stop } : undefined;
 
-/** Whether other containers can call the web service: those of the same networks, also of other projects. */
+/** Whether other containers can call the web service, in a shared network or, from other projects, an external one. */
 export function hasCallers({ networks, services }: ComposeModel, web: string): boolean {
   const { [web]: service, ...others } = services;
   return Object.keys(service.networks ?? {}).some(
@@ -148,16 +156,19 @@ export function hasCallers({ networks, services }: ComposeModel, web: string): b
 
 /** The names that the container of the web service would have in the networks of the project. */
 export function listNames({ services }: ComposeModel, web: string): string[] {
-  const { container_name: own } = services[web];
+  const { container_name: containerName } = services[web];
   const links = Object.values(services).flatMap((service) => service.links ?? []);
   const linked = links
     .filter((link) => link.startsWith(`${web}:`))
     .map((link) => link.split(":")[1]);
-  return [...new Set([web, ...(own ? [own] : []), ...linked])];
+  return [...new Set([web, ...(containerName ? [containerName] : []), ...linked])];
 }
 
-/** Names the containers with which a node shares something, because Compose looks for services in the same project only. */
-function shareWithOthers({ name: project, services }: ComposeModel, web: string): Partial<Service> {
+/** Replaces references to services with container names, because Compose resolves services only within one project. */
+function resolveServiceReferences(
+  { name: project, services }: ComposeModel,
+  web: string,
+): Partial<Service> {
   const containerOf = (name: string) => services[name]?.container_name ?? `${project}-${name}-1`;
   const replace = (text: string) =>
     text.replace(/^service:([^:]*)/, (_, name: string) => `container:${containerOf(name)}`);
@@ -178,20 +189,23 @@ function shareWithOthers({ name: project, services }: ComposeModel, web: string)
   };
 }
 
-/** What the configuration decides about memory, and the policy with which a balancer needs its nodes. */
-function limit({ deploy = {}, restart = "no" }: Service, memory?: number): Partial<Service> {
+/** Applies the memory limit from the settings, and makes sure that the node has a restart policy. */
+function buildMemoryAndRestart(
+  { deploy = {}, restart = "no" }: Service,
+  memory?: number,
+): Partial<Service> {
   const { resources, restart_policy: policy } = deploy;
-  const startsAgain = restart !== "no" || !/^(no|none)?$/.test(policy?.condition ?? "");
-  const bytes = memory && `${memory}m`;
+  const hasRestartPolicy = restart !== "no" || !/^(no|none)?$/.test(policy?.condition ?? "");
+  const memoryLimit = memory && `${memory}m`;
   return {
-    // A node starts again after a crash, also without a policy in the file.
-    restart: startsAgain ? restart : "unless-stopped",
-    ...(bytes && { mem_limit: bytes, memswap_limit: bytes }),
+    // A node restarts after a crash even if the compose file has no restart policy.
+    restart: hasRestartPolicy ? restart : "unless-stopped",
+    ...(memoryLimit && { mem_limit: memoryLimit, memswap_limit: memoryLimit }),
     deploy: {
       ...omit(deploy, "replicas"),
       // Compose refuses two different limits.
-      ...(bytes && {
-        resources: { ...resources, limits: { ...resources?.limits, memory: bytes } },
+      ...(memoryLimit && {
+        resources: { ...resources, limits: { ...resources?.limits, memory: memoryLimit } },
       }),
     },
   };
@@ -202,7 +216,7 @@ function toConfig({ source, target = source, ...rest }: FileReference) {
   return { ...rest, source: `secret-${source}`, target: path };
 }
 
-/** A preview shows no keys without content. */
+/** Drops empty objects and arrays, so that they do not clutter a preview. */
 const withoutEmpty = <T extends object>(value: T): T =>
   Object.fromEntries(
     Object.entries(value).filter(
@@ -214,7 +228,7 @@ export const toExternal = ({ name }: { name: string }) => ({ name, external: tru
 
 const listSources = (references: FileReference[]) => references.map(({ source }) => source);
 
-const choose = <T extends FilePart>(
+const pickParts = <T extends FilePart>(
   parts: Record<string, T> = {},
   keys: (string | undefined)[],
   change: (part: T) => T = (part) => part,

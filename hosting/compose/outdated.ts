@@ -1,4 +1,4 @@
-/** Finds the services that have a newer image now, for example after `docker compose pull`. */
+/** Finds the services for which the engine has a newer image, for example after `docker compose pull`. */
 import type Docker from "dockerode";
 import { connectDocker, connectTo, orGone } from "../../lib/engine/connect";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
@@ -9,26 +9,26 @@ import { imageOf, mapValues, type ComposeModel } from "./model";
 /** Compose's label with the id of a container's image. */
 const IMAGE_LABEL = "com.docker.compose.image";
 
-type Listed = Pick<Docker.ContainerInfo, "ImageID" | "Labels">;
+type ContainerSummary = Pick<Docker.ContainerInfo, "ImageID" | "Labels">;
 
-/** The ready-made images, by service. The program itself compares those that it builds. */
+/** The prebuilt images, by service. Images that the program builds are compared by their own resources. */
 export function listReadyMade(model: ComposeModel): Record<string, string> {
   const images = mapValues(model.services, (service, name) => imageOf(model, name, service));
   const built = Object.keys(images).filter((name) => model.services[name].build);
-  const own = new Set(built.map((name) => images[name]));
-  return Object.fromEntries(Object.entries(images).filter(([, image]) => !own.has(image)));
+  const builtImages = new Set(built.map((name) => images[name]));
+  return Object.fromEntries(Object.entries(images).filter(([, image]) => !builtImages.has(image)));
 }
 
 /** The containers of a project, and the nodes by the service that they run. */
 interface Running {
-  containers: Listed[];
-  nodes: Record<string, Listed[]>;
+  containers: ContainerSummary[];
+  nodes: Record<string, ContainerSummary[]>;
 }
 
 /**
- * Lists the services whose containers run another image than the one that has the name in the compose file now.
+ * Lists the services whose containers run a different image than the one that their image name refers to now.
  *
- * @param digests all that identify the images that the engine has, by name; see {@link readDigests}
+ * @param digests the id and the manifest digests of each local image, by name; see {@link readDigests}
  */
 export function listOutdated(
   model: ComposeModel,
@@ -37,11 +37,12 @@ export function listOutdated(
 ): string[] {
   return Object.entries(listReadyMade(model)).flatMap(([name, image]) => {
     const current = digests[image] ?? [];
-    const own = nodes[name] ?? containers.filter((it) => serviceOf(it, model.name) === name);
-    // Compose compares only its own label. It would never replace a container whose label is current.
-    const isOld = ({ ImageID, Labels }: Listed) =>
+    const replicas =
+      nodes[name] ?? containers.filter((container) => serviceOf(container, model.name) === name);
+    // Compose compares only its own label, and would never replace a container whose label is current.
+    const isOld = ({ ImageID, Labels }: ContainerSummary) =>
       !current.includes(ImageID) && !current.includes(Labels[IMAGE_LABEL]);
-    return current.length > 0 && own.some(isOld) ? [name] : [];
+    return current.length > 0 && replicas.some(isOld) ? [name] : [];
   });
 }
 
@@ -49,9 +50,9 @@ export function listOutdated(
 const API_WITH_MANIFESTS = "1.48";
 
 /**
- * The id of each image and the digests of its manifests, by name; none if the engine lacks the image. With the containerd
- * store, the id is the digest of the index, which also changes if only another platform was rebuilt. Since 5.4, Compose
- * labels a container with the digest of its platform's manifest instead.
+ * The id of each image and the digests of its manifests, by name; empty if the engine lacks the image. With the
+ * containerd store, the id is the digest of the index, which changes even if only another platform was rebuilt. Since
+ * 5.4, Compose labels a container with the digest of its platform's manifest instead.
  */
 export async function readDigests(images: string[]): Promise<Record<string, string[]>> {
   const docker = connectTo(chooseEndpoint(process.env), API_WITH_MANIFESTS);
@@ -63,7 +64,7 @@ export async function readDigests(images: string[]): Promise<Record<string, stri
   return digests;
 }
 
-/** dockerode's `inspect` accepts this option, but does not send it. */
+/** Calls the API directly, because dockerode's `inspect` accepts the option `manifests` but does not send it. */
 function inspectWithManifests({ modem }: Docker, name: string): Promise<Docker.ImageInspectInfo> {
   const call = { path: `/images/${name}/json?`, method: "GET", options: { manifests: true } };
   return new Promise((resolve, reject) => {

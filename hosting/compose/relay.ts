@@ -1,9 +1,9 @@
 /**
- * The relay answers the application's other containers. In the networks of the compose file, it has the names of the web
- * service, and it sends all requests to the balancer. So these containers only reach nodes that serve.
+ * The relay accepts requests from the application's other containers. It has the web service's names in the networks
+ * of the compose file, and forwards all requests to the balancer, so that these containers only reach healthy nodes.
  *
- * The balancer itself cannot join these networks: after a restart, Docker publishes the ports of a container through the
- * first of its networks in alphabetical order.
+ * The balancer itself cannot join these networks: after a restart, Docker publishes the ports of a container through
+ * the first of its networks in alphabetical order.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,20 +14,20 @@ import { findWebPort, isLabelled } from "./webService";
 
 /** What the relay has to know about the site. */
 export interface RelayPlan {
-  /** Port on which the web service answers. */
+  /** Port on which the web service listens. */
   port: number;
-  /** Address of the balancer, its port for the relay, and the one for visitors if that leads to the same nodes. */
+  /** The balancer's address, its port for the relay, and its port for visitors if that serves the same nodes. */
   balancer: { address: string; relay: number; http?: number };
   /** Address of the first node. */
   node: string;
-  /** Its name. */
+  /** Name of the first node. */
   name: string;
   /** The web service's other TCP ports. */
   others: number[];
   /** Whether a network of the web service has IPv6. */
   hasIpv6: boolean;
   /**
-   * Present if visitors can come through the relay, which then names each caller to the balancer. `nodes` is a regular
+   * Set if visitors can come through the relay, which then identifies each caller to the balancer. `nodes` is a regular
    * expression for the names of the site's nodes.
    */
   visitors?: { nodes: string };
@@ -37,10 +37,10 @@ const CONFIG = { source: "haproxy.cfg", target: "/etc/relay.cfg" };
 const SCRIPT = { source: "nameCaller.lua", target: "/etc/nameCaller.lua" };
 
 /**
- * The relay as Docker Compose runs it, without the content of its haproxy.cfg.
+ * Builds the Compose model of the relay, without the content of its haproxy.cfg.
  *
  * @param web name of the service that the nodes run
- * @param published the ports of the host that lead to it
+ * @param published the host ports that the relay publishes
  */
 export function describeRelay(
   model: ComposeModel,
@@ -50,18 +50,18 @@ export function describeRelay(
 ): NodeModel {
   const { labels = {}, networks = {} } = model.services[web];
   const names = listNames(model, web);
-  const [network, ...others] = Object.keys(networks).map((key) => model.networks![key].name);
+  const [network, ...otherNetworks] = Object.keys(networks).map((key) => model.networks![key].name);
   return {
     name: nodesOf(model.name),
     service: {
       entrypoint: ["haproxy", "-f", CONFIG.target],
-      // The user `nobody`. Docker Compose 2.40.1 copies a config only into a container whose user is a number.
+      // The user `nobody`. Docker Compose 2.40.1 copies a config into a container only if the user is numeric.
       user: "65534",
       restart: "unless-stopped",
       cap_drop: ["ALL"],
       security_opt: ["no-new-privileges"],
       mem_limit: "256m",
-      // HAProxy finishes its open requests.
+      // On this signal, HAProxy finishes its open requests before it exits.
       stop_signal: "SIGUSR1",
       logging: LOGGING,
       networks: mapValues(networks, (settings) => {
@@ -70,9 +70,12 @@ export function describeRelay(
       configs: hasVisitors ? [CONFIG, SCRIPT] : [CONFIG],
       ...(published.length > 0 && { ports: published }),
       ...(isLabelled(model.services[web]) && {
-        // Without these, Traefik could take another port, or the address in the site's network.
+        // Without these keys, Traefik could pick the wrong port, or the relay's address in the site's network.
         expose: [String(findWebPort(model.services[web]) ?? 80)],
-        labels: { ...(others.length === 0 && { "traefik.docker.network": network }), ...labels },
+        labels: {
+          ...(otherNetworks.length === 0 && { "traefik.docker.network": network }),
+          ...labels,
+        },
       }),
     },
     networks: mapValues(networks, (_, key) => toExternal(model.networks![key])),
@@ -83,11 +86,11 @@ export function describeRelay(
 export function listPorts({ expose = [], ports = [] }: Service): number[] {
   const exposed = expose.map(String).filter((port) => !port.endsWith("/udp"));
   const published = ports.filter(({ protocol }) => protocol !== "udp");
-  return [...exposed.flatMap(readRange), ...published.map(({ target }) => target)];
+  return [...exposed.flatMap(parsePortRange), ...published.map(({ target }) => target)];
 }
 
 /** @param text such as `9090`, `9090-9092` or `9090/tcp` */
-function readRange(text: string): number[] {
+function parsePortRange(text: string): number[] {
   const [first, last = first] = text.split("/", 1)[0].split("-").map(Number);
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }
@@ -108,7 +111,7 @@ const FOR_SERVICES = `  # gRPC and other protocols without HTTP/1 go to the node
   default_backend nodes
 `;
 
-/** The rules of the frontend if its callers can be visitors. */
+/** The frontend's rules for a relay whose callers can be visitors. */
 function renderForVisitors({ address, relay }: RelayPlan["balancer"], nodes: string): string {
   return `  # Only HTTP/2 and binary protocols go to the nodes directly. A visitor cannot make a proxy begin a connection like that,
   # but could make it send a request that HAProxy does not accept as HTTP.
@@ -143,8 +146,9 @@ const FORWARDING = `  mode http
 export function renderRelay(plan: RelayPlan, exposed: number[]): string {
   const { port, balancer, name, node, others, hasIpv6, visitors } = plan;
   const { address, http, relay } = balancer;
-  const bind = (it: number) => `  bind :${it}\n${hasIpv6 ? `  bind :::${it} v6only\n` : ""}`;
-  const tcp = [...new Set([...others, ...exposed])].filter((it) => it !== port);
+  const bind = (bindPort: number) =>
+    `  bind :${bindPort}\n${hasIpv6 ? `  bind :::${bindPort} v6only\n` : ""}`;
+  const tcp = [...new Set([...others, ...exposed])].filter((other) => other !== port);
   const binds = tcp.map(bind).join("");
   return `global
   log stdout format raw daemon

@@ -17,13 +17,13 @@ export function readRolloutHints(node: NodeModel): RolloutHints {
   const { deploy, healthcheck } = node.service;
   return {
     order: deploy?.update_config?.order,
-    startSeconds: healthcheck ? countSeconds(healthcheck as ServiceCheck) : 0,
+    startSeconds: healthcheck ? countStartSeconds(healthcheck as ServiceCheck) : 0,
     writableMounts: listWritable(node.service, node),
   };
 }
 
-/** The time after which Docker calls a container unhealthy that has never passed its check. */
-function countSeconds({ disable, test, ...check }: ServiceCheck): number {
+/** Seconds until Docker marks a container as unhealthy if it never passes its health check. */
+function countStartSeconds({ disable, test, ...check }: ServiceCheck): number {
   if (disable || test?.[0] === "NONE") return 0;
   const { start_period = "0s", interval = "30s", retries = 3 } = check;
   return Math.ceil(readDuration(start_period) + retries * readDuration(interval));

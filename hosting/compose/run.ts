@@ -1,4 +1,4 @@
-/** Runs `docker compose` for a project whose model the program has. */
+/** Runs `docker compose` for a project, with a model instead of the user's compose file. */
 import { runDocker, type DockerCommand } from "../../lib/engine/dockerCli";
 import { printModel, type ComposeModel } from "./model";
 import { composeEnv } from "./read";
@@ -8,15 +8,15 @@ export interface ComposeRun extends Pick<DockerCommand, "hidden" | "onLine" | "s
   project: string;
   /** Folder of the compose file. */
   folder: string;
-  /** Compose reads it from its standard input, so secrets are in no file and in no list of processes. */
+  /** Passed on standard input, so that secrets appear neither in a file nor in the process list. */
   model?: ComposeModel;
 }
 
-/** Such as ` Container shop-db-1  Started` and ` db Pulling`. */
+/** Progress lines, such as ` Container shop-db-1  Started` and ` db Pulling`. */
 const PROGRESS =
   /^ +((Container|Image|Network|Volume) +\S+ +[A-Z][a-z]+ *|\S+ +(Already exists|Download|Extracting|Pull|Verifying|Waiting).*)\n?/gm;
 
-/** An error shows the reason, and not what Compose has done before. */
+/** Removes the progress lines from Compose's output, so that an error shows only its cause. */
 export const withoutProgress = (output: string) => output.replace(PROGRESS, "").trim() || output;
 
 /** @throws Error with the end of Compose's output, without its progress */
@@ -25,17 +25,17 @@ export async function runCompose(
   ...command: string[]
 ): Promise<void> {
   const input = model ? ["--file", "-", "--project-directory", folder] : [];
-  const words = ["compose", "--ansi", "never", "--progress", "plain", "--project-name", project];
-  await runDocker([...words, ...input, ...command], {
+  const args = ["compose", "--ansi", "never", "--progress", "plain", "--project-name", project];
+  await runDocker([...args, ...input, ...command], {
     // Without a model, Compose would read a compose file in its working directory.
     cwd: model ? folder : "/",
-    // The model of a run does not contain all services of the project.
     env: {
       ...composeEnv(folder),
+      // The model of a run does not contain all services of the project.
       COMPOSE_IGNORE_ORPHANS: "true",
-      // Compose refuses both together, and would take the user's value from `.env`.
+      // Compose refuses to run if both variables are true, and the user's `.env` may set this one.
       COMPOSE_REMOVE_ORPHANS: "false",
-      // An attestation contains the time of the build, and the containerd image store makes it part of the image's id.
+      // An attestation contains the build time, and the containerd image store makes it part of the image's id.
       BUILDX_NO_DEFAULT_ATTESTATIONS: "1",
     },
     input: model && printModel(model),

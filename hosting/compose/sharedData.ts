@@ -1,20 +1,23 @@
 import type { ComposeModel, Service, Volume } from "./model";
 
-/** Programs read their settings there. Most compose files mount them without `:ro`. A few programs have all their data there. */
+/**
+ * Folders that hold configuration, although most compose files mount them without `:ro`. The exceptions are programs
+ * that keep all their data under /etc.
+ */
 const SETTINGS_FOLDER =
   /(^|\/)(etc(?!\/(pihole|dnsmasq\.d|gitlab|openvpn|wireguard)(\/|$))|docker-entrypoint-initdb\.d)(\/|$)/;
 
-/** Whether a folder or file of the host has settings, which a person writes. Programs fill the volumes of Docker. */
+/** Whether a mount holds configuration that the user edits. Only bind mounts do; volumes are filled by programs. */
 export const hasSettings = ({ type, target }: Volume): boolean =>
   type === "bind" && SETTINGS_FOLDER.test(target);
 
-/** Whether a container can do without what it wrote to a path before, such as a cache. */
+/** Whether a path holds disposable data, such as a cache. */
 export const isScratch = (path: string): boolean =>
   /^\/(run|var\/(log|run))(\/|$)|(^|\/)(\.?cache|te?mp|node_modules)(\/|$)/.test(path);
 
 /**
- * The mounts through which several containers of a service would damage data, or see different data. Sockets contain none. A
- * volume without a name has its path as its source.
+ * The mounts through which several containers of a service would corrupt data, or see different data. Sockets hold no
+ * data. For an anonymous volume, `source` is its mount path.
  */
 export const listShared = ({ allVolumes, volumes = [] }: Service) =>
   (allVolumes ?? volumes).flatMap((volume) => {
@@ -24,7 +27,7 @@ export const listShared = ({ allVolumes, volumes = [] }: Service) =>
     return isData && isShared && !read_only ? [{ ...volume, source }] : [];
   });
 
-/** Names of volumes and paths of the host. Sockets contain no data. */
+/** The volume names and host paths that a service can write to, except sockets. */
 export const listWritable = ({ volumes = [] }: Service, model: Omit<ComposeModel, "services">) =>
   volumes
     .filter(({ source, read_only }) => source && !read_only && !source.endsWith(".sock"))

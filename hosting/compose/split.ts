@@ -1,47 +1,54 @@
-/** Divides a project between the nodes and Compose. */
+/** Splits a project into the services that start before the nodes and the services that start after them. */
 import { listNeeded, omit, type ComposeModel, type Service } from "./model";
 
 export interface Split {
-  /** The services that nodes run, what they need, and everything that does not need them. */
+  /** The services that run on nodes, their dependencies, and all services that do not depend on them. */
   before: ComposeModel;
-  /** Services that need one of the nodes' services, such as a worker or a proxy; undefined if there are none. */
+  /** Services that depend on a service on nodes, such as a worker or a proxy; undefined if there are none. */
   after?: ComposeModel;
 }
 
-/** @param ofNodes names of the services that nodes run */
-export function splitProject(model: ComposeModel, ofNodes: string[]): Split {
+/** @param nodeServices names of the services that nodes run */
+export function splitProject(model: ComposeModel, nodeServices: string[]): Split {
   const needsNodes = (name: string) =>
-    !ofNodes.includes(name) && listNeeded(model, name).some((it) => ofNodes.includes(it));
-  const choose = (isChosen: (name: string) => boolean): ComposeModel => ({
+    !nodeServices.includes(name) &&
+    listNeeded(model, name).some((needed) => nodeServices.includes(needed));
+  const selectServices = (isChosen: (name: string) => boolean): ComposeModel => ({
     ...model,
     services: Object.fromEntries(
       Object.entries(model.services)
         .filter(([name]) => isChosen(name))
         .map(([name, service]) => [
           name,
-          keepNeeds(service, (needed) => isChosen(needed) && !ofNodes.includes(needed)),
+          filterDependencies(
+            service,
+            (needed) => isChosen(needed) && !nodeServices.includes(needed),
+          ),
         ]),
     ),
   });
-  const after = choose(needsNodes);
+  const after = selectServices(needsNodes);
   return {
-    before: choose((name) => !needsNodes(name)),
+    before: selectServices((name) => !needsNodes(name)),
     ...(Object.keys(after.services).length > 0 && { after }),
   };
 }
 
-/** The model with which `docker compose start` starts some services in their order, and none of the others that they need. */
+/** A model with which `docker compose start` starts the named services in order, without their other dependencies. */
 export function selectForStart(model: ComposeModel, names: string[]): ComposeModel {
   const services = names.map((name) => {
     // Compose derives dependencies from these keys. They only matter when it creates a container.
     const service = omit(model.services[name], "ipc", "network_mode", "pid", "volumes_from");
-    return [name, keepNeeds(service, (needed) => names.includes(needed))] as const;
+    return [name, filterDependencies(service, (needed) => names.includes(needed))] as const;
   });
   return { ...model, services: Object.fromEntries(services) };
 }
 
-/** Compose refuses a service that needs an unknown one. Its profiles are active, or it would not be in the model. */
-function keepNeeds(service: Service, isKept: (name: string) => boolean): Service {
+/**
+ * Drops dependencies that are not kept, because Compose refuses unknown services. Also drops `profiles`: a service is
+ * only in the model if its profile is active.
+ */
+function filterDependencies(service: Service, isKept: (name: string) => boolean): Service {
   const needs = Object.entries(service.depends_on ?? {}).filter(([name]) => isKept(name));
   const links = service.links?.filter((link) => isKept(link.split(":", 1)[0])) ?? [];
   return {
@@ -52,7 +59,7 @@ function keepNeeds(service: Service, isKept: (name: string) => boolean): Service
 }
 
 /**
- * The web service without containers. Compose creates its networks and volumes, and waits for the services that it needs.
+ * The web service, scaled to 0. Compose still creates its networks and volumes, and waits for its dependencies.
  * `deploy` must be absent, because Compose does not wait for a service with 0 replicas.
  */
 export const withoutContainers = (service: Service): Service => {

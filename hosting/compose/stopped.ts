@@ -1,4 +1,4 @@
-/** Decides which services of a compose file should run, but do not. The update and `npx scaling-lab status` use it. */
+/** Finds the services of a compose file that should be running but are not, for updates and for `status`. */
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { serviceOf } from "./containers";
@@ -7,7 +7,7 @@ import { COMPOSE_LABEL } from "./nodeModel";
 
 type Services = ComposeModel["services"];
 
-/** The services that the last update has started, as Pulumi's state has them. */
+/** The services that the last update started, as recorded in Pulumi's state. */
 export interface RecordedServices {
   project: string;
   /** Folder of the compose file. */
@@ -17,13 +17,13 @@ export interface RecordedServices {
   web: string;
   /** Names of the other services that nodes run. */
   others?: string[];
-  /** Those that had ended without an error when the update ended. Earlier versions did not record it. */
+  /** The services that had exited with code 0 by the end of the update. Older states do not have this field. */
   ended?: string[];
 }
 
-type Listed = Pick<Docker.ContainerInfo, "Labels" | "State" | "Status">;
+type ContainerSummary = Pick<Docker.ContainerInfo, "Labels" | "State" | "Status">;
 
-const hasEnded = ({ Status }: Listed) => Status.startsWith("Exited (0)");
+const hasCompleted = ({ Status }: ContainerSummary) => Status.startsWith("Exited (0)");
 
 /** The services that exit when they have done their work, such as a migration. */
 export function listJobs({ services, ended = [] }: RecordedServices): string[] {
@@ -36,41 +36,43 @@ export function listJobs({ services, ended = [] }: RecordedServices): string[] {
 }
 
 /**
- * A service that ran when the last update ended should run. Its exit code does not matter, because databases end with 0
- * when the machine shuts down. A service for whose completion another one waits has done its work when it ends.
- * A service with a `provider` has no container.
+ * Lists the services that were running at the end of the last update and no longer are. The exit code does not matter,
+ * because databases exit with 0 when the machine shuts down. A job that has exited with 0 does not count as stopped,
+ * and neither does a service with a `provider`, which has no container.
  */
-export function listStopped(recorded: RecordedServices, containers: Listed[]): string[] {
+export function listStopped(recorded: RecordedServices, containers: ContainerSummary[]): string[] {
   const { project, services, web, others = [] } = recorded;
   const jobs = new Set(listJobs(recorded));
-  const isStopped = (container: Listed, isJob: boolean) =>
-    !["running", "paused"].includes(container.State) && !(isJob && hasEnded(container));
+  const isStopped = (container: ContainerSummary, isJob: boolean) =>
+    !["running", "paused"].includes(container.State) && !(isJob && hasCompleted(container));
   return Object.keys(services)
     .filter((name) => name !== web && !others.includes(name))
     .filter((name) => services[name].provider === undefined)
     .filter((name) => {
-      const own = containers.filter((container) => serviceOf(container, project) === name);
+      const replicas = containers.filter((container) => serviceOf(container, project) === name);
       // `docker container prune` also removes the containers of jobs.
-      if (own.length === 0) return !jobs.has(name) && countCopies(services[name]) !== 0;
-      return own.some((container) => isStopped(container, jobs.has(name)));
+      if (replicas.length === 0) return !jobs.has(name) && countCopies(services[name]) !== 0;
+      return replicas.some((container) => isStopped(container, jobs.has(name)));
     });
 }
 
-/** How many containers of a service the file wants; undefined if it does not say it. */
+/** The number of replicas that the compose file sets for a service, if any. */
 export const countCopies = ({ scale, deploy }: Service): number | undefined =>
   (scale as number | undefined) ?? deploy?.replicas;
 
-/** The containers of a Compose project, also those that do not run, and those of `docker compose run`. */
+/** The containers of a Compose project, including stopped ones and those of `docker compose run`. */
 export const listContainers = (project: string) =>
   connectDocker().listContainers({
     all: true,
     filters: { label: [`${COMPOSE_LABEL}=${project}`] },
   });
 
-/** The services that have ended without an error. */
+/** The services that have exited with code 0. */
 export async function findEnded(project: string): Promise<string[]> {
   const containers = await listContainers(project);
-  return containers.filter(hasEnded).flatMap((it) => serviceOf(it, project) ?? []);
+  return containers
+    .filter(hasCompleted)
+    .flatMap((container) => serviceOf(container, project) ?? []);
 }
 
 /** @param resources of Pulumi's state */
@@ -78,7 +80,7 @@ export function readRecordedServices(
   resources: { type: string; outputs?: object }[],
 ): RecordedServices | undefined {
   const ofType = <T>(type: string) =>
-    resources.filter((it) => it.type === type).map(({ outputs }) => outputs as T);
+    resources.filter((resource) => resource.type === type).map(({ outputs }) => outputs as T);
   const parts = ofType<RecordedPart>("lab:index:ComposeServices");
   if (parts.length === 0) return undefined;
   return {

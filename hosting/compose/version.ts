@@ -2,13 +2,13 @@
 import { runAside } from "../../lib/engine/spawnAsync";
 import { composeEnv } from "./read";
 
-/** The first version that takes the content of a container's files from the model. */
-const OLDEST = "2.23.1";
+/** The first version of Compose that supports inline `content` for configs. */
+const MIN_VERSION = "2.23.1";
 
-/** The version of a plugin that was built without its number, such as those of conda-forge. */
+/** Stands for the version of a plugin that was built without a version number, as on conda-forge. */
 export const UNKNOWN_VERSION = "of unknown version";
 
-/** @returns the number in the output of a plugin's command `version`, without additions such as Debian's `-4` */
+/** @returns the number in the output of a plugin's `version` command, without suffixes such as Debian's `-4` */
 export function parseVersion(output: string): string {
   const number = /\d+(\.\d+)+/.exec(output)?.[0];
   // Without a number, Compose prints `dev`, and buildx `v0.0.0+unknown`.
@@ -19,19 +19,19 @@ export function parseVersion(output: string): string {
 export const isOlder = (version: string, other: string): boolean =>
   version !== UNKNOWN_VERSION && version.localeCompare(other, "en", { numeric: true }) < 0;
 
-export const isTooOld = (version: string): boolean => isOlder(version, OLDEST);
+export const isTooOld = (version: string): boolean => isOlder(version, MIN_VERSION);
 
-/** @returns a text if this version of Docker Compose cannot run the site, or if there is none */
+/** @returns a problem if Docker Compose is missing (an empty version) or too old to run the site */
 export function refuseVersion(version: string): string[] {
   if (!isTooOld(version)) return [];
-  const found = version ? `${version} is too old` : "is missing";
-  const reason = `app: Docker Compose ${found}, expected ${OLDEST} or newer`;
+  const problem = version ? `${version} is too old` : "is missing";
+  const reason = `app: Docker Compose ${problem}, expected ${MIN_VERSION} or newer`;
   return [`${reason}; to install it for your user, run: npx scaling-lab setup`];
 }
 
 /** @returns the version of a plugin; empty if Docker's CLI does not find it */
 export function readVersion(plugin: "compose" | "buildx" = "compose"): Promise<string> {
-  const words = ["docker", plugin, "version"];
+  const command = ["docker", plugin, "version"];
   // Ctrl-C must stop this process too: an interrupted plugin would count as missing.
-  return runAside(words, { env: composeEnv(), detached: false }).then(parseVersion, () => "");
+  return runAside(command, { env: composeEnv(), detached: false }).then(parseVersion, () => "");
 }

@@ -1,6 +1,7 @@
 /**
- * Records which anonymous volumes a service has. Docker knows that only through a container, a volume cannot get a label later,
- * and `pulumi destroy` empties the state. So a record is an empty volume of the project, whose labels name the others.
+ * Records which anonymous volumes a service has. Docker tracks this only through a container, a volume cannot be
+ * labelled after its creation, and `pulumi destroy` empties the state. So a record is an empty volume of the project
+ * whose labels list the anonymous volumes.
  */
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
@@ -11,34 +12,36 @@ import { COMPOSE_LABEL } from "./nodeModel";
 /** Names of volumes, by their paths in a container. */
 export type VolumeNames = Record<string, string>;
 
-/** The records of a project, by {@link firstNodeOf} their services. */
+/** The records of a project, keyed by the first node of each service; see {@link firstNodeOf}. */
 export type VolumeRecords = Record<string, VolumeNames>;
 
-/** What an engine has of a project's volumes. */
+/** The volumes of a project that exist on the engine. */
 export interface ProjectVolumes {
   /** Names of the volumes with the project's label, including the records. */
   labelled: string[];
-  /** Names of the volumes that count as anonymous if a container of the project has them. */
+  /** Names of the volumes that count as anonymous if a container of the project mounts them. */
   anonymous: Set<string>;
-  /** Without the volumes that no longer exist. */
+  /** The records, without volumes that no longer exist. */
   records: VolumeRecords;
 }
 
-type Listed = Pick<Docker.VolumeInspectInfo, "Name"> & { Labels: Record<string, string> | null };
+type VolumeSummary = Pick<Docker.VolumeInspectInfo, "Name"> & {
+  Labels: Record<string, string> | null;
+};
 
 /** Compose's label with the key of a volume in the compose file. */
 const KEY_LABEL = "com.docker.compose.volume";
 /** Docker's label on the volumes that it creates for a container. */
 const ANONYMOUS_LABEL = "com.docker.volume.anonymous";
 
-/** Name of a service's first node. A service keeps this name for its record while Docker Compose runs it. */
+/** Name of a service's first node. The service's record has this name even while Docker Compose runs the service. */
 export const firstNodeOf = (service: string, web: string) =>
   service === web ? "s1" : `${service}.1`;
 
 export const nameRecord = (project: string, node: string) => `${project}_${node}.volume-record`;
 
-/** Whether Docker has created a volume for a container, or this program for a node. */
-function isAnonymous({ Labels, Name }: Listed, project: string): boolean {
+/** Whether Docker created a volume for a container, or this program created it for a node. */
+function isAnonymous({ Labels, Name }: VolumeSummary, project: string): boolean {
   const labels = Labels ?? {};
   if (COMPOSE_LABEL in labels) return labels[COMPOSE_LABEL] === project && !(KEY_LABEL in labels);
   // Before version 23, Docker gives such a volume no label, only a random id.
@@ -46,15 +49,17 @@ function isAnonymous({ Labels, Name }: Listed, project: string): boolean {
   return ANONYMOUS_LABEL in labels || (isUnlabelled && /^[0-9a-f]{64}$/.test(Name));
 }
 
-/** @param excluded names of volumes that the compose file declares; their labels do not count */
+/** @param excluded names of volumes that the compose file declares; they are ignored whatever their labels are */
 export function classifyVolumes(
-  all: Listed[],
+  allVolumes: VolumeSummary[],
   project: string,
   excluded: string[] = [],
 ): ProjectVolumes {
-  const volumes = all.filter(({ Name }) => !excluded.includes(Name));
+  const volumes = allVolumes.filter(({ Name }) => !excluded.includes(Name));
   const labelled = volumes.filter(({ Labels }) => Labels?.[COMPOSE_LABEL] === project);
-  const anonymous = new Set(volumes.filter((it) => isAnonymous(it, project)).map((it) => it.Name));
+  const anonymous = new Set(
+    volumes.filter((volume) => isAnonymous(volume, project)).map((volume) => volume.Name),
+  );
   const records: VolumeRecords = {};
   for (const { Labels } of labelled) {
     const node = Labels![RECORD_LABEL];
@@ -71,7 +76,7 @@ export async function readVolumes(project: string, excluded?: string[]): Promise
   return classifyVolumes(Volumes ?? [], project, excluded);
 }
 
-/** Replaces the record of a service, unless it says the same. */
+/** Replaces the record of a service, unless it is up to date. */
 export async function writeRecord(
   project: string,
   node: string,

@@ -4,58 +4,65 @@ import { listBasesOf } from "./bases";
 import { listNeeded, type ComposeModel, type Port, type Service } from "./model";
 import { startsProxy } from "../frontProxy/startsProxy";
 
-/** Matches the last part of an image's name, without its tag. */
-const named = (names: string) => new RegExp(`(^|[/-])(${names})$`);
+/** Builds a pattern for the last part of an image name, without the tag. */
+const matchImageName = (names: string) => new RegExp(`(^|[/-])(${names})$`);
 
-const DATA = named(
+const DATA_STORE = matchImageName(
   "postgres(ql)?|pgvector|postgis|timescaledb|mysql(-server)?|mariadb|percona|mssql(-server)?|azure-sql-edge|" +
     "mongo(db)?|redis[\\w-]*|valkey|keydb|memcached|rabbitmq|(cp-)?kafka|(cp-)?zookeeper|nats|elasticsearch|" +
     "opensearch|clickhouse(-server)?|minio|etcd|influxdb|neo4j|cassandra|ollama|mosquitto|localstack",
 );
-const ADMIN_TOOL = named(
+const ADMIN_TOOL = matchImageName(
   "phpmyadmin|adminer|pgadmin4?|mongo-express|redis-commander|redisinsight|grafana(-oss)?|prometheus|loki|alloy|" +
     "jaeger|kibana|opensearch-dashboards|mailhog|mailpit|maildev|mailcatcher|portainer(-ce)?|certbot",
 );
-/** More of both. A running site can have one of them as its web service, so only proposals leave them out. */
-const NOT_PROPOSED = named(
+/** More data stores and tools. An existing site may use one as its web service, so only `init` rules them out. */
+const NOT_PROPOSED = matchImageName(
   "chroma|qdrant|weaviate|milvus|meilisearch|typesense|couchdb|cockroach|surrealdb|dynamodb-local|solr|questdb|" +
     "jaegertracing/all-in-one|zipkin|pgweb|dozzle|kafka-ui|kafdrop|cloudbeaver|dbgate|smtp4dev|fluent(d|-bit)|" +
     "opentelemetry-collector(-contrib)?|cloudflared|logstash|whoami|swagger-ui|flower|bull-board|" +
     "redis-insight|phppgadmin|phpredisadmin|phpldapadmin|mongoku|inbucket|mailcrab|cadvisor|alertmanager|netdata",
 );
 const PROXIES = "nginx|nginx-unprivileged|traefik|caddy|haproxy|httpd|apache|envoy|openresty";
-const PROXY = named(PROXIES);
-/** Images with a proxy that a new site keeps in front. */
-const FRONT = named(`${PROXIES}|nginx-proxy|nginx-certbot|angie`);
-const FOR_PROXY = /^(traefik\.|caddy$|VIRTUAL_HOST$)/;
+const PROXY = matchImageName(PROXIES);
+/** Images of proxies that a new site keeps in front of the balancer. */
+const FRONT_PROXY = matchImageName(`${PROXIES}|nginx-proxy|nginx-certbot|angie`);
+const PROXY_LABEL = /^(traefik\.|caddy$|VIRTUAL_HOST$)/;
 export const API_NAME = /(^|[-_.])(api|backend|worker)$/;
 const WEB_NAME = /(^|[-_.])(web|frontend|front|client|ui|www|site|nginx|proxy)$/;
 
 /** Ports of databases, directories, queues, mail servers, shells, debuggers and test reports. */
-const NOT_WEB = new Set([
+const NON_WEB_PORTS = new Set([
   21, 22, 25, 53, 1025, 1433, 1521, 1883, 2181, 3306, 5432, 5672, 5858, 6379, 7687, 389, 636, 3890,
   9042, 9092, 9200, 9229, 9300, 9323, 11211, 15672, 27017, 33060,
 ]);
-const TLS = [443, 8443];
+const TLS_PORTS = [443, 8443];
 
 /** The service that visitors open, or those among which the user has to choose. */
 export type Choice = { service: string } | { candidates: string[] };
 
-/** Chooses the web service by what the services publish, need and are. Only a new site, which records it, has all rules. */
+/**
+ * Chooses the web service from the ports, dependencies and images of the services.
+ *
+ * @param isNew enables further rules. Only a new site records the choice, so they could change it for existing sites.
+ */
 export function chooseWebService(model: Pick<ComposeModel, "services">, isNew = false): Choice {
   const { services } = model;
   const names = isNew
-    ? listPossible(model)
-    : Object.keys(services).filter((name) => !isFinished(services[name]));
-  const published = names.filter((name) => webPorts(services[name]).length > 0);
-  const closed = names.filter((name) => !listTcp(services[name]).length);
-  const possible = [published, closed, isNew ? names : []].find((it) => it.length > 0) ?? [];
-  const own = possible.filter((name) => services[name].build || PROXY.test(baseOf(services[name])));
-  const candidates = own.length > 0 ? own : possible;
+    ? listCandidates(model)
+    : Object.keys(services).filter((name) => !isPrebuiltTool(services[name]));
+  const published = names.filter((name) => listWebPorts(services[name]).length > 0);
+  const unpublished = names.filter((name) => !listTcp(services[name]).length);
+  const possible =
+    [published, unpublished, isNew ? names : []].find((group) => group.length > 0) ?? [];
+  const builtOrProxy = possible.filter(
+    (name) => services[name].build || PROXY.test(baseOf(services[name])),
+  );
+  const candidates = builtOrProxy.length > 0 ? builtOrProxy : possible;
   if (candidates.length === 1) return { service: candidates[0] };
 
   const needs = (name: string, other: string) => listNeeded(model, name).includes(other);
-  const top = candidates.filter((name) => !candidates.some((other) => needs(other, name)));
+  const roots = candidates.filter((name) => !candidates.some((other) => needs(other, name)));
   const rules: ((name: string) => boolean)[] = [
     // A frontend needs its API, and a proxy the application behind it.
     (name) => candidates.some((other) => needs(name, other)),
@@ -64,85 +71,86 @@ export function chooseWebService(model: Pick<ComposeModel, "services">, isNew = 
     (name) => WEB_NAME.test(name),
   ];
   for (const rule of rules) {
-    const chosen = top.filter(rule);
+    const chosen = roots.filter(rule);
     if (chosen.length === 1) return { service: chosen[0] };
   }
-  return { candidates: top.length > 0 ? top : candidates };
+  return { candidates: roots.length > 0 ? roots : candidates };
 }
 
-/** Without an application, visitors open an administrator's tool. */
-function listPossible(model: Pick<ComposeModel, "services">): string[] {
+/** The services that can be the web service of a new site. If there is no application, an admin tool qualifies. */
+function listCandidates(model: Pick<ComposeModel, "services">): string[] {
   const { services } = model;
-  // Such as a worker, which runs another command in the image of the application.
+  // A helper, such as a worker, runs a different command in the application's image.
   const isHelper = (name: string) =>
-    listNeeded(model, name).some((it) => {
-      const { command, image, ...other } = services[it];
-      return image && image === services[name].image && !command && webPorts(other).length > 0;
+    listNeeded(model, name).some((needed) => {
+      const { command, image, ...other } = services[needed];
+      return image && image === services[name].image && !command && listWebPorts(other).length > 0;
     });
   const names = Object.keys(services).filter((name) => !isHelper(name));
   const applications = names.filter((name) => !isAuxiliary(name, services[name]));
   if (applications.length > 0) return applications;
-  const others = [[DATA, NOT_PROPOSED], [DATA]];
-  return (
-    others
-      .map((kinds) =>
-        names.filter((name) => !kinds.some((kind) => kind.test(baseOf(services[name])))),
-      )
-      .find((it) => it.length > 0) ?? []
+  const without = (...kinds: RegExp[]) =>
+    names.filter((name) => !kinds.some((kind) => kind.test(baseOf(services[name]))));
+  const tools = without(DATA_STORE, NOT_PROPOSED);
+  return tools.length > 0 ? tools : without(DATA_STORE);
+}
+
+/** The mapping with which `docker compose up` publishes the web port; undefined without a fixed host port. */
+export function findPublished(service: Service): Port | undefined {
+  const target = findWebPort(service);
+  return listWebPorts(service).find(
+    (port) => port.target === target && /^\d+$/.test(port.published ?? ""),
   );
 }
 
-/** The host port with which `docker compose up` publishes the port of the visitors; undefined without a fixed one. */
-export function findPublished(service: Service): Port | undefined {
-  const target = findWebPort(service);
-  return webPorts(service).find((it) => it.target === target && /^\d+$/.test(it.published ?? ""));
-}
-
-/** The ports of the host that `docker compose up` publishes too, but the balancer does not. */
+/** The host ports that `docker compose up` publishes, but the balancer does not. */
 export function listOtherPorts(service: Service): Port[] {
-  const port = findPublished(service);
-  return (service.ports ?? []).filter((it) => it.published && (it !== port || isTls(it)));
+  const webPort = findPublished(service);
+  return (service.ports ?? []).filter(
+    (port) => port.published && (port !== webPort || isTls(port)),
+  );
 }
 
 export const isTcp = ({ protocol }: Port) => protocol !== "udp";
-/** Whether the application itself ends HTTPS at a port. */
-export const isTls = ({ target }: Port) => TLS.includes(target);
+/** Whether the application itself terminates TLS on a port. */
+export const isTls = ({ target }: Port) => TLS_PORTS.includes(target);
 
-/** The port on which a service answers visitors; undefined if the file does not say it. */
+/** The port on which a service listens for visitors; undefined if the compose file does not reveal it. */
 export function findWebPort(service: Service): number | undefined {
   const exposed = (service.expose ?? []).map((port) => parseInt(String(port)));
   const variable = Number(service.environment?.PORT);
-  const found = [
-    ...webPorts(service).map(({ target }) => target),
-    ...exposed.filter((port) => !NOT_WEB.has(port)),
+  const ports = [
+    ...listWebPorts(service).map(({ target }) => target),
+    ...exposed.filter((port) => !NON_WEB_PORTS.has(port)),
     ...(Number.isInteger(variable) && variable > 0 ? [variable] : []),
   ];
   // The balancer talks to the nodes without TLS.
-  return found.find((port) => !TLS.includes(port)) ?? found[0];
+  return ports.find((port) => !TLS_PORTS.includes(port)) ?? ports[0];
 }
 
-/** Whether the service itself tells a proxy what leads there, for example with `traefik.http.routers.shop.rule`. */
+/** Whether a service configures a proxy through labels or variables, such as `traefik.http.routers.shop.rule`. */
 export const isLabelled = ({ environment = {}, labels = {} }: Service) =>
   labels["traefik.enable"] !== "false" &&
-  Object.keys({ ...environment, ...labels }).some((it) => FOR_PROXY.test(it));
+  Object.keys({ ...environment, ...labels }).some((key) => PROXY_LABEL.test(key));
 
-/** Whether a service is a database or an administrator's tool that somebody else has built. */
-const isFinished = (service: Service, kinds = [DATA, ADMIN_TOOL]) =>
+/** Whether a service runs a prebuilt image of a data store or an admin tool. */
+const isPrebuiltTool = (service: Service, kinds = [DATA_STORE, ADMIN_TOOL]) =>
   !service.build && kinds.some((kind) => kind.test(baseOf(service)));
 
-/** Whether visitors can open a service at a port of the host, which is not only for the owner. */
+/** Whether a service other than a data store or a tool publishes a web port on a non-loopback address. */
 export const isPublic = (service: Service) =>
-  !isFinished(service, [DATA, ADMIN_TOOL, NOT_PROPOSED]) &&
-  webPorts(service).some(({ host_ip = "", published }) => published && !isLoopback(host_ip));
+  !isPrebuiltTool(service, [DATA_STORE, ADMIN_TOOL, NOT_PROPOSED]) &&
+  listWebPorts(service).some(({ host_ip = "", published }) => published && !isLoopback(host_ip));
 
-/** Whether a service is a database or an administrator's tool. A tool that the project builds can have only its name. */
+/** Whether a service is a data store or an admin tool. A tool that the project builds may show only in its name. */
 export const isAuxiliary = (name: string, service: Service) =>
-  DATA.test(baseOf(service)) ||
+  DATA_STORE.test(baseOf(service)) ||
   [ADMIN_TOOL, NOT_PROPOSED].some((kind) => kind.test(baseOf(service)) || kind.test(name));
 
-export const isFront = (service: Service) => FRONT.test(baseOf(service)) || startsProxy(service);
+export const isFront = (service: Service) =>
+  FRONT_PROXY.test(baseOf(service)) || startsProxy(service);
 
-/** The image of a service. If the project builds it, the only one on which it is based: several can contain anything. */
+/** The image of a service without its tag; for a build, its base image. Empty if a build has several base images. */
 export function baseOf({ build, image = "" }: Service): string {
   const [base = "", ...others] = build ? listBasesOf(build) : [image];
   return others.length > 0 ? "" : base.replace(/@.*$/, "").replace(/:[^:/]*$/, "");
@@ -150,5 +158,5 @@ export function baseOf({ build, image = "" }: Service): string {
 
 const listTcp = ({ ports = [] }: Service): Port[] => ports.filter(isTcp);
 
-const webPorts = (service: Service) =>
-  listTcp(service).filter(({ target }) => !NOT_WEB.has(target));
+const listWebPorts = (service: Service) =>
+  listTcp(service).filter(({ target }) => !NON_WEB_PORTS.has(target));

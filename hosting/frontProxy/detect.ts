@@ -1,4 +1,4 @@
-/** Finds out whether a proxy of a compose file does nothing but pass requests on, as the balancer does. */
+/** Detects whether a proxy in a compose file does nothing but forward requests, so that the balancer can replace it. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
@@ -18,10 +18,10 @@ import {
 import { baseOf, findPublished, findWebPort, isFront, isLabelled } from "../compose/webService";
 
 export interface Proxy {
-  /** The service to which it passes requests; undefined if it is unknown. */
+  /** The service to which the proxy forwards requests; undefined if it is unknown. */
   service?: string;
-  /** What else it does, such as `nginx.conf:12 auth_basic`. */
-  more: string[];
+  /** What the proxy does besides forwarding, such as `nginx.conf:12 auth_basic`. */
+  extras: string[];
 }
 
 /** A statement, an instruction, a flag, a label or a mounted path. */
@@ -36,30 +36,30 @@ export interface File extends Line {
 }
 
 /**
- * The proxies in front of the web service that publish the balancer's port, and what each does beside passing on.
+ * The proxies in front of the web service that publish the balancer's port, each with what it does besides forwarding.
  *
- * @param replaced the one whose place the balancer has taken since `init`, also with another port
+ * @param replaced the proxy that `init` chose to replace; it stays replaced even if the balancer's port changes
  */
 export const findRivals = (model: ComposeModel, web: string, httpPort: number, replaced = "") =>
   Object.fromEntries(
     Object.entries(model.services).flatMap(([name, service]): [string, string[]][] => {
       if (name === replaced) return [[name, []]];
-      const isRival = findPublished(service)?.published === String(httpPort);
-      const proxy = isRival ? readProxy(model, name) : undefined;
-      return proxy?.service === web ? [[name, proxy.more]] : [];
+      const hasHttpPort = findPublished(service)?.published === String(httpPort);
+      const proxy = hasHttpPort ? readProxy(model, name) : undefined;
+      return proxy?.service === web ? [[name, proxy.extras]] : [];
     }),
   );
 
-/** The model without the proxies that only pass requests on. They do not run, because the balancer does the same. */
+/** The model without the proxies that only forward requests. They are not started: the balancer does their job. */
 export function withoutReplaced(
   model: ComposeModel,
-  rivals: ReturnType<typeof findRivals>,
+  frontProxies: ReturnType<typeof findRivals>,
 ): ComposeModel {
-  const replaced = Object.keys(rivals).filter((name) => rivals[name].length === 0);
+  const replaced = Object.keys(frontProxies).filter((name) => frontProxies[name].length === 0);
   return { ...model, services: omit(model.services, ...replaced) };
 }
 
-/** Returns undefined if the service is no proxy. */
+/** Returns undefined if the service is not a known proxy. */
 export function readProxy(model: ComposeModel, name: string): Proxy | undefined {
   const service = model.services[name];
   const steps = listSteps(service);
@@ -67,58 +67,59 @@ export function readProxy(model: ComposeModel, name: string): Proxy | undefined 
   const rules = RULES.find((rule) => rule.image.test(image));
   if (!rules) return undefined;
 
-  const match = ({ text }: Line) => rules.known.map((it) => it.exec(text)).find((it) => it);
+  const match = ({ text }: Line) => rules.known.map((pattern) => pattern.exec(text)).find(Boolean);
   const isRead = ({ path }: File) => rules.files.test(path);
   const files = listFiles(model, name).filter(isRead);
   const hasPage = image.includes("nginx") && showsImagePage(model, name);
   const lines = [
-    ...listTraits(model, name),
+    ...listComposeOptions(model, name),
     ...(image.endsWith("traefik") ? listLabels(model, name) : []),
     ...(hasPage ? [{ place: `${name} image:`, text: "default.conf" }] : []),
-    ...files.flatMap((file) => split(file, (line) => !!match(line))),
+    ...files.flatMap((file) => splitStatements(file, (line) => !!match(line))),
   ];
-  const ways = lines.flatMap((line) => {
+  const upstreams = lines.flatMap((line) => {
     const { host, port = "80" } = match(line)?.groups ?? {};
     const isGroup = lines.some(({ text }) => text === `upstream ${host} {`);
     return host && !isGroup ? [{ ...line, to: `${host}:${port}` }] : [];
   });
-  const [host] = ways[0]?.to.split(":") ?? [];
-  const to = Object.keys(model.services).find((key) => listNames(model, key).includes(host));
-  const isOne = to && ways.every((way) => way.to === ways[0].to) && passesAll(lines);
-  const more = [
+  const [host] = upstreams[0]?.to.split(":") ?? [];
+  const target = Object.keys(model.services).find((key) => listNames(model, key).includes(host));
+  const forwardsAllToOne =
+    target && upstreams.every(({ to }) => to === upstreams[0].to) && passesAll(lines);
+  const extras = [
     ...steps.filter(({ text }) => !INSTRUCTION.test(text)),
     ...listCopied(service)
       .filter((file) => !isRead(file) && !HARMLESS.test(file.path))
       .map(({ place }) => ({ place, text: "unread" })),
     ...lines.filter((line) => !match(line)),
-    ...(isOne ? [] : ways),
+    ...(forwardsAllToOne ? [] : upstreams),
   ];
-  // The words after the first one can be secret.
-  const shown = more.map(({ place, text }) => `${place} ${/^[\w.@/:-]*/.exec(text)![0]}`);
-  return { service: to, more: shown };
+  // Only the first word is shown, because the rest can be secret.
+  const shown = extras.map(({ place, text }) => `${place} ${/^[\w.@/:-]*/.exec(text)![0]}`);
+  return { service: target, extras: shown };
 }
 
 /**
- * The services that the configuration of a proxy or their own labels name, each with the beginning of its paths. First comes
- * what answers `/`.
+ * The services behind a proxy, according to its configuration or to their labels, each with its path prefix. The
+ * shortest prefix comes first.
  */
 export function listTargets(model: ComposeModel, name: string) {
   const { [name]: proxy, ...others } = model.services;
   if (!isFront(proxy)) return [];
   const lines = [...listFiles(model, name), ...listLabels(model, name)];
   let text = lines.map((line) => line.text.replace(COMMENT, "$1")).join("\n");
-  // nginx can give servers a common name.
-  for (const [all, group, server] of text.matchAll(GROUP))
-    text = text.replace(all, "").replaceAll(`//${group}`, `//${server}`);
-  const found = [...text.matchAll(ADDRESS)].flatMap(({ 1: host, 2: port = 80, index }) => {
+  // Replace the names of nginx's `upstream` groups with their first server.
+  for (const [block, group, server] of text.matchAll(GROUP))
+    text = text.replace(block, "").replaceAll(`//${group}`, `//${server}`);
+  const targets = [...text.matchAll(ADDRESS)].flatMap(({ 1: host, 2: port = 80, index }) => {
     const service = Object.keys(others).find((key) => listNames(model, key).includes(host));
     const path = PATH.exec(text.slice(0, index))?.slice(1).find(Boolean) ?? "";
     return service ? [{ service, port: Number(port), path: path.replace(/\/$/, "") }] : [];
   });
-  return found.sort((a, b) => a.path.length - b.path.length);
+  return targets.sort((a, b) => a.path.length - b.path.length);
 }
 
-/** Whether nginx passes on all paths of each site. */
+/** Whether nginx forwards all paths of every `server` block. */
 function passesAll(lines: Line[]): boolean {
   const count = (start: RegExp) => lines.filter(({ text }) => start.test(text)).length;
   return (
@@ -128,7 +129,7 @@ function passesAll(lines: Line[]): boolean {
 }
 
 /** What the compose file itself says about the proxy. */
-function listTraits(model: ComposeModel, name: string): Line[] {
+function listComposeOptions(model: ComposeModel, name: string): Line[] {
   const { [name]: service, ...others } = model.services;
   const { command, configs = [], entrypoint, environment = {}, networks = {}, volumes } = service;
   const mounts = [...(volumes ?? []), ...configs].map(({ target = "" }) => target);
@@ -149,10 +150,12 @@ function listTraits(model: ComposeModel, name: string): Line[] {
   ].map((text) => ({ place: name, text }));
 }
 
-/** What the labels tell Traefik. */
+/** Traefik's labels on all services, and a line `labels to SERVICE:PORT` for each service that asks to be proxied. */
 export const listLabels = ({ services }: ComposeModel, name: string): Line[] =>
   Object.entries(services).flatMap(([key, service]) => {
-    const labels = Object.entries(service.labels ?? {}).map(([it, value]) => `${it}=${value}`);
+    const labels = Object.entries(service.labels ?? {}).map(
+      ([label, value]) => `${label}=${value}`,
+    );
     const port =
       /\.server\.port=(\d+)$/im.exec(labels.join("\n"))?.[1] ?? findWebPort(service) ?? 80;
     return [
@@ -188,7 +191,7 @@ export function listFiles(model: ComposeModel, name: string): File[] {
   ];
 }
 
-/** Whether the image of nginx shows a page of its own, because nothing replaces its default.conf. */
+/** Whether nginx's image shows its welcome page, because nothing replaces its default.conf. */
 export function showsImagePage(model: ComposeModel, name: string): boolean {
   const steps = listSteps(model.services[name]);
   const files = listFiles(model, name).filter(({ path }) => NGINX_FILES.test(path));
@@ -199,7 +202,7 @@ export function showsImagePage(model: ComposeModel, name: string): boolean {
   return main?.text.includes("conf.d") !== false && !paths.some((path) => replaced.test(path));
 }
 
-/** The text of a file that cannot be read. */
+/** Placeholder for the text of a file that cannot be read. */
 export const UNREADABLE = "unreadable";
 
 /** The files of a mounted file or folder. */
@@ -219,18 +222,21 @@ const QUOTED = `"(?:\\\\.|[^"\\\\])*"|'(?:\\\\.|[^'\\\\])*'`;
 const COMMENT = new RegExp(`(${QUOTED})|(?<![^\\s;{}])#.*`, "g");
 const STATEMENT = new RegExp(`((?:${QUOTED}|\\{[\\w.$]+\\}|[^;{}"'])*)([;{}]|["'][^]*)`, "g");
 
-/** Splits a configuration into statements. Of an unknown block, only the first line counts: the others can be secret. */
-function split({ path, place, text }: File, isKnown: (line: Line) => boolean): Line[] {
+/** Splits a configuration into statements. Only the first line of an unknown block is kept: the rest can be secret. */
+function splitStatements({ path, place, text }: File, isKnown: (line: Line) => boolean): Line[] {
   const plain = `${text.replace(COMMENT, "$1")};`;
   // Caddy's statements end with their line.
-  const ended = path.endsWith("file") ? plain.replace(/(?<=[^\s{}])[ \t\r]*$/gm, ";") : plain;
+  const terminated = path.endsWith("file") ? plain.replace(/(?<=[^\s{}])[ \t\r]*$/gm, ";") : plain;
   let depth = 0;
-  return [...ended.matchAll(STATEMENT)].flatMap(({ 0: all, 1: words, 2: end, index }) => {
-    const start = index + all.search(/\S/);
+  return [...terminated.matchAll(STATEMENT)].flatMap(({ 0: matched, 1: words, 2: end, index }) => {
+    const start = index + matched.search(/\S/);
     const statement = `${words.trim().replace(/\s+/g, " ")}${end === "{" ? " {" : end.replace("}", "")}`;
-    const line = { place: `${place}:${countLines(ended, start)}`, text: statement.trim() };
+    const line = { place: `${place}:${countLines(terminated, start)}`, text: statement.trim() };
     const isInside = depth > 0;
-    if (isInside || (end === "{" && !isKnown(line))) depth += { "{": 1, "}": -1 }[end] ?? 0;
+    if (isInside || (end === "{" && !isKnown(line))) {
+      if (end === "{") depth++;
+      if (end === "}") depth--;
+    }
     return isInside || /^;?$/.test(line.text) ? [] : [line];
   });
 }
@@ -241,8 +247,8 @@ const countLines = (text: string, end: number) => text.slice(0, end).split("\n")
 function readDockerfile({ context, dockerfile = "Dockerfile", dockerfile_inline }: Build): Line[] {
   const [file] = readFiles(resolve(context, dockerfile), "/etc/nginx/");
   const text = dockerfile_inline ?? file.text;
-  return [...text.matchAll(/^[ \t]*([a-z]+[ \t]+(?:\\\r?\n|.)*)/gim)].map((found) => ({
-    place: `${file.place}:${countLines(text, found.index)}`,
-    text: found[1].trim(),
+  return [...text.matchAll(/^[ \t]*([a-z]+[ \t]+(?:\\\r?\n|.)*)/gim)].map((match) => ({
+    place: `${file.place}:${countLines(text, match.index)}`,
+    text: match[1].trim(),
   }));
 }

@@ -1,15 +1,15 @@
-/** What a proxy can do without a difference for visitors if the balancer takes its place. */
+/** The configuration that a proxy may have if the balancer is to replace it without a difference for visitors. */
 
 interface Rules {
   image: RegExp;
-  /** The files in the container that have the configuration. */
+  /** Paths of the configuration files in the container. */
   files: RegExp;
-  /** Mounted paths, flags, labels and statements. `host` and `port` say where requests go. */
+  /** The allowed mounts, flags, labels and statements. The groups `host` and `port` capture the upstream. */
   known: RegExp[];
 }
 
 const TARGET = "(?<host>[\\w.-]+)(:(?<port>\\d+))?";
-/** The balancer waits for 10 minutes. */
+/** Timeouts of up to 10 minutes, which is how long the balancer waits. */
 const TIME = "(\\d{1,2}s?|[1-5]\\d\\ds?|600s?|\\dm|10m)";
 
 export const NGINX_FILES = /^\/etc\/nginx\/.*\.(conf|template)$/;
@@ -32,7 +32,7 @@ export const RULES: Rules[] = [
       /^proxy_set_header X-Forwarded-(For \$proxy_add_x_forwarded_for|(Proto|Host|Port) \$\w+);$/i,
       /^proxy_set_header (Upgrade \$http_upgrade|Connection ["']?(upgrade|\$\w+)?["']?);$/i,
       /^(map \$http_upgrade \$connection_upgrade \{|default upgrade;|(''|"") close;)$/,
-      // The page of the image for its own errors.
+      // The image's default error page.
       /^(error_page( \d+)+ \/50x\.html;|location = \/50x\.html \{|root \/usr\/share\/nginx\/html;)$/,
       new RegExp(`^(proxy_pass http://|server )${TARGET};$`),
     ],
@@ -71,12 +71,12 @@ export const INSTRUCTION =
 
 /** Where proxies have their configuration. */
 export const CONFIGURATION = /\/(nginx|caddy|traefik|haproxy|apache2|conf)\/|\.(ya?ml|toml)$/;
-/** Files of nginx that decide nothing about requests. */
+/** Files of nginx that do not affect routing. */
 export const HARMLESS = /\/(mime\.types|\w+_params)$/;
-/** The path of the block, the statement or the labels that end here. */
+/** Captures the path of the block, statement or labels with which a text ends. */
 export const PATH =
   /(?:(?:location|handle\w*)[ =~^]*(\/[^\s{*]*)?[^{}]*\{[^{}]*|(?:reverse_proxy|ProxyPass)\s+(\/[^\s*]*)\S*\s*|PathPrefix\(`([^`]*)(?:(?!labels to)[^])*labels to)$/;
-/** Servers of nginx with a common name. */
+/** An `upstream` group of nginx, and its first server. */
 export const GROUP = /upstream (\S+)\s*\{[^}]*?server ([\w.:-]+)[^}]*\}/g;
 /** The address of a service that speaks HTTP, and not FastCGI or gRPC. */
 export const ADDRESS =

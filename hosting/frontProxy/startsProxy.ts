@@ -1,9 +1,9 @@
-/** Recognizes a proxy by its command, for images whose name does not tell, such as Debian with the package nginx. */
+/** Recognizes a proxy by its command if the image's name does not reveal it, as for Debian with the nginx package. */
 import { readDockerfileOf } from "../compose/bases";
 import type { Service } from "../compose/model";
 
 const PROGRAMS = "nginx|openresty|angie|caddy|traefik|haproxy|envoy";
-/** A command line that ends with a proxy. A single `&` before it means that an application runs beside it. */
+/** A command line that ends with a proxy. A single `&` before the proxy means that an application runs next to it. */
 const PROXY_COMMAND = new RegExp(`(^|&&|;|\\bexec |\\s-c )\\s*(\\S*/)?(${PROGRAMS})(\\s[^&;]*)?$`);
 
 /** Whether the compose file or the Dockerfile makes a proxy the main process of a service. */
@@ -13,13 +13,13 @@ export function startsProxy({ build, command, entrypoint }: Service): boolean {
     entrypoint?.join(" ") ?? readInstruction(dockerfile, "ENTRYPOINT"),
     command?.join(" ") ?? readInstruction(dockerfile, "CMD"),
   ];
-  // The semicolon of nginx's usual option separates no commands.
+  // The semicolon in nginx's `daemon off;` does not separate commands.
   return lines.some((line) => PROXY_COMMAND.test(line.replace(/daemon off;|[[\]"',]/g, " ")));
 }
 
 /** The arguments of an instruction in the last stage; empty if it has none. */
 function readInstruction(dockerfile: string, instruction: string): string {
   const stages = dockerfile.replace(/\\\r?\n/g, " ").split(/^[ \t]*FROM[ \t]/im);
-  const found = stages.at(-1)!.matchAll(new RegExp(`^[ \\t]*${instruction}[ \\t]+(.*)`, "gim"));
-  return [...found].at(-1)?.[1] ?? "";
+  const matches = stages.at(-1)!.matchAll(new RegExp(`^[ \\t]*${instruction}[ \\t]+(.*)`, "gim"));
+  return [...matches].at(-1)?.[1] ?? "";
 }

@@ -1,8 +1,8 @@
 /**
- * Finds the paths by which visitors reach the services of a compose file, beside the balancer's own ports.
+ * Finds the paths by which visitors reach the services of a compose file, other than the balancer's own ports.
  *
- * The site is what nodes run, what a proxy in front serves, and each other application with a web port that visitors can open.
- * Databases and administrators' tools on ports of their own are not part of it.
+ * The site consists of the services on nodes, whatever a proxy in front serves, and every other application with a
+ * public web port. Databases and admin tools on their own ports are not part of it.
  */
 import { isLoopback } from "../../lib/engine/address";
 import type { Gap } from "../../lib/haproxy/accessGaps";
@@ -18,7 +18,7 @@ import { baseOf, findWebPort, isFront, isLabelled, isPublic, isTcp } from "../co
 
 /** A service that nodes run. */
 export type Served = Pick<ComposeApp, "service" | "port" | "kept" | "hasCallers">;
-type Place = Pick<LabConfig, "httpPort" | "namePrefix" | "publishAddress">;
+type SiteSettings = Pick<LabConfig, "httpPort" | "namePrefix" | "publishAddress">;
 
 export interface VisitorPaths {
   gaps: Gap[];
@@ -26,7 +26,7 @@ export interface VisitorPaths {
   callers?: Callers;
 }
 
-/** Programs that bring visitors from the network of a provider, which has their configuration. */
+/** Tunnel clients, which bring visitors in from a provider's network and are configured at that provider. */
 const TUNNEL = /(^|[/-])(cloudflared|ngrok|tailscale|frpc|newt|playit-agent|localtunnel)$/;
 const HOST_NAMES = ["127.0.0.1", "localhost", "host.docker.internal"];
 
@@ -38,17 +38,19 @@ export const canLeadVisitors = (service: Service): boolean =>
   TUNNEL.test(baseOf(service));
 
 /**
- * @param isGuarded whether a rule can keep visitors out. All relays then name their callers, so the rule also holds for a
- *   proxy that the compose file does not show, and for a new one before its update has ended
+ * @param isGuarded whether the site has an access rule. All relays then identify their callers, so that the rule also
+ *   holds for a proxy outside the compose file, and for a new proxy while the update that adds it is still running.
  */
 export function findVisitorPaths(
   model: ComposeModel,
   served: Served[],
-  config: Place,
+  config: SiteSettings,
   isGuarded = false,
 ): VisitorPaths {
   const { services } = model;
-  const others = Object.keys(services).filter((it) => !served.some((app) => app.service === it));
+  const others = Object.keys(services).filter(
+    (name) => !served.some((app) => app.service === name),
+  );
   const proxies = others.filter((name) => isFront(services[name]));
   const tunnels = others.filter((name) => TUNNEL.test(baseOf(services[name])));
   const isShared = (name: string) =>
@@ -60,10 +62,10 @@ export function findVisitorPaths(
     services[name].ports?.some(isTcp);
   const fronts = followProxies(model, proxies.filter(isEntry), proxies, served, config);
 
-  const hasTraefik = [...fronts.keys()].some((it) => baseOf(services[it]).endsWith("traefik"));
+  const hasTraefik = [...fronts.keys()].some((name) => baseOf(services[name]).endsWith("traefik"));
   const gaps = [
     ...[...fronts.values()].flat(),
-    ...tunnels.flatMap((name) => hideAll(`the tunnel ${name}`)),
+    ...tunnels.flatMap((name) => listExternalProxyGaps(`the tunnel ${name}`)),
     ...(hasTraefik ? [] : listLabelGaps(model, served)),
     ...listPortGaps(model, served, [...fronts.keys()], config),
   ];
@@ -72,11 +74,15 @@ export function findVisitorPaths(
     isShared(service) ||
     isLabelled(services[service]) ||
     kept.some(({ target }) => target === port);
-  const relays = served.filter((it) => isGuarded || hasVisitors(it)).map(({ service }) => service);
+  const relays = served
+    .filter((app) => isGuarded || hasVisitors(app))
+    .map(({ service }) => service);
   if (relays.length === 0) return { gaps };
 
   const carriers = [...fronts.keys(), ...tunnels].map((name) => findNetworkOwner(model, name));
-  const telling = [...fronts].filter(([, own]) => !own.some(({ kind }) => kind === "address"));
+  const trustedProxies = [...fronts].filter(
+    ([, proxyGaps]) => !proxyGaps.some(({ kind }) => kind === "address"),
+  );
   const text =
     "visitors who come through a relay share its connections; write the rule with `http-request`";
   return {
@@ -85,28 +91,32 @@ export function findVisitorPaths(
       relays,
       services: [
         matchNodes(config, served.map(({ service }) => escape(service)).join("|")),
-        ...others.filter((it) => !carriers.includes(it)).map((it) => matchContainers(model, it)),
+        ...others
+          .filter((name) => !carriers.includes(name))
+          .map((name) => matchContainers(model, name)),
       ],
-      proxies: telling.map(([name]) => matchContainers(model, findNetworkOwner(model, name))),
+      proxies: trustedProxies.map(([name]) =>
+        matchContainers(model, findNetworkOwner(model, name)),
+      ),
     },
   };
 }
 
-/** The gaps of each proxy that visitors reach, also through another one. */
+/** The gaps of each proxy that visitors reach, directly or through another proxy. */
 function followProxies(
   model: ComposeModel,
   entries: string[],
   proxies: string[],
   served: Served[],
-  config: Place,
+  config: SiteSettings,
 ): Map<string, Gap[]> {
   const fronts = new Map<string, Gap[]>();
   const behindOthers = new Set<string>();
   const reached = new Set(entries);
   for (const name of reached) {
     const gaps = readFront(model, name).flatMap((finding): Gap[] => {
-      const describe = (what: string) => `the proxy ${name} ${what} (${finding.place})`;
-      if ("kind" in finding) return [{ kind: finding.kind, text: describe(finding.what) }];
+      const formatGap = (what: string) => `the proxy ${name} ${what} (${finding.place})`;
+      if ("kind" in finding) return [{ kind: finding.kind, text: formatGap(finding.what) }];
       const target = findService(model, finding.host);
       if (target !== undefined && proxies.includes(target)) {
         reached.add(target);
@@ -114,7 +124,7 @@ function followProxies(
         return [];
       }
       const gap = checkUpstream(finding, target, served, config);
-      return gap ? [{ kind: gap.kind, text: describe(gap.what) + (gap.help ?? "") }] : [];
+      return gap ? [{ kind: gap.kind, text: formatGap(gap.what) + (gap.hint ?? "") }] : [];
     });
     const text = `the proxy ${name} has the connections of visitors; use the header X-Forwarded-Proto`;
     fronts.set(name, [...gaps, { kind: "tls", text }]);
@@ -137,16 +147,16 @@ function checkUpstream(
   { host, isPlain, port }: Upstream,
   target: string | undefined,
   served: Served[],
-  { httpPort }: Place,
-): { kind: Gap["kind"]; what: string; help?: string } | undefined {
+  { httpPort }: SiteSettings,
+): { kind: Gap["kind"]; what: string; hint?: string } | undefined {
   const app = served.find(({ service }) => service === target);
   if (HOST_NAMES.includes(host) && port === httpPort)
     return { kind: "address", what: "connects to httpPort with its own address" };
   if (target === undefined)
     return { kind: "bypass", what: `leads to ${host || "a variable"}, which is no service` };
   if (!app) {
-    const help = `; to let the balancer serve it: npx pulumi config set --path routes.${target} PATH`;
-    return { kind: "bypass", what: `leads to ${target}`, help };
+    const hint = `; to let the balancer serve it: npx pulumi config set --path routes.${target} PATH`;
+    return { kind: "bypass", what: `leads to ${target}`, hint };
   }
   if (!app.hasCallers) return { kind: "bypass", what: `reaches ${target} without a relay` };
   if (port !== app.port)
@@ -154,57 +164,57 @@ function checkUpstream(
   return isPlain ? undefined : { kind: "bypass", what: `reaches ${target} by TLS or HTTP/2` };
 }
 
-/** The gaps of a proxy whose configuration is elsewhere. */
-const hideAll = (proxy: string): Gap[] =>
+/** The gaps of a proxy whose configuration is outside the project. */
+const listExternalProxyGaps = (proxy: string): Gap[] =>
   (["address", "tls"] as const).map((kind) => ({
     kind,
     text: `${proxy} has the connections of visitors, and its configuration is not in the project`,
   }));
 
-/** The gaps of labels and variables for a proxy that finds containers by itself, such as the Traefik of another project. */
+/** The gaps that labels and variables open for a proxy with service discovery, such as Traefik in another project. */
 function listLabelGaps({ services }: ComposeModel, served: Served[]): Gap[] {
   const labelled = Object.entries(services).filter(([, service]) => isLabelled(service));
   return labelled.flatMap(([name, { environment, labels = {} }]): Gap[] => {
     const app = served.find(({ service }) => service === name);
     const texts = Object.entries(labels).map(([key, value]) => `${key}=${value}`);
-    // Only Traefik can be told to take the relay instead of the nodes.
+    // Only Traefik can be told to use the relay instead of the nodes.
     const isTraefik = !("caddy" in labels) && environment?.VIRTUAL_HOST === undefined;
     const direct = new RegExp(`^traefik\\.(tcp\\.|.*\\.(scheme=(?!http$)|port=(?!${app?.port}$)))`);
     if (app?.hasCallers && isTraefik && !texts.some((text) => direct.test(text)))
-      return hideAll(`the proxy that reads the labels of ${name}`);
+      return listExternalProxyGaps(`the proxy that reads the labels of ${name}`);
     const text = `the labels or VIRTUAL_HOST of ${name} lead a proxy to its containers directly`;
     return [{ kind: "bypass", text }];
   });
 }
 
-/** The web ports that services publish themselves. */
+/** The gaps from web ports that services publish directly. */
 function listPortGaps(
   { services }: ComposeModel,
   served: Served[],
   fronts: string[],
-  { publishAddress }: Place,
+  { publishAddress }: SiteSettings,
 ): Gap[] {
   const isLocal = ({ host_ip = "" }: Port) => isLoopback(host_ip);
-  // If the site itself is only on a loopback address, its visitors come from this machine, through a proxy or by ssh.
+  // If the site listens only on loopback addresses, its visitors come from this machine, through a proxy or SSH.
   const areVisitorsLocal =
     listAddresses(publishAddress).every(isLoopback) &&
     fronts.every((name) => (services[name].ports ?? []).every(isLocal));
   const candidates = Object.entries(services).filter(([name]) => !fronts.includes(name));
   return candidates.flatMap(([name, service]): Gap[] => {
-    const app = served.find((it) => it.service === name);
+    const app = served.find((candidate) => candidate.service === name);
     if (service.network_mode === "host" && isWebPort(service, findWebPort(service)))
       return [{ kind: "bypass", text: `${name} has the host's network; remove its network_mode` }];
     return (
       (app?.kept ?? service.ports ?? [])
         .filter((port) => isTcp(port) && isWebPort(service, port.target))
-        // On the application's own port, the relay passes HTTP/1 to the balancer, and a proxy on this machine sends nothing else.
+        // On the application's port, the relay passes HTTP/1 to the balancer, and a local proxy sends nothing else.
         .filter((port) => !isLocal(port) || (areVisitorsLocal && port.target !== app?.port))
         .map((port) => {
           const canBeLocal = !areVisitorsLocal || port.target === app?.port;
-          const help = `remove the port from the compose file${canBeLocal ? ", or publish it on 127.0.0.1" : ""}`;
+          const hint = `remove the port from the compose file${canBeLocal ? ", or publish it on 127.0.0.1" : ""}`;
           return {
             kind: "bypass",
-            text: `${name} publishes port ${port.published ?? port.target}; ${help}`,
+            text: `${name} publishes port ${port.published ?? port.target}; ${hint}`,
           };
         })
     );
@@ -214,26 +224,28 @@ function listPortGaps(
 const isWebPort = (service: Service, target?: number) =>
   target !== undefined && isPublic({ ...service, ports: [{ target, published: String(target) }] });
 
-/** The service whose address a service has. */
+/** The service whose network stack, and therefore address, a service uses. */
 const findNetworkOwner = ({ services }: ComposeModel, name: string) =>
   /^service:(.*)/.exec(services[name].network_mode ?? "")?.[1] ?? name;
 
-/** Names have only letters, digits, `_`, `-` and dots. */
+/** Escapes a name for a regular expression. Names contain only letters, digits, `_`, `-` and dots. */
 const escape = (name: string) => name.replaceAll(".", "[.]");
 
 /**
- * Docker's DNS adds a dot and the network to the name of a container.
+ * A regular expression for the DNS names of nodes. Docker's DNS appends a dot and the network to a container's name.
  *
- * @param services a regular expression for their names
+ * @param services a regular expression for the names of the routed services
  */
-export const matchNodes = ({ namePrefix }: Pick<Place, "namePrefix">, services = "[\\w-]+") =>
-  `^${escape(namePrefix)}(s|spare|(${services})[.](spare)?)[0-9]+[.]`;
+export const matchNodes = (
+  { namePrefix }: Pick<SiteSettings, "namePrefix">,
+  services = "[\\w-]+",
+) => `^${escape(namePrefix)}(s|spare|(${services})[.](spare)?)[0-9]+[.]`;
 
-/** Also matches the containers of `docker compose run`. */
+/** A regular expression for the DNS names of a service's containers, including those of `docker compose run`. */
 function matchContainers({ name: project, networks, services }: ComposeModel, name: string) {
-  const { container_name: fixed, networks: own = {} } = services[name];
+  const { container_name: containerName, networks: serviceNetworks = {} } = services[name];
   const numbered = `${escape(project)}[-_]${escape(name)}[-_]([0-9]+|run-[0-9a-f]{12})`;
-  const containers = [numbered, ...(fixed ? [escape(fixed)] : [])];
-  const suffixes = Object.keys(own).map((key) => escape(networks![key].name));
+  const containers = [numbered, ...(containerName ? [escape(containerName)] : [])];
+  const suffixes = Object.keys(serviceNetworks).map((key) => escape(networks![key].name));
   return `^(${containers.join("|")})[.](${suffixes.join("|")})$`;
 }

@@ -13,12 +13,12 @@ import {
 } from "../../lib/settings/publishAddress";
 
 /**
- * Where the engine publishes a port without an address. Running containers show it, since an engine can have IPv6 turned
- * off. An engine in a virtual machine gets only IPv4: a program of its own forwards the ports, by other rules.
+ * Where the engine publishes a port that has no explicit address. The running containers reveal this, since IPv6 can be
+ * turned off. An engine in a virtual machine gets only IPv4, because a separate program forwards its ports.
  */
 export async function readDefaultAddress(project: string): Promise<string> {
   if (findServer() === undefined && findSystem() !== "Linux") return ALL_IPV4;
-  // Before the set-up, there may be no engine.
+  // Before `setup` has run, there may be no engine.
   const containers = await connectDocker()
     .listContainers({ filters: ofProject(project) })
     .catch(() => []);
@@ -27,18 +27,18 @@ export async function readDefaultAddress(project: string): Promise<string> {
 }
 
 /**
- * @param ports that have the same port of the host
+ * @param ports the mappings of one host port
  * @param defaultAddress see {@link readDefaultAddress}
- * @returns the setting, and a note for each further address, which it cannot have
+ * @returns the value of `publishAddress`, and a note for each address that does not fit into it
  */
 export function joinAddresses(ports: Port[], defaultAddress: string) {
-  const texts = ports.map(({ host_ip }) => host_ip || defaultAddress);
-  const kept = listAddresses(texts.join(","));
-  const closed = texts.flatMap(listAddresses).filter((address) => !kept.includes(address));
+  const addresses = ports.map(({ host_ip }) => host_ip || defaultAddress);
+  const kept = listAddresses(addresses.join(","));
+  const closed = addresses.flatMap(listAddresses).filter((address) => !kept.includes(address));
   const notes = closed.map(
     (address) =>
       `${formatHostPort(address, Number(ports[0].published))} closes: the balancer has one IPv4 and one IPv6 address.`,
   );
-  // The first update refuses an address that is none, and says why.
-  return { publishAddress: kept.join(",") || texts[0], notes };
+  // An invalid address is passed on, so that the first update refuses it with an explanation.
+  return { publishAddress: kept.join(",") || addresses[0], notes };
 }

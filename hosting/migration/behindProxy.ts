@@ -1,4 +1,4 @@
-/** Finds the application among the services to which a proxy of the compose file leads. */
+/** Finds the application among the services behind a proxy of the compose file. */
 import type { ComposeModel } from "../compose/model";
 import { listTargets, readProxy } from "../frontProxy/detect";
 import { API_NAME, isAuxiliary, type Choice } from "../compose/webService";
@@ -7,14 +7,14 @@ import { API_NAME, isAuxiliary, type Choice } from "../compose/webService";
 const APPLICATION_NAME = /^(app|web|webapp|frontend|front|client|www|site|website)$/;
 const ADMIN_NAME = /(^|[-_.])admin$/;
 
-/** Whether a service is for the owner of a site, and not for its visitors. */
+/** Whether a service is meant for the site's administrator rather than for visitors. */
 const isTool = ({ services }: ComposeModel, name: string) =>
   ADMIN_NAME.test(name) || isAuxiliary(name, services[name]);
 
 /**
- * No list has all tools, so only a sign of the application decides between several services, and never their order.
+ * No list of tools is complete, so only positive evidence decides between several services, never their order.
  *
- * @param entry the service at whose port visitors arrive. It is the result if it leads to no other
+ * @param entry the service whose port visitors connect to; also the result if it forwards to no other service
  */
 export function chooseBehind(model: ComposeModel, entry: string): Choice {
   const { services } = model;
@@ -25,7 +25,7 @@ export function chooseBehind(model: ComposeModel, entry: string): Choice {
   // A site can consist of tools alone.
   const possible =
     others.length > 0 ? targets.filter((target) => others.includes(target.service)) : targets;
-  // The proxy reaches the application in another way, such as FastCGI, or it has the pages itself.
+  // The proxy reaches the application by another protocol, such as FastCGI, or serves the pages itself.
   if (possible.length === 0) return { candidates: [entry, ...others] };
 
   const shortest = possible.filter(({ path }) => path.length === possible[0].path.length);
@@ -33,16 +33,18 @@ export function chooseBehind(model: ComposeModel, entry: string): Choice {
   const proxy = readProxy(model, entry);
   const rules: ((name: string) => boolean)[] = [
     () => true,
-    (name) => proxy?.more.length === 0 && name === proxy.service,
+    (name) => proxy?.extras.length === 0 && name === proxy.service,
     (name) => APPLICATION_NAME.test(name),
     (name) => services[name].build !== undefined && !API_NAME.test(name),
   ];
-  const [service] =
-    rules.map((rule) => candidates.filter(rule)).find((it) => it.length === 1) ?? [];
-  return service ? { service } : { candidates };
+  for (const rule of rules) {
+    const matches = candidates.filter(rule);
+    if (matches.length === 1) return { service: matches[0] };
+  }
+  return { candidates };
 }
 
-/** The proxy that leads to a service. If there are several, one with a port of the host comes first. */
+/** The proxy that forwards to a service. If there are several, one that publishes a port is preferred. */
 export function findProxyOf(model: ComposeModel, service: string): string | undefined {
   const proxies = Object.keys(model.services).filter((name) =>
     listTargets(model, name).some((target) => target.service === service),

@@ -1,4 +1,4 @@
-/** What a site with Docker Compose had, so that visitors find the lab at the same place. */
+/** Derives settings from a compose file, so that visitors find the site at the same address after the migration. */
 import { relative } from "node:path";
 import { findDatabaseFolder } from "../compose/app";
 import type { ComposeModel } from "../compose/model";
@@ -27,44 +27,49 @@ export type Settings = Record<string, string | number | boolean>;
 export interface Site {
   /** The settings with which the first `up` changes nothing for visitors. */
   settings: Settings;
-  /** For the user. */
+  /** Explanations to show to the user. */
   notes: string[];
   /** The services among which the user has to choose. */
   candidates?: string[];
-  /** The proxy in front of these. An update would take it for the web service, so the choice cannot wait. */
+  /** The proxy in front of the candidates. An update would mistake it for the web service, so the choice is urgent. */
   proxy?: string;
 }
 
 /**
- * @param answer the web service that the user has chosen
- * @param defaultAddress where the engine publishes a port without an address
+ * @param chosenService the web service that the user has chosen
+ * @param defaultAddress where the engine publishes a port that has no explicit address
  */
 export function describeSite(
   model: ComposeModel,
-  answer?: string,
+  chosenService?: string,
   defaultAddress = ALL_ADDRESSES,
 ): Site {
-  if (answer)
-    return describeService(model, findProxyOf(model, answer) ?? answer, answer, defaultAddress);
+  if (chosenService)
+    return deriveServiceSettings(
+      model,
+      findProxyOf(model, chosenService) ?? chosenService,
+      chosenService,
+      defaultAddress,
+    );
   const entry = chooseWebService(model, true);
   if ("candidates" in entry) {
     const choices = entry.candidates.map((name) => chooseBehind(model, name));
     const candidates = choices.flatMap((choice) =>
       "service" in choice ? choice.service : choice.candidates,
     );
-    return describeChoice(model, [...new Set(candidates)], defaultAddress);
+    return proposeChoice(model, [...new Set(candidates)], defaultAddress);
   }
   const chosen = chooseBehind(model, entry.service);
   if ("service" in chosen)
-    return describeService(model, entry.service, chosen.service, defaultAddress);
+    return deriveServiceSettings(model, entry.service, chosen.service, defaultAddress);
   return { settings: {}, notes: [], candidates: chosen.candidates, proxy: entry.service };
 }
 
 /**
- * @param entry the service at whose port visitors arrive
- * @param name the service that the nodes run: the same, or one to which it leads
+ * @param entry the service whose port visitors connect to
+ * @param name the service that the nodes run: `entry` itself, or a service behind it
  */
-function describeService(
+function deriveServiceSettings(
   model: ComposeModel,
   entry: string,
   name: string,
@@ -73,33 +78,35 @@ function describeService(
   const proxy = readProxy(model, entry);
   const targets = listTargets(model, entry);
   const behind = targets.find(({ service }) => service === name);
-  const isReplaced = behind !== undefined && proxy?.more.length === 0 && proxy.service === name;
+  const isReplaced = behind !== undefined && proxy?.extras.length === 0 && proxy.service === name;
   const paths = new Map(targets.map(({ path, service }) => [service, path]));
   const service = model.services[name];
   const front = isReplaced ? model.services[entry] : service;
-  const open = findPublished(front) ?? front.ports?.find((port) => isTcp(port) && port.published);
-  const port = open && !isTls(open) ? open : undefined;
+  const published =
+    findPublished(front) ?? front.ports?.find((port) => isTcp(port) && port.published);
+  const port = published && !isTls(published) ? published : undefined;
   // A compose file names a port once for each of its addresses.
   const bindings = (front.ports ?? []).filter(
-    (it) => isTcp(it) && it.published === port?.published && it.target === port?.target,
+    (mapping) =>
+      isTcp(mapping) && mapping.published === port?.published && mapping.target === port?.target,
   );
-  const others = isReplaced
+  const otherPorts = isReplaced
     ? []
-    : listOtherPorts(service).filter((it) => !bindings.includes(it) && isTcp(it));
-  const { notes: closing, publishAddress } = joinAddresses(bindings, defaultAddress);
-  const copies = describeCopies(model, [name]);
+    : listOtherPorts(service).filter((mapping) => !bindings.includes(mapping) && isTcp(mapping));
+  const { notes: addressNotes, publishAddress } = joinAddresses(bindings, defaultAddress);
+  const replicas = deriveNodeCount(model, [name]);
   const kept = {
-    ...copies.settings,
+    ...replicas.settings,
     ...(port && {
       httpPort: Number(port.published),
       publishAddress,
-      // Nobody should pass by the balancer.
+      // Visitors must not be able to bypass the balancer.
       ...(!isLoopback(publishAddress) && { nodePorts: 0 }),
     }),
-    ...(others.length > 0 && { keepPorts: true }),
+    ...(otherPorts.length > 0 && { keepPorts: true }),
   };
-  const list = Object.entries(kept).map(([key, value]) => `${key} ${value}`);
-  const own = isReplaced ? findPublished(service) : undefined;
+  const keptSettings = Object.entries(kept).map(([key, value]) => `${key} ${value}`);
+  const directPort = isReplaced ? findPublished(service) : undefined;
   const appPort = behind?.port ?? port?.target;
   return {
     settings: {
@@ -110,20 +117,22 @@ function describeService(
       ...kept,
     },
     notes: [
-      ...(list.length > 0 ? [`As with Docker Compose: ${list.join(", ")}`] : []),
-      ...closing,
-      ...copies.notes,
+      ...(keptSettings.length > 0 ? [`As with Docker Compose: ${keptSettings.join(", ")}`] : []),
+      ...addressNotes,
+      ...replicas.notes,
       ...(isReplaced
         ? [
             `The balancer takes the place of ${entry}, which only passes requests on to ${name}.`,
-            `It neither limits uploads nor waits for their end. If ${name} runs gunicorn, one slow visitor can stop it. This helps:
+            `It neither limits nor buffers uploads. If ${name} runs gunicorn, one slow visitor can block it. To prevent that:
   npx pulumi config set --path appEnv.GUNICORN_CMD_ARGS -- --threads=8`,
           ]
         : []),
-      ...(others.some(isTls)
-        ? [`HTTPS stays that of ${name}. For these visitors, ${name} sees the address of ha-relay.`]
+      ...(otherPorts.some(isTls)
+        ? [
+            `${name} keeps handling HTTPS itself. For these visitors, ${name} sees the address of ha-relay.`,
+          ]
         : []),
-      ...(own ? [`The port ${own.published} of ${name} closes.`] : []),
+      ...(directPort ? [`The port ${directPort.published} of ${name} closes.`] : []),
       ...(behind && !isReplaced
         ? [
             `${entry} keeps its ports and certificates. Behind it, the balancer serves ${name}: appService ${name}`,
@@ -134,9 +143,9 @@ function describeService(
   };
 }
 
-/** The user still has to choose one of the candidates. */
-function describeChoice(model: ComposeModel, candidates: string[], defaultAddress: string): Site {
-  const { notes, settings } = describeCopies(model, candidates);
+/** The result if the user still has to choose among the candidates. */
+function proposeChoice(model: ComposeModel, candidates: string[], defaultAddress: string): Site {
+  const { notes, settings } = deriveNodeCount(model, candidates);
   const [first] = candidates;
   if (!first) return { notes, settings };
   const commands = Object.entries(describeSite(model, first, defaultAddress).settings).map(
@@ -147,10 +156,10 @@ function describeChoice(model: ComposeModel, candidates: string[], defaultAddres
 }
 
 /**
- * Names the commands that lead visitors to other services.
+ * Suggests the commands that add routes to other services.
  *
  * @param known the services that visitors reach without a route
- * @param paths of the services to which a proxy leads
+ * @param paths the path under which a proxy serves each service
  */
 function proposeRoutes(model: ComposeModel, known: string[], paths: Map<string, string>): string[] {
   const { services } = model;
@@ -163,7 +172,7 @@ function proposeRoutes(model: ComposeModel, known: string[], paths: Map<string, 
   );
   if (names.length === 0) return [];
   return [
-    `To update ${names.join(", ")} without interruption too, let the balancer lead visitors there.
+    `To update ${names.join(", ")} without interruption too, route visitors there through the balancer.
 Choose a path that the service knows, or a host name such as api.example.com:`,
     ...names.map(
       (name) => `  npx pulumi config set --path routes.${name} ${paths.get(name) || `/${name}`}`,
@@ -171,15 +180,15 @@ Choose a path that the service knows, or a host name such as api.example.com:`,
   ];
 }
 
-/** One node if a service writes to data that several nodes would share, unless the file asks for several. */
-function describeCopies(model: ComposeModel, names: string[]): Site {
+/** Chooses one node if a service writes to data that nodes would share, unless the compose file sets replicas. */
+function deriveNodeCount(model: ComposeModel, names: string[]): Site {
   const isDatabase = names.some((name) => findDatabaseFolder(model, name));
-  const wanted = names.length === 1 && !isDatabase && countCopies(model.services[names[0]]);
-  if (wanted) return { settings: { nodeCount: wanted }, notes: [] };
+  const replicas = names.length === 1 && !isDatabase && countCopies(model.services[names[0]]);
+  if (replicas) return { settings: { nodeCount: replicas }, notes: [] };
   const [written] = names.flatMap((name) =>
     listShared(model.services[name]).map(({ type, source }) => {
-      const place = type === "volume" ? `the volume ${source}` : `./${relative("", source)}`;
-      return `${name} writes to ${place}`;
+      const location = type === "volume" ? `the volume ${source}` : `./${relative("", source)}`;
+      return `${name} writes to ${location}`;
     }),
   );
   if (!written) return { settings: isDatabase ? { nodeCount: 1 } : {}, notes: [] };

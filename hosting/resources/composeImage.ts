@@ -20,7 +20,7 @@ interface Inputs extends Pick<Service, "build" | "platform"> {
   /** Added by the plugin, so that a preview shows a change of the files. */
   files?: string[];
   secrets?: ComposeModel["secrets"];
-  /** Set if the state has this image. Pulumi then creates the resource only after `--replace`. */
+  /** Set if the state already has this image. A create then means that the user has asked for `--replace`. */
   __isRecorded?: true;
   __service: string;
   __project: string;
@@ -33,23 +33,23 @@ export const composeImage: ResourceType<Inputs, { repoDigest: string }> = {
   check(news) {
     const { context, dockerfile = "Dockerfile", dockerfile_inline, ...build } = news.build!;
     const file = dockerfile_inline === undefined ? resolve(context, dockerfile) : "/dev/null";
-    const more = Object.values(build.additional_contexts ?? {});
-    const files = [context, ...more].filter(existsSync).map((folder) =>
-      // The digest of a link contains the path.
+    const extraContexts = Object.values(build.additional_contexts ?? {});
+    const files = [context, ...extraContexts].filter(existsSync).map((folder) =>
+      // The folder is relative because the digest of a symbolic link includes its path.
       digestFiles({ folder: relative("", folder) || ".", dockerfile: file }),
     );
     return { ...news, files };
   },
 
   async diff(last, news, _id, { repoDigest: recordedId } = {}) {
-    // It was removed, or the state is that of another server.
+    // The image was removed, or the state belongs to another server.
     if (!(await readId(news.imageName))) return { imageName: "update" };
     // With the containerd image store, another build with this name deletes the recorded image.
     if (recordedId && !(await readId(recordedId))) return { imageName: "update" };
-    // Docker's plugin built the images of earlier versions. Without a change, a database does not start again.
+    // In older states, the Docker provider built the image. Reporting no change avoids restarting a database.
     const { contextDigest, args, target } = last.build!;
-    const now = [news.files![0], news.build!.args, news.build!.target];
-    if (contextDigest && isDeepStrictEqual([contextDigest, args, target], now)) return {};
+    const current = [news.files![0], news.build!.args, news.build!.target];
+    if (contextDigest && isDeepStrictEqual([contextDigest, args, target], current)) return {};
     return diffParts(PARTS, last, news);
   },
 
@@ -63,15 +63,15 @@ async function build(inputs: Inputs, { log, signal }: Context, last?: Inputs) {
   const { build, imageName: image, platform } = inputs;
   const model = { name: project, services: { [name]: { build, image, platform } }, secrets };
   const onLine = (line: string) => log("info", line, true);
-  // The names of the steps contain the values of the arguments.
+  // The names of the build steps contain the values of the build arguments, which can be secret.
   const args = Object.entries(build!.args ?? {});
   const hidden = Object.fromEntries(args.map(([name, value]) => [name, value ?? ""]));
-  const isFresh = last === undefined && inputs.__isRecorded;
-  if (isFresh) {
+  const isRebuild = last === undefined && inputs.__isRecorded;
+  if (isRebuild) {
     const warn = (message: string) => log("warning", message);
     await pullAgain(listBasesOf(build!), { built: inputs.bases, platform, signal, warn });
   }
-  const options = isFresh ? ["--no-cache"] : [];
+  const options = isRebuild ? ["--no-cache"] : [];
   const run = { project, folder, hidden, signal, model, onLine };
   await keepImageIfUnchanged(image, () => runCompose(run, "build", ...options, name));
   const { Id } = await connectDocker().getImage(image).inspect();

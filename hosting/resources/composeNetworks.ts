@@ -1,7 +1,7 @@
 /**
- * Replaces the networks of a Compose project before `docker compose up` runs, because Compose cannot do it beside the nodes.
- * Before 2.31, it ignores changed settings. Later versions stop and disconnect the database, and then fail because the nodes
- * are still connected. Where they succeed, they connect their containers again without the names of the services.
+ * Replaces the networks of a Compose project before `docker compose up` runs, because Compose cannot do that while
+ * nodes are connected. Before 2.31, Compose ignores changed settings. Later versions stop and disconnect the database,
+ * and then fail because of the nodes. When they do succeed, they reconnect containers without the service aliases.
  */
 import type Docker from "dockerode";
 import { serviceOf } from "../compose/containers";
@@ -21,13 +21,14 @@ interface Snapshot {
   members: { id: string; endpoint: Docker.EndpointSettings }[];
 }
 
-/** The snapshots are a label of an empty volume, so that the next update finds them if this process is killed. */
+/** Snapshots are stored in a label of an empty volume, so that the next update finds them if this process is killed. */
 const SNAPSHOT_LABEL = "dynamic-scaling-lab.networks";
 const nameSnapshotVolume = (project: string) => `${project}-network-change`;
 
 /**
- * Replaces the networks whose settings have changed. Every container stays, with its aliases: the services of the model stop
- * meanwhile, so that they close their connections, and all others keep running. After a failure, the old networks are restored.
+ * Replaces the networks whose settings have changed. Every container is kept, with its aliases. The model's services
+ * are stopped meanwhile, so that they close their connections; all other containers keep running. After a failure, the
+ * old networks are restored.
  *
  * @param changed names of networks whose definitions differ from those of the last update
  * @param replaced names of networks that the other part of the project has replaced in this update
@@ -46,11 +47,11 @@ export async function replaceNetworks(
     .map((container) => serviceOf(container, project));
   const members = listMembers(model, [...stale, ...replaced]);
   const restarted = members.filter((name) => running.includes(name));
-  // The engine would complete a cancelled call only after the cleanup. So a cancellation waits for these few steps.
+  // The engine would finish a cancelled call only after the cleanup has run, so these few steps cannot be cancelled.
   const uncancelled = { ...run, signal: new AbortController().signal };
-  const ofRestarted = { ...uncancelled, model: selectForStart(model, restarted) };
+  const restartRun = { ...uncancelled, model: selectForStart(model, restarted) };
   try {
-    if (restarted.length > 0) await runCompose(ofRestarted, "stop", ...restarted);
+    if (restarted.length > 0) await runCompose(restartRun, "stop", ...restarted);
     if (stale.length > 0) {
       await removeNetworks(project, stale);
       await createNetworks(uncancelled);
@@ -59,15 +60,15 @@ export async function replaceNetworks(
     await reconnectMembers(project, warn);
     // The database also has to run if a later step fails, such as a pull.
     if (restarted.length > 0)
-      await runCompose(ofRestarted, "start", ...restarted).catch(({ message }: Error) =>
+      await runCompose(restartRun, "start", ...restarted).catch(({ message }: Error) =>
         warn(`could not start ${restarted.join(", ")} after the change of a network: ${message}`),
       );
   }
 }
 
 /**
- * Recreates the containers that lack one of their networks, because it has a new name or because `docker compose up` has
- * failed to replace it. Compose would start them without it. Their successors inherit the anonymous volumes.
+ * Recreates the containers that lack one of their networks, because the network was renamed or `docker compose up`
+ * failed to replace it. Compose would start them without the network. The new containers inherit the anonymous volumes.
  *
  * @param names of the services to examine
  */
@@ -79,21 +80,23 @@ export async function recreateDetached(run: Run, names: string[]): Promise<void>
   await runCompose(run, "up", ...options, ...detached);
 }
 
-/** A model with which Compose examines and creates the project's networks, and touches no container. */
+/** A model with which Compose checks and creates the project's networks without touching any container. */
 function toNetworksOnly(model: ComposeModel): ComposeModel {
   const networks = listOwnNetworks(model);
-  const user = { image: "none", pull_policy: "never", scale: 0 };
-  const services = { "networks-only": { ...user, networks: mapValues(networks, () => null) } };
+  const placeholder = { image: "none", pull_policy: "never", scale: 0 };
+  const services = {
+    "networks-only": { ...placeholder, networks: mapValues(networks, () => null) },
+  };
   return { name: model.name, services, networks };
 }
 
-/** Unlike `docker compose create`, `up` obeys COMPOSE_IGNORE_ORPHANS, and does not advise removing the other services. */
+/** Uses `up`, which unlike `create` obeys COMPOSE_IGNORE_ORPHANS, and so does not advise removing other services. */
 const createNetworks = (run: Run, ...options: string[]) =>
   runCompose({ ...run, model: toNetworksOnly(run.model) }, ...options, "up", "--no-start");
 
 /**
- * The networks that Compose would remove. The state does not know all of them, because a failed update can have changed one.
- * The predecessor of a renamed network is among them: it is restored for the nodes once its successor exists.
+ * The networks that Compose would remove. The state may not know all of them, because a failed update can change a
+ * network. They include the old version of a renamed network, which is restored for the nodes once the new one exists.
  */
 async function findDiverged(run: Run): Promise<string[]> {
   if (Object.keys(listOwnNetworks(run.model)).length === 0) return [];
@@ -104,8 +107,8 @@ async function findDiverged(run: Run): Promise<string[]> {
 
 async function removeNetworks(project: string, names: string[]): Promise<void> {
   const docker = connectDocker();
-  const found = await Promise.all(names.map((name) => takeSnapshot(name).catch(orGone)));
-  const snapshots = found.filter((snapshot) => snapshot !== undefined);
+  const results = await Promise.all(names.map((name) => takeSnapshot(name).catch(orGone)));
+  const snapshots = results.filter((snapshot) => snapshot !== undefined);
   const Labels = { [SNAPSHOT_LABEL]: JSON.stringify(snapshots) };
   await docker.createVolume({ Name: nameSnapshotVolume(project), Labels });
   for (const { network, members } of snapshots) {
@@ -121,7 +124,7 @@ async function takeSnapshot(Name: string): Promise<Snapshot> {
     .getNetwork(Name)
     .inspect();
   const members: Snapshot["members"] = [];
-  // A stopped container could not start with the id of the old network.
+  // Stopped containers are included, because they could not start with the id of the old network.
   for (const { Id } of await docker.listContainers({ all: true, filters: { network: [Name] } })) {
     const container = await docker.getContainer(Id).inspect().catch(orGone);
     const settings: Docker.EndpointSettings | undefined = container?.NetworkSettings.Networks[Name];
@@ -133,7 +136,7 @@ async function takeSnapshot(Name: string): Promise<Snapshot> {
   return { network, members };
 }
 
-/** Ends a replacement, also that of a killed update: each container is connected to the new network, or else to the old one. */
+/** Finishes a replacement, even after a killed update: connects each container to the new network, or else the old. */
 export async function reconnectMembers(project: string, warn: Warn): Promise<void> {
   const docker = connectDocker();
   const volume = docker.getVolume(nameSnapshotVolume(project));
@@ -147,7 +150,7 @@ export async function reconnectMembers(project: string, warn: Warn): Promise<voi
   await volume.remove();
 }
 
-/** A new network can have taken the subnet or the name of the bridge. The engine then chooses others. */
+/** Recreates an old network. If a new network has taken its subnet or bridge name, the engine chooses other ones. */
 async function restore(network: Docker.NetworkCreateOptions): Promise<void> {
   const docker = connectDocker();
   await docker

@@ -31,13 +31,13 @@ interface FirstCheck {
   image: pulumi.Input<string>;
 }
 
-/** What an update has to know about a node beside its settings. A preview does not show what begins with two underscores. */
+/** Extra inputs that an update needs for a node. Pulumi does not show properties that begin with two underscores. */
 export interface Marks {
   /** Digest of the version that the update has tried in this container. */
   __digest?: pulumi.Input<string>;
-  /** The health check that has to pass before other nodes start, and the image that makes it. */
+  /** The health check that has to pass before other nodes start, and the image that runs the check. */
   __first?: pulumi.Input<FirstCheck | undefined>;
-  /** How often Compose has replaced the services after which the node has to start again. */
+  /** How often Compose has replaced the dependencies that restart this node. */
   restarts?: pulumi.Input<Restarts | undefined>;
 }
 
@@ -48,21 +48,28 @@ export interface ComposeNode extends NodeModel, pulumi.Unwrap<Marks> {
   __folder: string;
 }
 
-interface Found {
-  /** What a refresh has found, if the container does not run. */
+interface Outputs {
+  /** The container's state as found by a refresh, if the container is not running. */
   state?: string;
 }
 
 const PARTS = [
-  ...(["name", "service", "networks", "volumes", "secrets", "configs", "models"] as const),
-  ...(["restarts", "state"] as const),
-];
+  "name",
+  "service",
+  "networks",
+  "volumes",
+  "secrets",
+  "configs",
+  "models",
+  "restarts",
+  "state",
+] as const;
 
-/** A node of an application from a compose file. Its id is that of its container. */
-export const composeNode: ResourceType<ComposeNode, Found> = {
+/** A node that Docker Compose starts. The resource's id is the container's id. */
+export const composeNode: ResourceType<ComposeNode, Outputs> = {
   async diff(olds, news, id) {
-    // Pulumi asks so before it deletes another resource, such as a database whose address the nodes have. With a change here, it
-    // would first delete all nodes.
+    // Pulumi diffs with unknown inputs before it deletes a dependency, such as a database whose address the nodes use.
+    // If this reported a change, Pulumi would delete all nodes first.
     if (isUnknown(news.service)) return {};
     if (await isGone(id, olds.name)) return { name: "update-replace" };
     const changes = Object.entries(diffParts(PARTS, olds, news));
@@ -92,34 +99,49 @@ export const composeNode: ResourceType<ComposeNode, Found> = {
     endContainer(connectDocker().getContainer(context.id), warnIn(context)),
 };
 
-/** How long the next run of Compose waits for more nodes, ms. Pulumi starts all nodes of a group in one moment. */
-const GATHER_MS = 30;
+/** How long a batch waits for more nodes. Pulumi starts all nodes of a group at nearly the same time. */
+const BATCH_WINDOW_MS = 30;
 
-interface Run {
+/** Nodes that are started with a single run of Compose. */
+interface Batch {
   nodes: ComposeNode[];
   contexts: Context[];
-  ended: Promise<void>;
+  finished: Promise<void>;
 }
-/** The next run of each Compose project. A program can have several sites. */
-const next = new Map<string, Run>();
 
-/** Starts a node with any name and address, together with the others of this moment. @returns the container's id */
+/** The batch that still accepts nodes, by Compose project. A program can have several sites. */
+const openBatches = new Map<string, Batch>();
+
+/** Returns the project's open batch, or opens one that starts after a short delay. */
+function findOrOpenBatch(project: string): Batch {
+  const open = openBatches.get(project);
+  if (open) return open;
+  const batch: Batch = {
+    nodes: [],
+    contexts: [],
+    finished: delay(BATCH_WINDOW_MS).then(() => {
+      openBatches.delete(project);
+      return startBatch(batch);
+    }),
+  };
+  openBatches.set(project, batch);
+  return batch;
+}
+
+/**
+ * Starts a node with any name and address, in one batch with the other nodes that start at the same time.
+ *
+ * @returns the container's id
+ */
 export async function startNode(node: ComposeNode, context: Context): Promise<string> {
-  const run = next.get(node.__project) ?? { nodes: [], contexts: [], ended: Promise.resolve() };
-  if (run.nodes.length === 0) {
-    next.set(node.__project, run);
-    run.ended = delay(GATHER_MS).then(() => {
-      next.delete(node.__project);
-      return start(run);
-    });
-  }
-  run.nodes.push(node);
-  run.contexts.push(context);
-  const error = await run.ended.catch((error: Error) => error);
+  const batch = findOrOpenBatch(node.__project);
+  batch.nodes.push(node);
+  batch.contexts.push(context);
+  const error = await batch.finished.catch((error: Error) => error);
   const container = connectDocker().getContainer(node.name);
-  const found = await container.inspect().catch(() => undefined);
-  // An error of one node does not concern those that run.
-  if (error && !found?.State.Running) throw error;
+  const details = await container.inspect().catch(() => undefined);
+  // If this node is running, the batch failed because of another node.
+  if (error && !details?.State.Running) throw error;
   try {
     for (const hook of node.service.post_start ?? [])
       await runHook(container, hook, context.signal);
@@ -129,60 +151,63 @@ export async function startNode(node: ComposeNode, context: Context): Promise<st
       cause,
     });
   }
-  return found!.Id;
+  return details!.Id;
 }
 
 const HOOK_RETAINED = / \(hook container \w+ retained for inspection\)/g;
 
-/** Only Compose starts a new container, because it then copies the secrets and configs into it. */
-async function start({ nodes, contexts }: Run): Promise<void> {
+/** Compose has to start new containers itself, because that is when it copies the secrets and configs into them. */
+async function startBatch({ nodes, contexts }: Batch): Promise<void> {
   const containers = await connectDocker().listContainers({ all: true });
   const projectOf = (node: ComposeNode) => chooseProject(node.__project, node.name, containers);
   const onLine = (line: string) => contexts.forEach(({ log }) => log("info", line, true));
   const runs = [...new Set(nodes.map(projectOf))].map(async (project) => {
     const members = nodes.filter((node) => projectOf(node) === project);
-    const model = await describeAll(project, members);
+    const model = await buildBatchModel(project, members);
     const run = { project, folder: members[0].__folder, model, signal: contexts[0].signal, onLine };
-    // An interrupted run leaves containers without all their networks, and Compose would continue with them.
+    // Without --force-recreate, Compose would reuse containers that an interrupted run has left without all networks.
     try {
       await runCompose(run, "up", "--detach", "--no-build", "--force-recreate");
     } catch (error) {
-      // Compose keeps the container of a failed `pre_start`, which would block the removal of the volumes and the image.
+      // Compose keeps the container of a failed `pre_start`, which would block removing the volumes and the image.
       for (const { __service } of members) await endListed(ofHooks(project, __service));
       throw new Error((error as Error).message.replace(HOOK_RETAINED, ""), { cause: error });
     }
   });
-  // After an error, the caller has to find all containers that the runs have started.
+  // Wait for all runs before throwing, so that the caller finds every container that they have started.
   await Promise.allSettled(runs);
   await Promise.all(runs);
 }
 
-async function describeAll(project: string, nodes: ComposeNode[]): Promise<ComposeModel> {
+async function buildBatchModel(project: string, nodes: ComposeNode[]): Promise<ComposeModel> {
   const merged: Record<string, object> = {};
-  for (const parts of await Promise.all(nodes.map(describe))) {
+  for (const parts of await Promise.all(nodes.map(buildCompleteModel))) {
     for (const [key, part] of Object.entries(parts)) merged[key] = { ...merged[key], ...part };
   }
   return { name: project, ...merged } as ComposeModel;
 }
 
-/** Docker's documented default. Docker Desktop gives a container without a setting of its own only 1 s. */
+/** Docker's documented default. Without an explicit value, Docker Desktop gives a container only 1 s. */
 const DEFAULT_GRACE_PERIOD = "10s";
 
-/** The complete model of a node. */
-async function describe(node: ComposeNode): Promise<Omit<ComposeModel, "name">> {
+async function buildCompleteModel(node: ComposeNode): Promise<Omit<ComposeModel, "name">> {
   const { labels, service, volumes, networks, secrets, configs, models } = node;
-  const own = toLabelMap(labels);
-  const [mounts, limited] = await Promise.all([nameVolumes(node), limitLog()]);
+  const siteLabels = toLabelMap(labels);
+  const [mounts, addLogLimit] = await Promise.all([nameVolumes(node), limitLog()]);
   const hooks = findHooks(service);
-  const described = {
+  const definition = {
     stop_grace_period: DEFAULT_GRACE_PERIOD,
-    // Debian's Compose 2.26 ignores these hooks, so lifecycle.ts runs them with every version.
-    ...limited(omit(service, "post_start", "pre_stop")),
-    labels: { ...service.labels, ...own, ...(hooks && { [HOOKS_LABEL]: JSON.stringify(hooks) }) },
+    // Debian's Compose 2.26 ignores these hooks, so lifecycle.ts runs them itself, whatever the version of Compose.
+    ...addLogLimit(omit(service, "post_start", "pre_stop")),
+    labels: {
+      ...service.labels,
+      ...siteLabels,
+      ...(hooks && { [HOOKS_LABEL]: JSON.stringify(hooks) }),
+    },
     volumes: mounts.volumes,
   };
   return {
-    services: { [node.__service]: described },
+    services: { [node.__service]: definition },
     networks,
     volumes: { ...volumes, ...mounts.declared },
     secrets,

@@ -19,8 +19,8 @@ export interface ComposeProjectProperties {
 }
 
 /**
- * Represents the Compose project. It is recorded before its first service starts, so its deletion also removes what an
- * interrupted update has started.
+ * Represents the Compose project. Pulumi records this resource before the first service starts, so deleting it also
+ * removes what an interrupted update has started.
  */
 export const composeProject: ResourceType<ComposeProjectProperties> = {
   diff: (last, news) => ({
@@ -35,20 +35,25 @@ export const composeProject: ResourceType<ComposeProjectProperties> = {
     }
   },
 
-  /** Removes containers and networks, and no data. */
+  /** Removes containers and networks, but no data. */
   async delete({ name, __web: web, externalVolumes }, { log, signal }) {
     await reconnectMembers(name, (message) => log("warning", message));
-    const all = await listContainers(name);
-    if (all.some((it) => it.State === "running" && serviceOf(it, name) === web)) {
+    const containers = await listContainers(name);
+    const runsWebService = containers.some(
+      (container) => container.State === "running" && serviceOf(container, name) === web,
+    );
+    if (runsWebService) {
       log("warning", `kept the services of ${name}, because \`docker compose\` runs ${web} too`);
       return;
     }
-    // Docker Compose finds some volumes only through their containers.
+    // Docker Compose finds anonymous volumes only through their containers, so such containers are only stopped.
     const volumes = await readVolumes(name, externalVolumes);
-    const isNeeded = all.some((it) => Object.keys(listUnnamed(it, volumes)).length > 0);
-    await runCompose({ project: name, folder: "/", signal }, isNeeded ? "stop" : "down");
+    const hasAnonymousVolumes = containers.some(
+      (container) => Object.keys(listUnnamed(container, volumes)).length > 0,
+    );
+    await runCompose({ project: name, folder: "/", signal }, hasAnonymousVolumes ? "stop" : "down");
     const names = await listData(name, externalVolumes);
-    const also = isNeeded ? ", and the stopped containers" : "";
-    if (names.length > 0) log("info", `kept the data in the volumes ${names.join(", ")}${also}`);
+    const suffix = hasAnonymousVolumes ? ", and the stopped containers" : "";
+    if (names.length > 0) log("info", `kept the data in the volumes ${names.join(", ")}${suffix}`);
   },
 };

@@ -13,13 +13,13 @@ interface ComposeRelay extends ComposeNode {
   __exposed?: number[];
 }
 
-/** The relay of an application from a compose file. It is a container like a node, and has its own haproxy.cfg. */
+/** The relay of an application from a compose file: a container that is managed like a node, with a haproxy.cfg. */
 export const composeRelay: ResourceType<ComposeRelay> = {
   ...(composeNode as ResourceType<ComposeRelay>),
 
   async check(news, olds) {
-    const found = isUnknown(news.__webImage) ? undefined : await listExposed(news.__webImage);
-    const exposed = found ?? olds?.__exposed ?? [];
+    const ports = isUnknown(news.__webImage) ? undefined : await listExposed(news.__webImage);
+    const exposed = ports ?? olds?.__exposed ?? [];
     return { ...news, configs: renderConfigs(news.__plan, exposed), __exposed: exposed };
   },
 
@@ -30,9 +30,9 @@ export const composeRelay: ResourceType<ComposeRelay> = {
   },
 };
 
-/** @returns undefined if a person has removed the image */
+/** @returns undefined if the image has been removed */
 async function listExposed(image: string): Promise<number[] | undefined> {
-  const found = await connectDocker().getImage(image).inspect().catch(orGone);
-  const ports = found && Object.keys(found.Config.ExposedPorts ?? {});
+  const details = await connectDocker().getImage(image).inspect().catch(orGone);
+  const ports = details && Object.keys(details.Config.ExposedPorts ?? {});
   return ports?.filter((port) => port.endsWith("/tcp")).map((port) => parseInt(port));
 }

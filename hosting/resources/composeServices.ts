@@ -31,7 +31,7 @@ import { diffParts } from "../../plugins/diff";
 
 /** See hosting/components/services.ts. Pulumi does not show properties that begin with two underscores. */
 export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, VolumeInputs {
-  /** Services that have to be started again; absent if there are none. */
+  /** Services that have to be restarted; absent if there are none. */
   stopped?: string[];
   /** Services for which the engine has a newer image; absent if there are none. */
   outdated?: string[];
@@ -41,12 +41,12 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   others?: object;
   /** Id of the web service's image, if Compose will not pull another one. Added by the plugin. */
   __webImage?: string;
-  /** See hosting/compose/changes.ts. Earlier versions did not record it. */
+  /** See hosting/compose/changes.ts. Older states do not have this field. */
   __restarts?: Restarts;
   __folder: string;
   /** Like `__web`, for the other services that nodes run; absent if there are none. */
   __others?: string[];
-  /** Names of all services in the file, also of the other part of the project. Earlier versions did not record them. */
+  /** Names of all services in the file, including the project's other part. Older states do not have this field. */
   __all?: string[];
   /** Like `__webImage`, by service. */
   __otherImages?: Record<string, string | undefined>;
@@ -64,9 +64,17 @@ interface Outputs {
 }
 
 const PARTS = [
-  ...(["services", "networks", "volumes", "secrets", "configs", "images", "others"] as const),
-  ...(["__folder", "__web", "__others"] as const),
-];
+  "services",
+  "networks",
+  "volumes",
+  "secrets",
+  "configs",
+  "images",
+  "others",
+  "__folder",
+  "__web",
+  "__others",
+] as const;
 
 export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   async check(news, olds) {
@@ -74,8 +82,10 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     await checkImageVolumes(news);
     return {
       ...news,
-      __webImage: await findPulled(news, web),
-      ...(others && { __otherImages: await mapNames(others, (name) => findPulled(news, name)) }),
+      __webImage: await findPrebuiltImageId(news, web),
+      ...(others && {
+        __otherImages: await mapNames(others, (name) => findPrebuiltImageId(news, name)),
+      }),
       __restarts: countRestarts(
         [web, ...(others ?? [])].map((name) => services[name]),
         news,
@@ -91,17 +101,20 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     ...(listRemoved(last, news).length > 0 ? { services: "update" } : {}),
   }),
 
-  // A preview then shows whether the nodes change.
+  // Returns the image ids that are already known, so that a preview shows whether the nodes change.
   begin: (news, { log }, last) => {
     const used = Object.values(news.volumes ?? {}).map(({ name }) => name);
-    const olds = news.__web in news.services ? Object.values(last?.volumes ?? {}) : [];
-    for (const { name } of olds.filter((it) => !used.includes(it.name)))
+    const oldVolumes = startsBeforeNodes(news) ? Object.values(last?.volumes ?? {}) : [];
+    for (const { name } of oldVolumes.filter((volume) => !used.includes(volume.name))) {
       log("warning", `volume ${name} keeps its data; to use it, name it in the compose file`);
-    for (const message of last ? mentionNetworks(last, news) : []) log("warning", message);
-    const { __otherImages: found = {}, __others: others, __web: web } = news;
-    const webImage = isPulled(news, web) ? news.__webImage : "";
+    }
+    const networkWarnings = last ? listNetworkWarnings(last, news) : [];
+    for (const message of networkWarnings) log("warning", message);
+
+    const { __otherImages: knownIds = {}, __others: others, __web: web } = news;
+    const webImage = isPrebuilt(news, web) ? news.__webImage : "";
     const otherImages = (others ?? []).map(
-      (name) => [name, isPulled(news, name) ? found[name] : ""] as const,
+      (name) => [name, isPrebuilt(news, name) ? knownIds[name] : ""] as const,
     );
     const isKnown = otherImages.every(([, id]) => id !== undefined);
     return {
@@ -114,9 +127,9 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   async apply(news, context, last) {
     if (news.__selected) return upSelected(news, last, context);
     if (last === undefined) return up(news, undefined, context);
-    for (const name of isMain(news) ? listKept(last.volumes, news.volumes) : []) {
-      const way = `save its data, remove it with \`docker volume rm ${name}\`, and update again`;
-      context.log("warning", `volume ${name} keeps its old settings; to use the new ones, ${way}`);
+    for (const name of startsBeforeNodes(news) ? listKept(last.volumes, news.volumes) : []) {
+      const hint = `save its data, remove it with \`docker volume rm ${name}\`, and update again`;
+      context.log("warning", `volume ${name} keeps its old settings; to use the new ones, ${hint}`);
     }
     const removed = listRemoved(last, news);
     const run = { project: news.__project, folder: news.__folder, signal: context.signal };
@@ -125,23 +138,23 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
       return up(news, last, context);
     const { done, otherImages, webImage } = last;
     if (!news.stopped) return { done, otherImages, webImage };
-    // Without names, Compose would also start again what has done its work.
+    // Without a list of services, Compose would also rerun the jobs that have completed.
     await up(news, last, context, news.stopped);
     return { done: randomUUID(), otherImages, webImage };
   },
 
-  /** With the state of another server, the networks are missing too. The services then count as new. */
+  /** If the state belongs to another server, the networks are missing too, and the services count as new. */
   async read({ networks = {} }) {
-    const own = Object.values(networks).find(({ external }) => !external);
-    if (own) await connectDocker().getNetwork(own.name).inspect();
+    const network = Object.values(networks).find(({ external }) => !external);
+    if (network) await connectDocker().getNetwork(network.name).inspect();
     return {};
   },
 
-  /** The containers go with the project. The nodes are gone by now, so their volumes return to Docker Compose. */
+  /** ComposeProject removes the containers. The nodes are gone by now, so their volumes return to Docker Compose. */
   async delete(last) {
-    const ofNodes = listOfNodes(last);
-    await recordVolumes(last, Object.keys(omit(last.services, ...ofNodes)));
-    for (const name of ofNodes) {
+    const nodeServices = listNodeServices(last);
+    await recordVolumes(last, Object.keys(omit(last.services, ...nodeServices)));
+    for (const name of nodeServices) {
       await trimRecord(last, name);
       await returnToCompose(last, name);
     }
@@ -149,35 +162,35 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
 };
 
 /** The services of this part that nodes run. */
-const listOfNodes = ({ __others = [], __web, services }: ComposeServicesInputs) =>
+const listNodeServices = ({ __others = [], __web, services }: ComposeServicesInputs) =>
   [__web, ...__others].filter((name) => name in services);
 
-/** The services that are no longer in the file. The other part of the project cannot remove its last one itself. */
+/** The services that are no longer in the file, from both parts: the other part cannot remove its own last service. */
 const listRemoved = ({ __all, services }: ComposeServicesInputs, news: ComposeServicesInputs) =>
   (__all ?? Object.keys(services)).filter((name) => !news.__all!.includes(name));
 
-/** Whether this part of the project starts before the nodes. It replaces the networks for both parts. */
-const isMain = ({ services, __web: web }: ComposeServicesInputs) => web in services;
+/** Whether this is the part of the project that starts before the nodes. That part replaces the networks for both. */
+const startsBeforeNodes = ({ services, __web: web }: ComposeServicesInputs) => web in services;
 
-/** Says what a changed network interrupts. The diff shows only the network. */
-function mentionNetworks(last: ComposeServicesInputs, news: ComposeServicesInputs): string[] {
+/** Warns about the services that a changed network restarts, because the diff shows only the network. */
+function listNetworkWarnings(last: ComposeServicesInputs, news: ComposeServicesInputs): string[] {
   return listChangedNetworks(last, news).flatMap((network) => {
-    const ofNodes = [news.__web, ...(news.__others ?? [])];
-    const restarted = listMembers(news, [network]).filter((name) => !ofNodes.includes(name));
+    const nodeServices = [news.__web, ...(news.__others ?? [])];
+    const restarted = listMembers(news, [network]).filter((name) => !nodeServices.includes(name));
     const replaced = `network ${network} has new settings, so this update replaces it`;
     if (restarted.length > 0) return `${replaced} and restarts ${restarted.join(", ")}`;
-    return isMain(news) ? replaced : [];
+    return startsBeforeNodes(news) ? replaced : [];
   });
 }
 
-const isPulled = ({ services }: ComposeServicesInputs, name: string) =>
+const isPrebuilt = ({ services }: ComposeServicesInputs, name: string) =>
   services[name] !== undefined && services[name].build === undefined;
 
 /** Id of a service's image, if Compose will not pull another one. */
-async function findPulled(inputs: ComposeServicesInputs, name: string) {
+async function findPrebuiltImageId(inputs: ComposeServicesInputs, name: string) {
   const { image, pull_policy: policy = "missing" } = inputs.services[name] ?? {};
   const isKept = ["missing", "if_not_present", "never"].includes(policy);
-  return isPulled(inputs, name) && isKept ? readId(image!) : undefined;
+  return isPrebuilt(inputs, name) && isKept ? readId(image!) : undefined;
 }
 
 async function mapNames<T>(names: string[], find: (name: string) => Promise<T>) {
@@ -188,7 +201,7 @@ async function mapNames<T>(names: string[], find: (name: string) => Promise<T>) 
 /**
  * Starts the services and waits until the web service may start.
  *
- * @param only the services to start, without those that they need; by default, all
+ * @param only the services to start, without their dependencies; by default, all
  */
 async function up(
   inputs: ComposeServicesInputs,
@@ -197,55 +210,59 @@ async function up(
   only?: string[],
 ): Promise<Outputs> {
   const { __project: project, __folder: folder, __web: web, services } = inputs;
-  const { networks, volumes, secrets, configs, others: more } = inputs;
+  const { networks, volumes, secrets, configs, others: otherSections } = inputs;
   const olds = last?.services ?? {};
-  const ofNodes = listOfNodes(inputs);
-  const ofCompose = Object.keys(omit(services, ...ofNodes));
-  const find = (name: string) => imageOf({ name: project }, name, services[name]);
-  // With its own name, Compose would stop the containers that the user's `docker compose up` runs.
-  const placeholders = ofNodes.map((name) => {
-    return [`${name}-nodes`, withoutContainers({ ...services[name], image: find(name) })];
+  const nodeServices = listNodeServices(inputs);
+  const composeRunServices = Object.keys(omit(services, ...nodeServices));
+  const imageNameOf = (name: string) => imageOf({ name: project }, name, services[name]);
+  // Placeholders need a different name, or Compose would stop the containers of the user's `docker compose up`.
+  const placeholders = nodeServices.map((name) => {
+    return [`${name}-nodes`, withoutContainers({ ...services[name], image: imageNameOf(name) })];
   });
   const model: ComposeModel = {
     name: project,
     services: {
-      ...(await limitLogs(omit(services, ...ofNodes), project, olds)),
+      ...(await limitLogs(omit(services, ...nodeServices), project, olds)),
       ...(Object.fromEntries(placeholders) as object),
     },
     networks,
     volumes,
     secrets,
     configs,
-    ...more,
+    ...otherSections,
   };
   const { log, signal } = context;
   const onLine = (line: string) => log("info", line, true);
   const run = { project, folder, model, signal, onLine };
-  const returned = (last?.__others ?? []).filter((name) => !ofNodes.includes(name));
-  for (const name of returned.filter((it) => it in services)) {
+  const returned = (last?.__others ?? []).filter((name) => !nodeServices.includes(name));
+  for (const name of returned.filter((service) => service in services)) {
     await returnToCompose(inputs, name);
-    await endNodes(project, name);
+    await removeServiceNodes(project, name);
   }
-  await restoreVolumes(inputs, only ?? ofCompose);
+  await restoreVolumes(inputs, only ?? composeRunServices);
   try {
     const changed = last ? listChangedNetworks(last, inputs) : [];
     const warn = (message: string) => log("warning", message);
-    await replaceNetworks(run, isMain(inputs) ? { changed } : { replaced: changed }, warn);
-    // Compose recreates a service with other networks by itself, and only once it has all images.
+    await replaceNetworks(
+      run,
+      startsBeforeNodes(inputs) ? { changed } : { replaced: changed },
+      warn,
+    );
+    // Compose itself recreates a service whose networks have changed, and does so only once it has all images.
     const hasSameNetworks = (name: string) =>
       isDeepStrictEqual(services[name].networks, (olds[name] ?? services[name]).networks);
     await recreateDetached(run, (only ?? Object.keys(services)).filter(hasSameNetworks));
     await runCompose(run, "up", "--detach", "--no-build", ...formatSelection(inputs, only));
   } catch (error) {
-    throw new Error(await explain(error as Error, project), { cause: error });
+    throw new Error(await appendContainerLogs(error as Error, project), { cause: error });
   } finally {
-    await recordVolumes(inputs, ofCompose);
+    await recordVolumes(inputs, composeRunServices);
   }
-  // Compose can have pulled an image of the nodes just now.
+  // Compose may have just pulled an image of the nodes.
   await checkImageVolumes(inputs);
   if (inputs.__balancer) await awaitServing(inputs.__balancer, context);
   const readPulled = async (name: string) =>
-    isPulled(inputs, name) ? (await readId(find(name)))! : "";
+    isPrebuilt(inputs, name) ? (await readId(imageNameOf(name)))! : "";
   return {
     webImage: await readPulled(web),
     ...(inputs.__others && { otherImages: await mapNames(inputs.__others, readPulled) }),
@@ -253,25 +270,25 @@ async function up(
   };
 }
 
-/** An unattended update. The nodes of a service that is not outdated keep their image, also if its name has another one now. */
+/** Runs an unattended update. A service that is not outdated keeps its nodes' image, even if the tag has moved. */
 async function upSelected(
   news: ComposeServicesInputs,
   last: (ComposeServicesInputs & Outputs) | undefined,
   context: Context,
 ): Promise<Outputs> {
-  // The command has seen no such change in its preview, but a file can have been edited since then.
+  // The command saw no such change in its preview, but a file may have been edited since.
   if (last === undefined || Object.keys(diffParts(PARTS, last, news)).length > 0) {
     throw new Error("the compose file has changes that are not deployed; run: npx pulumi up");
   }
   const { __others: others = [], __selected: selected = [], __web: web, outdated = [] } = news;
-  const ofCompose = selected.filter((name) => name !== web && !others.includes(name));
-  const found = await up(news, last, context, ofCompose);
-  const choose = (id: string, name: string) =>
+  const composeRunServices = selected.filter((name) => name !== web && !others.includes(name));
+  const result = await up(news, last, context, composeRunServices);
+  const chooseImageId = (id: string, name: string) =>
     outdated.includes(name) ? id : (last.otherImages?.[name] ?? id);
   return {
-    done: found.done,
-    webImage: outdated.includes(web) ? found.webImage : last.webImage,
-    otherImages: found.otherImages && mapValues(found.otherImages, choose),
+    done: result.done,
+    webImage: outdated.includes(web) ? result.webImage : last.webImage,
+    otherImages: result.otherImages && mapValues(result.otherImages, chooseImageId),
   };
 }
 
@@ -279,22 +296,24 @@ async function upSelected(
 function formatSelection({ __selected: selected }: ComposeServicesInputs, only?: string[]) {
   if (!only) return [];
   if (!selected) return ["--no-deps", ...only];
-  const placeholders = selected.filter((name) => !only.includes(name)).map((it) => `${it}-nodes`);
-  // With `pull_policy: always`, Compose would get an image that nodes have refused.
+  const placeholders = selected
+    .filter((name) => !only.includes(name))
+    .map((name) => `${name}-nodes`);
+  // With `pull_policy: always`, Compose would pull an image that the nodes have already refused.
   return ["--no-deps", "--pull=never", ...only, ...placeholders];
 }
 
-/** Ends the nodes of a service that Compose runs again. They have its host ports, and perhaps a lock on its data. */
-async function endNodes(project: string, service: string): Promise<void> {
-  const own = (await listNodes(project)).filter((node) => {
+/** Removes the nodes of a service that returns to Compose. They hold its host ports, and perhaps a lock on its data. */
+async function removeServiceNodes(project: string, service: string): Promise<void> {
+  const nodes = (await listNodes(project)).filter((node) => {
     const name = nodeOf(node, project) ?? "";
     return suffixOf(name) === `.${service}` || name === `${RELAY_NAME}.${service}`;
   });
-  await Promise.all(own.map(({ Id }) => endContainer(connectDocker().getContainer(Id))));
+  await Promise.all(nodes.map(({ Id }) => endContainer(connectDocker().getContainer(Id))));
 }
 
 /** Adds the last log lines of the container that Compose's message names. */
-async function explain({ message }: Error, project: string): Promise<string> {
+async function appendContainerLogs({ message }: Error, project: string): Promise<string> {
   const failed = (await listContainers(project)).find(
     (container) =>
       message.includes(`container ${nameOf(container)} `) ||

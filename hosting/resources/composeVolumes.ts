@@ -1,4 +1,4 @@
-/** What composeServices.ts does for anonymous volumes. */
+/** The handling of anonymous volumes for composeServices.ts. */
 import { imageOf, type ComposeModel } from "../compose/model";
 import { isScratch } from "../compose/sharedData";
 import { listContainers } from "../compose/stopped";
@@ -18,9 +18,9 @@ export interface VolumeInputs extends Pick<ComposeModel, "services" | "volumes">
   /** Ids of the built images, by service. A changed image replaces the service's container. */
   images: Record<string, string>;
   __project: string;
-  /** Name of the web service. It is part of the description but gets no containers here. */
+  /** Name of the web service. The model includes this service, but no containers are created for it here. */
   __web: string;
-  /** The paths at which the nodes of a service may share a `VOLUME` of its image. A service without a limit is absent. */
+  /** The paths at which a service's nodes may share a `VOLUME` of the image. Unrestricted services are absent. */
   __shareable?: Record<string, string[]>;
 }
 
@@ -35,26 +35,27 @@ export async function checkImageVolumes(inputs: VolumeInputs): Promise<void> {
     const paths = (await listImageVolumes(service, image)).map(toMountPath);
     const refused = paths.filter((path) => !isScratch(path) && !allowed.includes(path));
     if (refused.length === 0) continue;
-    const [key, single] =
-      name === web
-        ? ["nodeCount", "run: npx pulumi config set nodeCount 1"]
-        : [`app: ${name}: deploy.replicas`, "set it to 1 in the compose file"];
+    const isWeb = name === web;
+    const key = isWeb ? "nodeCount" : `app: ${name}: deploy.replicas`;
+    const hint = isWeb
+      ? "run: npx pulumi config set nodeCount 1"
+      : "set it to 1 in the compose file";
     throw new Error(
       `${key}: expected 1, because the image of ${name} has VOLUME ${refused.join(", ")}, and several nodes could damage ` +
-        `the data there; for one node, ${single}; if several containers may write there at the same time, add this to the ` +
+        `the data there; for one node, ${hint}; if several containers may write there at the same time, add this to the ` +
         `volumes of ${name} in the compose file: ${refused.map((path) => `- ${path}`).join(" ")}`,
     );
   }
 }
 
-/** Lets Docker Compose find the anonymous volumes of a service, also if only the record has them. */
+/** Lets Docker Compose find the anonymous volumes of a service, even if only the record knows them. */
 export function returnToCompose(inputs: VolumeInputs, name: string): Promise<void> {
   const { __project: project, __web: web, services } = inputs;
   const image = imageOf({ name: project }, name, services[name]);
   return returnVolumes(project, name, firstNodeOf(name, web), image);
 }
 
-/** Removes the volumes that the compose file declares from the record of a service. A node alone does not show which they are. */
+/** Removes declared volumes from a service's record. A node's container alone does not show which are declared. */
 export async function trimRecord(inputs: VolumeInputs, name: string): Promise<void> {
   const { __project: project, __web: web } = inputs;
   const { records } = await readVolumes(project, listDeclared(inputs));
@@ -62,7 +63,7 @@ export async function trimRecord(inputs: VolumeInputs, name: string): Promise<vo
   await writeRecord(project, node, records[node] ?? {});
 }
 
-/** Returns the recorded volumes to those of some services whose containers were removed. Compose would create empty ones. */
+/** Restores the recorded volumes of services whose containers were removed. Compose would create empty ones. */
 export async function restoreVolumes(inputs: VolumeInputs, names: string[]): Promise<void> {
   const { __project: project, __web: web } = inputs;
   const [containers, { records }] = await Promise.all([
@@ -75,7 +76,7 @@ export async function restoreVolumes(inputs: VolumeInputs, names: string[]): Pro
   }
 }
 
-/** Records the anonymous volumes of some services that Docker Compose runs. */
+/** Records the anonymous volumes of the named services, which Docker Compose runs. */
 export async function recordVolumes(inputs: VolumeInputs, names: string[]): Promise<void> {
   const { __project: project, __web: web } = inputs;
   const containers = await listContainers(project);

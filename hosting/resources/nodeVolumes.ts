@@ -1,4 +1,4 @@
-/** The anonymous volumes of a node. They get names and a record, so the next container of the node finds its data again. */
+/** Names and records the anonymous volumes of a node, so that the node's next container finds the data again. */
 import type Docker from "dockerode";
 import { nodeOf } from "../compose/containers";
 import type { NamedPart, Volume } from "../compose/model";
@@ -15,19 +15,23 @@ import { readVolumes, writeRecord, type VolumeNames } from "../compose/volumeRec
 import { connectDocker } from "../../lib/engine/connect";
 import { keepsVolumes, PROJECT_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 
-/** `name` is that of the container, and `__service` the node's name in the site. */
+/** `name` is the container's name, and `__service` is the node's name in the site. */
 type Node = NodeModel & { labels: Label[]; __service: string };
 
-/** Name of the service's first node, or of its container. */
-const toFirst = (name: string) => name.replace(/\d+$/, "1");
+/** Turns the name of a node or of its container into that of the service's first node. */
+const toFirstNodeName = (name: string) => name.replace(/\d+$/, "1");
 
-/** Creates the volumes that a node lacks. @returns all its mounts, and the volumes that its model has to declare for them */
+/**
+ * Creates the volumes that a node lacks.
+ *
+ * @returns all mounts of the node, and the volumes that its model has to declare for them
+ */
 export async function nameVolumes(node: Node) {
   const labels = toLabelMap(node.labels);
   const project = labels[PROJECT_LABEL];
-  const all = await completeVolumes(node.service, node.service.image!);
+  const mounts = await completeVolumes(node.service, node.service.image!);
   const isAnonymous = ({ source, type }: Volume) => type === "volume" && !source;
-  const paths = all.filter(isAnonymous).map(({ target }) => target);
+  const paths = mounts.filter(isAnonymous).map(({ target }) => target);
   // Without a compose file, a volume of the image belongs to one container.
   const names = project && paths.length > 0 ? await chooseNames(node, project, paths) : {};
   const declared: Record<string, NamedPart> = {};
@@ -38,11 +42,11 @@ export async function nameVolumes(node: Node) {
   const withData = Object.entries(names)
     .map(([path, name]) => [toMountPath(path), name] as const)
     .filter(([path]) => !isScratch(path));
-  if (withData.length > 0 && isRecorded(node.__service, labels)) {
+  if (withData.length > 0 && ownsRecord(node.__service, labels)) {
     const volumes = { ...node.__volumes, ...Object.fromEntries(withData) };
     await writeRecord(project, node.__service, volumes);
   }
-  const volumes = all.map((mount) => {
+  const volumes = mounts.map((mount) => {
     const { target, type } = mount;
     return isAnonymous(mount) && target in names ? { type, source: names[target], target } : mount;
   });
@@ -52,33 +56,37 @@ export async function nameVolumes(node: Node) {
 async function chooseNames(node: Node, project: string, paths: string[]): Promise<VolumeNames> {
   const { __volumes: known = {}, labels, name } = node;
   if (!keepsVolumes(toLabelMap(labels))) {
-    // A spare node shares only what the nodes have now, because the update order was chosen for that.
+    // A spare node shares only the volumes that the nodes mount now, because the update order was chosen for those.
     const mounts = (await listNodes(project)).flatMap(({ Mounts }) => Mounts);
     const entries = paths.map((path) => [path, known[toMountPath(path)]] as const);
     const isMounted = (volume?: string) => volume && mounts.some(({ Name }) => Name === volume);
     return Object.fromEntries(entries.filter(([, volume]) => isMounted(volume)));
   }
   const { anonymous } = await readVolumes(project);
-  const first = toFirst(name);
-  const choose = (path: string) => {
-    const own = nameVolume(project, name, path);
-    // The nodes of earlier versions have data of their own.
-    if (isScratch(path) || (name !== first && anonymous.has(own))) return own;
+  const first = toFirstNodeName(name);
+  const chooseName = (path: string) => {
+    const ownVolume = nameVolume(project, name, path);
+    // In older sites, each node has its own volume, and keeps it.
+    if (isScratch(path) || (name !== first && anonymous.has(ownVolume))) return ownVolume;
     return known[toMountPath(path)] ?? nameVolume(project, first, path);
   };
-  return Object.fromEntries(paths.map((path) => [path, choose(path)]));
+  return Object.fromEntries(paths.map((path) => [path, chooseName(path)]));
 }
 
-/** Whether the record of a service is that of this node. @param name of the node in the site */
-const isRecorded = (name: string, labels: Record<string, string>) =>
-  keepsVolumes(labels) && name === toFirst(name);
+/**
+ * Whether this node's volumes are the ones in the record of its service.
+ *
+ * @param name of the node in the site
+ */
+const ownsRecord = (name: string, labels: Record<string, string>) =>
+  keepsVolumes(labels) && name === toFirstNodeName(name);
 
-/** Completes the records before the containers of a site are removed. The nodes of earlier versions have none. */
+/** Completes the records before the containers of a site are removed, because older nodes have no record. */
 export async function recordNodes(containers: Docker.ContainerInfo[]): Promise<void> {
   for (const container of containers) {
     const project = container.Labels[PROJECT_LABEL];
     const name = project && nodeOf(container, project);
-    if (!name || !isRecorded(name, container.Labels)) continue;
+    if (!name || !ownsRecord(name, container.Labels)) continue;
     const volumes = await readVolumes(project);
     await writeRecord(project, name, {
       ...listUnnamed(container, volumes),

@@ -4,12 +4,12 @@ import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
 import { PROJECT_LABEL, type Label } from "../../lib/engine/labels";
 
-/** How to reload the programs that look up names only when they read their settings. */
+/** Reload commands for proxies that resolve host names only when they load their configuration. */
 const RELOADS = new Map([
   ["nginx", ["nginx", "-s", "reload"]],
   ["httpd", ["httpd", "-k", "graceful"]],
   ["apache2", ["apache2ctl", "graceful"]],
-  // The signal would end a script or a supervisor that has started HAProxy.
+  // SIGHUP would kill a script or a supervisor that started HAProxy, so process 1 is checked first.
   ["haproxy", ["sh", "-c", "grep -qx -e haproxy -e docker-init /proc/1/comm && kill -HUP 1"]],
 ]);
 
@@ -28,7 +28,7 @@ export function chooseReloads({ Processes }: Top): string[][] {
   return [...RELOADS].filter(([name]) => programs.includes(name)).map(([, command]) => command);
 }
 
-/** Lets the proxies of a project find its new relay, which has these labels. No command runs in any other container. */
+/** Reloads the proxies of a project, so that they resolve the new relay with these labels. */
 export async function reloadProxies(labels: Label[]): Promise<void> {
   const project = labels.find(({ label }) => label === PROJECT_LABEL)!.value;
   const docker = connectDocker();

@@ -1,4 +1,4 @@
-/** The container that has the ports of several sites; see hosting/sharedProxy.ts. */
+/** The container that publishes the ports that several sites share; see hosting/sharedProxy.ts. */
 import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { archiveOf } from "../../lib/engine/archive";
@@ -20,14 +20,14 @@ import {
 import type { ResourceType } from "../../plugins/resourceType";
 import { diffParts } from "../../plugins/diff";
 
-/** The place of one site in the entrance. */
+/** One site's entry in the shared proxy. */
 export interface EntranceInputs extends Omit<SharedSite, "network"> {
   /** Name of the container. */
   container: string;
   version: number;
   network: { name: pulumi.Input<string>; address: string };
   __ports: PublishedPort[];
-  /** Name of the site's balancer. It can still have these ports. */
+  /** Name of the site's balancer, which may still hold these ports. */
   __balancer: string;
   /** Image of the balancer. */
   __image: pulumi.Input<string>;
@@ -37,7 +37,8 @@ type Inputs = pulumi.Unwrap<EntranceInputs>;
 
 export const entrance: ResourceType<Inputs> = {
   diff(last, news) {
-    // The site leaves one container before it gets ports of the next one, and its network before that is deleted.
+    // A replacement deletes first: the site has to leave the old proxy before it gets the ports of the new one, and
+    // the proxy has to leave the site's network before that network is deleted.
     const moved = Object.keys(diffParts(["container", "network"], last, news));
     return {
       ...diffParts(["names", "version", "title", "address"], last, news),
@@ -46,9 +47,9 @@ export const entrance: ResourceType<Inputs> = {
   },
 
   async apply(news, { signal }) {
-    // The balancer gets its ports back.
-    if (news.names.length === 0) return leave(news, signal);
-    await open(news, signal);
+    // Without names, the site stops sharing, and its balancer gets the ports back.
+    if (news.names.length === 0) return removeSite(news, signal);
+    await ensureRunning(news, signal);
     await connectSites(news, signal);
     await changeSite(news, renderSite(news), signal);
     await connectSites(news, signal);
@@ -56,77 +57,78 @@ export const entrance: ResourceType<Inputs> = {
 
   async read({ container, network: { name } }) {
     const { NetworkSettings, State } = await connectDocker().getContainer(container).inspect();
-    // The next update lets the site in again.
+    // Empty names make the next update add the site again.
     return State.Running && name in NetworkSettings.Networks ? {} : { names: [] };
   },
 
-  delete: (last, { signal }) => leave(last, signal),
+  delete: (last, { signal }) => removeSite(last, signal),
 };
 
-/** The last site removes the container. */
-async function leave(site: Inputs, signal: AbortSignal): Promise<void> {
+/** Removes a site from the shared proxy. The last site also removes the proxy. */
+async function removeSite(site: Inputs, signal: AbortSignal): Promise<void> {
   const docker = connectDocker();
   const container = docker.getContainer(site.container);
-  const found = await container.inspect().catch(orGone);
-  // Somebody else's container can have taken the name.
-  if (found && !(ENTRANCE_LABEL in found.Config.Labels)) return;
-  if (found) {
+  const existing = await container.inspect().catch(orGone);
+  // An unrelated container may have taken the name.
+  if (existing && !(ENTRANCE_LABEL in existing.Config.Labels)) return;
+  if (existing) {
     await container.start();
     await connectSites(site, signal);
-    const left = await changeSite(site, "", signal);
-    if (site.network.name in found.NetworkSettings.Networks) {
+    const remainingSites = await changeSite(site, "", signal);
+    if (site.network.name in existing.NetworkSettings.Networks) {
       await docker.getNetwork(site.network.name).disconnect({ Container: site.container });
     }
-    if (left > 0) return;
+    if (remainingSites > 0) return;
     await removeContainer(container);
   }
-  // If the balancer still runs on the image, only the name goes.
+  // If the balancer still runs on the image, only the tag is removed.
   await docker.getImage(site.container).remove({ force: true }).catch(orGone);
   await docker.getVolume(site.container).remove().catch(orGone);
   await docker.getNetwork(networkOf(site.container)).remove().catch(orGone);
 }
 
-/** Starts the container, unless it runs. Replaces it if it is older. */
-async function open(site: Inputs, signal: AbortSignal): Promise<void> {
+/** Creates and starts the container if necessary, and replaces it if its version is outdated. */
+async function ensureRunning(site: Inputs, signal: AbortSignal): Promise<void> {
   const docker = connectDocker();
   const container = docker.getContainer(site.container);
-  const found = await container.inspect().catch(orGone);
-  const isOld = found && Number(found.Config.Labels[ENTRANCE_LABEL]) < ENTRANCE_VERSION;
-  if (found && !isOld) {
-    // The update of another site can have created it just now. That one also starts it.
-    const withinMs = found.State.Status === "created" ? 5000 : 0;
+  const existing = await container.inspect().catch(orGone);
+  const isOutdated = existing && Number(existing.Config.Labels[ENTRANCE_LABEL]) < ENTRANCE_VERSION;
+  if (existing && !isOutdated) {
+    // Another site's update may have just created the container. In that case, give that update time to start it.
+    const withinMs = existing.State.Status === "created" ? 5000 : 0;
     const isRunning = async () => (await container.inspect()).State.Running;
     await poll(isRunning, Boolean, { everyMs: 100, withinMs, signal });
-    return void (await container.start());
+    await container.start();
+    return;
   }
   try {
-    if (isOld) await removeContainer(docker.getContainer(found.Id));
-    await create(site, signal);
+    if (isOutdated) await removeContainer(docker.getContainer(existing.Id));
+    await createProxy(site, signal);
   } catch (error) {
-    unlessTaken(error);
-    await open(site, signal);
+    ignoreConflict(error);
+    await ensureRunning(site, signal);
   }
 }
 
-async function create(site: Inputs, signal: AbortSignal): Promise<void> {
+async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
   const { container: name, __balancer, __image, __ports } = site;
   const docker = connectDocker();
   const network = networkOf(name);
-  await docker.createNetwork({ Name: network, CheckDuplicate: true }).catch(unlessTaken);
+  await docker.createNetwork({ Name: network, CheckDuplicate: true }).catch(ignoreConflict);
   const { IPAM }: Docker.NetworkInspectInfo = await docker.getNetwork(network).inspect();
   const keys = __ports.map((port) => [`${port.internal}/tcp`, port] as const);
   const bindings = keys.map(([key, { external, ip }]) => [
     key,
     [{ HostIp: ip, HostPort: String(external) }],
   ]);
-  // With its own name, the image stays as long as the container, and not longer.
+  // With a separate tag, the image stays exactly as long as the container.
   await docker.getImage(__image).tag({ repo: name });
   const created = await docker.createContainer({
     name,
     Image: name,
     Entrypoint: ["s6-svscan", "/etc/entrance"],
     Env: [`GATEWAY=${IPAM!.Config![0].Gateway}`],
-    // It is neither a node nor a part of one site.
+    // The container is neither a node nor part of any one site.
     Labels: {
       [ENTRANCE_LABEL]: String(ENTRANCE_VERSION),
       [LAB_LABEL]: "shared",
@@ -148,38 +150,48 @@ async function create(site: Inputs, signal: AbortSignal): Promise<void> {
       LogConfig: { Type: LOGGING.driver, Config: LOGGING.options },
     },
   });
-  // The first visitors already find the site.
+  // Add the site before the start, so that the very first visitors reach it.
   const file = `${SITES}/${site.network.name}.cfg`;
   await created.putArchive(archiveOf(file, renderSite(site)), { path: "/" });
   const isHeld = async () => {
     const balancer = await docker.getContainer(__balancer).inspect().catch(orGone);
     const held = Object.values((balancer?.HostConfig.PortBindings ?? {}) as Docker.PortMap).flat();
-    return __ports.some(({ external }) => held.some((it) => it?.HostPort === String(external)));
+    return __ports.some(({ external }) =>
+      held.some((binding) => binding?.HostPort === String(external)),
+    );
   };
-  await poll(isHeld, (it) => !it, { everyMs: 50, withinMs: 60_000, signal });
+  await poll(isHeld, (held) => !held, { everyMs: 50, withinMs: 60_000, signal });
   await created.start();
 }
 
-/** Lets the container reach the balancers of all sites. Removes those whose network is gone, after an interrupted update. */
+/** Connects the proxy to the networks of all sites. Removes sites whose network is gone after an interrupted update. */
 async function connectSites({ container: name }: Inputs, signal: AbortSignal): Promise<void> {
   const container = connectDocker().getContainer(name);
   const { stdout } = await runInContainer(container, LIST_SITES, { signal });
   for (const { network } of parseSites(stdout)) {
-    const isIn = async () => network.name in (await container.inspect()).NetworkSettings.Networks;
-    if (await isIn()) continue;
+    const isConnected = async () =>
+      network.name in (await container.inspect()).NetworkSettings.Networks;
+    if (await isConnected()) continue;
     const EndpointConfig = { IPAMConfig: { IPv4Address: network.address } };
     const joining = connectDocker()
       .getNetwork(network.name)
       .connect({ Container: name, EndpointConfig }) as Promise<unknown>;
     await joining.catch(async (error: unknown) => {
-      if (isNotFound(error)) await changeSite({ container: name, network }, "", signal);
-      // The update of another site can connect it at the same time.
-      else if (!(await isIn())) throw error;
+      if (isNotFound(error)) {
+        await changeSite({ container: name, network }, "", signal);
+        return;
+      }
+      // Another site's update may have connected the proxy at the same time.
+      if (!(await isConnected())) throw error;
     });
   }
 }
 
-/** @returns the number of sites in the entrance */
+/**
+ * Writes a site's configuration, or removes the site if the text is empty.
+ *
+ * @returns the number of sites in the shared proxy
+ */
 async function changeSite(
   { container: name, network }: Pick<Inputs, "container" | "network">,
   text: string,
@@ -193,6 +205,6 @@ async function changeSite(
   return Number(stdout);
 }
 
-function unlessTaken(error: unknown): undefined {
+function ignoreConflict(error: unknown): undefined {
   if ((error as { statusCode?: number }).statusCode !== 409) throw error;
 }

@@ -7,11 +7,11 @@ import { diffParts } from "../../plugins/diff";
 interface Inputs {
   /** Name or id. */
   name: string;
-  /** Added by the plugin: a name can stand for another image since the last update. Absent if the engine has none. */
+  /** Added by the plugin, because a name may have moved to another image. Absent if the engine lacks the image. */
   imageId?: string;
 }
 
-/** The image of an application that the user's own program names. */
+/** The application's image, if the user's Pulumi program provides it. */
 export const siteImage: ResourceType<Inputs, { imageId: string }> = {
   async check({ name }) {
     if (isUnknown(name)) return { name };
@@ -32,5 +32,5 @@ export const siteImage: ResourceType<Inputs, { imageId: string }> = {
     return { imageId: (await readId(name))! };
   },
 
-  // No `delete`: others can use the image.
+  // No `delete`: other stacks and containers can use the image.
 };

@@ -1,4 +1,4 @@
-/** Where Caddy sends visitors. */
+/** Reads where a Caddy configuration sends visitors. */
 import type { File } from "../detect";
 import {
   named,
@@ -20,15 +20,16 @@ const HARMLESS =
 const GROUPS = ["handle", "handle_path", "route"];
 const REWRITES = ["handle_path", "rewrite", "uri"];
 
-/** @param environment Caddy replaces `{$NAME}` with its values */
+/** @param environment the values for Caddy's `{$NAME}` placeholders */
 export function readCaddy(files: File[], environment: Record<string, string | null>): Finding[] {
-  const fill = (text: string) =>
+  const substitute = (text: string) =>
     text.replace(
       /\{\$(\w+)(?::([^}]*))?\}/g,
-      (all, name: string, otherwise?: string) => environment[name] ?? otherwise ?? all,
+      (placeholder, name: string, fallback?: string) =>
+        environment[name] ?? fallback ?? placeholder,
     );
   const top = files.flatMap((file) => {
-    const [first, ...rest] = parseDirectives({ ...file, text: fill(file.text) }, SYNTAX.caddy)
+    const [first, ...rest] = parseDirectives({ ...file, text: substitute(file.text) }, SYNTAX.caddy)
       // The global options have no address.
       .filter(({ words }) => words.length > 0);
     if (!first) return [];
@@ -44,23 +45,23 @@ export function readCaddy(files: File[], environment: Record<string, string | nu
 function readDirective(directive: Directive, snippets: string[], path: string): Finding[] {
   const { block, place, words } = directive;
   const [name = "", first = ""] = words;
-  const own = first.startsWith("/") ? first : path;
-  const changes = REWRITES.includes(name) ? [{ place, ...OBSTACLES.path }] : [];
+  const ownPath = first.startsWith("/") ? first : path;
+  const rewrites = REWRITES.includes(name) ? [{ place, ...OBSTACLES.path }] : [];
   if (GROUPS.includes(name))
-    return [...changes, ...block.flatMap((it) => readDirective(it, snippets, own))];
-  if (changes.length > 0 || HARMLESS.test(name)) return changes;
+    return [...rewrites, ...block.flatMap((child) => readDirective(child, snippets, ownPath))];
+  if (rewrites.length > 0 || HARMLESS.test(name)) return rewrites;
   if (/^basic_?auth$/.test(name)) return [{ place, ...OBSTACLES.password }];
   if (name === "reverse_proxy") return readReverseProxy(directive);
   if (name === "import" && snippets.includes(`(${first})`)) return [];
-  if (OWN_PATH.test(own)) return [];
+  if (OWN_PATH.test(ownPath)) return [];
   if (name === "file_server") return [{ place, ...OBSTACLES.files }];
   if (name !== "respond") return [unknown(place, name)];
   return /^([345]\d\d|204)$/.test(words.at(-1)!) ? [] : [{ place, ...OBSTACLES.response }];
 }
 
 function readReverseProxy({ block, place, words }: Directive): Finding[] {
-  const addresses = [words, ...named(block, "to").map((it) => it.words)]
-    .flatMap((it) => it.slice(1))
+  const addresses = [words, ...named(block, "to").map((option) => option.words)]
+    .flatMap((line) => line.slice(1))
     .filter((word) => !/^[/@*]/.test(word));
   return [
     ...addresses.map((address) => parseUpstream(place, address)),
@@ -70,11 +71,14 @@ function readReverseProxy({ block, place, words }: Directive): Finding[] {
 
 function readOption({ block, place, words }: Directive): Finding | Finding[] {
   const text = words.join(" ");
-  const isOtherProtocol = block.some((it) => /^(tls|versions)/.test(it.words[0]));
+  const isOtherProtocol = block.some((child) => /^(tls|versions)/.test(child.words[0]));
   if (/^(dynamic|transport (?!http$))/.test(text) || isOtherProtocol)
     return unknown(place, words[0]);
   if (/^health_(uri|path)/.test(text))
-    return [OBSTACLES.checkOfPage, OBSTACLES.checkOfLogin].map((it) => ({ place, ...it }));
+    return [OBSTACLES.checkOfPage, OBSTACLES.checkOfLogin].map((obstacle) => ({
+      place,
+      ...obstacle,
+    }));
   if (/^handle_response/.test(text)) return { place, ...OBSTACLES.page };
   if (/^rewrite/.test(text)) return { place, ...OBSTACLES.path };
   if (/^header_up host (?!\{(http\.request\.)?host(port)?\}$)/i.test(text))

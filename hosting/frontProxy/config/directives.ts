@@ -1,4 +1,4 @@
-/** Splits the configuration of a proxy into directives, and describes what the readers of this folder find there. */
+/** Parses the configuration of a proxy into directives, and defines the findings that this folder's readers report. */
 import type { Gap } from "../../../lib/haproxy/accessGaps";
 import type { File } from "../detect";
 
@@ -14,11 +14,11 @@ export interface Upstream {
   place: string;
   host: string;
   port: number;
-  /** Whether it uses HTTP/1 without TLS. The relay passes everything else to the nodes directly. */
+  /** Whether the proxy uses HTTP/1 without TLS here. The relay passes everything else directly to the nodes. */
   isPlain: boolean;
 }
 
-/** Something that keeps a rule from holding. `what` follows the proxy's name in a message, and has no secret. */
+/** Something that defeats an access rule. `what` follows the proxy's name in a message, and contains no secrets. */
 export interface Obstacle {
   kind: Gap["kind"];
   place: string;
@@ -27,7 +27,7 @@ export interface Obstacle {
 
 export type Finding = Upstream | Obstacle;
 
-/** What several readers find. */
+/** Obstacles that several readers report. The texts are stored in the proxy settings. */
 export const OBSTACLES = {
   files: { kind: "bypass", what: "serves files itself" },
   response: { kind: "bypass", what: "responds itself" },
@@ -44,14 +44,14 @@ export const OBSTACLES = {
   path: { kind: "path", what: "changes the path" },
 } as const;
 
-/** @param name of a directive; the words after it can be secret */
+/** @param name of a directive. Only its first word is reported, because the rest can be secret. */
 export const unknown = (place: string, name: string): Obstacle => ({
   kind: "bypass",
   place,
   what: `uses ${/^[\w.-]*/.exec(name)![0]}, which can lead visitors past the balancer`,
 });
 
-/** Paths that do not belong to the site: those of ACME challenges and of a proxy's own health check. */
+/** Paths that do not belong to the site: ACME challenges and the proxy's own health check. */
 export const OWN_PATH =
   /\/\\?\.well-known\/acme-challenge|^\/(nginx[-_])?(health(z|check)?|ping)\/?$/;
 
@@ -65,7 +65,7 @@ export function parseUpstream(place: string, address: string): Upstream {
 
 const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/.source;
 
-/** The words of a language, and the one that ends a directive. */
+/** For each configuration language, the pattern of a token and the token that ends a directive. */
 export const SYNTAX = {
   nginx: {
     word: new RegExp(`#.*|${QUOTED}|[;{}]|(?:\\$\\{\\w+\\}|[^\\s;{])+`, "g"),
@@ -76,27 +76,29 @@ export const SYNTAX = {
 
 export function parseDirectives(file: File, syntax: (typeof SYNTAX)["nginx"]): Directive[] {
   const top: Directive[] = [];
-  const open = [top];
+  const openBlocks = [top];
   let current: Directive | undefined;
   let line = 1;
-  let counted = 0;
+  let countedUpTo = 0;
   for (const { 0: word, index } of file.text.matchAll(syntax.word)) {
-    line += file.text.slice(counted, index).split("\n").length - 1;
-    counted = index;
+    line += file.text.slice(countedUpTo, index).split("\n").length - 1;
+    countedUpTo = index;
     if (word.startsWith("#")) continue;
-    if (word === "}" && open.length > 1) open.pop();
+    if (word === "}" && openBlocks.length > 1) openBlocks.pop();
     if (word === "}" || word === syntax.end) {
       current = undefined;
       continue;
     }
     if (!current) {
       current = { words: [], place: `${file.place}:${line}`, block: [] };
-      open.at(-1)!.push(current);
+      openBlocks.at(-1)!.push(current);
     }
     if (word === "{") {
-      open.push(current.block);
+      openBlocks.push(current.block);
       current = undefined;
-    } else current.words.push(word.replace(/^(["'`])([^]*)\1$/, "$2"));
+    } else {
+      current.words.push(word.replace(/^(["'`])([^]*)\1$/, "$2"));
+    }
   }
   return top;
 }
@@ -105,6 +107,6 @@ export function parseDirectives(file: File, syntax: (typeof SYNTAX)["nginx"]): D
 export const named = (block: Directive[], name: string) =>
   block.filter(({ words }) => words[0] === name);
 
-/** The directives with all those in their blocks. */
+/** The directives and all directives nested in them. */
 export const flatten = (directives: Directive[]): Directive[] =>
   directives.flatMap((directive) => [directive, ...flatten(directive.block)]);

@@ -1,4 +1,4 @@
-/** Reads the configuration of a proxy that stays in front of the nodes. What no reader understands counts as a bypass. */
+/** Reads the configuration of a proxy that stays in front of the nodes. Anything unrecognized counts as a bypass. */
 import type { ComposeModel } from "../../compose/model";
 import { listFiles, listLabels, showsImagePage, UNREADABLE, type File } from "../detect";
 import { baseOf } from "../../compose/webService";
@@ -24,7 +24,7 @@ const READERS: [files: RegExp, read: Reader][] = [
   [HAPROXY_FILES, readHaproxy],
 ];
 
-const unread = (place: string): Finding => ({
+const unreadableAt = (place: string): Finding => ({
   kind: "bypass",
   place,
   what: "has a configuration that cannot be read from the project's files, so it can lead visitors past the balancer",
@@ -33,31 +33,32 @@ const unread = (place: string): Finding => ({
 export function readFront(model: ComposeModel, name: string): Finding[] {
   const service = model.services[name];
   const { command, environment = {}, volumes = [] } = service;
-  const all = listFiles(model, name);
-  const choose = (pattern: RegExp) => all.filter(({ path }) => pattern.test(path));
-  const listUnread = (files: File[]) =>
-    files.filter(({ text }) => text === UNREADABLE).map(({ place }) => unread(place));
+  const allFiles = listFiles(model, name);
+  const filterFiles = (pattern: RegExp) => allFiles.filter(({ path }) => pattern.test(path));
+  const listUnreadable = (files: File[]) =>
+    files.filter(({ text }) => text === UNREADABLE).map(({ place }) => unreadableAt(place));
 
   if (baseOf(service).endsWith("traefik")) {
     const variables = Object.entries(environment).map(([key, value]) => `${key}=${value}`);
-    const own = [...(command ?? []), ...variables].map((text) => ({ place: name, text }));
-    const files = choose(TRAEFIK_FILES);
-    const lines = [...own, ...splitLines(files), ...listLabels(model, name)];
+    const options = [...(command ?? []), ...variables].map((text) => ({ place: name, text }));
+    const files = filterFiles(TRAEFIK_FILES);
+    const lines = [...options, ...splitLines(files), ...listLabels(model, name)];
     const hasFileProvider = lines.some(({ text }) => /providers[._]file|^file:/i.test(text));
-    const missing = hasFileProvider && files.length === 0 ? [unread(name)] : [];
-    return [...listUnread(files), ...missing, ...readTraefik(lines, name)];
+    const missing = hasFileProvider && files.length === 0 ? [unreadableAt(name)] : [];
+    return [...listUnreadable(files), ...missing, ...readTraefik(lines, name)];
   }
 
   const [, target] = /\breverse-proxy\s.*--to[\s=](\S+)/.exec(command?.join(" ") ?? "") ?? [];
   if (target) return [parseUpstream(name, target)];
 
-  const [pattern, read] = READERS.find(([it]) => choose(it).length > 0) ?? [];
-  if (!pattern || !read) return [unread(name), { place: name, ...OBSTACLES.address }];
+  const [pattern, read] =
+    READERS.find(([filePattern]) => filterFiles(filePattern).length > 0) ?? [];
+  if (!pattern || !read) return [unreadableAt(name), { place: name, ...OBSTACLES.address }];
   const hasPages = volumes.some(({ target }) => target.startsWith("/usr/share/nginx/html"));
   const showsPages = read === readNginx && hasPages && showsImagePage(model, name);
   return [
-    ...listUnread(choose(pattern)),
+    ...listUnreadable(filterFiles(pattern)),
     ...(showsPages ? [{ place: "default.conf of its image", ...OBSTACLES.files }] : []),
-    ...read(choose(pattern), environment),
+    ...read(filterFiles(pattern), environment),
   ];
 }

@@ -1,16 +1,16 @@
-/** Where Apache, HAProxy and Traefik send visitors. Single lines of their configuration say it. */
+/** Reads where Apache, HAProxy and Traefik send visitors. For these proxies, matching single lines is enough. */
 import type { File, Line } from "../detect";
 import { OBSTACLES, OWN_PATH, parseUpstream, unknown, type Finding } from "./directives";
 
-type Kind = keyof typeof OBSTACLES | "unknown";
+type ObstacleKind = keyof typeof OBSTACLES | "unknown";
 
 interface Grammar {
-  /** Its first group is an address. */
+  /** Matches a line with an upstream, and captures the address in the first group. */
   upstream: RegExp;
   /** Lines that are an obstacle. */
-  present: [RegExp, Kind][];
-  /** Lines whose absence is one. */
-  absent: [RegExp, Kind][];
+  present: [RegExp, ObstacleKind][];
+  /** Lines whose absence is an obstacle. */
+  absent: [RegExp, ObstacleKind][];
 }
 
 export const APACHE_FILES = /\/(apache2|httpd)\/.*\.conf$/;
@@ -77,12 +77,13 @@ export const splitLines = (files: File[]): Line[] =>
     })),
   );
 
-/** @param whole names the configuration, for what it lacks */
-function readLines(lines: Line[], grammar: Grammar, whole: string): Finding[] {
-  const toObstacle = (kind: Kind, { place, text }: Line) =>
+/** @param configName reported as the location of a missing line */
+function readLines(lines: Line[], grammar: Grammar, configName: string): Finding[] {
+  const toObstacle = (kind: ObstacleKind, { place, text }: Line) =>
     kind === "unknown" ? unknown(place, text) : { place, ...OBSTACLES[kind] };
-  const isAllowed = (kind: Kind, text: string) =>
-    (kind === "files" || kind === "response") && text.split(/\s+/).some((it) => OWN_PATH.test(it));
+  const isAllowed = (kind: ObstacleKind, text: string) =>
+    (kind === "files" || kind === "response") &&
+    text.split(/\s+/).some((word) => OWN_PATH.test(word));
   return [
     ...lines.flatMap(({ place, text }) => {
       const [, address] = grammar.upstream.exec(text) ?? [];
@@ -95,7 +96,7 @@ function readLines(lines: Line[], grammar: Grammar, whole: string): Finding[] {
     ),
     ...grammar.absent
       .filter(([pattern]) => !lines.some(({ text }) => pattern.test(text)))
-      .map(([, kind]) => toObstacle(kind, { place: whole, text: "mode" })),
+      .map(([, kind]) => toObstacle(kind, { place: configName, text: "mode" })),
   ];
 }
 
@@ -108,7 +109,7 @@ export function readApache(files: File[]): Finding[] {
     const end = lines.findIndex((line, i) => i > start && /^<\/VirtualHost/i.test(line.text));
     return [lines.slice(start, end)];
   });
-  // A virtual host inherits the directives outside of all of them.
+  // Each virtual host inherits the top-level directives.
   const outside = lines.filter((line) => !hosts.some((host) => host.includes(line)));
   const parts = hosts.length > 0 ? hosts : [outside];
   const serving = passesAll(outside) ? [] : parts.filter((part) => !passesAll(part));
@@ -121,7 +122,7 @@ export function readApache(files: File[]): Finding[] {
 export const readHaproxy = (files: File[]): Finding[] =>
   readLines(splitLines(files), HAPROXY, files[0].place);
 
-/** @param lines its flags, variables and files, and the labels of all services */
+/** @param lines Traefik's flags, variables and files, and the labels of all services */
 export function readTraefik(lines: Line[], name: string): Finding[] {
   const has = (pattern: RegExp) => lines.some(({ text }) => pattern.test(text));
   const what = "leads to every container, unless it gets --providers.docker.exposedByDefault=false";

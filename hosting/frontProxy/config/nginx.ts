@@ -1,4 +1,4 @@
-/** Where nginx sends visitors. */
+/** Reads where an nginx configuration sends visitors. */
 import { resolve } from "node:path/posix";
 import type { File } from "../detect";
 import {
@@ -17,27 +17,30 @@ import {
 export const NGINX_CONFIGURATION =
   /\/(nginx|angie)(\/(conf\.d|templates|sites-enabled))?$|\/(nginx|angie)\/(.*\.(conf|template)|sites-enabled\/.*|proxy_params)$/;
 
-/** Files of the image or of certbot that lead visitors nowhere. A pattern in nginx's folder finds the files that are read anyway. */
+/** Includes that need no check: standard files of the image or of certbot, and wildcards for files read anyway. */
 const HARMLESS_INCLUDE =
   /(mime\.types|_params|options-ssl-nginx\.conf)$|\/nginx\/(conf\.d|modules-enabled|sites-enabled)\/\*/;
-/** What the file proxy_params of Debian's package has. */
+/** The relevant lines of the file proxy_params in Debian's package. */
 const PROXY_PARAMS = [
   ["proxy_set_header", "Host", "$http_host"],
   ["proxy_set_header", "X-Forwarded-For", "$proxy_add_x_forwarded_for"],
 ];
-/** Directives that lead to another program. */
+/** Directives that hand requests to something that this reader cannot follow. */
 const UNKNOWN = /^((?!proxy_pass$)\w+_pass|stream|perl|js_content|\w+_by_lua\w*|proxy_store)$/;
 
-/** @param environment the image writes its values into templates */
+/** @param environment the values that nginx's image substitutes in templates */
 export function readNginx(files: File[], environment: Record<string, string | null>): Finding[] {
-  const fill = (text: string) =>
-    text.replace(/\$\{?(\w+)\}?/g, (all, name: string) => environment[name] ?? all);
+  const substitute = (text: string) =>
+    text.replace(/\$\{?(\w+)\}?/g, (variable, name: string) => environment[name] ?? variable);
   const filled = files.map((file) =>
-    file.path.endsWith(".template") ? { ...file, text: fill(file.text) } : file,
+    file.path.endsWith(".template") ? { ...file, text: substitute(file.text) } : file,
   );
   const top = joinFiles(filled);
-  const all = flatten(top);
-  return [...all.flatMap(checkDirective), ...readBlock(top, { all, headers: [], path: "" })];
+  const allDirectives = flatten(top);
+  return [
+    ...allDirectives.flatMap(checkDirective),
+    ...readBlock(top, { allDirectives, headers: [], path: "" }),
+  ];
 }
 
 /** The directives of all files. A file that no other one includes is part of the image's `http` block. */
@@ -47,9 +50,9 @@ function joinFiles(files: File[]): Directive[] {
     directives.flatMap((directive) => {
       const [name, pattern = ""] = directive.words;
       if (name !== "include") return { ...directive, block: expand(directive.block, parents) };
-      const found = files.filter((file) => isIncluded(file, pattern) && !parents.includes(file));
-      for (const file of found) included.add(file);
-      if (found.length > 0) return found.flatMap((file) => read(file, parents));
+      const matches = files.filter((file) => isIncluded(file, pattern) && !parents.includes(file));
+      for (const file of matches) included.add(file);
+      if (matches.length > 0) return matches.flatMap((file) => read(file, parents));
       const isStandard = pattern.endsWith("proxy_params");
       return isStandard ? PROXY_PARAMS.map((words) => ({ ...directive, words })) : directive;
     });
@@ -64,7 +67,7 @@ function isIncluded({ path }: File, pattern: string): boolean {
   return new RegExp(`^${escaped.replaceAll("*", "[^/]*")}$`).test(path);
 }
 
-/** What a directive means wherever it is. */
+/** Checks the directives whose effect does not depend on their context. */
 function checkDirective({ place, words }: Directive): Finding | [] {
   const [name = "", value = ""] = words;
   if (UNKNOWN.test(name)) return unknown(place, name);
@@ -77,19 +80,19 @@ function checkDirective({ place, words }: Directive): Finding | [] {
 }
 
 interface Context {
-  all: Directive[];
-  /** The `proxy_set_header` directives in effect. A block with one of them inherits none. */
+  allDirectives: Directive[];
+  /** The `proxy_set_header` directives in effect. A block that has any such directive inherits none. */
   headers: Directive[];
-  /** Of the enclosing location. */
+  /** Path of the enclosing location. */
   path: string;
 }
 
 function readBlock(block: Directive[], outer: Context): Finding[] {
-  const own = named(block, "proxy_set_header");
-  const context = { ...outer, headers: own.length > 0 ? own : outer.headers };
+  const ownHeaders = named(block, "proxy_set_header");
+  const context = { ...outer, headers: ownHeaders.length > 0 ? ownHeaders : outer.headers };
   return block.flatMap((directive): Finding[] => {
     const { block: inner, place, words } = directive;
-    if (words[0] === "proxy_pass") return readPass(directive, context);
+    if (words[0] === "proxy_pass") return readProxyPass(directive, context);
     if (words[0] === "return" && /^2\d\d$/.test(words[1]) && words[1] !== "204")
       return OWN_PATH.test(context.path) ? [] : [{ place, ...OBSTACLES.response }];
     const path = words[0] === "location" ? words.at(-1)! : context.path;
@@ -98,41 +101,50 @@ function readBlock(block: Directive[], outer: Context): Finding[] {
   });
 }
 
-/** nginx looks for a file unless a directive says otherwise. */
+/** Whether a `server` or `location` block serves static files, which is nginx's default. */
 function servesFiles({ block, words }: Directive): boolean {
-  const has = (pattern: RegExp) => block.some((it) => pattern.test(it.words.join(" ")));
+  const has = (pattern: RegExp) => block.some((child) => pattern.test(child.words.join(" ")));
   if (has(/^(return |rewrite \^(\S*\.\*\S*)? (https?:|.* (redirect|permanent)$))/)) return false;
   if (words.join(" ") === "server") return !has(/^(location (\^~ )?\/|ssl_reject_handshake on)$/);
   const path = words.at(-1)!;
   if (words[0] !== "location" || OWN_PATH.test(path) || path === "/50x.html") return false;
   const isDenied = has(/^deny all$/) && !has(/^allow /);
-  // `try_files /dev/null @name` is a usual way to jump to another location.
+  // `try_files /dev/null @name` is a common way to jump to another location.
   if (has(/^try_files /)) return !has(/^try_files [^$]* @\S+$/);
   return !isDenied && !has(/^(\w+_pass |internal$|stub_status)/);
 }
 
-function readPass({ place, words }: Directive, { all, headers, path }: Context): Finding[] {
+function readProxyPass(
+  { place, words }: Directive,
+  { allDirectives, headers, path }: Context,
+): Finding[] {
   const valueOf = (variable: string) => {
-    const values = named(all, "set").filter((it) => it.words[1] === variable);
+    const values = named(allDirectives, "set").filter(
+      (directive) => directive.words[1] === variable,
+    );
     const distinct = [...new Set(values.map((value) => value.words[2]))];
     return distinct.length === 1 ? distinct[0] : variable;
   };
   const address = (words[1] ?? "").replace(/\$\w+/g, valueOf);
   const upstream = parseUpstream(place, address);
-  const group = named(all, "upstream").find((it) => it.words[1] === upstream.host);
+  const group = named(allDirectives, "upstream").find(
+    (directive) => directive.words[1] === upstream.host,
+  );
   const servers = named(group?.block ?? [], "server").map((server) => {
     return { ...parseUpstream(server.place, server.words[1]), isPlain: upstream.isPlain };
   });
   const sends = (header: string, value: RegExp) =>
-    headers.some((it) => it.words[1].toLowerCase() === header && value.test(it.words[2]));
+    headers.some(
+      (directive) => directive.words[1].toLowerCase() === header && value.test(directive.words[2]),
+    );
   const [, uri = ""] = /^\w+:\/\/[^/]*(\/.*)/.exec(address) ?? [];
-  const lost = [
+  const obstacles = [
     !sends("x-forwarded-for", /^\$(proxy_add_x_forwarded_for|remote_addr)$/) && OBSTACLES.address,
     !sends("host", /^\$(http_)?host\b/) && OBSTACLES.host,
     uri !== "" && uri !== path && OBSTACLES.path,
   ];
   return [
     ...(group ? servers : [upstream]),
-    ...lost.flatMap((obstacle) => (obstacle ? { place, ...obstacle } : [])),
+    ...obstacles.flatMap((obstacle) => (obstacle ? { place, ...obstacle } : [])),
   ];
 }
