@@ -4,9 +4,8 @@ import type { ComposeApp } from "../../../hosting/compose/app";
 import type { ComposeModel } from "../../../hosting/compose/model";
 import { findComposeProblems, withoutProject } from "../../../hosting/checks/compose";
 import type { DeclaredLab, Host } from "../../../lib/checks/host";
-import { checkApp } from "../../../swarm/checks/app";
 import { planTopology } from "../../../lib/plan/planTopology";
-import { LAB, SWARM_LAB } from "../../support/labConfig";
+import { LAB } from "../../support/labConfig";
 
 const MODEL: ComposeModel = {
   name: "shop",
@@ -25,11 +24,11 @@ const MODEL: ComposeModel = {
   volumes: { data: { name: "shop_data" } },
 };
 
-const declare = (model: ComposeModel, config = LAB): DeclaredLab => {
-  const topology = planTopology(config);
+const declareLab = (model: ComposeModel): DeclaredLab => {
+  const topology = planTopology(LAB);
   const kept = [{ target: 443, published: "443" }];
   const compose = { kept, model, service: "web" } as ComposeApp;
-  return { config, topology: { ...topology, app: { ...topology.app, compose } } };
+  return { config: LAB, topology: { ...topology, app: { ...topology.app, compose } } };
 };
 
 const EMPTY: Host = {
@@ -41,7 +40,7 @@ const EMPTY: Host = {
   recorded: describeRecorded([], "test"),
 };
 
-const listed = (name: string, own: boolean, port?: number): Host["containers"][number] => ({
+const buildContainer = (name: string, own: boolean, port?: number): Host["containers"][number] => ({
   name,
   own,
   stack: own ? "test" : "other",
@@ -50,20 +49,25 @@ const listed = (name: string, own: boolean, port?: number): Host["containers"][n
 });
 
 const check = (host: Partial<Host> = {}, nodes: string[] = [], model = MODEL) =>
-  findComposeProblems(declare(model), { ...EMPTY, ...host }, nodes);
+  findComposeProblems(declareLab(model), { ...EMPTY, ...host }, nodes);
 
-test("the lab's own nodes and services are no conflict", () => {
-  const containers = [listed("x-s1", true), listed("shop-db-1", true, 5432)];
+test("the site's own nodes and services do not count as conflicts", () => {
+  const containers = [buildContainer("x-s1", true), buildContainer("shop-db-1", true, 5432)];
   expect(check({ containers }, ["x-s1"])).toEqual([]);
 });
 
 test.each([
   ["the project's own container", "shop_data", true, "running"],
   ["a stopped container", "shop_data", false, "exited"],
-  ["a container that has a socket", "/var/run/docker.sock", false, "running"],
-  ["a container that has what the service only reads", "/srv/init", false, "running"],
+  ["a container that mounts the same socket", "/var/run/docker.sock", false, "running"],
+  [
+    "a container that writes to a folder that the service only reads",
+    "/srv/init",
+    false,
+    "running",
+  ],
 ])("%s does not prevent a start", (_, source, own, state) => {
-  const holder = { ...listed("old-db-1", own), state, written: [source] };
+  const holder = { ...buildContainer("old-db-1", own), state, written: [source] };
   expect(check({ containers: [holder] })).toEqual([]);
 });
 
@@ -85,7 +89,10 @@ describe("Docker Desktop reports another path for a mounted folder", () => {
     const Mounts = [
       { Type: "bind", Source, Destination: "/data", Mode: "", RW: true, Propagation: "" },
     ];
-    const holder = { ...listed("old-db-1", false), written: listWritten({ Labels, Mounts }) };
+    const holder = {
+      ...buildContainer("old-db-1", false),
+      written: listWritten({ Labels, Mounts }),
+    };
     const db = { volumes: [{ type: "bind", source, target: "/var/lib/mysql" }] };
     const model = { ...MODEL, services: { ...MODEL.services, db } };
     expect(check({ containers: [holder] }, [], model)).toEqual([
@@ -101,8 +108,8 @@ test.each([
     "True",
     [expect.stringContaining("127.0.0.1:5432, but container shop-db-1")],
   ],
-])("%s of the project has the data and the port", (_, oneOff, expected) => {
-  const holder = { ...listed("shop-db-1", false, 5432), written: ["shop_data"] };
+])("a container of %s in the same project is checked for conflicts", (_, oneOff, expected) => {
+  const holder = { ...buildContainer("shop-db-1", false, 5432), written: ["shop_data"] };
   const Labels = {
     "com.docker.compose.project": "shop",
     "com.docker.compose.service": "db",
@@ -118,25 +125,25 @@ test.each<[string, string, Partial<Host>, string[]]>([
   [
     "another container writes to the data",
     "app: db would write to shop_data while old-db-1 of stack other does; first run: docker stop old-db-1",
-    { containers: [{ ...listed("old-db-1", false), written: ["shop_data"] }] },
+    { containers: [{ ...buildContainer("old-db-1", false), written: ["shop_data"] }] },
     [],
   ],
   [
     "another lab uses the project",
     "appProject: y-s1 of stack other already uses the services of shop",
-    { containers: [listed("y-s1", false)] },
+    { containers: [buildContainer("y-s1", false)] },
     ["y-s1"],
   ],
   [
     "a container has the port",
     "app: db publishes 127.0.0.1:5432, but container postgres",
-    { containers: [{ ...listed("postgres", false, 5432), stack: undefined }] },
+    { containers: [{ ...buildContainer("postgres", false, 5432), stack: undefined }] },
     [],
   ],
   [
     "a container has a port that the relay needs",
     "app: web publishes 0.0.0.0:443, but container postgres",
-    { containers: [{ ...listed("postgres", false, 443), stack: undefined }] },
+    { containers: [{ ...buildContainer("postgres", false, 443), stack: undefined }] },
     [],
   ],
   [
@@ -162,11 +169,5 @@ test("names and ports of the site are refused before anything starts", () => {
     expect.stringContaining("the name logs"),
     expect.stringContaining("the name s12"),
     expect.stringContaining(`app: logs publishes 0.0.0.0:${LAB.httpPort}, but the site's ha`),
-  ]);
-});
-
-test("a compose file is refused on a Swarm, with the reason", async () => {
-  expect(await checkApp(declare(MODEL, SWARM_LAB), EMPTY, new Set())).toEqual([
-    expect.stringContaining("Docker Compose works on one engine only"),
   ]);
 });

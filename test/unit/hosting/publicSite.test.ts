@@ -33,9 +33,9 @@ test.each<[string, Partial<LabConfig>, string[]]>([
   ["no domain", { domain: "", httpPort: 8080 }, ["127.0.0.1:8080"]],
 ])("with %s, the site is on the right ports", (_, change, expected) => {
   const { balancer, nodes } = planTopology(checkConfig(openToPublic({ ...site, ...change })));
-  const place = ({ ip, external }: { ip: string; external: number }) => `${ip}:${external}`;
+  const formatPort = ({ ip, external }: { ip: string; external: number }) => `${ip}:${external}`;
   const ports = balancer.ports.filter(({ internal }) => [80, 443].includes(internal));
-  expect(ports.map(place)).toEqual(expected);
+  expect(ports.map(formatPort)).toEqual(expected);
   // The nodes' own ports are never public.
   expect(nodes.flatMap((node) => node.ports.map(({ ip }) => ip))).toEqual([
     "127.0.0.1",
@@ -43,7 +43,7 @@ test.each<[string, Partial<LabConfig>, string[]]>([
   ]);
 });
 
-/** The warnings about the place of a site, while the balancer of the last update has these ports. */
+/** The warnings about the site's address, if the deployed balancer publishes these ports. */
 function warn(change: Partial<LabConfig>, ...ports: HostPort[]): string[] {
   const config = openToPublic({ ...site, ...change });
   const balancer = { name: "ha", own: true, state: "running", ports };
@@ -52,14 +52,16 @@ function warn(change: Partial<LabConfig>, ...ports: HostPort[]): string[] {
   return mentionAddress({ config, topology: planTopology(config) }, host);
 }
 
-test("a warning says what an update would take from visitors, and the command that prevents it", () => {
+test("a warning says what visitors would lose in an update, and names the command that prevents it", () => {
   const closed = { set: new Set(["publishAddress"]) };
-  const [open, own] = ["0.0.0.0", "127.0.0.1"].map((ip) => [80, 443].map((port) => ({ ip, port })));
+  const portsAt = (ip: string) => [80, 443].map((port) => ({ ip, port }));
+  const open = portsAt("0.0.0.0");
+  const local = portsAt("127.0.0.1");
   expect(warn(closed, ...open)).toEqual([
     "publishAddress: after this update, only this machine can open the site at 127.0.0.1; " +
       "to open it to everybody: npx pulumi config set publishAddress 0.0.0.0,:: --stack dev",
   ]);
-  expect(warn(closed, ...own)).toEqual([]);
+  expect(warn(closed, ...local)).toEqual([]);
   expect(warn({ ...closed, domain: "" }, ...open)).toEqual([]);
   expect(warn({}, ...open)).toEqual([]);
   expect(warn({ subnet: "10.9.0.0/24" }, ...open)).toEqual([
@@ -98,8 +100,8 @@ test.each([
 test("httpsRedirect never redirects names without a certificate", () => {
   const config = checkConfig({ ...site, httpsRedirect: true });
   expect(planTopology(config).balancer.proxy.redirectsToHttps).toBe(false);
-  const own = { ...config, httpsRedirect: false, tlsCertificate: "a certificate" };
-  expect(planTopology(own).balancer.proxy.redirectsToHttps).toBe(true);
+  const withCertificate = { ...config, httpsRedirect: false, tlsCertificate: "a certificate" };
+  expect(planTopology(withCertificate).balancer.proxy.redirectsToHttps).toBe(true);
 });
 
 test("domain is refused on a Swarm", () => {
@@ -115,8 +117,8 @@ test("the preview shows another domain, and nothing secret", () => {
   expect(after).not.toContain("a root");
 });
 
-test("own lines get to their places in haproxy.cfg", () => {
-  const own = splitOwnLines(`# for everyone
+test("custom rules are split into the sections of haproxy.cfg", () => {
+  const sections = splitOwnLines(`# for everyone
 frontend
   http-request deny if { path /a }\r
 backend
@@ -125,7 +127,7 @@ backend
 backend sorry
   server other 10.0.0.1:80
 `);
-  expect(own).toEqual({
+  expect(sections).toEqual({
     frontend: "  http-request deny if { path /a }",
     backend: "  http-response set-header x-a b\n",
     others: "backend sorry\n  server other 10.0.0.1:80",
@@ -135,11 +137,11 @@ backend sorry
 test.each([
   ["  http-request deny", "a line `frontend` or `backend` before the others"],
   ["backend\n  server s9 10.0.0.1:80", "no server in the nodes' own backend"],
-])("the own lines %j are refused", (text, problem) => {
+])("the custom rules %j are refused", (text, problem) => {
   expect(() => splitOwnLines(text)).toThrow(problem);
 });
 
-test("a missing file of own lines is refused", () => {
+test("a missing file of custom rules is refused", () => {
   expect(() => planTopology({ ...LAB, haproxyLines: "none.cfg" })).toThrow(
     'haproxyLines: got "none.cfg", expected a file, relative to the project',
   );
@@ -156,13 +158,13 @@ test.each(["proxy", "10.0.0.1 } #", "10.0.0.0/8 }", "10.0.0.1,", "::1"])(
   },
 );
 
-test("a trusted proxy can end HTTPS itself, so that its requests are not redirected", () => {
-  const text = (trustedProxies: string) => renderFor({ ...site, trustedProxies });
-  expect(text("203.0.113.5")).toMatch(
+test("a trusted proxy can terminate TLS itself, so that its requests are not redirected", () => {
+  const render = (trustedProxies: string) => renderFor({ ...site, trustedProxies });
+  expect(render("203.0.113.5")).toMatch(
     /in-trustedProxies src 203\.0\.113\.5\n[^]*set-header x-forwarded-proto .* unless in-trustedProxies { req\.fhdr\(x-forwarded-proto\) https }/,
   );
-  // Nobody has this address.
-  expect(text("")).toContain(" in-trustedProxies src 0.0.0.0\n");
-  const redirects = text("").match(/redirect code 308 .*/g)!;
+  // No client has this address.
+  expect(render("")).toContain(" in-trustedProxies src 0.0.0.0\n");
+  const redirects = render("").match(/redirect code 308 .*/g)!;
   for (const line of redirects) expect(line).toContain("!{ req.fhdr(x-forwarded-proto) https }");
 });

@@ -30,8 +30,8 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const plan = (change: Partial<LabConfig>, present?: Map<string, string>) =>
-  planHosting({ ...LAB, app: join(folder, "compose.yaml"), appPort: 3000, ...change }, present);
+const plan = (change: Partial<LabConfig>, recorded?: Map<string, string>) =>
+  planHosting({ ...LAB, app: join(folder, "compose.yaml"), appPort: 3000, ...change }, recorded);
 const addresses = (topology: ReturnType<typeof plan>) =>
   Object.fromEntries(serversOf(topology).map(({ name, address }) => [name, address]));
 
@@ -42,7 +42,7 @@ test.each([
   ["example.com/v2/api", [{ host: "example.com", path: "/v2/api" }]],
   ["/api -> /, example.com/v2 -> /v3/ /socket.io", [{ to: "" }, { to: "/v3" }, { to: undefined }]],
   ["münchen.example/café", [{ host: "xn--mnchen-3ya.example", path: "/caf%C3%A9" }]],
-])("the places %s", (text, places) => expect(readPlaces(text)).toMatchObject(places));
+])("the route %s is parsed", (text, routes) => expect(readPlaces(text)).toMatchObject(routes));
 
 test.each([
   "",
@@ -56,9 +56,9 @@ test.each([
   "/$(id)",
   "/api ->",
   "/api -> x",
-])("%j is no place", (text) => expect(readPlaces(text)).toBeUndefined());
+])("%j is not a valid route", (text) => expect(readPlaces(text)).toBeUndefined());
 
-test("a service has the copies of the file, and a server line and a container for each", () => {
+test("a routed service has the replicas of the compose file, each with a server line and a container", () => {
   const topology = plan({ routes: { api: "/api", admin: "admin.example.com" } });
   expect(serversOf(topology).map(({ name, port }) => `${name}:${port}`)).toEqual([
     "s1:3000",
@@ -115,7 +115,7 @@ test.each([
   expect(describeComposeApp(opened, config, false).app.warnings).toEqual(expected);
 });
 
-test("the network of the host is refused before a port is asked for", () => {
+test("host networking is refused before the missing port is reported", () => {
   writeFileSync(
     join(folder, "host.yaml"),
     "services: { home: { image: home, network_mode: host } }",
@@ -124,16 +124,16 @@ test("the network of the host is refused before a port is asked for", () => {
   expect(() => planHosting({ ...LAB, app })).toThrow("home: network_mode: the balancer reaches");
 });
 
-test("a node keeps its address when other services and nodes come", () => {
+test("a node keeps its address when other services and nodes are added", () => {
   const before = addresses(plan({ routes: { api: "/api" } }));
-  const present = new Map(Object.entries(before));
+  const recorded = new Map(Object.entries(before));
   const routes = { admin: "/admin", api: "/api" };
-  const after = addresses(plan({ routes, nodeCount: 5 }, present));
+  const after = addresses(plan({ routes, nodeCount: 5 }, recorded));
   expect(after).toMatchObject(before);
   expect(new Set(Object.values(after)).size).toBe(8);
 });
 
-test("visitors reach the more exact place, and names get certificates", () => {
+test("the most specific route wins, and the host names of routes get certificates", () => {
   const routes = { api: "/api,api.example.com", admin: "/api/admin" };
   const topology = plan({ routes, domain: "example.com" });
   const { proxy } = topology.balancer;
@@ -147,7 +147,7 @@ test("visitors reach the more exact place, and names get certificates", () => {
   ]);
 });
 
-test("a service can get other paths than visitors use", () => {
+test("a route can rewrite the path", () => {
   const topology = plan({ routes: { api: "/api -> /, /v1.5 -> /v2", admin: "/admin" } });
   const text = renderHaproxyConfig(readTemplate(), topology.balancer.proxy, serversOf(topology));
   expect(text.match(/replace-path.*/g)).toEqual([
@@ -159,8 +159,8 @@ test("a service can get other paths than visitors use", () => {
 test("only nodes that the autoscaler can add have a limit of requests", () => {
   const topology = plan({ routes: { api: "/api" }, nodeCapacity: 5 });
   const text = renderHaproxyConfig(readTemplate(), topology.balancer.proxy, serversOf(topology));
-  const limited = text.split("\nbackend ").filter((it) => it.includes(" maxconn 5\n"));
-  expect(limited.map((it) => it.split("\n", 1)[0])).toEqual(["nodes"]);
+  const limited = text.split("\nbackend ").filter((backend) => backend.includes(" maxconn 5\n"));
+  expect(limited.map((backend) => backend.split("\n", 1)[0])).toEqual(["nodes"]);
 });
 
 test.each([
@@ -182,7 +182,7 @@ test.each([
   expect(api.includes(end)).toBe(true);
 });
 
-test("a container that nodes replace names the way back to Docker Compose", () => {
+test("the hint for a replaced original container says how to return to Docker Compose", () => {
   expect(explainWayBack("s1")).toMatch(/ npx scaling-lab clean && docker compose up -d$/);
   expect(explainWayBack("api.1")).toMatch(/ config rm --path routes.api && npx pulumi up$/);
 });

@@ -20,12 +20,12 @@ test("other sites can read a site's file", () => {
   expect(parseSites(`${printed}\n`)).toEqual([{ title, names, network }]);
 });
 
-test("sites with other ports have another entrance", () => {
-  const all = [{}, { httpPort: 81 }, { httpsPort: 444 }, { publishAddress: "127.0.0.2" }];
-  expect(new Set(all.map((it) => entranceOf({ ...LAB, ...it }))).size).toBe(4);
+test("sites with different ports or addresses get separate shared proxies", () => {
+  const changes = [{}, { httpPort: 81 }, { httpsPort: 444 }, { publishAddress: "127.0.0.2" }];
+  expect(new Set(changes.map((change) => entranceOf({ ...LAB, ...change }))).size).toBe(4);
 });
 
-test("only the entrance can tell the balancer the visitor's address", () => {
+test("only the shared proxy can tell the balancer the visitor's address", () => {
   const site = { ...LAB, domain: "shop.example", sharePorts: true };
   const { entrance } = describeProxy(site, { path: "/", status: "200" }, splitOwnLines(""));
   expect(renderFor(site)).toContain(`expect-proxy layer4 if { src ${entrance} }\n`);

@@ -1,10 +1,10 @@
-/** What follows from a changed compose file. */
+/** The effects of a changed compose file. */
 import { countRestarts, listKept, type Replaceable } from "../../../../hosting/compose/changes";
 import { listOutdated } from "../../../../hosting/compose/outdated";
 import { withoutProgress } from "../../../../hosting/compose/run";
 import { refuseVersion } from "../../../../hosting/compose/version";
 
-describe("the web service starts again", () => {
+describe("a dependency with `restart: true` restarts the web service", () => {
   const needs = (restart: boolean) => ({ condition: "service_started", required: true, restart });
   const web = { depends_on: { php: needs(true), db: needs(false) } };
   const networks = { front: { name: "front" }, back: { name: "back" } };
@@ -54,7 +54,7 @@ test("Compose keeps a volume whose settings have changed", () => {
   expect(listKept(olds, news)).toEqual(["a"]);
 });
 
-test("a service is outdated if the tag of its image names another one now", () => {
+test("a service is outdated if its image tag has moved to another image", () => {
   const services = {
     web: { image: "shop" },
     db: { image: "postgres" },
@@ -81,7 +81,7 @@ test("a service is outdated if the tag of its image names another one now", () =
   expect(find([container("db", "2"), container("worker", "1")], [])).toEqual([]);
   // With containerd's store, the engine and Compose can have different ids for one image.
   expect(find([container("db", "3", "2")], [])).toEqual([]);
-  // A new index has the same manifest for this platform, or another one.
+  // The index is new. Only a different manifest for this platform makes the service outdated.
   expect(find([container("db", "1", "amd64")], [])).toEqual([]);
   expect(find([container("db", "1", "earlier-amd64")], [])).toEqual(["db"]);
 });

@@ -55,7 +55,7 @@ const MODEL: ComposeModel = {
   secrets: { key: { file: "/shop/key" }, token: { environment: "TOKEN" } },
 };
 
-test("the folder of a database is found, whatever has built the image", () => {
+test("a database's folder is recognized by its path, whatever the image is", () => {
   expect(findDatabaseFolder(MODEL, "db")).toBe("/var/lib/postgresql/data");
   expect(findDatabaseFolder(MODEL, "web")).toBeUndefined();
 });
@@ -77,7 +77,7 @@ test("parts of the file that only Compose reads are passed on, without extension
   expect(listOthers({ ...MODEL, models, "x-common": {} } as ComposeModel)).toEqual({ models });
 });
 
-test("Compose waits for what the web service needs, without containers of it", () => {
+test("the web service is scaled to 0, and keeps its dependencies, networks and volumes", () => {
   const { web } = MODEL.services;
   expect(withoutContainers(web)).toEqual({
     build: web.build,
@@ -111,7 +111,7 @@ test("a copy shares no data, names and ports with the original", () => {
   expect(db.networks).toEqual({ default: { aliases: ["shop-database"] } });
 });
 
-test("a copy writes to no folder of the host or of a file server behind a volume, and takes no subnet", () => {
+test("a copy drops the driver options of volumes and the subnets of networks", () => {
   const device = { type: "none", o: "bind", device: "/srv/data" };
   const copy = separate(
     {
@@ -157,7 +157,7 @@ test("a copy builds images of its own, also for services that share them", () =>
   expect(Object.values(copy).map(({ image }) => image)).toEqual(["try-web", "try-web", "postgres"]);
 });
 
-test("Compose's warnings are shown, except that for an old key", () => {
+test("Compose's warnings are shown, except for the obsolete key `version`", () => {
   const output = [
     'time="2026-12-20T10:00:00Z" level=warning msg="The \\"TOKEN\\" variable is not set. Defaulting to a blank string."',
     'time="2026-12-20T10:00:00Z" level=warning msg="/shop/compose.yaml: the attribute `version` is obsolete, it will be ignored"',

@@ -35,7 +35,7 @@ test.each([
   expect(listChangedNetworks(model, { networks })).toEqual(expected);
 });
 
-test("a service that uses the network stack of another one restarts with it, without the jobs that it needs", () => {
+test("a service restarts with the one whose network stack it uses, without rerunning its jobs", () => {
   const members = listMembers(model, ["shop_back"]);
   expect(selectForStart(model, members).services).toEqual({
     db: model.services.db,

@@ -16,7 +16,7 @@ import { planAddresses } from "../../../../lib/settings/addressPlan";
 import { composeRelay } from "../../../../hosting/resources/composeRelay";
 import { UNKNOWN } from "../../../../plugins/resourceType";
 
-const NOTHING = { appEnv: {}, appSecrets: {} };
+const NO_SETTINGS = { appEnv: {}, appSecrets: {} };
 const MODEL: ComposeModel = {
   name: "shop",
   services: {
@@ -29,21 +29,21 @@ const MODEL: ComposeModel = {
   volumes: { uploads: { name: "shop_uploads" }, data: { name: "shop_data" } },
   secrets: { key: { file: "/shop/key" }, token: { environment: "TOKEN" } },
 };
-const describeWeb = (
+const buildWeb = (
   web: Service,
-  settings: Partial<typeof NOTHING & { nodeMemory: number }> = {},
+  settings: Partial<typeof NO_SETTINGS & { nodeMemory: number }> = {},
 ) =>
   describeWebService(
     { ...MODEL, services: { ...MODEL.services, web: { networks: { default: null }, ...web } } },
     "web",
-    { ...NOTHING, ...settings },
+    { ...NO_SETTINGS, ...settings },
     { TOKEN: "value of TOKEN" },
   );
 
 test("a node has its own name, address and port, in a project that no command of the user touches", () => {
   const ports = [{ internal: 8000, external: 4000, ip: "127.0.0.1" }];
   const plan = { name: "s1", containerName: "x-s1", address: "10.0.0.11", ports, role: "backend" };
-  const { name, service } = describeNode(describeWeb({}), plan as never, "x-heig");
+  const { name, service } = describeNode(buildWeb({}), plan as never, "x-heig");
   expect([name, service.container_name]).toEqual(["shop-nodes", "x-s1"]);
   expect(service.networks!["dynamic-scaling-lab"]!.ipv4_address).toBe("10.0.0.11");
   expect(service.ports).toMatchObject([{ target: 8000, published: "4000", host_ip: "127.0.0.1" }]);
@@ -67,24 +67,27 @@ test.each<[string, Service, Service]>([
     },
   ],
 ])("a node keeps %s", (_, web, expected) => {
-  expect(describeWeb(web).service).toMatchObject(expected);
+  expect(buildWeb(web).service).toMatchObject(expected);
 });
 
 test.each([
   ["shop", "shop"],
   ["web", undefined],
-])("the host name %s gives a node no name of the web service", (hostname, expected) => {
-  expect(describeWeb({ hostname }).service.hostname).toBe(expected);
-});
+])(
+  "a node keeps the host name %s only if it is not a name of the web service",
+  (hostname, expected) => {
+    expect(buildWeb({ hostname }).service.hostname).toBe(expected);
+  },
+);
 
-test("the configuration wins over the file", () => {
+test("the settings override the compose file", () => {
   const limits = { cpus: 0.5, memory: "1073741824" };
   const web = {
     environment: { COLOUR: "red", SIZE: "10" },
     deploy: { replicas: 3, resources: { limits } },
   };
   const settings = { appEnv: { COLOUR: "blue" }, appSecrets: { key: "secret" }, nodeMemory: 300 };
-  expect(describeWeb(web, settings)).toMatchObject({
+  expect(buildWeb(web, settings)).toMatchObject({
     service: {
       environment: { COLOUR: "blue", SIZE: "10" },
       mem_limit: "300m",
@@ -97,7 +100,7 @@ test("the configuration wins over the file", () => {
 });
 
 test("secrets from variables are in the model, so a preview shows their changes", () => {
-  const web = describeWeb({ secrets: [{ source: "key" }, { source: "token", target: "/token" }] });
+  const web = buildWeb({ secrets: [{ source: "key" }, { source: "token", target: "/token" }] });
   expect(web).toMatchObject({
     service: {
       secrets: [{ source: "key" }],
@@ -108,7 +111,7 @@ test("secrets from variables are in the model, so a preview shows their changes"
   });
 });
 
-test("what several nodes cannot have is refused by name", () => {
+test("keys that cannot work for several nodes are refused by name", () => {
   const web = { mac_address: "02:42", networks: { default: { ipv4_address: "10.0.0.9" } } };
   const appSecrets = {};
   expect(refuseKeys(web, { appSecrets, nodeCount: 1 })).toEqual([]);
@@ -123,7 +126,7 @@ test("what several nodes cannot have is refused by name", () => {
   expect(refuseKeys({ read_only: true }, files)).toEqual([expect.stringMatching(/^read_only: /)]);
 });
 
-test("a service that needs the only container of the web service is refused by name", () => {
+test("a service that shares a namespace or volumes with the web service is refused by name", () => {
   const services = {
     web: {},
     tunnel: { network_mode: "service:web" },
@@ -139,7 +142,7 @@ test("without other containers in its networks, the web service needs no relay, 
   const web = { networks: { default: { aliases: ["www"] } } };
   const alone = { ...MODEL, services: { web, job: { network_mode: "none" } } };
   expect(hasCallers(alone, "web")).toBe(false);
-  const { service } = describeWebService(alone, "web", NOTHING, {});
+  const { service } = describeWebService(alone, "web", NO_SETTINGS, {});
   expect(service.networks).toEqual({ default: { aliases: ["web", "www"] } });
 
   expect(hasCallers(MODEL, "web")).toBe(true);
@@ -167,7 +170,7 @@ test("the relay has all names of the web service in all its networks", () => {
   });
 });
 
-test("Traefik finds the relay in the network of the web service, and no single nodes", () => {
+test("the relay gets the labels, the port and the network that Traefik needs to find it", () => {
   const labels = { "traefik.http.routers.shop.rule": "Host(`shop.example`)" };
   const web = { expose: ["8000"], labels, networks: { default: null } };
   const model = { ...MODEL, services: { ...MODEL.services, web } };
@@ -187,8 +190,8 @@ const RELAY: RelayPlan = {
 };
 
 test("the relay knows as many nodes as the default subnet has room for", () => {
-  const [, places] = /server-template node (\d+) /.exec(renderRelay(RELAY, []))!;
-  expect(Number(places)).toBeGreaterThanOrEqual(planAddresses("192.168.42.0/24").mostNodes);
+  const [, slots] = /server-template node (\d+) /.exec(renderRelay(RELAY, []))!;
+  expect(Number(slots)).toBeGreaterThanOrEqual(planAddresses("192.168.42.0/24").mostNodes);
 });
 
 test("while the new image is unknown, the relay keeps the ports of the last one", async () => {
@@ -197,7 +200,7 @@ test("while the new image is unknown, the relay keeps the ports of the last one"
   expect(checked.configs!["haproxy.cfg"].content).toContain("bind :6000\n");
 });
 
-test("the relay passes on each TCP port once that the file or the image has", () => {
+test("the relay listens once on each TCP port of the compose file and the image", () => {
   const others = listPorts({
     expose: ["8000", "9000-9001", "53/udp", "7000/tcp"],
     ports: [{ target: 8443 }, { target: 8125, protocol: "udp" }],

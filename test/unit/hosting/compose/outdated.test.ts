@@ -1,4 +1,4 @@
-/** By which digests the program recognizes the image of a service. */
+/** The digests by which the program recognizes the image of a service. */
 import { readDigests } from "../../../../hosting/compose/outdated";
 import { FakeEngine } from "../../../support/fakeEngine";
 

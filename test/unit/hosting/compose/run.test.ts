@@ -13,9 +13,9 @@ afterEach(() => {
 });
 
 /** Runs `docker compose up` with a script in place of Docker's CLI. */
-function up(script: string, more: NodeJS.ProcessEnv = {}): Promise<void> {
+function up(script: string, variables: NodeJS.ProcessEnv = {}): Promise<void> {
   writeFileSync(join(folder, "docker"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-  process.env = { ...env, ...more, PATH: `${folder}:${env.PATH}` };
+  process.env = { ...env, ...variables, PATH: `${folder}:${env.PATH}` };
   return runCompose({ project: "shop", folder }, "up");
 }
 
@@ -41,7 +41,7 @@ exit 1`;
   await expect(up(output)).rejects.toThrow(reason);
 });
 
-test("if a busy engine does not answer in time, the error says to run the command again, and why", async () => {
+test("if a busy engine times out, the error explains this and says to retry", async () => {
   const output = "echo 'DeadlineExceeded: context deadline exceeded'; exit 1";
   await expect(up(output)).rejects.toThrow(
     /because the machine is busy.* run the same command again$/,

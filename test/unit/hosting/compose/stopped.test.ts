@@ -1,4 +1,4 @@
-/** Which services of a compose file should run, but do not. */
+/** Which services of a compose file should be running but are not. */
 import type { Service } from "../../../../hosting/compose/model";
 import { listStopped, readRecordedServices } from "../../../../hosting/compose/stopped";
 
@@ -14,8 +14,12 @@ const services: Record<string, Service> = {
 };
 const recorded = { folder: "/shop", project: "shop", web: "web", services, ended: ["seed"] };
 
-const container = (service: string, State: string, Status: string, more = {}) => ({
-  Labels: { "com.docker.compose.project": "shop", "com.docker.compose.service": service, ...more },
+const container = (service: string, State: string, Status: string, labels = {}) => ({
+  Labels: {
+    "com.docker.compose.project": "shop",
+    "com.docker.compose.service": service,
+    ...labels,
+  },
   State,
   Status,
 });
@@ -24,10 +28,10 @@ const jobs = ["migration", "seed"].map((name) => container(name, "exited", "Exit
 const oneOff = { "com.docker.compose.oneoff": "True" };
 
 test.each([
-  ["all services run, and the jobs have ended", [running, ...jobs], []],
+  ["all services are running, and the jobs have completed", [running, ...jobs], []],
   ["`docker container prune` has removed the jobs", [running], []],
   [
-    "a database has ended with 0",
+    "a database has exited with code 0",
     [container("db", "exited", "Exited (0) 2 hours ago"), ...jobs],
     ["db"],
   ],
@@ -37,8 +41,8 @@ test.each([
     ["migration"],
   ],
   ["a container was removed", jobs, ["db"]],
-  ["one of two copies has stopped", [running, container("db", "dead", "Dead")], ["db"]],
-  ["a person has paused a service", [container("db", "paused", "Up 5 minutes (Paused)")], []],
+  ["one of two replicas has stopped", [running, container("db", "dead", "Dead")], ["db"]],
+  ["the user has paused a service", [container("db", "paused", "Up 5 minutes (Paused)")], []],
   ["only `docker compose run` has a container", [container("db", "running", "Up", oneOff)], ["db"]],
 ])("%s", (_what, containers, expected) => {
   expect(listStopped(recorded, containers)).toEqual(expected);
@@ -49,11 +53,11 @@ test("a service that a provider runs has no container, and is not stopped", () =
   expect(listStopped({ ...recorded, services: provided }, [running, ...jobs])).toEqual([]);
 });
 
-test("a state of an earlier version does not say which services had ended", () => {
+test("with an older state, a completed job that no service waits for counts as stopped", () => {
   const inputs = { services, __project: "shop", __web: "web" };
-  const found = readRecordedServices([
+  const olderState = readRecordedServices([
     { type: "lab:index:Compose", outputs: {} },
     { type: "lab:index:ComposeServices", outputs: inputs },
   ]);
-  expect(listStopped(found!, [running, ...jobs])).toEqual(["seed"]);
+  expect(listStopped(olderState!, [running, ...jobs])).toEqual(["seed"]);
 });

@@ -7,7 +7,7 @@ import {
 
 const built: Service = { build: { context: "/shop" } };
 const port = (target: number, published?: string): Port => ({ target, published });
-const after = (...names: string[]) => ({
+const dependsOn = (...names: string[]) => ({
   depends_on: Object.fromEntries(
     names.map((name) => [name, { condition: "service_started", required: true }]),
   ),
@@ -16,7 +16,7 @@ const after = (...names: string[]) => ({
 describe("the web service", () => {
   test.each<[string, Record<string, Service>, ReturnType<typeof chooseWebService>]>([
     [
-      "is the only one that publishes a port which is no database's",
+      "is the only one that publishes a port other than a database port",
       { api: { ...built, ports: [port(8000)] }, db: { image: "postgres:16", ports: [port(5432)] } },
       { service: "api" },
     ],
@@ -32,7 +32,7 @@ describe("the web service", () => {
       "is the frontend that needs the API",
       {
         api: { ...built, ports: [port(8000)] },
-        page: { ...built, ports: [port(5173)], ...after("api") },
+        page: { ...built, ports: [port(5173)], ...dependsOn("api") },
       },
       { service: "page" },
     ],
@@ -40,8 +40,8 @@ describe("the web service", () => {
       "is the frontend that needs the API through another service",
       {
         api: { ...built, ports: [port(8000)] },
-        queue: { ...built, ...after("api") },
-        page: { ...built, ports: [port(5173)], ...after("queue") },
+        queue: { ...built, ...dependsOn("api") },
+        page: { ...built, ports: [port(5173)], ...dependsOn("queue") },
       },
       { service: "page" },
     ],
@@ -68,12 +68,12 @@ describe("the web service", () => {
     ],
     ["can have no published port", { app: built, cache: { image: "redis:7" } }, { service: "app" }],
     [
-      "is a question if nothing decides",
+      "is left to the user if no rule decides",
       { one: { ...built, ports: [port(1)] }, two: { ...built, ports: [port(2)] } },
       { candidates: ["one", "two"] },
     ],
     [
-      "does not exist beside databases alone",
+      "does not exist if there are only databases and tools",
       { db: { image: "mariadb", ports: [port(3306)] }, mail: { image: "axllent/mailpit" } },
       { candidates: [] },
     ],
@@ -82,13 +82,13 @@ describe("the web service", () => {
   });
 
   test.each<[string, Service, number | undefined]>([
-    ["the published one without TLS", { ports: [port(443), port(80)] }, 80],
-    ["not that of a debugger", { ports: [port(9229), port(3000)] }, 3000],
-    ["not a UDP port", { ports: [{ target: 53, protocol: "udp" }, port(8080)] }, 8080],
-    ["the exposed one", { expose: ["8000"] }, 8000],
-    ["that in the variable PORT", { environment: { PORT: "4567" } }, 4567],
-    ["unknown without all of these", { environment: { PORT: null } }, undefined],
-  ])("has as its port %s", (_, service, expected) => {
+    ["is the published port without TLS", { ports: [port(443), port(80)] }, 80],
+    ["is not a debugger's port", { ports: [port(9229), port(3000)] }, 3000],
+    ["is not a UDP port", { ports: [{ target: 53, protocol: "udp" }, port(8080)] }, 8080],
+    ["is the exposed port", { expose: ["8000"] }, 8000],
+    ["is the value of the variable PORT", { environment: { PORT: "4567" } }, 4567],
+    ["is unknown without any of these", { environment: { PORT: null } }, undefined],
+  ])("has a web port that %s", (_, service, expected) => {
     expect(findWebPort(service)).toBe(expected);
   });
 

@@ -10,18 +10,23 @@ const app: Service = { build: { context: "/shop" }, expose: [3000] };
 const ports = [{ target: 80, published: "80" }];
 
 /** A site whose proxy has its configuration in the compose file. */
-const site = (image: string, target: string, content: string, more: object = {}): ComposeModel => ({
+const site = (
+  image: string,
+  target: string,
+  content: string,
+  overrides: object = {},
+): ComposeModel => ({
   name: "shop",
   services: {
     app,
     api: app,
-    proxy: { image, ports, configs: [{ source: "file", target }], ...more },
+    proxy: { image, ports, configs: [{ source: "file", target }], ...overrides },
   },
   configs: { file: { content } },
   networks: { own: { name: "shop_own" }, all: { name: "all", external: true } },
 });
-const nginx = (content: string, more?: object) =>
-  site("nginx:1.27", "/etc/nginx/conf.d/default.conf", content, more);
+const nginx = (content: string, overrides?: object) =>
+  site("nginx:1.27", "/etc/nginx/conf.d/default.conf", content, overrides);
 const caddy = (content: string) => site("caddy:2", "/etc/caddy/Caddyfile", content);
 const traefik = (flags: string[], labels: object, others: object = {}): ComposeModel => {
   const command = ["--providers.docker=true", "--entrypoints.web.address=:80", ...flags];
@@ -34,7 +39,7 @@ const traefik = (flags: string[], labels: object, others: object = {}): ComposeM
 };
 
 const PASS = "proxy_pass http://app:3000;";
-const USUAL = `# It's the usual one.
+const TYPICAL = `# It's the usual one.
 map $http_upgrade $connection_upgrade { default upgrade; '' close; }
 upstream shop { server app:3000; keepalive 8; }
 server {
@@ -58,17 +63,17 @@ server {
 }`;
 
 test.each<[string, ComposeModel]>([
-  ["nginx", nginx(USUAL)],
-  ["nginx with lines of Windows", nginx(USUAL.replaceAll("\n", "\r\n"))],
+  ["nginx", nginx(TYPICAL)],
+  ["nginx with Windows line endings", nginx(TYPICAL.replaceAll("\n", "\r\n"))],
   [
     "nginx with a whole file",
-    site("nginx", "/etc/nginx/nginx.conf", `events {} http { ${USUAL} }`),
+    site("nginx", "/etc/nginx/nginx.conf", `events {} http { ${TYPICAL} }`),
   ],
   ["Caddy", caddy(":80 {\n\treverse_proxy app:3000\n}\n")],
   ["Caddy without braces", caddy("http://shop.example\r\n\r\nreverse_proxy app:3000")],
   ["Traefik", traefik([], { "traefik.http.services.a.loadbalancer.server.port": "3000" })],
-])("the balancer takes the place of %s if it only passes requests on", (_, model) => {
-  expect(readProxy(model, "proxy")).toEqual({ service: "app", more: [] });
+])("the balancer replaces %s if it only forwards requests", (_, model) => {
+  expect(readProxy(model, "proxy")).toEqual({ service: "app", extras: [] });
   expect(findRivals(model, "app", 80)).toEqual({ proxy: [] });
   expect(findRivals(model, "app", 8080)).toEqual({});
   const settings = { appService: "app", replacedProxy: "proxy", httpPort: 80 };
@@ -104,13 +109,13 @@ map $arg_key $ok { secret 1; }`),
   ],
   ["hidden paths", nginx(`server { location /shop/ { ${PASS} } }`), "file:1 proxy_pass"],
   [
-    "its files, program and networks",
-    nginx(USUAL, { volumes: [{ target: "/a" }], entrypoint: ["/b"], networks: { all: null } }),
+    "its mounts, entrypoint and networks",
+    nginx(TYPICAL, { volumes: [{ target: "/a" }], entrypoint: ["/b"], networks: { all: null } }),
     "proxy /a, proxy entrypoint, proxy networks:all",
   ],
   [
-    "the page of its image",
-    site("nginx", "/etc/nginx/conf.d/shop.conf", USUAL),
+    "its image's welcome page",
+    site("nginx", "/etc/nginx/conf.d/shop.conf", TYPICAL),
     "proxy image: default.conf",
   ],
   ["an empty file", nginx(""), ""],
@@ -131,13 +136,13 @@ map $arg_key $ok { secret 1; }`),
     traefik([], {}, { labels: { "traefik.enable": "true" } }),
     "app labels, api labels",
   ],
-  ["what nobody has read", site("haproxy:3", "/haproxy.cfg", ""), undefined],
-])("a proxy stays because of %s", (_, model, more) => {
-  expect(readProxy(model, "proxy")?.more.join(", ")).toBe(more);
+  ["a configuration format that is not analyzed", site("haproxy:3", "/haproxy.cfg", ""), undefined],
+])("a proxy stays because of %s", (_, model, extras) => {
+  expect(readProxy(model, "proxy")?.extras.join(", ")).toBe(extras);
   expect(describeSite(model).settings).not.toHaveProperty("replacedProxy");
 });
 
-test("the balancer takes the place of a proxy only for the service behind it", () => {
+test("the balancer replaces a proxy only for the service behind it", () => {
   const model = caddy(":80 {\n\treverse_proxy app\n}\n");
   model.services.api = { ...app, labels: { "traefik.enable": "true" } };
   const settings = { appService: "app", appPort: 80, replacedProxy: "proxy" };
@@ -202,8 +207,8 @@ server { listen 443 ssl; location /api { proxy_pass http://back; } location / { 
     "app:3000",
   ],
 ])("the balancer serves what is behind %s", (_, model, expected) => {
-  const found = listTargets(model, "proxy");
-  expect(found.map(({ path, port, service }) => `${service}:${port}${path}`).join(", ")).toBe(
+  const targets = listTargets(model, "proxy");
+  expect(targets.map(({ path, port, service }) => `${service}:${port}${path}`).join(", ")).toBe(
     expected,
   );
 });
@@ -216,16 +221,16 @@ test("a proxy with a certificate keeps its ports, and init names the routes behi
   expect(notes.join("\n")).toContain("npx pulumi config set --path routes.api /v1");
 });
 
-test("the port with which the application passes by the proxy closes", () => {
-  const model = nginx(USUAL);
+test("init says that a port which bypasses the replaced proxy closes", () => {
+  const model = nginx(TYPICAL);
   model.services.app = { ...app, ports: [{ target: 3000, published: "3000" }] };
   expect(describeSite(model).notes).toContain("The port 3000 of app closes.");
 });
 
 test("a proxy stays if another service needs it", () => {
-  const model = nginx(USUAL);
+  const model = nginx(TYPICAL);
   model.services.api = { ...app, environment: { URL: "http://proxy/api" } };
-  expect(readProxy(model, "proxy")?.more).toEqual(["proxy used-by:api"]);
+  expect(readProxy(model, "proxy")?.extras).toEqual(["proxy used-by:api"]);
 });
 
 describe("a configuration in files", () => {
@@ -233,16 +238,19 @@ describe("a configuration in files", () => {
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "proxy-"));
     mkdirSync(join(folder, "conf.d"));
-    writeFileSync(join(folder, "conf.d/shop.conf"), USUAL);
+    writeFileSync(join(folder, "conf.d/shop.conf"), TYPICAL);
     writeFileSync(join(folder, "conf.d/users"), "alice:secret");
-    writeFileSync(join(folder, "secret"), USUAL.replace("proxy_pass", "auth_basic a; proxy_pass"));
+    writeFileSync(
+      join(folder, "secret"),
+      TYPICAL.replace("proxy_pass", "auth_basic a; proxy_pass"),
+    );
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  test("can be a mounted folder, also with files of desktops and editors", () => {
+  test("can be a mounted folder, even with stray files of desktops and editors", () => {
     leaveFiles(join(folder, "conf.d"), listStrayFiles("shop.conf"));
     const volumes = [{ type: "bind", source: join(folder, "conf.d"), target: "/etc/nginx/conf.d" }];
-    expect(readProxy(nginx("", { configs: [], volumes }), "proxy")?.more).toEqual([]);
+    expect(readProxy(nginx("", { configs: [], volumes }), "proxy")?.extras).toEqual([]);
   });
 
   test.each([
@@ -260,10 +268,10 @@ describe("a configuration in files", () => {
     ],
     ["FROM nginx:1\nCOPY secret /etc/nginx/conf.d/default.conf", ["auth_basic"]],
     ["FROM node AS site\nFROM nginx\nCOPY --from=site /site /site", undefined],
-  ])("can be in an image: %j", (dockerfile, more) => {
+  ])("can be in an image: %j", (dockerfile, extras) => {
     writeFileSync(join(folder, "Dockerfile"), dockerfile);
     const build = { context: folder };
     const proxy = readProxy(nginx("", { configs: [], image: undefined, build }), "proxy");
-    expect(proxy?.more.map((line) => line.split(" ")[1])).toEqual(more);
+    expect(proxy?.extras.map((line) => line.split(" ")[1])).toEqual(extras);
   });
 });

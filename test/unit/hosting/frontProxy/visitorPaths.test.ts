@@ -6,7 +6,7 @@ const PUBLIC: Port[] = [{ target: 8000, published: "8000" }];
 const LOCAL: Port[] = [{ target: 8000, published: "8000", host_ip: "127.0.0.1" }];
 
 interface Change {
-  /** What nodes run differs in. */
+  /** Overrides for the web service. */
   web?: Partial<Served>;
   publishAddress?: string;
   isGuarded?: true;
@@ -15,15 +15,20 @@ interface Change {
 }
 
 /** Nodes run `web` and `api`. */
-function find(more: Record<string, Service>, change: Change = {}) {
+function find(services: Record<string, Service>, change: Change = {}) {
   const { files = {}, isGuarded, publishAddress, web } = change;
   const paths = Object.keys(files);
   const configs = paths.map((target) => ({ source: target.replace(/.*\//, ""), target }));
-  const all = { web: { image: "web" }, api: { image: "api" }, admin: { image: "admin" }, ...more };
+  const allServices = {
+    web: { image: "web" },
+    api: { image: "api" },
+    admin: { image: "admin" },
+    ...services,
+  };
   const model: ComposeModel = {
     name: "shop",
     services: Object.fromEntries(
-      Object.entries(all).map(([name, service]) => [
+      Object.entries(allServices).map(([name, service]) => [
         name,
         { networks, ...(name === "proxy" && { configs }), ...service },
       ]),
@@ -38,21 +43,25 @@ function find(more: Record<string, Service>, change: Change = {}) {
     { ...common, service: "web", ...web },
     { ...common, service: "api" },
   ];
-  const place = { httpPort: 8080, namePrefix: "x-", publishAddress: publishAddress ?? "0.0.0.0" };
-  return findVisitorPaths(model, served, place, isGuarded);
+  const settings = {
+    httpPort: 8080,
+    namePrefix: "x-",
+    publishAddress: publishAddress ?? "0.0.0.0",
+  };
+  return findVisitorPaths(model, served, settings, isGuarded);
 }
 
 /** The gaps except those that every proxy has. */
-const list = (...args: Parameters<typeof find>) =>
+const listGaps = (...args: Parameters<typeof find>) =>
   find(...args)
     .gaps.filter(({ kind }) => kind !== "tls" && kind !== "session")
     .map(({ kind, text }) => `${kind}: ${text}`);
 
 const ports = [{ target: 443, published: "443" }];
-const behind = (image: string, files: Record<string, string>, more: Service = {}) =>
-  list({ proxy: { image, ports, ...more } }, { files });
+const behind = (image: string, files: Record<string, string>, overrides: Service = {}) =>
+  listGaps({ proxy: { image, ports, ...overrides } }, { files });
 
-/** @param expected a part of each gap */
+/** @param expected a substring of each gap */
 const expectGaps = (gaps: string[], expected: string[]) =>
   expect(gaps).toEqual(expected.map((part) => expect.stringContaining(part) as string));
 
@@ -98,7 +107,7 @@ test.each<[string, string, string[]]>([
   expectGaps(behind("nginx", { "/etc/nginx/conf.d/a.conf": text }), expected);
 });
 
-test("nginx gets its includes and the variables of its templates", () => {
+test("the includes of nginx and the variables in its templates are resolved", () => {
   const files = {
     "/etc/nginx/templates/a.conf.template":
       "server { location / { include snippets/b.conf; proxy_pass http://${TO}; } }",
@@ -154,7 +163,7 @@ const ENABLED = {
   "traefik.enable": "true",
   "traefik.http.services.a.loadbalancer.server.port": "8000",
 };
-const labelled = (more = {}) => ({ image: "web", labels: { ...ENABLED, ...more } });
+const labelled = (labels = {}) => ({ image: "web", labels: { ...ENABLED, ...labels } });
 
 test.each<[string, Record<string, Service>, string[]]>([
   ["the web service", { web: labelled() }, []],
@@ -181,7 +190,7 @@ test.each<[string, Record<string, Service>, string[]]>([
   ],
 ])("Traefik for %s", (_, services, expected) => {
   const command = ["--providers.docker.exposedByDefault=false"];
-  expectGaps(list({ proxy: { image: "traefik:v3", ports, command }, ...services }), expected);
+  expectGaps(listGaps({ proxy: { image: "traefik:v3", ports, command }, ...services }), expected);
 });
 
 test.each<[string, Record<string, Service>, Change, string[]]>([
@@ -192,7 +201,7 @@ test.each<[string, Record<string, Service>, Change, string[]]>([
     ["admin publishes port 8000"],
   ],
   ["one on any free port", { admin: { image: "admin", ports: [{ target: 80 }] } }, {}, ["port 80"]],
-  ["one for the owner", { admin: { image: "admin", ports: LOCAL } }, {}, []],
+  ["one on a loopback address", { admin: { image: "admin", ports: LOCAL } }, {}, []],
   [
     "one that is as reachable as the site",
     { admin: { image: "admin", ports: LOCAL } },
@@ -210,17 +219,17 @@ test.each<[string, Record<string, Service>, Change, string[]]>([
   ["the same without a relay", { web: labelled() }, { web: { hasCallers: false } }, ["directly"]],
   ["nginx-proxy", { web: { image: "web", environment: { VIRTUAL_HOST: "a" } } }, {}, ["directly"]],
 ])("the port of %s", (_, services, change, expected) => {
-  expectGaps(list(services, change), expected);
+  expectGaps(listGaps(services, change), expected);
 });
 
 test("a proxy behind another one is read too, and does not know the visitor's address", () => {
   const services = { outer: { image: "traefik", ports }, proxy: { ...labelled(), image: "nginx" } };
   const files = { "/etc/nginx/conf.d/a.conf": inServer("location /a { root /a; }") };
-  expectGaps(list(services, { files }), ["serves files", "address: the proxy proxy"]);
+  expectGaps(listGaps(services, { files }), ["serves files", "address: the proxy proxy"]);
 });
 
 describe("the callers of a relay", () => {
-  test("are named on a site with access rules, also if its compose file shows no path to them", () => {
+  test("are identified on a site with access rules, even if the compose file shows no path to them", () => {
     expect(find({})).toEqual({ gaps: [] });
     expect(find({}, { isGuarded: true })).toMatchObject({
       gaps: [],
@@ -237,22 +246,24 @@ describe("the callers of a relay", () => {
     ).callers!;
 
   test.each([
-    ...["shop-admin-12", "shop-admin-run-0123456789ab", "my.job"].map((it) => [it, true] as const),
-    ...["x-s3", "x-spare1", "x-api.2", "x-api.spare1"].map((it) => [it, true] as const),
+    ...["shop-admin-12", "shop-admin-run-0123456789ab", "my.job"].map(
+      (name) => [name, true] as const,
+    ),
+    ...["x-s3", "x-spare1", "x-api.2", "x-api.spare1"].map((name) => [name, true] as const),
     ...["shop-proxy-1", "shop-admin-proxy-1", "x-edge.1", "my-job"].map(
-      (it) => [it, false] as const,
+      (name) => [name, false] as const,
     ),
   ])("%s is a service: %s", (name, isService) => {
     expect(matches(site(inServer("")).services, `${name}.shop_default`)).toBe(isService);
   });
 
-  test("are believed only if they set X-Forwarded-For themselves", () => {
+  test("are trusted only if they set X-Forwarded-For themselves", () => {
     const name = "shop-proxy-1.shop_default";
     expect(matches(site(inServer("")).proxies, name)).toBe(true);
     expect(matches(site(`server { location / { ${PASS} } }`).proxies, name)).toBe(false);
   });
 
-  test("are named only if visitors can be among them, so other relays stay as they are", () => {
+  test("are identified only if they can be visitors, so other relays stay unchanged", () => {
     expect(find({ inner: { image: "nginx" } })).toEqual({ gaps: [] });
     expect(find({ web: { image: "web", networks: { all: null } } }).callers?.relays).toEqual([
       "web",

@@ -60,7 +60,7 @@ test.each<[string, Record<string, Service>, string]>([
   ["a tool with a plugin", { db: built("FROM adminer\nCOPY x /"), shop }, "shop"],
   ["a tool from Debian's package", { adminer: built("FROM debian"), shop }, "shop"],
   ["the project's back office", { admin: built(), shop }, "shop"],
-  ["a storage", { files: image("minio/minio"), shop }, "shop"],
+  ["an object store", { files: image("minio/minio"), shop }, "shop"],
   ["an unknown tool, if it is built", { view: image("example/view"), shop: built() }, "shop"],
   ["an unknown tool, by its name", { view: image("example/view"), web: shop }, "web"],
   ["an unknown tool", { "queue-ui": image("example/view"), shop }, "queue-ui or shop"],
@@ -85,7 +85,7 @@ test.each<[string, string, string]>([
     `${TO_TOOL} server { location / { fastcgi_pass shop:9000; } }`,
     "gate or shop",
   ],
-  ["it leads only to the tool", TO_TOOL, "gate or shop"],
+  ["nginx forwards only to the tool", TO_TOOL, "gate or shop"],
 ])("a tool behind nginx is not the application if %s", (_, content, expected) => {
   expect(choose(behindNginx(content, { db: image("adminer"), shop }))).toBe(expected);
 });
@@ -120,11 +120,11 @@ test.each<[string, boolean, Service?]>([
   ["CMD nginx -c /a; gunicorn app", false],
   ['CMD ["supervisord"]', false],
   ["CMD nginx\nFROM python", false],
-])("Debian with nginx and %j is a proxy: %s", (...[instructions, expected, more]) => {
-  expect(isFront({ ...built(DEBIAN + instructions), ...more })).toBe(expected);
+])("Debian with nginx and %j is a proxy: %s", (...[instructions, expected, overrides]) => {
+  expect(isFront({ ...built(DEBIAN + instructions), ...overrides })).toBe(expected);
 });
 
-describe("if nothing decides", () => {
+describe("if no rule decides", () => {
   const model = behindTraefik({ view: image("example/view"), shop });
   const refusal = /behind traefik: view, shop; name it with: npx scaling-lab init --service NAME$/;
   const settings = { appService: "shop", publishAddress: "127.0.0.1", appPort: 8000 };
@@ -142,7 +142,7 @@ describe("if nothing decides", () => {
     );
   });
 
-  test("init refuses with --yes, and without an answer", async () => {
+  test("init refuses with --yes, and if the prompt gets no reply", async () => {
     await expect(chooseSite(model, undefined, true)).rejects.toThrow(refusal);
     expect(ask).not.toHaveBeenCalled();
     await expect(chooseSite(model, undefined, false)).rejects.toThrow(refusal);

@@ -1,4 +1,4 @@
-/** Anonymous volumes: whose they are, which ones a service continues with, and who may share them. */
+/** Anonymous volumes: which project owns them, which ones a service continues to use, and who may share them. */
 import { resolve } from "node:path";
 import type Docker from "dockerode";
 import { planVolumes } from "../../../../hosting/checks/anonymousVolumes";
@@ -73,9 +73,10 @@ describe("the data of a project", () => {
     ["one with exactly a node's name", { Name: "shop_x-s1-data", Labels: {} }, false],
     ["one of another project", { Name: "s1-data", Labels: { [COMPOSE_LABEL]: "blog" } }, false],
     ["one of another program", { Name: first, Labels: { owner: "backup" } }, false],
-  ])("%s, mounted by a node", async (_, volume, isOwn) => {
-    [mockContainers, mockVolumes] = [[node({ "/data": volume.Name })], [volume]];
-    expect(await listData("shop")).toEqual(isOwn ? [volume.Name] : []);
+  ])("%s, mounted by a node", async (_, volume, belongsToProject) => {
+    mockContainers = [node({ "/data": volume.Name })];
+    mockVolumes = [volume];
+    expect(await listData("shop")).toEqual(belongsToProject ? [volume.Name] : []);
   });
 
   test("has no external volume, whatever its labels or a record say", async () => {
@@ -92,7 +93,7 @@ describe("the data of a project", () => {
     expect(await listData("shop")).toEqual([kept.Name, first]);
   });
 
-  test("the state names the external volumes, also that of an earlier version", () => {
+  test("the state names the external volumes, even in its older format", () => {
     const volumes = { a: { name: "s3-data", external: true }, b: { name: "shop_b" } };
     const services = { volumes, services: { web: {} }, __web: "web" };
     const resources = [
@@ -258,9 +259,10 @@ test.each<[string, { appProject?: string; folder?: string; volumes?: string[] },
   ["a copy", { appProject: "staging" }, 0],
   ["another application, whose folder is still there", { folder: resolve("lib") }, 0],
   ["a project without data", { volumes: [] }, 0],
-])("a project with another name: %s", async (_, found, problems) => {
-  const { appProject = "", folder = "/srv/gone", volumes = ["shop_files"] } = found;
-  [mockContainers, mockVolumes] = [[], volumes.map((Name) => ({ Name, Labels: OF_PROJECT }))];
+])("a project with another name: %s", async (_, situation, problems) => {
+  const { appProject = "", folder = "/srv/gone", volumes = ["shop_files"] } = situation;
+  mockContainers = [];
+  mockVolumes = volumes.map((Name) => ({ Name, Labels: OF_PROJECT }));
   const lab = {
     config: { appProject },
     topology: { app: { compose: { model: { name: "new" } } } },
@@ -282,7 +284,7 @@ test.each([
     undefined,
   ],
 ])(
-  "before the first start, data in the container itself is named: %s",
+  "before a migration, a warning names data in the container's writable layer: %s",
   async (_, changes, path) => {
     mockChanges = changes;
     const [text] = await mentionStored("shop-web-1");
@@ -291,9 +293,9 @@ test.each([
   },
 );
 
-test("without a compose file, data in a volume of the image is mentioned before a new version loses it", () => {
+test("without a compose file, a warning says that a new version loses the data in the image's volumes", () => {
   const nodes = ["s1", "s2"].map((containerName) => ({ containerName }));
-  const mention = (app: object, ...written: string[]) => {
+  const listWarnings = (app: object, ...written: string[]) => {
     const containers = [
       { name: "s1", written },
       { name: "s2" },
@@ -301,21 +303,21 @@ test("without a compose file, data in a volume of the image is mentioned before 
     ];
     return mentionVolumes({ topology: { app, nodes } } as never, { containers } as never);
   };
-  expect(mention({}, "5f1c")).toEqual([
+  expect(listWarnings({}, "5f1c")).toEqual([
     expect.stringMatching(/^app: s1 can have data in a VOLUME /),
   ]);
-  expect(mention({})).toEqual([]);
-  expect(mention({ compose: {} }, "files")).toEqual([]);
+  expect(listWarnings({})).toEqual([]);
+  expect(listWarnings({ compose: {} }, "files")).toEqual([]);
 });
 
-test("a preview names the volumes that the compose file does not name any more", () => {
-  const describe = (...names: string[]) => {
+test("a preview warns about volumes that the compose file no longer declares", () => {
+  const buildInputs = (...names: string[]) => {
     const volumes = Object.fromEntries(names.map((name) => [name, { name: `shop_${name}` }]));
     return { services: { web: {} }, __web: "web", volumes };
   };
   const log = jest.fn();
-  const last = describe("files", "uploads");
-  const news = describe("files", "media");
+  const last = buildInputs("files", "uploads");
+  const news = buildInputs("files", "media");
   composeServices.begin!(news as never, { log } as never, last as never);
   expect(log.mock.calls).toEqual([["warning", expect.stringContaining("volume shop_uploads ")]]);
 });
