@@ -5,18 +5,18 @@ export const SWARM_SETTINGS = {
   registry: text({
     owner: "swarm",
     about:
-      "Registry that every engine reaches, with a path if it needs one: `10.0.0.5:5000`, `ghcr.io/OWNER`, `docker.io/ACCOUNT`.",
+      "Registry that every engine can reach, with a path if required: `10.0.0.5:5000`, `ghcr.io/OWNER`, `docker.io/ACCOUNT`.",
     expects: expectRegistry,
   }),
   registryUser: text({
     owner: "swarm",
-    about: "User that can push and pull there.",
+    about: "User with push and pull access to `registry`.",
     expects: (user) => user === "" && "the user who may push to the registry",
   }),
   registryPassword: text({
     owner: "swarm",
     isSecret: true,
-    about: "Password of this user.",
+    about: "Password of `registryUser`.",
     expects: (password) => password === "" && "that user's password",
   }),
   placement: text({
@@ -31,13 +31,13 @@ export const SWARM_SETTINGS = {
     default: "host",
     of: ["host", "ingress"],
     about:
-      "`host`: the port of an engine leads to its own balancer. `ingress`: Docker's routing mesh.",
+      "How the site's ports are published. With `host`, each engine's port leads to the balancer on that engine. `ingress` uses Docker's routing mesh.",
   }),
 };
 
 function expectRegistry(registry: string): string | undefined {
   const [host, ...path] = registry.split("/");
-  // Without a dot or a port, Docker takes the host as an account of Docker Hub.
+  // Without a dot or a port, Docker treats the first part as a Docker Hub account.
   const isHost = /^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:\d{1,5})?$/.test(host);
   const isRemote = /[.:]/.test(host) || host === "localhost";
   const isPath = path.every((part) => /^[a-z0-9]+((\.|_|__|-+)[a-z0-9]+)*$/.test(part));
