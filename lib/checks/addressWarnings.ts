@@ -5,29 +5,30 @@ import { ALL_ADDRESSES } from "../settings/publishAddress";
 import type { Check } from "./host";
 
 /**
- * Warns if the address or the port of the site is not the one that its visitors use. With `domain`, a proxy on the same
- * machine can be the only visitor, so only the update that changes the place has a warning.
+ * Warns if the site is not at the address or port that its visitors use. With `domain`, a local proxy can be the only
+ * client, so only the update that changes the address or port warns.
  */
 export const mentionAddress: Check = ({ config, topology }, { containers, engine, networks }) => {
   const { server } = engine;
   const { domain, httpPort, httpsPort, publishAddress, stack } = config;
   const { containerName, ports } = topology.balancer;
-  const before = containers.find(({ name, own }) => own && name === containerName)?.ports ?? [];
-  const isThere = before.some(({ ip, port }) => port === httpsPort && isLoopback(ip));
-  const isClosed = listVisitorPorts(ports, "http").every(({ ip }) => isLoopback(ip));
-  const isMoving =
-    httpPort !== DEFAULTS.httpPort && before.some(({ port }) => port === DEFAULTS.httpPort);
+  const currentPorts =
+    containers.find(({ name, own }) => own && name === containerName)?.ports ?? [];
+  const wasOnLoopback = currentPorts.some(({ ip, port }) => port === httpsPort && isLoopback(ip));
+  const isOnLoopback = listVisitorPorts(ports, "http").every(({ ip }) => isLoopback(ip));
+  const leavesDefaultPort =
+    httpPort !== DEFAULTS.httpPort && currentPorts.some(({ port }) => port === DEFAULTS.httpPort);
   const warnings: [applies: boolean, text: string][] = [
     [
-      isClosed && (server !== undefined || (domain !== "" && !isThere)),
+      isOnLoopback && (server !== undefined || (domain !== "" && !wasOnLoopback)),
       `publishAddress: ${server ? `only ${server.host} itself` : "after this update, only this machine"} can open ` +
         `the site at ${publishAddress}; to open it to everybody: ` +
         `npx pulumi config set publishAddress ${ALL_ADDRESSES} --stack ${stack}`,
     ],
     [
-      domain !== "" && isMoving,
-      `httpPort: after this update, the site is on port ${httpPort} instead of 80, which visitors and the authority for ` +
-        `certificates use; to keep port 80: npx pulumi config rm httpPort --stack ${stack}`,
+      domain !== "" && leavesDefaultPort,
+      `httpPort: after this update, the site is on port ${httpPort} instead of 80, which visitors and the certificate ` +
+        `authority use; to keep port 80: npx pulumi config rm httpPort --stack ${stack}`,
     ],
     [
       networks.some(({ own, subnets }) => own && !subnets.includes(config.subnet)),

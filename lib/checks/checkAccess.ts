@@ -1,11 +1,11 @@
-/** Refuses a password or a custom rule that would not hold on every path of visitors. */
+/** Refuses a password or a custom rule that would not apply on every path by which visitors arrive. */
 import { classifyRules, listIneffective, listNeeds } from "../haproxy/customRules";
 import { formatGaps, type Hidden } from "../haproxy/accessGaps";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import type { Recorded } from "../plan/recorded";
 import { refusal, type LabConfig } from "../settings/labConfig";
 
-const NEEDS: Record<Hidden, string> = {
+const DEPENDENCY_NAMES: Record<Hidden, string> = {
   address: "the client's address",
   host: "the host name",
   path: "the path",
@@ -14,8 +14,8 @@ const NEEDS: Record<Hidden, string> = {
   session: "the client's connection",
 };
 
-/** The other words of a custom line can be secret. */
-const shorten = (line: string) => `\`${line.split(/\s+/, 2).join(" ")} …\``;
+/** Keeps only the first two words of a custom rule, because the rest can contain a secret. */
+const redactRule = (line: string) => `\`${line.split(/\s+/, 2).join(" ")} …\``;
 
 export function checkAccess(
   config: LabConfig,
@@ -25,22 +25,24 @@ export function checkAccess(
   const bypasses = formatGaps(gaps, "bypass");
   const rules = bypasses ? classifyRules(ownLines) : "none";
   const because = `because visitors can bypass the balancer:${bypasses}`;
-  const needs = listNeeds(ownLines).flatMap(([need, line]) => {
+  const unmetNeeds = listNeeds(ownLines).flatMap(([need, line]) => {
     const paths = formatGaps(gaps, need);
-    const expected = `no rule on ${NEEDS[need]}, such as ${shorten(line)}, because it would not hold for all visitors:`;
+    const expected = `no rule on ${DEPENDENCY_NAMES[need]}, such as ${redactRule(line)}, because it would not hold for all visitors:`;
     return paths ? refuseLines(expected + paths) : [];
   });
   const problems = [
-    ...needs,
+    ...unmetNeeds,
     ...listIneffective(ownLines).map(([line, expected]) =>
-      refuseLines(`instead of ${shorten(line)}: ${expected}`),
+      refuseLines(`instead of ${redactRule(line)}: ${expected}`),
     ),
   ];
   const warnings: string[] = [];
-  if (rules === "restricting")
+  if (rules === "restricting") {
     problems.unshift(refuseLines(`no rule that can keep visitors out, ${because}`));
-  if (rules === "harmless")
-    warnings.push(`haproxyLines: some visitors miss these rules, ${because}`);
+  }
+  if (rules === "harmless") {
+    warnings.push(`haproxyLines: these rules do not apply to all visitors, ${because}`);
+  }
   if (config.sitePassword) {
     const logins = formatGaps(gaps, "login");
     if (bypasses) problems.unshift(refusal(config, "sitePassword", `nothing, ${because}`));
@@ -49,19 +51,18 @@ export function checkAccess(
   return { problems, warnings };
 }
 
-/** Refuses an update that would open a path into a closed site. */
+/** Refuses an update that would let visitors bypass the balancer of a closed site. */
 export function checkClosed(
   { gaps = [] }: Pick<ProxySettings, "gaps">,
   { proxy, resources }: Pick<Recorded, "proxy" | "resources">,
 ): string[] {
   const hasComposeFile = resources.some(({ type }) => type === "lab:index:ComposeServices");
-  // Earlier versions have not recorded the gaps of a compose file.
+  // Older states do not record the gaps of a compose file.
   const mayBeOpen = proxy?.gaps ? formatGaps(proxy.gaps, "bypass") !== "" : hasComposeFile;
   const bypasses = mayBeOpen ? "" : formatGaps(gaps, "bypass");
   const help = "to accept that, first run: npx scaling-lab open";
-  return bypasses
-    ? [
-        `the site is closed, but after this update visitors could bypass the balancer; ${help}${bypasses}`,
-      ]
-    : [];
+  if (!bypasses) return [];
+  return [
+    `the site is closed, but after this update visitors could bypass the balancer; ${help}${bypasses}`,
+  ];
 }

@@ -8,7 +8,7 @@ import { isDesktopFile } from "../engine/strayFiles";
 export const listFolderContext = (folder?: string): BuildFiles[] =>
   folder === undefined ? [] : [{ folder, dockerfile: `${folder}/Dockerfile` }];
 
-/** In a project of the user, the folder has only links to the state. */
+/** In a user's project, the folder contains only symlinks to the state, and those reveal nothing. */
 const hasState = (folder: string) =>
   existsSync(folder) &&
   readdirSync(folder, { withFileTypes: true }).some(
@@ -21,24 +21,24 @@ export function checkContext(contexts: BuildFiles[], stack: string) {
   const forbidden = [
     {
       file: state,
-      isThere: hasState(state),
+      exists: hasState(state),
       pattern: state,
-      what: "the state with its secrets",
+      contents: "the state with its secrets",
     },
     {
       file: settings,
-      isThere: existsSync(settings),
+      exists: existsSync(settings),
       pattern: "Pulumi.*.yaml",
-      what: "the settings, so each change of them would replace all nodes",
+      contents: "the settings, so each change of them would replace all nodes",
     },
-  ].filter(({ isThere }) => isThere);
+  ].filter(({ exists }) => exists);
   const problems = contexts.flatMap((files) =>
-    forbidden.flatMap(({ file, pattern, what }) => {
+    forbidden.flatMap(({ file, pattern, contents }) => {
       const path = relative(files.folder, file).split(sep).join("/");
       if (path.startsWith("../") || readIgnored(files).has(path)) return [];
       const line = posix.join(dirname(path), pattern);
       return [
-        `app: the image would contain ${what}; add this line to ${findIgnoreFile(files)}: ${line}`,
+        `app: the image would contain ${contents}; add this line to ${findIgnoreFile(files)}: ${line}`,
       ];
     }),
   );

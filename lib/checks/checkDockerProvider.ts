@@ -1,4 +1,4 @@
-/** Whether the Docker provider that Pulumi runs fits the state and the engine. */
+/** Checks that the Docker provider that Pulumi runs matches the state and the engine. */
 import { existsSync, realpathSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
 import { chooseEndpoint, type Endpoint } from "../engine/endpoint";
@@ -15,56 +15,59 @@ const { version } = require("@pulumi/docker/package.json") as { version: string 
 
 const DEFAULT_ENGINE = "unix:///var/run/docker.sock";
 
-/** Where the official provider looks if nothing answers at the default socket. */
+/** The sockets that the official provider tries if the default socket does not respond. */
 const DOCKER_DESKTOP = /\/\.docker\/(run|desktop)\/docker\.sock$/;
 
 const PACKAGE = __dirname.includes("node_modules") ? "./node_modules/dynamic-scaling-lab" : ".";
 
 const WOULD_REPLACE =
   "the official Docker provider would replace networks and containers of this stack, because the fallback provider has created " +
-  `them; to keep the fallback, write below plugins.providers in Pulumi.yaml: - { name: docker, path: ${PACKAGE}/plugins/docker }; ` +
+  `them; to keep the fallback, add this under plugins.providers in Pulumi.yaml: - { name: docker, path: ${PACKAGE}/plugins/docker }; ` +
   `after that, ${SWITCH_TO_OFFICIAL}`;
 
-/** The runs of a program that have told the user about the fallback. A program can have several sites. */
-const informed = new WeakSet<object>();
+/** The program runs that have already warned about the fallback. A program can have several sites, but warns once. */
+const warnedRuns = new WeakSet<object>();
 
 /**
- * Tells the user if the fallback steps in for a stack that it has not created.
+ * Checks the provider, and warns if the fallback takes over a stack that it did not create.
  *
- * @param writer the provider that has written the state; undefined for a new stack
- * @param parent the site's component, which can have a provider of its own
- * @returns a text for each problem
+ * @param writer the provider that wrote the state; undefined for a new stack
+ * @param parent the site's component, which can have an explicit provider
+ * @returns a message for each problem
  */
 export async function checkDockerProvider(
   writer: DockerProvider | undefined,
   parent?: pulumi.Resource,
 ): Promise<string[]> {
-  const elsewhere = await checkSameEngine(parent);
-  if (elsewhere.length > 0) return elsewhere;
+  const engineProblems = await checkSameEngine(parent);
+  if (engineProblems.length > 0) return engineProblems;
   const fallback = await identifyFallback(parent);
   if (writer === "fallback") return fallback ? [] : [WOULD_REPLACE];
   const run = pulumi.runtime.getMonitor()!;
-  if (fallback?.reason && !pulumi.runtime.isDryRun() && !informed.has(run)) {
-    informed.add(run);
+  if (fallback?.reason && !pulumi.runtime.isDryRun() && !warnedRuns.has(run)) {
+    warnedRuns.add(run);
     const effect = "so a fallback with fewer features manages this stack";
     void pulumi.log.warn(`${fallback.reason}, ${effect}; later, ${SWITCH_TO_OFFICIAL}`);
   }
   return [];
 }
 
-/** @returns undefined for the official provider. @throws if no provider starts */
+/**
+ * @returns undefined for the official provider
+ * @throws if no provider starts
+ */
 async function identifyFallback(parent?: pulumi.Resource): Promise<FallbackIdentity | undefined> {
   try {
     const options = { parent, version };
-    return ((await pulumi.runtime.invoke(IDENTIFY_FALLBACK, {}, options)) ??
-      {}) as FallbackIdentity;
+    const identity: unknown = await pulumi.runtime.invoke(IDENTIFY_FALLBACK, {}, options);
+    return identity ?? {};
   } catch (error) {
     if (/unrecognized data function/i.test((error as Error).message)) return undefined;
     throw error;
   }
 }
 
-/** The `lab:` resources use the engine of Docker's CLI. With another one for the `docker:` resources, the site would be split. */
+/** `lab:` resources use the engine of Docker's CLI. `docker:` resources on another engine would split the site. */
 async function checkSameEngine(parent?: pulumi.Resource): Promise<string[]> {
   const endpoint = chooseEndpoint(process.env);
   const host = await readProviderHost(parent);
@@ -77,17 +80,17 @@ async function checkSameEngine(parent?: pulumi.Resource): Promise<string[]> {
   }
   if (!isContextIgnored(endpoint)) return [];
   return [
-    `${endpoint.source}: the official Docker provider ignores contexts, and would use another engine than the nodes; to use ` +
+    `${endpoint.source}: the official Docker provider ignores contexts, and would use a different engine than the nodes; to use ` +
       `the same one: export DOCKER_HOST=${endpoint.address}`,
   ];
 }
 
-/** The host of the component's own provider, or that in the stack's configuration. */
+/** The host of the component's explicit provider, or else `docker:host` in the stack's configuration. */
 function readProviderHost(parent?: pulumi.Resource): Promise<string | undefined> {
   const provider = parent?.getProvider("docker:index:Provider") as
     { host?: pulumi.Output<string | undefined> } | undefined;
   const host = pulumi.output(provider ? provider.host : new pulumi.Config("docker").get("host"));
-  // Unlike `apply`, this also returns if a preview does not know the value.
+  // Unlike `apply`, `promise` also resolves if the value is unknown during a preview.
   return (host as unknown as { promise(): Promise<string | undefined> }).promise();
 }
 

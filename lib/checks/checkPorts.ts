@@ -3,25 +3,37 @@ import { PROXY_PORTS } from "../haproxy/ports";
 import { refusal, type LabConfig } from "../settings/labConfig";
 import { ALL_IPV6, formatHostPort } from "../settings/publishAddress";
 import type { PublishedPort } from "../engine/containerPlan";
-import { collides, IN_USE_ON_IPV6, keyOf, type Check, type Host, type HostPort } from "./host";
+import {
+  collides,
+  IN_USE_ON_IPV6,
+  keyOf,
+  type Check,
+  type Host,
+  type HostContainer,
+  type HostPort,
+} from "./host";
 import { attribute, list } from "./messages";
 
 const PROGRAM = "another program on this host";
 
 export const checkPorts: Check = ({ config, topology }, host) => {
   const { admin, stats } = PROXY_PORTS;
-  const find = (port: number) =>
+  const listPublished = (port: number) =>
     topology.balancer.ports.filter(({ internal }) => internal === port);
   const wanted: [key: keyof LabConfig, ports: PublishedPort[], allowed: string][] = [
     ["httpPort", listVisitorPorts(topology.balancer.ports, "http"), "a free port"],
     ["httpsPort", listVisitorPorts(topology.balancer.ports, "https"), "a free port"],
-    ["statsPort", find(stats), "a free port"],
-    ["adminPort", find(admin), "a free port"],
-    ["nodePorts", topology.nodes.flatMap(({ ports }) => ports), describeRun(topology.nodes.length)],
+    ["statsPort", listPublished(stats), "a free port"],
+    ["adminPort", listPublished(admin), "a free port"],
+    [
+      "nodePorts",
+      topology.nodes.flatMap(({ ports }) => ports),
+      formatConsecutivePorts(topology.nodes.length),
+    ],
   ];
   return wanted.flatMap(([key, ports, allowed]) => {
-    const low = ports.find((port) => isTooLow({ ip: port.ip, port: port.external }, host));
-    if (low) return [refusal(config, key, describeLowest(host, low.external))];
+    const tooLow = ports.find((port) => isTooLow({ ip: port.ip, port: port.external }, host));
+    if (tooLow) return [refusal(config, key, formatRootlessLimit(host, tooLow.external))];
     const forbidden = ports.find(({ ip, external }) => isForbidden({ ip, port: external }, host));
     if (forbidden) return [refuseForbidden(config, key, forbidden)];
     const holders = ports
@@ -30,20 +42,20 @@ export const checkPorts: Check = ({ config, topology }, host) => {
     if (holders.length === 0) return [];
     if (config.domain && (key === "httpPort" || key === "httpsPort")) {
       const owner = ports.map((port) => findOwner(port, host)).find(Boolean);
-      if (owner)
-        return [
-          refusal(config, key, `${allowed} (${list(holders)}); ${explainSharing(owner, config)}`),
-        ];
+      if (owner) {
+        const hint = explainSharing(owner, config);
+        return [refusal(config, key, `${allowed} (${list(holders)}); ${hint}`)];
+      }
     }
     const help = holders.some((holder) => holder.startsWith(PROGRAM))
       ? `; to see it: ${formatListCommand(host)}`
       : "";
-    const other = config.site ? "" : `; to choose another: npx pulumi config set ${key} PORT`;
-    return [refusal(config, key, `${allowed} (${list(holders)}${help})${other}`)];
+    const hint = config.site ? "" : `; to choose another: npx pulumi config set ${key} PORT`;
+    return [refusal(config, key, `${allowed} (${list(holders)}${help})${hint}`)];
   });
 };
 
-/** The command that lists the programs with their ports. In WSL, Docker Desktop opens the ports of Windows. */
+/** The command that lists listening programs. In WSL, Docker Desktop publishes ports on the Windows side. */
 function formatListCommand({ engine: { guestOf, server } }: Host): string {
   if (guestOf === "macOS") return "sudo lsof -nP -iTCP -sTCP:LISTEN";
   if (guestOf === "WSL") return "netstat.exe -ano";
@@ -52,64 +64,67 @@ function formatListCommand({ engine: { guestOf, server } }: Host): string {
 
 const isForbidden = (wanted: HostPort, { refused }: Host) => refused[keyOf(wanted)] === "EACCES";
 
-/** Ports below this one need a privilege on most systems. */
+/** Lower ports need privileges on most systems. */
 const FIRST_UNPRIVILEGED = 1024;
 
 function refuseForbidden(config: LabConfig, key: keyof LabConfig, port: PublishedPort): string {
   const { ip, external } = port;
   // By convention, 8080 stands in for 80, and 8443 for 443.
-  const other = external < FIRST_UNPRIVILEGED ? 8000 + external : "PORT";
-  const way = config.site ? "" : `; to choose another: npx pulumi config set ${key} ${other}`;
+  const suggestedPort = external < FIRST_UNPRIVILEGED ? 8000 + external : "PORT";
+  const hint = config.site
+    ? ""
+    : `; to choose another: npx pulumi config set ${key} ${suggestedPort}`;
   return refusal(
     config,
     key,
-    `another port (Docker may not open ${formatHostPort(ip, external)} here)${way}`,
+    `another port (Docker may not open ${formatHostPort(ip, external)} here)${hint}`,
   );
 }
 
-/** The balancer of another site, or the container that other sites share. */
+/** Finds the balancer of another site, or the shared proxy, that publishes a port. */
 const findOwner = ({ ip, external: port }: PublishedPort, { containers }: Host) =>
   containers.find(
     ({ entrance, name, own, ports, stack }) =>
       !own &&
       (entrance || (stack && name.endsWith("ha"))) &&
-      ports.some((it) => collides(it, { ip, port })),
+      ports.some((published) => collides(published, { ip, port })),
   );
 
-/** How this site gets the same ports as another one. */
-function explainSharing(
-  { entrance, stack }: Host["containers"][number],
-  { sharePorts }: LabConfig,
-): string {
-  const set = "npx pulumi config set sharePorts true";
-  if (entrance && sharePorts)
+/** Explains how this site can share the ports with their current owner. */
+function explainSharing({ entrance, stack }: HostContainer, { sharePorts }: LabConfig): string {
+  const enableSharing = "npx pulumi config set sharePorts true";
+  if (entrance && sharePorts) {
     return "other sites share it; to use it too, set httpPort, httpsPort and publishAddress as they do";
-  if (entrance) return `other sites share it; to use it too: ${set}`;
-  return `to share it, run in the folder of that site: ${set} --stack ${stack} && npx pulumi up --stack ${stack}; then here: ${set}`;
+  }
+  if (entrance) return `other sites share it; to use it too: ${enableSharing}`;
+  return (
+    `to share it, run in the folder of that site: ${enableSharing} --stack ${stack} && ` +
+    `npx pulumi up --stack ${stack}; then here: ${enableSharing}`
+  );
 }
 
-const describeRun = (ports: number) =>
-  ports === 1 ? "a free port" : `a port from which ${ports} ports in a row are free`;
+const formatConsecutivePorts = (ports: number) =>
+  ports === 1 ? "a free port" : `the first of ${ports} consecutive free ports`;
 
-/** Whether a rootless engine may not publish a port. If a container has the port, the engine may. */
+/** Whether a port is too low for a rootless engine. A port that a container already publishes is evidently not. */
 function isTooLow(wanted: HostPort, { engine, containers }: Host): boolean {
   const isPublished = containers.some(({ ports }) => ports.some((port) => collides(port, wanted)));
   return wanted.port < (engine.lowestPort ?? 0) && !isPublished;
 }
 
-function describeLowest({ engine }: Host, port: number): string {
-  const way = `sudo sysctl net.ipv4.ip_unprivileged_port_start=${port}`;
-  return `${engine.lowestPort} or higher, because the engine is rootless. To allow lower ports, run: ${way}`;
+function formatRootlessLimit({ engine }: Host, port: number): string {
+  const hint = `sudo sysctl net.ipv4.ip_unprivileged_port_start=${port}`;
+  return `${engine.lowestPort} or higher, because the engine is rootless. To allow lower ports, run: ${hint}`;
 }
 
-/** Describes what uses a port of the host; undefined if the port is free or the lab itself uses it. */
+/** Describes what uses a host port; undefined if the port is free or the lab itself uses it. */
 export function findHolder(wanted: HostPort, config: LabConfig, host: Host): string | undefined {
   const holders = host.containers.filter(({ ports }) =>
     ports.some((port) => collides(port, wanted)),
   );
   const foreign = holders.find(({ own }) => !own);
   if (foreign) return `container ${attribute(foreign, config)} publishes ${keyOf(wanted)}`;
-  // A port of the lab's own containers is no conflict, even if another of these containers gets it.
+  // A port that the lab already publishes is no conflict, even if it moves to another of the lab's containers.
   if (holders.length > 0) return undefined;
   if (isForbidden(wanted, host)) return `Docker may not open ${keyOf(wanted)} here`;
   return isUsedByProgram(wanted, host) ? `${PROGRAM} has ${keyOf(wanted)}` : undefined;

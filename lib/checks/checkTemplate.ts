@@ -7,7 +7,7 @@ import { locateError, locateLines, readTemplate, TEMPLATE } from "../haproxy/tem
 import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
 
-const CHECK = ["haproxy", "-c", "-f", "/dev/stdin"];
+const CHECK_COMMAND = ["haproxy", "-c", "-f", "/dev/stdin"];
 
 /** Returns the errors that the renderer, and HAProxy in the running balancer, find in a new haproxy.cfg. */
 export async function checkTemplate(
@@ -24,34 +24,34 @@ export async function checkTemplate(
     return [locateError((error as Error).message)];
   }
   if (!host) return [];
-  // HAProxy has accepted the present file, so more or fewer nodes make no new one necessary.
+  // HAProxy has accepted the current file, and a change of the server lines alone needs no new check.
   if (withoutNodes(text) === withoutNodes(host.recorded.haproxyConfig ?? "")) return [];
   const balancer = host.containers.find(
     ({ name, own, state }) => name === containerName && own && state === "running",
   );
   if (balancer === undefined) return [];
   const container = connectDocker().getContainer(balancer.name);
-  const { exitCode, stderr } = await runInContainer(container, CHECK, {
+  const { exitCode, stderr } = await runInContainer(container, CHECK_COMMAND, {
     user: "haproxy",
-    // The balancer gets the certificate and the page only during the update, so the check leaves them out. The users come
-    // last, so that the line numbers in HAProxy's messages are correct.
+    // The balancer receives the certificate and the maintenance page only during the update, so the check omits them.
+    // The user list comes last, which keeps the line numbers in HAProxy's messages correct.
     stdin: `${text.replace(/ (ssl crt|file \/var\/lib\/configurator).*/g, "")}\n${renderUsers()}`,
-  }).catch(unlessRunning);
+  }).catch(skipCheck);
   return exitCode === 1 ? [complaintOf(stderr, config.haproxyLines, locateLines(render))] : [];
 }
 
 const withoutNodes = (text: string) => text.replace(/^ +server s\d+ .*\n/gm, "");
 
-/** If the balancer has stopped in the meantime, this check finds nothing. The configurator checks the text again. */
-const unlessRunning = () => ({ exitCode: 0, stderr: "" });
+/** Skips the check if the balancer has stopped in the meantime. The configurator validates the file again anyway. */
+const skipCheck = () => ({ exitCode: 0, stderr: "" });
 
-/** Turns HAProxy's error messages into one problem, without the summary at their end. */
+/** Combines HAProxy's error messages into one problem, without the closing summary. */
 export function complaintOf(
   stderr: string,
-  ownLines = "",
-  places: (string | undefined)[] = [],
+  customRulesFile = "",
+  locations: (string | undefined)[] = [],
 ): string {
-  const faults = stderr
+  const alerts = stderr
     .split("\n")
     .filter(
       (line) => line.startsWith("[ALERT]") && !/ : (Error\(s\)|Fatal errors) found in /.test(line),
@@ -59,10 +59,11 @@ export function complaintOf(
     .map((line) => line.replace(/^\[ALERT\]\s+\(\d+\) : (config : )?/, "  "))
     .map((line) =>
       line.replace(/\/dev\/stdin(?::(\d+))?/, (_, number?: string) => {
-        const place = places[Number(number) - 1];
-        return `haproxy.cfg${number ? `:${number}` : ""}${place ? `, from ${place}` : ""}`;
+        const location = locations[Number(number) - 1];
+        return `haproxy.cfg${number ? `:${number}` : ""}${location ? `, from ${location}` : ""}`;
       }),
     );
-  const source = ownLines ? `haproxyLines: ${ownLines} and ` : "";
-  return [`${source}${TEMPLATE}: haproxy -c refuses what it renders`, ...faults].join("\n");
+  const source = customRulesFile ? `haproxyLines: ${customRulesFile} and ` : "";
+  const headline = `${source}${TEMPLATE}: haproxy -c rejects the rendered configuration`;
+  return [headline, ...alerts].join("\n");
 }

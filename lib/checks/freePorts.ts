@@ -11,15 +11,20 @@ export const NODE_PORTS = 20;
 
 const FIRST_PORT = 21_000;
 
-/** Free ports of the engine's machine for a lab. @param name of the lab @throws if none are free */
+/**
+ * Finds free ports for a lab on the engine's machine.
+ *
+ * @param name the lab's name
+ * @throws if none are free
+ */
 export async function findFreePorts(name: string) {
   const httpPort = await findFreeRun(name, 3 + NODE_PORTS);
   return { httpPort, statsPort: httpPort + 1, adminPort: httpPort + 2, nodePorts: httpPort + 3 };
 }
 
 /**
- * Finds consecutive free ports of the engine's machine. They are below the range of outgoing connections
- * (ip_local_port_range), because the kernel could use a port of that range at any time.
+ * Finds consecutive free ports on the engine's machine. The ports are below the ephemeral range (ip_local_port_range),
+ * because the kernel can assign an ephemeral port at any time.
  *
  * @param name decides where the search begins
  * @returns the first port
@@ -34,7 +39,7 @@ export async function findFreeRun(name: string, count: number): Promise<number> 
   throw new Error(`no ${count} free ports in a row from ${FIRST_PORT} to ${last}`);
 }
 
-/** A number from 0 to 255. It lets simultaneous searches begin at different places. */
+/** Hashes a name to a number from 0 to 255, so that concurrent searches start at different offsets. */
 export function placeOf(name: string): number {
   return createHash("sha256").update(name).digest()[0];
 }
@@ -44,7 +49,7 @@ export async function isFree(ports: number[]): Promise<boolean> {
   const wanted = [ALL_IPV4, ALL_IPV6].flatMap((ip) => ports.map((port) => ({ ip, port })));
   const { refused } = await inspectMachine(wanted);
   if (Object.values(refused).includes("EADDRINUSE")) return false;
-  // An engine in a virtual machine has its listeners elsewhere. Before the set-up, there may be no engine.
+  // The listeners of an engine in a virtual machine are not visible here. Before `setup`, there may be no engine.
   const containers = await connectDocker()
     .listContainers()
     .catch(() => []);
@@ -53,9 +58,9 @@ export async function isFree(ports: number[]): Promise<boolean> {
 }
 
 /**
- * Finds a subnet that no network of the engine has.
+ * Finds a subnet that overlaps no network of the engine.
  *
- * @param preferred comes before all others
+ * @param preferred subnets to try first
  * @throws if none is free
  */
 export async function findFreeSubnet(
@@ -68,8 +73,8 @@ export async function findFreeSubnet(
     (IPAM?.Config ?? []).flatMap(({ Subnet }) => Subnet ?? []),
   );
   const others = Array.from({ length: 256 }, (_, i) => `10.213.${(placeOf(name) + i) % 256}.0/24`);
-  const isFree = (subnet: string) => !taken.some((it) => overlaps(subnet, it));
-  const found = [...preferred, ...others].find(isFree);
-  if (found === undefined) throw new Error("no free subnet in 10.213.0.0/16");
-  return found;
+  const isUnused = (subnet: string) => !taken.some((cidr) => overlaps(subnet, cidr));
+  const free = [...preferred, ...others].find(isUnused);
+  if (free === undefined) throw new Error("no free subnet in 10.213.0.0/16");
+  return free;
 }

@@ -1,7 +1,7 @@
 /**
- * Pulumi compares a resource with its state, not with the engine, so it would not notice that a container or an image was
- * removed. Each of them therefore has a generation, in a label or a build argument, which rises when it is missing. The changed
- * input makes every Docker provider create it again, and the preview shows that.
+ * Pulumi compares a resource with its state, not with the engine, so it would not notice a removed container or image.
+ * Each one therefore has a generation, in a label or a build argument, that increases whenever it is missing. The
+ * changed input makes every Docker provider recreate the resource, and the preview shows that.
  */
 import { connectDocker } from "../engine/connect";
 import { hasImage, isLostImage } from "../engine/image";
@@ -10,7 +10,7 @@ import type { Recorded } from "../plan/recorded";
 import { containersOf, type Topology } from "../plan/topology";
 import type { Host } from "./host";
 
-/** By the name of the container or image. What was never missing has none. */
+/** Generations by container or image name. A resource that was never missing has no entry. */
 export type Generations = Record<string, number>;
 
 export const GENERATION_ARGUMENT = "GENERATION";
@@ -24,12 +24,12 @@ export function planContainerGenerations(
   topology: Topology,
   { containers, recorded }: Pick<Host, "containers" | "recorded">,
 ): Generations {
-  const present = new Set(containers.map(({ name }) => name));
+  const existing = new Set(containers.map(({ name }) => name));
   const entries = containersOf(topology).flatMap(({ containerName: name }) => {
     const labels = recorded.labels.get(name);
     const generation = labels?.find(({ label }) => label === GENERATION_LABEL)?.value;
     // An interrupted update can have parked the container under another name.
-    const isMissing = labels !== undefined && !present.has(name) && !present.has(name + PREVIOUS);
+    const isMissing = labels !== undefined && !existing.has(name) && !existing.has(name + PREVIOUS);
     return toEntry(name, generation, isMissing);
   });
   return Object.fromEntries(entries);
@@ -40,11 +40,12 @@ export async function planImageGenerations(
   { buildArgs, imageIds }: Pick<Recorded, "buildArgs" | "imageIds">,
 ): Promise<Generations> {
   const built = Object.values(images).filter((name) => buildArgs.has(name));
-  // A Swarm pulls its images from the registry, so an update also works through a manager that has not built them.
+  // A Swarm pulls its images from the registry, so an update also works through a manager that did not build them.
   const local = registry ? [] : built;
   const gone = await Promise.all(local.map((name) => isGone(name, imageIds.get(name))));
   const missing = local.filter((_, i) => gone[i]);
-  // `docker image prune --all` removes a base image that no container runs. Then only a build of another image needs it.
+  // `docker image prune --all` removes a base image that no container runs. Only the log collector and the build of
+  // another image need it back.
   const needsBase = collector !== undefined || missing.some((name) => name !== images.base);
   const entries = built.flatMap((name) => {
     const isMissing = missing.includes(name) && (name !== images.base || needsBase);
@@ -53,7 +54,7 @@ export async function planImageGenerations(
   return Object.fromEntries(entries);
 }
 
-/** The name is not enough: with the containerd image store, a build deletes the image whose name it takes. */
+/** Checks the id too: with the containerd image store, a build deletes the image whose tag it takes. */
 async function isGone(name: string, id = ""): Promise<boolean> {
   const docker = connectDocker();
   return !(await hasImage(docker, name)) || (await isLostImage(docker, id));

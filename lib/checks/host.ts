@@ -11,60 +11,63 @@ import type { Recorded } from "../plan/recorded";
 
 export type { DeclaredLab };
 
-/** What exists on the engine and its host, if it can conflict with the lab. */
+/** Everything on the engine and its host that can conflict with the lab. */
 export interface Host {
   engine: {
     isPodman: boolean;
     address: string;
     /** The setting that chose the engine, such as `DOCKER_HOST`. */
     source: string;
-    /** Its machine, if that is not this computer. */
+    /** The engine's machine, if it is remote. */
     server?: Server;
-    /** The system of this computer, if the engine runs in a virtual machine or a container on it. */
+    /** This computer's operating system, if the engine runs in a local virtual machine or container. */
     guestOf?: System;
     version: string;
     api: string;
-    /** The lowest port of the host that a rootless engine can publish; undefined for other engines. */
+    /** The lowest host port that a rootless engine can publish; undefined for other engines. */
     lowestPort?: number;
-    /** Whether other computers reach the ports that it publishes on a loopback address. */
+    /** Whether other computers can reach the ports that the engine publishes on a loopback address. */
     isOpenToLocalNetwork?: boolean;
   };
-  /** `own`: it belongs to this lab. */
+  /** `own`: whether the network belongs to this lab. */
   networks: { name: string; stack?: string; own: boolean; subnets: string[] }[];
-  containers: {
-    name: string;
-    /** Stack in its label. The stack can belong to another checkout. */
-    stack?: string;
-    /** Whether it belongs to this lab. */
-    own: boolean;
-    /** State that Docker reports: running, exited, paused, … */
-    state: string;
-    ports: HostPort[];
-    /** For a node added by hand: its name in the lab. */
-    hand?: string;
-    /** Whether it is a spare node, which only runs during an update. */
-    spare?: boolean;
-    /** Version of the container that several sites share, if it is that one. */
-    entrance?: number;
-    /** Names of the volumes and paths of the host to which it can write. */
-    written?: string[];
-    /** Addresses by network name. A stopped container keeps a fixed address. */
-    addresses?: Record<string, string>;
-  }[];
-  /** The nodes as the balancer on one engine sees them; undefined if it does not answer. Its answer takes longer than others. */
+  containers: HostContainer[];
+  /** The local balancer's view of the nodes; undefined if it does not respond. A promise, as this query is slow. */
   cluster?: Promise<ClusterView | undefined>;
-  /** Names of the containers of this lab that are not in the state, after an interrupted update or with an older state. */
+  /** This lab's containers and networks that the state lacks, because it is stale or an update was interrupted. */
   left: string[];
   /** What Pulumi's state says about the lab. */
   recorded: Recorded;
-  /** The ports on which the engine could not listen, with the error code; see {@link keyOf}. */
+  /** Error codes of the ports on which the engine cannot listen, by {@link keyOf}. */
   refused: Record<string, string>;
   /** Addresses and routes of the host; undefined if they are unknown. */
   routes?: Route[];
   /** Size of the neighbour table in the host's kernel, see neighbours.ts; undefined if it is unknown. */
   neighbours?: number;
-  /** Paths that containers mount, and that exist on this computer, but not on the host. */
+  /** Mounted paths that exist on this computer, but not on the engine's host. */
   missing?: string[];
+}
+
+/** A container on the engine, of this lab or not. */
+export interface HostContainer {
+  name: string;
+  /** The stack in the container's label. The stack can belong to another checkout. */
+  stack?: string;
+  /** Whether the container belongs to this lab. */
+  own: boolean;
+  /** State that Docker reports: running, exited, paused, … */
+  state: string;
+  ports: HostPort[];
+  /** For a manually added node: its name in the lab. */
+  hand?: string;
+  /** Whether the container is a spare node, which only runs during an update. */
+  spare?: boolean;
+  /** For the shared proxy: its version. */
+  entrance?: number;
+  /** The volume names and host paths to which the container can write. */
+  written?: string[];
+  /** Addresses by network name. A stopped container keeps a static address. */
+  addresses?: Record<string, string>;
 }
 
 /** A route of the host. Each address of the host also counts as a route, to a /32. */
@@ -75,25 +78,25 @@ export interface Route {
   gateway?: string;
 }
 
-/** A port of the host, on one of its addresses or on all. */
+/** A host port, on one address or on all. */
 export interface HostPort {
   ip: string;
   port: number;
 }
 
-/** Looks for one kind of conflict. @returns a text for each problem */
+/** Looks for one kind of conflict, and returns a message for each problem. */
 export type Check = (lab: DeclaredLab, host: Host) => string[];
 
 /** Whether two programs cannot listen on these ports at the same time. */
 export function collides(a: HostPort, b: HostPort): boolean {
   const addresses = [a.ip, b.ip];
-  // Docker opens a socket for each family.
-  const isOnAll =
+  // Docker opens a separate socket for each address family.
+  const hasWildcard =
     isIPv4(a.ip) === isIPv4(b.ip) && addresses.some((ip) => ip === ALL_IPV4 || ip === ALL_IPV6);
-  return a.port === b.port && (a.ip === b.ip || isOnAll);
+  return a.port === b.port && (a.ip === b.ip || hasWildcard);
 }
 
-/** The code in `refused` of an IPv4 port that a program has on `::`. Such a socket usually has both families, but Docker's do not. */
+/** The code in `refused` for an IPv4 port in use on `::`. Most such sockets are dual-stack; Docker's are not. */
 export const IN_USE_ON_IPV6 = "EADDRINUSE6";
 
 /** The key of a port in `refused` of {@link Host}. */
@@ -104,33 +107,33 @@ export function keyOf({ ip, port }: HostPort): string {
 /** Names of containers on the engine, by their names in the lab. */
 export type ContainerNames = Record<string, string>;
 
-/** What differs between the lab, the program for own applications, and that for a Swarm. */
+/** The steps that differ between the lab, your application on one engine, and a Swarm. */
 export interface Program {
   /** Turns the settings into names, addresses and ports. */
   plan: (config: LabConfig, recorded: Recorded) => Topology;
-  /** Checks the files of an own application. */
+  /** Checks the files of your application. */
   readFiles?: (lab: DeclaredLab) => { problems: string[]; warnings: string[] };
-  /** Ports and paths of the machine that matter, beside the ports of the site's own containers. */
+  /** Host ports and paths to inspect, in addition to the ports of the site's planned containers. */
   listWanted?: (topology: Topology) => { ports: HostPort[]; paths: string[] };
   /** Compares the plan with what runs. */
   inspect: (lab: DeclaredLab, host: Host) => Promise<Findings>;
 }
 
-/** What an engine has of one service that nodes run. */
+/** What exists on the engine for one service that runs on nodes. */
 export interface BackendFindings {
   /** Names of the declared nodes that run. Only these have clients that an update could interrupt. */
   running: ReadonlySet<string>;
-  /** Names of the containers that run the service for the user's `docker compose up`, or for the site before `routes`. */
+  /** The service's original containers: from `docker compose up`, or from before it was added to `routes`. */
   former: string[];
   /** The spare nodes of an update. A Swarm has none. */
   spares: SparePlan;
-  /** See NodeModel. */
+  /** See `volumes` of NodeModel. */
   volumes?: Record<string, string>;
-  /** The paths at which several nodes of a compose file may share a `VOLUME` of their image; undefined for other nodes. */
+  /** Paths at which the nodes of a compose file may share a `VOLUME` of their image; undefined for other nodes. */
   shareable?: string[] | "all";
 }
 
-/** What an engine has of a service before its first update. */
+/** The findings for a service before its first update. */
 export const NO_NODES: BackendFindings = {
   running: new Set(),
   former: [],
@@ -141,31 +144,31 @@ export const NO_NODES: BackendFindings = {
 export interface Findings {
   problems: string[];
   warnings?: string[];
-  /** Whether the site shared its ports until now; see haproxy/entrance.ts. */
+  /** Whether the site stops using the shared proxy with this update. */
   leavesEntrance?: boolean;
   /** As in `engine` of {@link Host}. */
   isOpenToLocalNetwork?: boolean;
   /** Whether the kernel of the engine's machine has no IPv6; see ipv6.ts. */
   lacksIpv6?: boolean;
-  /** What it has of each backend, in the order of `backendsOf`. */
+  /** The findings for each backend, in the order of `backendsOf`. */
   backends: BackendFindings[];
-  /** Containers that the update has to bring back: they do not run, or their node does not serve. */
+  /** Containers that the update has to restore, because they are not running or their node does not serve. */
   waiting: ContainerNames;
-  /** Nodes that run, but are not declared any more. */
+  /** Nodes that are running, but no longer declared. */
   surplus: ContainerNames;
-  /** Names of the declared nodes that serve, but are not in the state, because it is older than the site. */
+  /** Names of the declared nodes that serve, but are missing from a stale state. */
   unrecorded: string[];
   /** The generation of each container and image that is or was missing, by name; see generations.ts. */
   generations: Record<string, number>;
   /** Names of the services of the compose file that have to be started again. */
   stopped: string[];
-  /** Names of its services for which the engine has a newer image; undefined on a Swarm. */
+  /** Names of the compose file's services for which the engine has a newer image; undefined on a Swarm. */
   outdated?: string[];
   /** The records of anonymous volumes that are missing or outdated; see compose/volumeRecord.ts. */
   volumeRecords?: Record<string, Record<string, string>>;
 }
 
-/** What an orchestrator finds if there is nothing. */
+/** The findings on an empty engine. */
 export const NOTHING: Findings = {
   problems: [],
   stopped: [],
@@ -179,8 +182,8 @@ export const NOTHING: Findings = {
 export interface SparePlan {
   /** The spare nodes that an update starts. */
   nodes: ContainerPlan[];
-  /** Names of those that an interrupted update has left. */
+  /** Names of the spare nodes left over from an interrupted update. */
   left: string[];
-  /** Why an update takes capacity away. */
+  /** Why the update temporarily reduces capacity. */
   warning?: string;
 }

@@ -1,4 +1,4 @@
-/** Compares the IPv6 address of a site with its machine, and with what is published there now. */
+/** Checks a site's IPv6 address against its machine, and against what is currently published there. */
 import { isIPv4 } from "node:net";
 import { listVisitorPorts } from "../haproxy/ipv6";
 import { isLoopback } from "../engine/address";
@@ -11,14 +11,14 @@ import { keyOf, type Check, type Host } from "./host";
 export const lacksIpv6 = (refused: Host["refused"]) =>
   Object.values(refused).includes("EAFNOSUPPORT");
 
-/** The plan for such a machine. Docker does the same with a port that has no address. */
+/** Drops the IPv6 ports, for a machine without IPv6. Docker does the same for a port that has no host address. */
 export function withoutIpv6(topology: Topology): Topology {
   const { balancer } = topology;
   const ports = balancer.ports.filter(({ ip }) => isIPv4(ip));
   return { ...topology, balancer: { ...balancer, ports } };
 }
 
-/** Refuses an address that the machine lacks. `::` beside an IPv4 address can also stand for none. */
+/** Refuses an IPv6 address that the machine lacks. `::` together with an IPv4 address is accepted even without IPv6. */
 export function checkIpv6(config: LabConfig, refused: Host["refused"]): string[] {
   const { ipv4, ipv6 } = parsePublishAddress(config.publishAddress);
   if (ipv6 === undefined || (ipv6 === ALL_IPV6 && ipv4 !== undefined)) return [];
@@ -32,7 +32,7 @@ export function checkIpv6(config: LabConfig, refused: Host["refused"]): string[]
   ];
 }
 
-/** Warns if IPv6 visitors cannot reach the site after this update, although the settings or a container say that they can. */
+/** Warns if the update leaves the site unreachable over IPv6, although it is configured or published there now. */
 export const mentionIpv6: Check = ({ config, topology }, { containers, refused }) => {
   const { ipv4, ipv6 } = parsePublishAddress(config.publishAddress);
   if (config.orchestrator === "swarm") return [];
@@ -40,7 +40,7 @@ export const mentionIpv6: Check = ({ config, topology }, { containers, refused }
     const text = `publishAddress: this host has no IPv6, so the site is only on ${ipv4}`;
     return lacksIpv6(refused) ? [text] : [];
   }
-  // Any container that has a port of the site gives it up. Otherwise, the update is refused.
+  // A container that publishes one of the site's ports is about to release it. Otherwise, the update is refused.
   const planned = (["http", "https"] as const)
     .flatMap((scheme) => listVisitorPorts(topology.balancer.ports, scheme))
     .map(({ external }) => external);
@@ -51,7 +51,7 @@ export const mentionIpv6: Check = ({ config, topology }, { containers, refused }
     )
     .flatMap(({ ports }) => ports)
     .find(({ ip, port }) => !isIPv4(ip) && planned.includes(port));
-  // A site that the user closes to other computers must not get the advice to open it.
+  // If the user restricts the site to this machine, do not advise opening it to others.
   if (closing === undefined || (isLoopback(ipv4!) && !isLoopback(closing.ip))) return [];
   return [
     `publishAddress: after this update, nobody can open the site at ${keyOf(closing)}; to keep IPv6: ` +

@@ -1,4 +1,4 @@
-/** What the engine does not know about its machine. */
+/** Inspects the ports, routes and files of the engine's machine, which the Docker API does not report. */
 import { existsSync, readFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { withSharedLogin } from "../engine/dockerCli";
@@ -16,7 +16,7 @@ import { findListeners } from "./tryPorts";
 
 export type Machine = Pick<Host, "refused" | "routes" | "neighbours" | "missing">;
 
-/** What the kernel says. Other systems than Linux lack these files. */
+/** The kernel tables to read. Only Linux has these files. */
 const TABLES = [
   "/proc/net/route",
   "/proc/net/fib_trie",
@@ -28,16 +28,16 @@ const TABLES = [
   "/proc/sys/net/ipv6/ip_nonlocal_bind",
 ];
 
-/** Prints the paths that do not exist, and what the kernel says. */
+/** Prints the paths that do not exist, and then the kernel tables, separated by NUL characters. */
 const SCRIPT = `
 my @tables = map { local (@ARGV, $/) = $_; -e ? join("", <>) : "" } qw(${TABLES.join(" ")});
 chroot "/machine";
 print join "\\0", join("\\n", grep { !-e } @ARGV), @tables;`;
 
 /**
- * On another machine, a container with the machine's network looks at the ports and the files. It cannot change a file.
+ * Inspects the engine's machine. On a remote machine, a container with the host network and a read-only mount does so.
  *
- * @param ports that the site needs
+ * @param ports the ports that the site needs
  * @param files paths that containers mount
  * @throws if the engine cannot run the container
  */
@@ -51,50 +51,53 @@ export async function inspectMachine(ports: HostPort[], files: string[] = []): P
   return parseAnswer(await runAside(run, { env }), ports);
 }
 
-/** What the kernel of this computer says. */
+/** Reads the kernel tables of this computer. */
 export function readKernel(ports: HostPort[] = []): Machine {
   const tables = TABLES.map((file) => (existsSync(file) ? readFileSync(file, "utf8") : ""));
   return parseAnswer(["", ...tables].join("\0"), ports);
 }
 
-/** @param answer output of {@link SCRIPT} */
-export function parseAnswer(answer: string, ports: HostPort[]): Machine {
-  const [missing, table, addresses, neighbours, anywhere, tcp, ...ipv6Tables] = answer.split("\0");
-  const [tcp6 = "", addresses6 = "", anywhere6] = ipv6Tables;
-  const routes = parseRoutes(table);
+/** @param output output of {@link SCRIPT} */
+export function parseAnswer(output: string, ports: HostPort[]): Machine {
+  const [missing, routeTable, addresses, neighbours, nonlocalBind, tcp, ...ipv6Tables] =
+    output.split("\0");
+  const [tcp6 = "", addresses6 = "", nonlocalBind6] = ipv6Tables;
+  const routes = parseRoutes(routeTable);
   const local = [...addresses.matchAll(/\|-- (\S+)\n +\/32 host LOCAL/g)];
-  const own = [...new Set(local.map(([, address]) => address))];
-  const own6 = parseIpv6Addresses(addresses6);
+  const localAddresses = [...new Set(local.map(([, address]) => address))];
+  const localAddresses6 = parseIpv6Addresses(addresses6);
   const listeners = parseListeners(`${tcp}\n${tcp6}`);
   const isUsed = (wanted: HostPort) =>
     listeners.some(({ address, port }) => collides({ ip: address, port }, wanted));
-  const canBind = (ip: string) =>
-    isIPv4(ip)
-      ? ip === ALL_IPV4 ||
-        isLoopback(ip) ||
-        own.includes(ip) ||
-        own.length === 0 ||
-        Number(anywhere)
-      : ip === ALL_IPV6 || own6.includes(ip) || Number(anywhere6);
-  const refuse = ({ ip, port }: HostPort) => {
+  const canBind = (ip: string) => {
+    if (!isIPv4(ip)) {
+      return ip === ALL_IPV6 || localAddresses6.includes(ip) || Boolean(Number(nonlocalBind6));
+    }
+    if (ip === ALL_IPV4 || isLoopback(ip) || Number(nonlocalBind)) return true;
+    // An empty list means that the addresses are unknown.
+    return localAddresses.length === 0 || localAddresses.includes(ip);
+  };
+  const predictBindError = ({ ip, port }: HostPort) => {
     if (isUsed({ ip, port })) return "EADDRINUSE";
     // Without the kernel's tables, nothing is known.
     if (!isIPv4(ip) && tcp6 === "") return tcp === "" ? "" : "EAFNOSUPPORT";
     if (!canBind(ip)) return "EADDRNOTAVAIL";
-    const isOnAll = listeners.some(
+    const isUsedOnIpv6 = listeners.some(
       (listener) => listener.address === ALL_IPV6 && listener.port === port,
     );
-    return isOnAll ? IN_USE_ON_IPV6 : "";
+    return isUsedOnIpv6 ? IN_USE_ON_IPV6 : "";
   };
   return {
     refused: Object.fromEntries(
-      ports.map((port) => [keyOf(port), refuse(port)]).filter(([, reason]) => reason),
+      ports.map((port) => [keyOf(port), predictBindError(port)]).filter(([, reason]) => reason),
     ) as Host["refused"],
     missing: missing.split("\n").filter(Boolean),
     routes: [
-      ...own.map((address) => {
-        const way = routes.find((route) => !route.gateway && isInNetwork(address, route.network));
-        return { network: `${address}/32`, interface: way?.interface ?? "lo" };
+      ...localAddresses.map((address) => {
+        const direct = routes.find(
+          (route) => !route.gateway && isInNetwork(address, route.network),
+        );
+        return { network: `${address}/32`, interface: direct?.interface ?? "lo" };
       }),
       ...routes,
     ],

@@ -1,27 +1,32 @@
-/** Texts for the messages of the checks. */
+/** Shared parts of the checks' messages. */
 import { refusal, type LabConfig } from "../settings/labConfig";
 
 /** Names a container or network that does not belong to this lab, with its stack. */
 export function attribute(
   { name, stack }: { name: string; stack?: string },
-  own: LabConfig,
+  config: LabConfig,
 ): string {
   if (!stack) return name;
-  return `${name} of ${stack === own.stack ? "another checkout's " : ""}stack ${stack}`;
+  return `${name} of ${stack === config.stack ? "another checkout's " : ""}stack ${stack}`;
 }
 
 /** Largest number of items that a message lists. */
-const LISTED = 3;
+const MAX_LISTED = 3;
 
 export function list(items: string[]): string {
-  const more = items.length - LISTED;
-  return [...items.slice(0, LISTED), ...(more > 0 ? [`${more} more`] : [])].join(", ");
+  const omitted = items.length - MAX_LISTED;
+  return [...items.slice(0, MAX_LISTED), ...(omitted > 0 ? [`${omitted} more`] : [])].join(", ");
 }
 
-/** What is allowed for `namePrefix` if something else has a name of the site. */
+/** What is allowed for `namePrefix` if one of the site's names is taken. */
 export const FREE_PREFIX = "a prefix that nothing else uses, or remove what uses it";
 
-/** Refuses the value of a key if something else has what it stands for. @param help follows the names */
+/**
+ * Refuses a key's value if the subnet, name or address that it selects is taken.
+ *
+ * @param holders what has taken it; without any, there is no problem
+ * @param help text to append after the holders
+ */
 export const refuseHeld = (
   config: LabConfig,
   key: keyof LabConfig,

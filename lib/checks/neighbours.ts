@@ -9,10 +9,14 @@ import type { Check } from "./host";
 
 export const checkNeighbours: Check = ({ config }, { neighbours = Infinity }) => {
   const { nodeCount } = config;
-  const most = countAllowed(neighbours);
-  if (nodeCount <= most) return [];
+  const maxNodes = countAllowed(neighbours);
+  if (nodeCount <= maxNodes) return [];
   return [
-    refusal(config, "nodeCount", `at most ${most}, ${explainNeighbours(neighbours, nodeCount)}`),
+    refusal(
+      config,
+      "nodeCount",
+      `at most ${maxNodes}, ${explainNeighbours(neighbours, nodeCount)}`,
+    ),
   ];
 };
 

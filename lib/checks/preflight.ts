@@ -25,10 +25,10 @@ const CHECKS: Check[] = [checkEngine, checkConflicts, checkRoutes, checkHandMade
 
 /**
  * Finds conflicts that would make an update fail halfway. It runs before the program declares its first resource, also
- * in a preview. Changes of the host after this are not detected.
+ * in a preview. Later changes to the host are not detected.
  *
- * @param parent the site's component in a program of the user
- * @returns what runs
+ * @param parent the site's component in a user's Pulumi program
+ * @returns what already exists on the engine
  * @throws pulumi.RunError with all problems, each with the key, the value and what is allowed
  */
 export async function preflight(
@@ -51,20 +51,20 @@ export async function preflight(
     if (isPretended || isMocked()) {
       problems.push(...(await checkTemplate(lab)));
     } else {
-      // The provider starts meanwhile. If the engine does not answer, that is the better message.
+      // The provider starts in parallel. If the engine does not respond, that error is the more useful one.
       const providerProblems = checkDockerProvider(recorded.dockerProvider, parent).catch(
         ({ message }: Error) => [message],
       );
       const host = await inspectHost(lab, recorded, program.listWanted?.(lab.topology));
-      const [found, faults, images] = await Promise.all([
+      const [inspected, templateProblems, imageGenerations] = await Promise.all([
         program.inspect(lab, host),
         checkTemplate(lab, host),
         planImageGenerations(lab.topology, recorded),
       ]);
-      const generations = { ...found.generations, ...images };
+      const generations = { ...inspected.generations, ...imageGenerations };
       const { isOpenToLocalNetwork } = host.engine;
       findings = {
-        ...found,
+        ...inspected,
         generations,
         isOpenToLocalNetwork,
         lacksIpv6: lacksIpv6(host.refused),
@@ -73,15 +73,15 @@ export async function preflight(
       warnings.push(...listHiddenRoutes(lab.config.subnet, host));
       warnings.push(...mentionAddress(lab, host), ...mentionIpv6(lab, host));
       warnings.push(...(await listLostImages(recorded)));
-      const advice = "To remove the build cache, which all projects share: docker builder prune";
-      const disk = (await host.cluster)?.disk;
-      if (disk) warnings.push(`${disk} ${advice}`);
+      const hint = "To remove the build cache, which all projects share: docker builder prune";
+      const diskWarning = (await host.cluster)?.disk;
+      if (diskWarning) warnings.push(`${diskWarning} ${hint}`);
       if ((await host.cluster)?.closedSince) problems.push(...checkClosed(proxy, recorded));
       problems.push(...findProblems(lab, host), ...findings.problems);
-      problems.push(...faults, ...(await providerProblems));
+      problems.push(...templateProblems, ...(await providerProblems));
     }
   } catch (error) {
-    // A fault of this program needs its stack trace.
+    // A bug in this program needs its stack trace.
     if (error instanceof TypeError || error instanceof ReferenceError) throw error;
     problems.push((error as Error).message);
   }
@@ -93,5 +93,5 @@ export async function preflight(
   return findings;
 }
 
-/** Runs the checks. Returns a text for each problem. */
+/** Runs the common checks, and returns a message for each problem. */
 export const findProblems: Check = (lab, host) => CHECKS.flatMap((check) => check(lab, host));

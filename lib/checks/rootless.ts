@@ -1,25 +1,25 @@
 import { readdirSync, readFileSync } from "node:fs";
 
-const LOWEST = "/proc/sys/net/ipv4/ip_unprivileged_port_start";
+const UNPRIVILEGED_PORT_START = "/proc/sys/net/ipv4/ip_unprivileged_port_start";
 /** The capabilities of a program with `setcap cap_net_bind_service=ep`, as in /proc/PID/status. */
-const MAY_OPEN_ALL = /^CapEff:\s*0+400$/m;
+const NET_BIND_SERVICE = /^CapEff:\s*0+400$/m;
 
 /**
- * The lowest port that a rootless engine on this host can publish. Its program `rootlesskit` opens the ports. The user
- * may have given it the capability to open all ports.
+ * The lowest port that a rootless engine on this host can publish. `rootlesskit` binds the ports for the engine, and
+ * the user may have given it the capability to bind all ports.
  */
 export function readLowestPort(): number {
-  const mayOpenAll = readdirSync("/proc")
+  const canBindLowPorts = readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
     .some((pid) => {
-      const status = read(`/proc/${pid}/status`);
-      return status.startsWith("Name:\trootlesskit\n") && MAY_OPEN_ALL.test(status);
+      const status = readOrEmpty(`/proc/${pid}/status`);
+      return status.startsWith("Name:\trootlesskit\n") && NET_BIND_SERVICE.test(status);
     });
-  return mayOpenAll ? 0 : Number(read(LOWEST));
+  return canBindLowPorts ? 0 : Number(readOrEmpty(UNPRIVILEGED_PORT_START));
 }
 
-/** A process can end at any time. */
-function read(file: string): string {
+/** A process can exit at any time, and its files disappear with it. */
+function readOrEmpty(file: string): string {
   try {
     return readFileSync(file, "utf8");
   } catch {

@@ -1,4 +1,4 @@
-/** Finds ports that cannot be published by trying them, where no table of a Linux kernel tells. */
+/** Probes which ports cannot be published, on systems where no Linux kernel table has that information. */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
@@ -11,21 +11,21 @@ import { keyOf, type Host, type HostPort } from "./host";
 
 type Refused = Host["refused"];
 
-/** A program on this computer accepts a connection at once. Only an address that nobody has stays silent. */
-const ACCEPTS_WITHIN_MS = 1_000;
+/** A local program accepts a connection immediately. Only a connection to an unassigned address times out. */
+const CONNECT_TIMEOUT_MS = 1_000;
 
 /**
- * Finds the ports on which a program of this computer listens. Opening them would not show this: macOS allows
- * `127.0.0.1:PORT` beside `0.0.0.0:PORT`, and refuses low ports although they are free.
+ * Finds the ports on which a local program listens, by connecting to them. Binding them would not work: macOS allows
+ * `127.0.0.1:PORT` next to `0.0.0.0:PORT`, and refuses low ports even if they are free.
  */
 export async function findListeners(ports: HostPort[]): Promise<Refused> {
-  const own = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
+  const localAddresses = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses);
   const accepts = async ({ ip, port }: HostPort) => {
     const host = chooseHost(ip);
-    if (!isLoopback(host) && !own.some(({ address }) => address === host)) return false;
+    if (!isLoopback(host) && !localAddresses.some(({ address }) => address === host)) return false;
     const socket = connect(port, host);
     try {
-      await once(socket, "connect", { signal: AbortSignal.timeout(ACCEPTS_WITHIN_MS) });
+      await once(socket, "connect", { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) });
       return true;
     } catch {
       return false;
@@ -38,20 +38,20 @@ export async function findListeners(ports: HostPort[]): Promise<Refused> {
   return Object.fromEntries(used.map((port) => [keyOf(port), "EADDRINUSE"]));
 }
 
-/** What Linux, macOS and Windows say about a port, with its error code. The first match counts. */
+/** The error messages of Linux, macOS and Windows about a port, with their error codes. The first match wins. */
 const REASONS: [text: RegExp, code: string | undefined][] = [
-  // Another container has the port. The engine lists those with their names.
+  // Another container publishes the port. The container list already reports that conflict, with a name.
   [/port is already allocated/, undefined],
   [/address already in use|Only one usage of each socket address/, "EADDRINUSE"],
   [/assign requested address|address is not valid in its context/, "EADDRNOTAVAIL"],
   [/address family not supported/i, "EAFNOSUPPORT"],
-  // Docker Desktop begins all its refusals with the last words.
+  // Docker Desktop starts every port error with "ports are not available", so this pattern comes last.
   [/permission denied|ports are not available/i, "EACCES"],
 ];
 
 /**
- * Lets the engine publish the ports for a container that exits at once. Only this shows what an engine in a virtual machine
- * may open: Docker Desktop, for example, needs a permission for ports below 1024.
+ * Publishes the ports for a container that exits immediately. Nothing else shows which ports an engine in a virtual
+ * machine may bind: Docker Desktop, for example, needs a permission for ports below 1024.
  *
  * @throws if the container fails for another reason
  */
@@ -65,8 +65,8 @@ export async function tryToPublish(ports: HostPort[]): Promise<Refused> {
     return {};
   } catch (error) {
     const { message } = error as Error;
-    const named: string[] = message.match(/(\d+(\.\d+){3}|\[[\da-f:]+\]):\d+/g) ?? [];
-    const failed = ports.map(keyOf).find((key) => named.includes(key));
+    const portsInMessage: string[] = message.match(/(\d+(\.\d+){3}|\[[\da-f:]+\]):\d+/g) ?? [];
+    const failed = ports.map(keyOf).find((key) => portsInMessage.includes(key));
     const reason = REASONS.find(([text]) => text.test(message));
     if (failed === undefined || reason === undefined) throw error;
     // The engine stops at the first port that it cannot open.

@@ -3,8 +3,8 @@ import { isLostImage } from "../engine/image";
 import type { Recorded } from "../plan/recorded";
 
 /**
- * Warns of each `docker.Image` of your Pulumi program that the engine has lost. No Docker provider notices that, and a site cannot
- * change resources outside of itself. A refusal would also stop the update that builds the image again.
+ * Warns about each `docker.Image` of your Pulumi program that is missing from the engine. No Docker provider notices
+ * that, and a site cannot change resources outside itself. An error would also block the update that rebuilds it.
  */
 export async function listLostImages({ userImages }: Pick<Recorded, "userImages">) {
   const warnings: string[] = [];

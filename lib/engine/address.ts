@@ -2,10 +2,10 @@ import type Docker from "dockerode";
 
 type Attachment = Docker.ContainerInfo["NetworkSettings"]["Networks"][string];
 
-/** A container's address on a network. A fixed address is also known while the container is stopped. */
+/** A container's address on a network. A static address is known even while the container is stopped. */
 export function addressOn({ IPAMConfig, IPAddress }: Attachment): string {
   return (IPAMConfig as { IPv4Address?: string } | null | undefined)?.IPv4Address || IPAddress;
 }
 
-/** Whether only the computer itself can open an address or a host name. */
+/** Whether an address or host name is reachable only from the computer itself. */
 export const isLoopback = (host: string) => /^(127\.|localhost$|\[?::1\]?$)/.test(host);

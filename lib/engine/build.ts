@@ -10,7 +10,7 @@ export interface BuildOptions {
   /** The image's name. */
   name: string;
   args?: Record<string, string>;
-  /** Files that single steps can mount, by id. Neither the image nor its history has them. */
+  /** Build secrets by id, which individual steps can mount. Neither the image nor its history contains them. */
   secrets?: Record<string, string>;
   labels?: Record<string, string>;
   platform?: string;
@@ -18,7 +18,7 @@ export interface BuildOptions {
   network?: string;
   addHosts?: string[];
   signal?: AbortSignal;
-  /** Whether the build uses neither its cache nor old base images. */
+  /** Whether to build without the cache, and pull the base images first. */
   isFresh?: boolean;
   /** Ids of the base images that this program built. No registry has newer ones. */
   built?: string[];
@@ -26,12 +26,12 @@ export interface BuildOptions {
   warn?: (message: string) => void;
 }
 
-/** Docker's CLI would take these build arguments for its own settings if they were in its environment. None is secret. */
-const SETTINGS = ["DOCKER_CONFIG", "DOCKER_CONTEXT", "DOCKER_HOST", "HOME", "PATH"];
+/** Build arguments that would configure Docker's CLI if they were passed in its environment. None is secret. */
+const CLI_VARIABLES = ["DOCKER_CONFIG", "DOCKER_CONTEXT", "DOCKER_HOST", "HOME", "PATH"];
 
-/** The option that gives a build an argument. Docker reads the values of most from the environment, see below. */
-function toOption(name: string, value: string): string {
-  return `--build-arg=${name}${SETTINGS.includes(name) ? `=${value}` : ""}`;
+/** Formats a `--build-arg` option. Without a value, Docker reads the argument from the environment. */
+function formatBuildArg(name: string, value: string): string {
+  return `--build-arg=${name}${CLI_VARIABLES.includes(name) ? `=${value}` : ""}`;
 }
 
 /**
@@ -39,7 +39,7 @@ function toOption(name: string, value: string): string {
  *
  * @param onStep called with each step that starts, such as `[2/4] RUN npm ci`
  * @returns the image's id
- * @throws with the step that failed and the end of its output
+ * @throws with the failed step and the last lines of its output
  */
 export async function buildImage(
   { folder, dockerfile }: BuildFiles,
@@ -52,27 +52,28 @@ export async function buildImage(
     const bases = listBases(readFileSync(dockerfile, "utf8"), args);
     await pullAgain(bases, { built: options.built, platform, signal, warn });
   }
-  const words = [
+  const optionalFlags = Object.entries({ platform, target, network, "add-host": addHosts });
+  const cliArgs = [
     "build",
     "--progress=plain",
     `--tag=${name}`,
     `--file=${dockerfile}`,
-    ...Object.entries({ platform, target, network, "add-host": addHosts }).flatMap(([option, it]) =>
-      [it || []].flat().map((value) => `--${option}=${value}`),
+    ...optionalFlags.flatMap(([flag, values]) =>
+      [values || []].flat().map((value) => `--${flag}=${value}`),
     ),
     ...(isFresh ? ["--no-cache"] : []),
-    // Docker reads the other values from the environment, because all users can see the arguments of a process.
-    ...Object.entries(args).map(([name, value]) => toOption(name, value)),
+    // Values are passed in the environment where possible, because all users can see the arguments of a process.
+    ...Object.entries(args).map(([name, value]) => formatBuildArg(name, value)),
     ...Object.keys(secrets).map((id) => `--secret=id=${id},env=${id}`),
     ...Object.entries(labels).map(([label, value]) => `--label=${label}=${value}`),
     resolve(folder),
   ];
   const env = {
     ...process.env,
-    ...Object.fromEntries(Object.entries(args).filter(([arg]) => !SETTINGS.includes(arg))),
+    ...Object.fromEntries(Object.entries(args).filter(([arg]) => !CLI_VARIABLES.includes(arg))),
     ...secrets,
     DOCKER_BUILDKIT: "1",
-    // They contain the time, so each build would give an image with another id.
+    // Attestations contain a timestamp, so every build would produce a new image id.
     BUILDX_NO_DEFAULT_ATTESTATIONS: "1",
   };
   const onLine = (line: string) => {
@@ -80,12 +81,12 @@ export async function buildImage(
     if (step) onStep(step);
   };
   try {
-    // The names of the steps contain the values of the arguments.
-    await runDocker(words, { env, hidden: { ...args, ...secrets }, signal, onLine });
+    // The names of the steps contain the values of the build arguments, so the values are masked.
+    await runDocker(cliArgs, { env, hidden: { ...args, ...secrets }, signal, onLine });
   } catch (error) {
     signal?.throwIfAborted();
     const { message } = error as Error;
-    // After the progress, Docker repeats the failed step with the end of its output.
+    // After the progress output, Docker repeats the failed step with its last lines.
     const report = message.slice(message.indexOf("\n------\n") + 1);
     throw new Error(`build of ${name} failed:\n${report}`, { cause: error });
   }

@@ -14,14 +14,14 @@ import { isAbsolute, join, relative } from "node:path";
 import { readIgnored, type BuildFiles } from "./dockerignore";
 
 export interface Entry {
-  /** In the build context. */
+  /** Path inside the build context. */
   path: string;
-  /** Where the file is. */
+  /** Path on disk. */
   source: string;
   stats: Stats;
 }
 
-/** All files that Docker does not ignore, in the order of their names' bytes. */
+/** All files that Docker does not ignore, sorted bytewise by name. */
 export function* listEntries(
   files: BuildFiles,
   folder = "",
@@ -44,17 +44,17 @@ export function* listEntries(
 /** Type and permissions as Go writes them, such as `-rwxr-xr-x`. */
 function formatMode(stats: Stats): string {
   const { mode } = stats;
-  const marks = [
+  const flags = [
     stats.isSymbolicLink() && "L",
     mode & 0o4000 && "u",
     mode & 0o2000 && "g",
     mode & 0o1000 && "t",
   ].filter(Boolean);
-  const rights = [..."rwxrwxrwx"].map((letter, i) => (mode & (0o400 >> i) ? letter : "-"));
-  return (marks.join("") || "-") + rights.join("");
+  const permissions = [..."rwxrwxrwx"].map((letter, i) => (mode & (0o400 >> i) ? letter : "-"));
+  return (flags.join("") || "-") + permissions.join("");
 }
 
-/** Calculates the same digest as the official plugin, so that changing the plugin does not build the images again. */
+/** Computes the same digest as the official provider, so that switching providers does not rebuild the images. */
 export function digestFiles(files: BuildFiles, ignored = readIgnored(files)): string {
   const digest = createHash("sha256");
   const add = (name: string, content: Buffer) => digest.update(name).update(content).update("\0");
@@ -70,25 +70,29 @@ const digestText = (text: string) => createHash("sha256").update(text).digest();
 
 const buffer = Buffer.alloc(1024 * 1024);
 
-/** Reads the file in pieces, because it can be larger than the memory. */
+/** Reads the file in chunks, because it may not fit in memory. */
 function digestFile(path: string): Buffer {
   const digest = createHash("sha256");
   const file = openSync(path, "r");
   try {
-    for (let size; (size = readSync(file, buffer)) > 0;) digest.update(buffer.subarray(0, size));
+    let size = readSync(file, buffer);
+    while (size > 0) {
+      digest.update(buffer.subarray(0, size));
+      size = readSync(file, buffer);
+    }
   } finally {
     closeSync(file);
   }
   return digest.digest();
 }
 
-/** The path of the file that a link leads to. For a link to nothing, the result is the link's own text. */
+/** Resolves a symlink. For a dangling link, returns the target as written. */
 function followLink(link: string): string {
-  const text = readlinkSync(link);
+  const target = readlinkSync(link);
   try {
     const file = realpathSync(link);
-    return isAbsolute(link) || isAbsolute(text) ? file : relative("", file);
+    return isAbsolute(link) || isAbsolute(target) ? file : relative("", file);
   } catch {
-    return text;
+    return target;
   }
 }

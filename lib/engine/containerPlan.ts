@@ -1,4 +1,4 @@
-/** A container port, and the host's port that leads to it. */
+/** A container port, and the host port on which it is published. */
 export interface PublishedPort {
   internal: number;
   external: number;
@@ -7,12 +7,12 @@ export interface PublishedPort {
 }
 
 /**
- * What a container is for: the balancer, a web node, the collector of the logs, or the relay; see compose/relay.ts. The
- * last two have no gossip agent.
+ * What a container is for: the balancer, a web node, the log collector, or the relay (see hosting/compose/relay.ts).
+ * The last two have no gossip agent.
  */
 export type Role = "balancer" | "backend" | "logs" | "relay";
 
-/** Limits the log of each container, as Docker Compose takes it. */
+/** Log rotation for every container, in Docker Compose's format. */
 export const LOGGING = { driver: "json-file", options: { "max-size": "10m", "max-file": "3" } };
 
 /** One container of the lab. */
@@ -25,7 +25,7 @@ export interface ContainerPlan {
   /** IPv4 address, or on a Swarm the name. */
   address: string;
   ports: PublishedPort[];
-  /** Time from the stop signal until Docker kills the container, s. */
+  /** Seconds from the stop signal until Docker kills the container. */
   stopSeconds: number;
   /** Whether its log lines also go to the log collector. */
   forwardsLogs: boolean;

@@ -1,9 +1,9 @@
-/** Help for containers of the lab that do not run. */
+/** Container states, and hints for containers of the lab that are not running. */
 
-/** States of a container that Docker does not start again by itself. */
+/** States from which Docker does not restart a container by itself. */
 export const STOPPED_STATES: readonly string[] = ["created", "exited", "dead", "paused"];
 
-/** Whether a container has processes, also if they are paused. */
+/** Whether a container has processes, even if they are paused. */
 export const hasProcesses = (state: string) => !["created", "exited", "dead"].includes(state);
 
 /** The command that starts a container in one of the {@link STOPPED_STATES} states. */
@@ -18,7 +18,8 @@ export function commandToStart(name: string, state: string, stack: string): stri
  * @returns the problem and the commands that solve it, as the end of a sentence
  */
 export function describeStopped(name: string, state: string, stack: string): string {
-  const asItWas = state === "paused" ? "" : ` (or, to start it unchanged: docker start ${name})`;
-  const way = commandToStart(name, state, stack) + asItWas;
-  return `does not run, its container ${name} is ${state}; start it with: ${way}`;
+  const alternative =
+    state === "paused" ? "" : ` (or, to start it unchanged: docker start ${name})`;
+  const commands = commandToStart(name, state, stack) + alternative;
+  return `does not run, its container ${name} is ${state}; start it with: ${commands}`;
 }

@@ -1,4 +1,4 @@
-/** Runs Docker's CLI, for what the engine itself does not do. */
+/** Runs Docker's CLI, for operations that the engine's API does not offer. */
 import { delimiter, join } from "node:path";
 import { runAside, type AsideOptions } from "./spawnAsync";
 
@@ -8,13 +8,13 @@ const OUTPUT_LINES = 25;
 const OMIT_DEV =
   "If the Dockerfile also installs scaling-lab, a development package, use: npm ci --omit=dev";
 
-/** What helps if the output contains a text. */
-const HELP = {
+/** Hints by a fragment of the output. */
+const HINTS = {
   "buildx component is missing": "To install it: npx scaling-lab setup",
   "load metadata for":
     "If an image of the site was removed, build all of them again: npx pulumi up --replace '**Image::*'",
   DeadlineExceeded:
-    "The engine did not answer in time, probably because the machine is busy. To continue with the steps that are done, run the same command again",
+    "The engine did not respond in time, probably because the machine is busy. To continue with the steps that are done, run the same command again",
   "strconv.Atoi: parsing":
     "Docker Compose 2.40.1 cannot copy secrets and configs into a container whose user has a name. If `docker compose version` prints this version, install a newer one",
   "spawn git ENOENT": OMIT_DEV,
@@ -22,15 +22,15 @@ const HELP = {
 };
 
 export interface DockerCommand extends Pick<AsideOptions, "cwd" | "env" | "input" | "signal"> {
-  /** Values that can be secret, by their names. The output shows `$NAME` instead. */
+  /** Possibly secret values, by name. The output shows `$NAME` instead. */
   hidden?: Record<string, string>;
-  /** Called with each line of the output that is not empty, without spaces around it. */
+  /** Called with each non-empty line of the output, trimmed. */
   onLine?: (line: string) => void;
 }
 
-/** @throws with the end of the output */
+/** @throws with the last lines of the output */
 export async function runDocker(
-  words: string[],
+  args: string[],
   { env = process.env, hidden = {}, onLine, ...options }: DockerCommand = {},
 ): Promise<void> {
   const take = (text: string) => {
@@ -38,24 +38,26 @@ export async function runDocker(
     if (line) onLine?.(line);
   };
   const command = { ...options, env: withSharedLogin(env), take };
-  await runAside(["docker", ...words], command).catch(({ message }: Error) => {
+  await runAside(["docker", ...args], command).catch(({ message }: Error) => {
     options.signal?.throwIfAborted();
     const lines = hideValues(message, hidden)
       .split("\n")
       .filter((line) => line.trim());
-    const end = lines.slice(-OUTPUT_LINES).join("\n");
-    const help = Object.entries(HELP).flatMap(([text, way]) => (end.includes(text) ? way : []));
-    throw new Error([end, ...help].join("\n"));
+    const tail = lines.slice(-OUTPUT_LINES).join("\n");
+    const hints = Object.entries(HINTS).flatMap(([text, hint]) =>
+      tail.includes(text) ? hint : [],
+    );
+    throw new Error([tail, ...hints].join("\n"));
   });
 }
 
-/** Docker's CLI starts `bin/ssh` if the engine is at an address with ssh. */
+/** Puts `bin/ssh` first in PATH, so that Docker's CLI shares one login for an `ssh://` engine. */
 export const withSharedLogin = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv => ({
   ...env,
   PATH: [join(__dirname, "bin"), env.PATH].join(delimiter),
 });
 
-/** Shorter values are no secrets, but parts of other words. */
+/** Shorter values are not masked, because they would match parts of ordinary words. */
 const SHORTEST_SECRET = 6;
 
 function hideValues(output: string, hidden: Record<string, string>): string {

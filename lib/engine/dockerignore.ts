@@ -1,4 +1,4 @@
-/** Finds the files that Docker leaves out of a build. Docker itself does so too, so this only decides whether files have changed. */
+/** Finds the files that Docker excludes from a build. Docker applies the patterns itself; this is only for checks. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import dockerignore from "@balena/dockerignore";
@@ -7,33 +7,33 @@ import { decodeText } from "../text/decodeText";
 export interface BuildFiles {
   /** The build context, relative to the working directory. */
   folder: string;
-  /** Also relative to the working directory. It can be in another folder. */
+  /** Also relative to the working directory. The Dockerfile can be outside the build context. */
   dockerfile: string;
 }
 
-/** The file with the patterns for a build. It can be missing. */
+/** The path of the ignore file that applies to a build. The file need not exist. */
 export const findIgnoreFile = ({ folder, dockerfile }: BuildFiles): string =>
   [`${dockerfile}.dockerignore`].find(existsSync) ?? join(folder, ".dockerignore");
 
 export interface Ignored {
-  /** Whether a path in the build context is left out, by itself or with a folder above it. */
+  /** Whether a path in the build context is excluded, directly or through a parent folder. */
   has(path: string): boolean;
-  /** Whether a folder that is left out can have files that are not. */
+  /** Whether an excluded folder can contain files that a `!` pattern includes again. */
   hasExceptions(folder: string): boolean;
 }
 
-/** @throws with the file and the pattern that is not valid */
+/** @throws with the file and the invalid pattern */
 export function readIgnored(files: BuildFiles): Ignored {
   const file = findIgnoreFile(files);
   const text = existsSync(file) ? decodeText(readFileSync(file)) : "";
   const patterns = text
-    // The package takes these characters for those of a regular expression.
+    // The library would treat these characters as regular expression syntax.
     .replace(/[+(){}|]/g, "\\$&")
     // Docker reads `**x` as "ends with x".
     .replace(/^([\s!./]*\*\*)(?=[^/*\s][^/]*\/?\r?$)/gm, "$1/*");
   const rules = dockerignore({ ignorecase: false }).add(patterns);
   try {
-    // The first question shows whether all patterns are valid.
+    // The first lookup compiles all patterns, and throws if one is invalid.
     rules.ignores(".");
   } catch (error) {
     throw new Error(`${file}: ${(error as Error).message}`, { cause: error });

@@ -15,7 +15,8 @@ export interface Endpoint {
 }
 
 /**
- * Chooses the engine as Docker's CLI does: DOCKER_HOST, then DOCKER_CONTEXT or the current context, then the default socket.
+ * Chooses the engine as Docker's CLI does: DOCKER_HOST, then DOCKER_CONTEXT or the current context, then the
+ * default socket.
  *
  * @throws if the chosen context does not exist
  */
@@ -26,9 +27,10 @@ export function chooseEndpoint(env: NodeJS.ProcessEnv): Endpoint {
     return { address, source: "DOCKER_HOST" };
   }
   const config = join(env.DOCKER_CONFIG || join(homedir(), ".docker"), "config.json");
-  const isChosen = existsSync(config) && readFileSync(config, "utf8").includes('"currentContext"');
-  // Most users have no context, and Docker's CLI needs some time to start.
-  if (!env.DOCKER_CONTEXT && !isChosen) {
+  const hasCurrentContext =
+    existsSync(config) && readFileSync(config, "utf8").includes('"currentContext"');
+  // Most users have no context, and Docker's CLI is slow to start.
+  if (!env.DOCKER_CONTEXT && !hasCurrentContext) {
     return { address: "unix:///var/run/docker.sock", source: "the default" };
   }
   const inspect = ["context", "inspect", "--format", "{{.Name}}\n{{.Endpoints.docker.Host}}"];

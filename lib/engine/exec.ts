@@ -6,16 +6,13 @@ import { Lines, readPieces } from "./output";
 export interface ExecOptions {
   /** User name or id in the container; by default the image's user. */
   user?: string;
-  /** More variables, each as `NAME=value`. */
+  /** Additional environment variables, each as `NAME=value`. */
   env?: string[];
   /** By default, the container's working directory. */
   folder?: string;
   privileged?: boolean;
   stdin?: string | Buffer;
-  /**
-   * Leaves stdin open. The engine closes it when the connection ends, so the command notices that nobody waits any
-   * more.
-   */
+  /** Leaves stdin open. The engine closes it with the connection, so the command notices that the caller is gone. */
   keepsStdinOpen?: boolean;
   /** Called with each line of stdout. The result then has no stdout. */
   onLine?: (line: string) => void;
@@ -30,8 +27,8 @@ export interface ExecResult {
 }
 
 /**
- * Runs a command in a running container and waits for its end. A failed command is no error: the result has its exit
- * code.
+ * Runs a command in a running container and waits for it to exit. A failed command does not throw: the result has its
+ * exit code.
  *
  * @throws if the container is not running, if the signal aborts or if the connection breaks
  */
@@ -57,9 +54,9 @@ export async function runInContainer(
   else if (stdin !== undefined) stream.end(stdin);
   const texts = ["", ""];
   const lines = onLine && new Lines(onLine);
-  for await (const { stream: number, text } of readPieces(stream)) {
-    if (number === 1 && lines) lines.take(text);
-    else texts[number - 1] += text;
+  for await (const { stream: streamId, text } of readPieces(stream)) {
+    if (streamId === 1 && lines) lines.take(text);
+    else texts[streamId - 1] += text;
   }
   lines?.end();
   const { ExitCode } = await exec.inspect();

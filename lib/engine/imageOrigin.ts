@@ -1,4 +1,4 @@
-/** Tells pulled images from built and imported ones. In the containerd image store, the id of each is its digest. */
+/** Tells pulled images from built and imported ones. In the containerd image store, an image's id is its digest. */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cache } from "./cache";
@@ -6,8 +6,8 @@ import { runDocker, withSharedLogin } from "./dockerCli";
 import { runAside } from "./spawnAsync";
 
 /**
- * Has an empty file for each image that is known to be from its registry. A registry can delete an old version, and Docker Hub
- * counts each question for a digest as a pull.
+ * Folder with an empty file for each image that is known to come from its registry. A registry can delete an old
+ * version, and Docker Hub counts each digest lookup as a pull.
  */
 const PULLED = join(cache, "pulled-images");
 
@@ -17,7 +17,7 @@ interface Inspected {
   Identity?: { Pull?: object[] };
 }
 
-/** Asks Docker's CLI, because this program uses an API that has no `Identity`. */
+/** Uses Docker's CLI, because the API version of this program's client has no `Identity`. */
 async function inspect(name: string, signal?: AbortSignal): Promise<Inspected> {
   const env = withSharedLogin(process.env);
   const output = await runAside(["docker", "image", "inspect", name], { env, signal });
@@ -36,9 +36,9 @@ function record(reference: string): void {
 }
 
 /**
- * Whether an image is from the registry in its name. If the engine does not say so, the registry has to have this very image.
+ * Whether an image comes from the registry in its name. If the engine does not know, the registry must have its digest.
  *
- * @throws Error if neither of them confirms where it comes from
+ * @throws Error if neither the engine nor the registry confirms the origin
  */
 export async function isPulled(name: string, signal?: AbortSignal): Promise<boolean> {
   const { Id, Identity } = await inspect(name, signal);

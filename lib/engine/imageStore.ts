@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker, orGone } from "./connect";
 
-/** Holds an image during a build, because the store deletes an image that loses its last name. */
+/** Keeps an image tagged during a build, because the store deletes an image that loses its last tag. */
 const HOLDING_REPOSITORY = "dynamic-scaling-lab-held";
 
 export async function hasContainerdStore(): Promise<boolean> {
@@ -14,9 +14,9 @@ export async function hasContainerdStore(): Promise<boolean> {
 }
 
 /**
- * Runs a build. If containers use the image that had the name, and the new one has the same content, the name returns to it.
- * `docker compose build` adds an attestation, which this store makes part of the id, and Compose recreates a container whose
- * image has another id.
+ * Runs a build, and moves the tag back to the previous image if that image is in use and has the same content.
+ * `docker compose build` adds an attestation, which changes the id in this store, and Compose recreates a container
+ * whose image id has changed.
  */
 export async function keepImageIfUnchanged(name: string, build: () => Promise<void>) {
   const docker = connectDocker();

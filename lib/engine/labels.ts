@@ -1,50 +1,50 @@
-/** The labels on what a lab has on a Docker engine. */
+/** The labels on a lab's objects on a Docker engine. */
 
 /**
  * Key of the label that says which lab a container, network, service or secret belongs to. Its value is
  * the lab's random id: two checkouts may use the same stack name on one engine.
  */
 export const LAB_LABEL = "dynamic-scaling-lab.id";
-/** Keys of labels for people: the stack's name, the role, and the name of a node added by hand. */
+/** Keys of human-readable labels: the stack's name, the role, and the name of a manually added node. */
 export const STACK_LABEL = "dynamic-scaling-lab.stack";
 export const ROLE_LABEL = "dynamic-scaling-lab.role";
 export const HAND_LABEL = "dynamic-scaling-lab.hand";
-/** Key of the label on a spare node, which also has the label of a node added by hand. */
+/** Key of the label on a spare node, which also has the label of a manually added node. */
 export const SPARE_LABEL = "dynamic-scaling-lab.spare";
-/** Key of the label on a node with the name of the user's Compose project. The nodes themselves are in another one. */
+/** Key of a node's label with the name of the user's Compose project. The nodes belong to a separate project. */
 export const PROJECT_LABEL = "dynamic-scaling-lab.project";
-/** Key of the label with a digest of what a node is made from, if an update has started it before Pulumi does. */
+/** Key of the label with a digest of a node's inputs, if an update starts the node before Pulumi creates it. */
 export const VERSION_LABEL = "dynamic-scaling-lab.version";
 /** Key of the label that counts how often a container was missing; see lib/checks/generations.ts. */
 export const GENERATION_LABEL = "dynamic-scaling-lab.generation";
 /** Key of the label on the image for `docker run`, with the id of the same image without the gossip key. */
 export const IMAGE_LABEL = "dynamic-scaling-lab.image";
-/** Key of the label with the version of the container that several sites share; see haproxy/entrance.ts. */
+/** Key of the label with the version of the shared proxy. */
 export const ENTRANCE_LABEL = "dynamic-scaling-lab.entrance";
 /** Key of the label on a node with the hooks of its compose file, as JSON; see lifecycle.ts. */
 export const HOOKS_LABEL = "dynamic-scaling-lab.hooks";
-/** Keys of the labels on a record of anonymous volumes: whose they are, and their names as JSON; see compose/volumeRecord.ts. */
+/** Keys of the labels on a record of anonymous volumes: their owner, and their names as JSON; see volumeRecord.ts. */
 export const RECORD_LABEL = "dynamic-scaling-lab.record";
 export const VOLUMES_LABEL = "dynamic-scaling-lab.volumes";
-/** End of the name of a container that an update has stopped until the new one serves. */
+/** Name suffix of a container that an update has parked until its replacement serves. */
 export const PREVIOUS = "-previous";
 
-/** Whether the volumes of a container stay when it is removed, because they have the data of a compose file. */
+/** Whether a container's volumes survive its removal, because they hold the data of a compose file. */
 export const keepsVolumes = (labels: Record<string, string>): boolean =>
   PROJECT_LABEL in labels && !(SPARE_LABEL in labels);
 
-/** A label as Pulumi's Docker provider takes it. */
+/** A label in the format of Pulumi's Docker provider. */
 export interface Label<T = string> {
   label: string;
   value: T;
 }
 
-/** The labels on everything that a lab has on an engine. */
+/** The labels on all of a lab's objects. */
 export const labLabels = <T>(labId: T, stack: string): Label<T | string>[] => [
   { label: LAB_LABEL, value: labId },
   { label: STACK_LABEL, value: stack },
 ];
 
-/** Labels as Docker's API takes them. */
+/** Converts labels to the format of Docker's API. */
 export const toLabelMap = (labels: Label[] = []) =>
   Object.fromEntries(labels.map(({ label, value }) => [label, value]));

@@ -1,8 +1,8 @@
 /**
  * Starts and stops existing containers, with the hooks of their compose file.
  *
- * Docker Compose runs only the hooks of the model that it is given. A container that an update stops or restores has those of
- * an earlier version, so each node has its own in a label.
+ * Docker Compose runs only the hooks of the model that it is given. A container that an update stops or restores needs
+ * the hooks of an earlier version, so each node stores its hooks in a label.
  */
 import type Docker from "dockerode";
 import { runInContainer } from "./exec";
@@ -24,18 +24,18 @@ export interface Hooks {
 }
 
 export interface LifecycleOptions {
-  /** By default, those in the container's label. */
+  /** By default, the hooks in the container's label. */
   hooks?: Hooks;
-  /** Gets the reason why a hook has failed. The container starts or stops all the same, because a recovery depends on that. */
+  /** Called if a hook fails. The container starts or stops anyway, because a recovery depends on that. */
   warn?: (message: string) => void;
 }
 
-/** Longest wait for the hooks of one start or stop, unless the container's grace period is longer. */
-const HOOKS_WITHIN_S = 60;
+/** Timeout for the hooks of one start or stop, unless the container's grace period is longer. */
+const HOOKS_TIMEOUT_S = 60;
 
 /**
- * @throws if the container would lack files: its project's folder is gone, or Docker Compose has never started it, and so has
- *   not copied its secrets and configs
+ * @throws if the container would lack files: its project folder is gone, or Docker Compose has never started it and so
+ *   has not copied its secrets and configs
  */
 export async function startAgain(container: Docker.Container, options: LifecycleOptions = {}) {
   const { Config, Mounts, Name, State } = await container.inspect();
@@ -60,30 +60,30 @@ export async function restartContainer(container: Docker.Container, options: Lif
   await runHooks(container, "post_start", options);
 }
 
-/** Runs the hooks in their order, until one fails. Does nothing in a container that does not run. */
+/** Runs the hooks in order, until one fails. Does nothing if the container is not running. */
 export async function runHooks(
   container: Docker.Container,
-  moment: keyof Hooks,
+  phase: keyof Hooks,
   { hooks, warn }: LifecycleOptions,
 ): Promise<void> {
   const { Config, Name, State } = await container.inspect();
   if (State.Status !== "running") return;
-  const all = hooks ?? (JSON.parse(Config.Labels[HOOKS_LABEL] ?? "{}") as Hooks);
+  const allHooks = hooks ?? (JSON.parse(Config.Labels[HOOKS_LABEL] ?? "{}") as Hooks);
   const { StopTimeout = 0 } = Config as { StopTimeout?: number };
-  const seconds = Math.max(HOOKS_WITHIN_S, StopTimeout);
+  const seconds = Math.max(HOOKS_TIMEOUT_S, StopTimeout);
   const signal = AbortSignal.timeout(seconds * 1000);
   try {
-    for (const hook of all[moment] ?? []) await runHook(container, hook, signal);
+    for (const hook of allHooks[phase] ?? []) await runHook(container, hook, signal);
   } catch (error) {
     const reason = signal.aborted
       ? `it did not finish within ${seconds} s; for more time, raise stop_grace_period`
       : (error as Error).message;
-    warn?.(formatHookFailure(moment, Name.slice(1), reason));
+    warn?.(formatHookFailure(phase, Name.slice(1), reason));
   }
 }
 
-export const formatHookFailure = (moment: keyof Hooks, container: string, reason: string) =>
-  `the ${moment} hook of ${container} failed: ${reason}`;
+export const formatHookFailure = (phase: keyof Hooks, container: string, reason: string) =>
+  `the ${phase} hook of ${container} failed: ${reason}`;
 
 /** @throws if the command fails */
 export async function runHook(container: Docker.Container, hook: Hook, signal: AbortSignal) {

@@ -3,7 +3,7 @@ import { long2ip } from "netmask";
 
 /** A socket that waits for connections. */
 export interface Listener {
-  /** `0.0.0.0` for all IPv4 addresses; `::` for all IPv6 addresses and usually those of IPv4 too. */
+  /** `0.0.0.0` for all IPv4 addresses; `::` for all IPv6 addresses, and usually all IPv4 addresses too. */
   address: string;
   port: number;
 }
@@ -17,7 +17,7 @@ export function parseListeners(tables: string): Listener[] {
   }));
 }
 
-/** @param hex a number with the last byte first; an IPv6 address consists of four such numbers */
+/** @param hex a little-endian 32-bit number; an IPv6 address consists of four such numbers */
 export function readAddress(hex: string): string {
   const bytes = Buffer.from(hex, "hex").swap32();
   if (bytes.length === 4) return long2ip(bytes.readUInt32BE());

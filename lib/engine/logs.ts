@@ -1,11 +1,11 @@
-/** What containers have written to `docker logs`. */
+/** Reads container logs, as `docker logs` does. */
 import type Docker from "dockerode";
 import { Lines, readPieces } from "./output";
 
 interface LogOptions {
   /** A number of lines. */
   tail?: number;
-  /** A time in seconds, which may have a fraction. */
+  /** Unix time in seconds, which may have a fraction. */
   since?: number;
   timestamps?: boolean;
   /** Waits for new output until the container stops. */
@@ -14,28 +14,28 @@ interface LogOptions {
 }
 
 async function* readOutput(container: Docker.Container, options: LogOptions) {
-  const all = { stdout: true, stderr: true, ...options };
-  // The types know the result only for a constant `follow`.
-  const answer: unknown = await container.logs(all as typeof all & { follow: true });
-  yield* readPieces(Buffer.isBuffer(answer) ? [answer] : (answer as NodeJS.ReadableStream));
+  const query = { stdout: true, stderr: true, ...options };
+  // dockerode's overloads need a constant `follow`.
+  const response: unknown = await container.logs(query as typeof query & { follow: true });
+  yield* readPieces(Buffer.isBuffer(response) ? [response] : (response as NodeJS.ReadableStream));
 }
 
 /**
- * Passes on each line of a log, after the time at which the engine got it and a space.
+ * Calls `onLine` with each line of a log, prefixed with the engine's timestamp and a space.
  *
- * Docker stores a line of more than 16 KiB in parts, and writes the time before each of them.
+ * Docker splits a line of more than 16 KiB into parts, and puts a timestamp before each part.
  */
 export async function readTimedLines(
   container: Docker.Container,
   options: LogOptions,
   onLine: (line: string) => void,
 ): Promise<void> {
-  const lines = [0, 1, 2].map(() => new Lines(onLine));
+  const splitters = [0, 1, 2].map(() => new Lines(onLine));
   for await (const { stream, text } of readOutput(container, { ...options, timestamps: true })) {
-    const isNextPart = stream > 0 && lines[stream].isInside;
-    lines[stream].take(isNextPart ? text.slice(text.indexOf(" ") + 1) : text);
+    const isNextPart = stream > 0 && splitters[stream].isInside;
+    splitters[stream].take(isNextPart ? text.slice(text.indexOf(" ") + 1) : text);
   }
-  for (const rest of lines) rest.end();
+  for (const splitter of splitters) splitter.end();
 }
 
 export async function readLogs(
@@ -49,31 +49,31 @@ export async function readLogs(
 
 const READ_LINES = 200;
 const LAST_LINES = 10;
-/** In images with s6, each line of them begins with the time and the name. The agent has its own time in most lines. */
+/** In images with s6, a log line begins with a timestamp and the process name. The agent mostly adds its own time. */
 export const PROCESSES = { app: "application", serf: "gossip agent" };
 export type Process = keyof typeof PROCESSES;
 const PREFIX = /^(?:[-\d]+ [:.\d]+ +|(?=serf: +\d{4}\/))(app|serf): /;
 
-/** How a line with the reason of a failure looks. The first pattern that any line has decides. */
+/** Patterns for a line that explains a failure, most specific first. The first pattern that matches any line wins. */
 const REASONS = [/^[\w.]*(Error|Exception)\b/, /error|exception|fatal|panic/i, /./];
 
 /**
- * The last lines that a process in a node has logged, without health checks, answered requests and stack traces. A line about
- * a health check can also have the reason why it fails.
+ * The last lines that a process in a node has logged, without health checks, successful requests and stack traces. A
+ * line about a health check stays if it reports an error.
  */
 export async function readLastLines(
   container: Docker.Container,
   process: Process = "app",
 ): Promise<string[]> {
   const log = await readLogs(container, { tail: READ_LINES }).catch(() => "");
-  const all = log.split("\n");
-  const hasNames = all.some((line) => PREFIX.test(line));
-  return all
+  const lines = log.split("\n");
+  const hasNames = lines.some((line) => PREFIX.test(line));
+  return lines
     .filter((line) => !hasNames || PREFIX.exec(line)?.[1] === process)
     .filter((line) => !/health-check| 200 /.test(line) || REASONS[1].test(line))
     .map((line) => line.replace(PREFIX, "").trimEnd().replace(/\p{C}/gu, "?"))
     .filter((line) => /[\p{L}\p{N}]/u.test(line) && !/^\s+at /.test(line))
-    .filter((line, i, all) => line !== all[i - 1])
+    .filter((line, i, kept) => line !== kept[i - 1])
     .slice(-LAST_LINES);
 }
 

@@ -1,13 +1,13 @@
-/** The nodes that a person has started: with `npx scaling-lab node add`, or with a plain `docker run`. */
+/** Manually added nodes, from `npx scaling-lab node add` or a plain `docker run`. */
 import { HAND_LABEL, LAB_LABEL, STACK_LABEL } from "./labels";
 import { SERVICE_LABEL } from "./tasks";
 
-/** A container from `docker run` has only the labels of its image, and a task of a Swarm has those of Docker too. */
+/** A container from `docker run` has only its image's labels, whereas a Swarm task also has Docker's service label. */
 export const isByHand = (labels: Record<string, string>): boolean =>
   HAND_LABEL in labels ||
   (STACK_LABEL in labels && !(LAB_LABEL in labels || SERVICE_LABEL in labels));
 
-/** The node's name in the site. A container from `docker run` computes it with images/base/rootfs/usr/local/bin/own-name. */
+/** The node's name in the site. A container from `docker run` computes the same with `own-name` in images/base. */
 export function toNodeName(
   labels: Record<string, string>,
   containerName: string,
@@ -16,6 +16,6 @@ export function toNodeName(
   const hasPrefix = containerName.startsWith(namePrefix);
   const name = hasPrefix ? containerName.slice(namePrefix.length) : containerName;
   if (!isByHand(labels)) return name;
-  const own = name.toLowerCase().replaceAll(/[^a-z0-9]/g, "-");
-  return labels[HAND_LABEL] ?? own.replace(/-*$/, "");
+  const sanitized = name.toLowerCase().replaceAll(/[^a-z0-9]/g, "-");
+  return labels[HAND_LABEL] ?? sanitized.replace(/-*$/, "");
 }

@@ -1,27 +1,29 @@
-/** What containers write, as the engine sends it. */
+/** Decodes container output as the engine sends it. */
 
-/** The standard output is 1, errors are 2. A terminal does not keep them apart and has 0. */
+/** `stream` is 1 for stdout and 2 for stderr. A TTY merges both into stream 0. */
 export interface Piece {
   stream: number;
   text: string;
 }
 
-/** Reads an answer of the engine. Without a terminal, a header of 8 bytes before each piece has the stream and the length. */
+/** Demultiplexes a response. Without a TTY, each frame has an 8-byte header with the stream and the length. */
 export async function* readPieces(
-  answer: Iterable<Buffer> | NodeJS.ReadableStream,
+  response: Iterable<Buffer> | NodeJS.ReadableStream,
 ): AsyncGenerator<Piece> {
-  // A character can begin in one piece and end in the next.
+  // A multi-byte character can span two frames.
   const decoders = [0, 1, 2].map(() => new TextDecoder());
   const decode = (stream: number, data: Buffer) => {
     return { stream, text: decoders[stream].decode(data, { stream: true }) };
   };
   let rest = Buffer.alloc(0);
   let hasTerminal: boolean | undefined;
-  for await (const part of answer as AsyncIterable<Buffer>) {
+  for await (const part of response as AsyncIterable<Buffer>) {
     hasTerminal ??= part[0] > 2;
     if (hasTerminal) yield decode(0, part);
     else rest = Buffer.concat([rest, part]);
-    for (let end; rest.length >= 8 && rest.length >= (end = 8 + rest.readUInt32BE(4));) {
+    while (rest.length >= 8) {
+      const end = 8 + rest.readUInt32BE(4);
+      if (rest.length < end) break;
       yield decode(rest[0], rest.subarray(8, end));
       rest = rest.subarray(end);
     }
@@ -29,8 +31,8 @@ export async function* readPieces(
 }
 
 /**
- * Passes on each complete line. Node's readline also ends a line at U+2028, which JSON contains as it is, and at each
- * carriage return, with which programs in a terminal overwrite a line.
+ * Splits text at line feeds only. Node's readline also splits at U+2028, which JSON does not escape, and at carriage
+ * returns, which programs use to overwrite a line in a terminal.
  */
 export class Lines {
   private rest = "";
@@ -48,7 +50,7 @@ export class Lines {
     for (const line of lines) this.onLine(line.replace(/\r$/, ""));
   }
 
-  /** Passes on the last line, if no line feed ends it. */
+  /** Emits the last line if it has no line feed. */
   end(): void {
     if (this.isInside) this.take("\n");
   }

@@ -1,5 +1,5 @@
 /**
- * Whether the plugins only pretend to create resources. This gives a complete state within seconds, which `npx scaling-lab
- * review` compares with another version. The names and ports can be those of a site that runs.
+ * Whether the plugins only simulate their resources. Such a dry run produces a complete state within seconds, which
+ * `npx scaling-lab review` compares with another version. Its names and ports may be those of a running site.
  */
 export const isPretended = process.env.SCALING_LAB_PRETEND !== undefined;

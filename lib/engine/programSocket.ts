@@ -6,8 +6,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { withSharedLogin } from "./dockerCli";
 import type { Endpoint } from "./endpoint";
 
-/** The program that connects to an engine. Docker's CLI finds the certificates, but with ssh it would log in twice. */
-function chooseProgram({ address, context }: Endpoint): string[] {
+/** The command that connects to an engine. Docker's CLI finds the certificates, but over ssh it would log in twice. */
+function buildDialCommand({ address, context }: Endpoint): string[] {
   const dial = ["system", "dial-stdio"];
   if (!address.startsWith("ssh:")) {
     return ["docker", ...(context ? ["--context", context] : ["--host", address]), ...dial];
@@ -15,22 +15,22 @@ function chooseProgram({ address, context }: Endpoint): string[] {
   const host = new URL(address);
   const socket = decodeURIComponent(host.pathname);
   host.pathname = "";
-  // A shell on the other machine reads the words after the host.
+  // A shell on the remote machine parses the arguments after the host.
   const engine = socket.length > 1 ? ["--host", `'unix://${socket}'`] : [];
   return ["ssh", "-T", "--", host.href, "docker", ...engine, ...dial];
 }
 
 /**
- * Connects to an engine through the standard input and output of a program. If the program fails, the connection ends with what
- * it wrote to its standard error.
+ * Connects to an engine through a child process's stdin and stdout. If the process fails, the connection is destroyed
+ * with its stderr as the error.
  *
- * @returns a stream with the functions of a network socket that Node's HTTP client calls
+ * @returns a stream with the socket methods that Node's HTTP client calls
  */
 export function connectProgram(endpoint: Endpoint): Duplex {
-  const [command, ...words] = chooseProgram(endpoint);
-  const program = spawn(command, words, { env: withSharedLogin(process.env) });
+  const [command, ...args] = buildDialCommand(endpoint);
+  const program = spawn(command, args, { env: withSharedLogin(process.env) });
   const { stdin, stdout, stderr } = program;
-  // The end of the program says why it does not read or write any more.
+  // Errors and the end of these pipes are ignored: the process's exit gives the better reason.
   const writable = new PassThrough();
   const readable = new PassThrough();
   writable.pipe(stdin.on("error", () => undefined));
@@ -38,30 +38,32 @@ export function connectProgram(endpoint: Endpoint): Duplex {
   const socket = Duplex.from({ readable, writable });
   socket.on("close", () => {
     stdin.destroy();
-    // While a stream is open, Docker's CLI continues after the first two SIGTERMs.
+    // While a stream is open, Docker's CLI ignores the first two SIGTERMs.
     program.kill("SIGKILL");
   });
   // Node's HTTP agent keeps an idle connection until it closes, and a call on this one would never get a response.
   socket.on("end", () => socket.destroy());
   let problem = "";
-  stderr.on("data", (text: Buffer) => (problem += text.toString()));
+  stderr.on("data", (text: Buffer) => {
+    problem += text.toString();
+  });
   program.on("error", (error) => socket.destroy(error));
   program.on("exit", (code) => {
-    const end = () => {
+    const close = () => {
       stderr.destroy();
       if (code === 0) readable.end();
-      else socket.destroy(new Error(problem.trim() || `${command} ended with ${code}`));
+      else socket.destroy(new Error(problem.trim() || `${command} exited with ${code}`));
     };
-    // A process of ssh that keeps the shared connection can keep stderr open.
-    void Promise.race([finished(stderr), delay(500)]).then(end);
+    // The ssh master process of the shared connection can keep stderr open.
+    void Promise.race([finished(stderr), delay(500)]).then(close);
   });
-  const parts = [program, stdin, stdout, stderr] as unknown as Socket[];
-  const change = (does: "ref" | "unref") => () => {
-    for (const part of parts) part[does]();
+  const handles = [program, stdin, stdout, stderr] as unknown as Socket[];
+  const forward = (method: "ref" | "unref") => () => {
+    for (const handle of handles) handle[method]();
     return socket;
   };
   const ignore = () => socket;
   const ignored = { setKeepAlive: ignore, setNoDelay: ignore, setTimeout: ignore };
-  // Without references, Node can end while the connection is idle.
-  return Object.assign(socket, { ref: change("ref"), unref: change("unref"), ...ignored });
+  // `unref` lets Node exit while the connection is idle.
+  return Object.assign(socket, { ref: forward("ref"), unref: forward("unref"), ...ignored });
 }

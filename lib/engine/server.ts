@@ -1,18 +1,18 @@
-/** The machine of an engine that does not run on this computer. */
+/** The machine of a remote engine. */
 import { spawnSync } from "node:child_process";
 import { isLoopback } from "./address";
 import { chooseEndpoint, type Endpoint } from "./endpoint";
 
 export interface Server {
-  /** Its name or address for a browser. */
+  /** Host name or address for a browser. */
   host: string;
-  /** How `ssh` logs in there: `-p 2222 me@server`. */
+  /** The `ssh` arguments to log in, such as `-p 2222 me@server`. */
   login: string;
 }
 
 /**
- * @param endpoint by default, that of the engine in use
- * @returns undefined if the engine's address leads to this computer
+ * @param endpoint by default, the endpoint of the engine in use
+ * @returns undefined if the engine is on this computer
  */
 export function findServer(
   { address }: Pick<Endpoint, "address"> = chooseEndpoint(process.env),
@@ -20,7 +20,7 @@ export function findServer(
   if (!/^(ssh|tcp):/.test(address)) return undefined;
   const { protocol, username, hostname, port } = new URL(address);
   const isSsh = protocol === "ssh:";
-  const host = isSsh ? readRealName(hostname) : hostname;
+  const host = isSsh ? resolveSshAlias(hostname) : hostname;
   if (isLoopback(host)) return undefined;
   return { host, login: describeLogin(hostname, isSsh ? port : "", username) };
 }
@@ -28,8 +28,8 @@ export function findServer(
 export const describeLogin = (host: string, port: string, user: string) =>
   (port && port !== "22" ? `-p ${port} ` : "") + (user ? `${user}@${host}` : host);
 
-/** The configuration of ssh can have short names that no browser knows. */
-function readRealName(host: string): string {
+/** Resolves a host alias from the ssh configuration, which a browser would not know. */
+function resolveSshAlias(host: string): string {
   const { stdout } = spawnSync("ssh", ["-G", "--", host], { encoding: "utf8" });
   return /^hostname (.*)$/m.exec(stdout ?? "")?.[1] ?? host;
 }

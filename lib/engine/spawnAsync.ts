@@ -1,12 +1,12 @@
-/** Runs other programs in the background. */
+/** Runs child processes asynchronously. */
 import { spawn, type SpawnOptions } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 
-/** Ctrl-C, a signal of another program, and the end of the terminal. */
+/** Ctrl-C, a termination request from another program, and a closed terminal. */
 export const INTERRUPTIONS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** What a program has not finished because of an interruption. Some programs end with 0 then. */
+/** Thrown if a program was interrupted. The exit code does not show this: some programs exit with 0 then. */
 export class Interruption extends Error {
   override message = "interrupted";
 }
@@ -14,14 +14,14 @@ export class Interruption extends Error {
 export interface AsideOptions extends Pick<SpawnOptions, "cwd" | "env" | "detached"> {
   /** Standard input. Unlike the arguments, other users cannot see it. */
   input?: string;
-  /** When it aborts, the program gets SIGINT. Without it, the program gets each interruption of this process as SIGINT. */
+  /** Aborting sends the program SIGINT. Without a signal, each interruption of this process is forwarded as SIGINT. */
   signal?: AbortSignal;
-  /** Gets each line of the output at once. */
+  /** Called with each line of the output as it arrives. */
   take?: (line: string) => void;
 }
 
 /**
- * Runs a program, and waits for its end, also after an interruption. Pulumi then stops its update in order.
+ * Runs a program and waits until it exits, even after an interruption, so that Pulumi can stop its update cleanly.
  *
  * @returns its standard output
  * @throws with the program's output if it fails, the signal's reason, or an {@link Interruption}
@@ -35,30 +35,34 @@ export async function runAside(
   let isInterrupted = false;
   const interrupt = () => {
     isInterrupted = true;
-    // All processes of the command get the signal, as with Ctrl-C in a terminal. Docker's CLI does not always stop its plugins.
+    // Signal the whole process group, as Ctrl-C in a terminal does. Docker's CLI does not always stop its plugins.
     process.kill(-child.pid!, "SIGINT");
   };
   signal?.addEventListener("abort", interrupt);
-  const passed = detached && !signal ? INTERRUPTIONS : [];
-  for (const name of passed) process.on(name, interrupt);
+  const forwardedSignals = detached && !signal ? INTERRUPTIONS : [];
+  for (const name of forwardedSignals) process.on(name, interrupt);
   let stdout = "";
-  let printed = "";
-  child.stdout.on("data", (text: string) => (stdout += text));
+  let output = "";
+  child.stdout.on("data", (text: string) => {
+    stdout += text;
+  });
   for (const stream of [child.stdout, child.stderr]) {
-    // Decodes also a character whose bytes arrive in two chunks.
-    stream.setEncoding("utf8").on("data", (text: string) => (printed += text));
+    // `setEncoding` also decodes a character whose bytes arrive in two chunks.
+    stream.setEncoding("utf8").on("data", (text: string) => {
+      output += text;
+    });
     if (take) createInterface(stream).on("line", take);
   }
-  // The program can end before it has read everything. Its exit code then says why.
+  // The program can exit before it has read all its input. Its exit code then gives the reason.
   child.stdin.on("error", () => undefined).end(input);
   try {
     const [code] = (await once(child, "close")) as [number | null];
     signal?.throwIfAborted();
     if (isInterrupted) throw new Interruption();
     if (code === 0) return stdout;
-    throw new Error(printed.trimEnd() || `${program} ended with ${code}`);
+    throw new Error(output.trimEnd() || `${program} exited with ${code}`);
   } finally {
     signal?.removeEventListener("abort", interrupt);
-    for (const name of passed) process.off(name, interrupt);
+    for (const name of forwardedSignals) process.off(name, interrupt);
   }
 }

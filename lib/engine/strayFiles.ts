@@ -1,48 +1,48 @@
-/** Files that desktops and editors leave in the folders that they open. They are no part of a project. */
+/** Files that file managers and editors leave in the folders that they open. Such files are not part of a project. */
 import { readdirSync, readFileSync, rmSync, type Dirent } from "node:fs";
 import { join, sep } from "node:path";
 
-/** From the Finder, from archives made on a Mac, from the Explorer, and from downloads that Windows copies into WSL. */
-const OF_DESKTOPS = [".DS_Store", "._*", "Thumbs.db", "desktop.ini", "*:Zone.Identifier"];
+/** From Finder, archives created on a Mac, Windows Explorer, and downloads that Windows copies into WSL. */
+const DESKTOP_FILES = [".DS_Store", "._*", "Thumbs.db", "desktop.ini", "*:Zone.Identifier"];
 
-/** Settings, swap files, backups and locks. They can contain a person's work. */
-const OF_EDITORS = [".idea", ".vscode", "*.swp", "*.swo", "*~", "#*#", ".#*"];
+/** Settings, swap files, backups and lock files. Unlike desktop files, these can contain someone's work. */
+const EDITOR_FILES = [".idea", ".vscode", "*.swp", "*.swo", "*~", "#*#", ".#*"];
 
-/** The names, with the wildcards of ignore files. */
-export const STRAY_FILES = [...OF_DESKTOPS, ...OF_EDITORS];
+/** Name patterns, in the syntax of ignore files. */
+export const STRAY_FILES = [...DESKTOP_FILES, ...EDITOR_FILES];
 
 function toRegExp(patterns: string[]): RegExp {
   const text = patterns.join("|").replaceAll(".", "\\.").replaceAll("*", ".*");
   return new RegExp(`^(${text})$`);
 }
 
-const DESKTOP_NAME = toRegExp(OF_DESKTOPS);
+const DESKTOP_NAME = toRegExp(DESKTOP_FILES);
 const STRAY_NAME = toRegExp(STRAY_FILES);
 
-/** Whether a file only describes other files, so that it has none of their content. */
+/** Whether a file holds only metadata about other files, and none of their content. */
 export const isDesktopFile = (name: string): boolean => DESKTOP_NAME.test(name);
 
-/** @param path relative to the folder in question, because the folders above it can have any name */
+/** @param path relative to the folder being checked, because its parent folders can have any name */
 export const isStray = (path: string): boolean =>
   path.split(sep).some((name) => STRAY_NAME.test(name));
 
 /** The first bytes of the files `._NAME` that macOS writes. */
 const APPLE_DOUBLE = "00051607";
 
-/** Removes the files of desktops from a folder that only programs write, and from those in it. */
+/** Recursively removes desktop files from a folder that only programs write to. */
 export function removeDesktopFiles(folder: string): void {
   try {
     for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
-      if (entry.isFile() && isDesktopFile(entry.name) && !isNamesake(entry)) {
+      if (entry.isFile() && isDesktopFile(entry.name) && !isLookalike(entry)) {
         rmSync(join(entry.parentPath, entry.name), { force: true });
       }
     }
   } catch {
-    // The folder does not exist yet, or belongs to another user. The program that needs it says what helps.
+    // The folder does not exist yet, or belongs to another user. The program that needs it reports the problem.
   }
 }
 
-/** A stack can also have a name that begins with `._`. */
-const isNamesake = ({ parentPath, name }: Dirent) =>
+/** Whether a file is only named like an AppleDouble file. A stack's name can also begin with `._`. */
+const isLookalike = ({ parentPath, name }: Dirent) =>
   name.startsWith("._") &&
   readFileSync(join(parentPath, name)).toString("hex", 0, 4) !== APPLE_DOUBLE;

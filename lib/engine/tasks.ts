@@ -4,7 +4,7 @@ import { connectDocker } from "./connect";
 
 /** Swarm's own label on a task's container; its value is the id of the service. */
 export const SERVICE_LABEL = "com.docker.swarm.service.id";
-/** The same with the name of the service. */
+/** Swarm's label with the name of the service. */
 export const SERVICE_NAME_LABEL = "com.docker.swarm.service.name";
 
 /** One attempt of a Swarm to run a container of a service. */
@@ -14,19 +14,19 @@ export interface Task {
   state: string;
   /** Error message of Swarm or the engine; empty if there is none. */
   error: string;
-  /** Host name of its engine; empty until Swarm has chosen one. */
+  /** Host name of the task's engine; empty until Swarm has chosen one. */
   engine: string;
-  /** Whether it runs on the connected engine. */
+  /** Whether the task runs on the connected engine. */
   isHere: boolean;
-  /** Id of its container; empty until there is one. */
+  /** Id of the task's container; empty until there is one. */
   container: string;
-  /** Name of its image, with a digest if it comes from a registry. */
+  /** Name of the task's image, with a digest if it comes from a registry. */
   image?: string;
-  /** Its address in each network, by the network's name. */
+  /** The task's addresses by network name. */
   addresses: Record<string, string>;
-  /** Whether it has the present settings of its service. After a change, old tasks have the previous ones. */
+  /** Whether the task has the current settings of its service. After a change, old tasks keep the previous ones. */
   isCurrent: boolean;
-  /** Whether Swarm wants it to run. */
+  /** Whether Swarm wants the task to run. */
   isWanted: boolean;
 }
 
@@ -36,11 +36,11 @@ export interface ServiceTasks {
   isGlobal: boolean;
   /** Whether Swarm has restored the previous settings, because new tasks failed. */
   isRolledBack: boolean;
-  /** The newest first, also some that have ended. Those on engines that are down are left out. */
+  /** Newest first, including some that have exited. Tasks on engines that are down are left out. */
   tasks: Task[];
 }
 
-/** The parts of the engine's answers that are read here. */
+/** The parts of the engine's responses that are read here. */
 interface TaskInfo {
   ID: string;
   ServiceID: string;

@@ -1,26 +1,26 @@
-/** Paths of visitors on which a rule of the balancer cannot hold. Such a rule is refused, and the message names the path. */
+/** Paths by which visitors can evade a rule of the balancer. Such a rule is refused, and the message names the path. */
 import { isLoopback } from "../engine/address";
 import type { LabConfig } from "../settings/labConfig";
 import { parsePublishAddress } from "../settings/publishAddress";
 import { planIpv6 } from "./ipv6";
 
 /**
- * What the balancer does not get as the visitor has sent it. `connection` and `session` are HAProxy's words for a connection
- * before and after the PROXY protocol.
+ * The parts of a request that a proxy can hide from the balancer. `connection` and `session` are HAProxy's terms for a
+ * connection before and after the PROXY protocol header.
  */
 export type Hidden = "address" | "host" | "path" | "tls" | "connection" | "session";
 
 export interface Gap {
   /**
-   * `bypass`: the requests do not pass the balancer. `page`: a proxy replaces the balancer's error pages. `login`: with a
-   * password, a proxy can keep everybody out.
+   * `bypass`: requests do not pass through the balancer. `page`: a proxy replaces the balancer's error pages. `login`:
+   * a proxy can lock everybody out of a site with a password.
    */
   kind: "bypass" | "page" | "login" | Hidden;
-  /** Names the path and what helps. The state has this text, so it contains no secret. */
+  /** Names the path and the remedy. This text is stored in the state, so it must not contain a secret. */
   text: string;
 }
 
-/** The gaps that the settings cause. compose/visitorPaths.ts finds those of a compose file. */
+/** The gaps that the settings cause. visitorPaths.ts finds the gaps of a compose file. */
 export function listGaps(config: LabConfig): Gap[] {
   const { domain, nodePorts, orchestrator, publishAddress, publishMode, sharePorts } = config;
   const isSwarm = orchestrator === "swarm";
@@ -50,7 +50,7 @@ export function listGaps(config: LabConfig): Gap[] {
   return candidates.flatMap(([applies, kind, text]) => (applies ? { kind, text } : []));
 }
 
-/** The gaps of some kinds, each on a line of its own; empty if there are none. */
+/** Formats the gaps of the given kinds, one per line; empty if there are none. */
 export const formatGaps = (gaps: Gap[], ...kinds: Gap["kind"][]): string =>
   [...new Set(gaps.filter(({ kind }) => kinds.includes(kind)).map(({ text }) => text))]
     .map((text) => `\n  ${text}`)

@@ -6,7 +6,7 @@ import { runInContainer } from "../engine/exec";
 
 const COMMAND = ["configurator", "call"];
 const USER = "haproxy";
-/** Prints the `drainTimeout` that the balancer has from its last update. All versions have the file in this place. */
+/** Prints the `drainTimeout` of the balancer's last update. All versions keep the file at this path. */
 const PRINT_DRAIN_TIMEOUT = "require('/var/lib/configurator/declaration.json').drainTimeout";
 
 /** The result of a request to the configurator. */
@@ -14,7 +14,7 @@ export type Outcome =
   | Extract<ControlReply, { done: true }>
   /** The configurator has refused the request, for this reason. */
   | { refused: string }
-  /** There was no answer. The container or the configurator does not run, or has stopped. */
+  /** There was no response, because the container or the configurator is not running or has stopped. */
   | { unavailable: string };
 
 export interface AskOptions {
@@ -41,9 +41,9 @@ export async function askConfigurator(
     else outcome = "error" in reply ? { refused: reply.error } : reply;
   };
   try {
-    const sent = request.do === "roll" ? await keepTimeToStart(balancer, request, signal) : request;
-    const end = await call(balancer, sent, onReply, signal);
-    return outcome ?? { unavailable: end };
+    const sent = request.do === "roll" ? await adjustDeadline(balancer, request, signal) : request;
+    const reason = await call(balancer, sent, onReply, signal);
+    return outcome ?? { unavailable: reason };
   } catch (error) {
     signal?.throwIfAborted();
     const { State } = await connectDocker().getContainer(balancer).inspect();
@@ -52,10 +52,10 @@ export async function askConfigurator(
 }
 
 /**
- * Receives what the configurator in a running balancer reports, until the signal aborts or the configurator ends.
+ * Streams the reports of the configurator in a running balancer, until the signal aborts or the configurator exits.
  *
  * @param balancer name or id of the balancer's container
- * @returns why it ended
+ * @returns why the stream closed
  * @throws Error if there is no such container or no engine, or if the signal aborts
  */
 export const watchConfigurator = (
@@ -65,10 +65,10 @@ export const watchConfigurator = (
 ): Promise<string> => call(balancer, { do: "watch" }, onReply, signal);
 
 /**
- * The balancer subtracts its present `drainTimeout` from the deadline. In the first step of an update, this is still the
- * previous value, and the rest is the time in which new nodes have to serve.
+ * The balancer subtracts its current `drainTimeout` from the deadline, and gives new nodes the rest to start. In the
+ * first step of an update, the balancer still has the previous value, so the deadline is corrected by the difference.
  */
-async function keepTimeToStart(
+async function adjustDeadline(
   balancer: string,
   request: RollRequest,
   signal?: AbortSignal,
@@ -79,29 +79,32 @@ async function keepTimeToStart(
   const container = connectDocker().getContainer(balancer);
   const { exitCode, stdout } = await runInContainer(container, command, { user: USER, signal });
   // Before the first push there is no file, and nothing to wait for.
-  const present = exitCode === 0 ? Number(stdout) : drainTimeout;
-  return { ...request, deadlineMs: deadlineMs + 1000 * (present - drainTimeout) };
+  const current = exitCode === 0 ? Number(stdout) : drainTimeout;
+  return { ...request, deadlineMs: deadlineMs + 1000 * (current - drainTimeout) };
 }
 
-/** @returns why the connection ended, if there was no answer */
+/** The balancer also treats U+2028 and U+2029 as line ends, and JSON does not escape them. */
+const escapeLineSeparators = (json: string) =>
+  json.replace(/[\u2028\u2029]/g, (separator) => `\\u${separator.charCodeAt(0).toString(16)}`);
+
+/** @returns why the connection closed, for use if there was no response */
 async function call<Reply>(
   balancer: string,
   request: ControlRequest,
   onReply: (reply: Reply) => void,
   signal?: AbortSignal,
 ): Promise<string> {
-  let said = "";
+  let runtimeMessage = "";
   const { stderr } = await runInContainer(connectDocker().getContainer(balancer), COMMAND, {
     user: USER,
-    // The balancer also ends a line at U+2028 and U+2029.
-    stdin: `${JSON.stringify(request).replace(/[\u2028\u2029]/g, (it) => `\\u${it.charCodeAt(0).toString(16)}`)}\n`,
+    stdin: `${escapeLineSeparators(JSON.stringify(request))}\n`,
     keepsStdinOpen: request.do === "watch",
     onLine(line) {
       // If the command could not be started, the line is a message of the container runtime.
       if (line.startsWith("{")) onReply(JSON.parse(line) as Reply);
-      else said = line;
+      else runtimeMessage = line;
     },
     signal,
   });
-  return stderr.trim() || said || "the configurator went away";
+  return stderr.trim() || runtimeMessage || "the configurator closed the connection";
 }

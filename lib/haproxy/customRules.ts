@@ -1,14 +1,14 @@
-/** What the lines of `haproxyLines` do, and where they have to be so that they hold for all visitors. */
+/** Classifies the custom rules of `haproxyLines`, and places them so that they apply to all visitors. */
 import type { Hidden } from "./accessGaps";
 import type { OwnLines } from "./customSections";
 
-/** The lines for each place in the template. Only `frontend`, `backend` and `others` are always present. */
+/** The lines for each position in the template. Only `frontend`, `backend` and `others` are always present. */
 export interface ArrangedLines extends OwnLines {
-  /** The rules of the frontend up to its last `http-request allow`. They come before the password. */
+  /** The frontend's rules up to its last `http-request allow`, which run before the password check. */
   exemptions?: string;
-  /** Lines that concern the balancer's own ports, and not the frontend of a relay. */
+  /** Settings that apply to the balancer's published ports, and not to the frontend of a relay. */
   frontendSettings?: string;
-  /** Lines that concern the nodes of the web service, such as a timeout, and not those of other services. */
+  /** Settings, such as a timeout, that apply to the web service's nodes, and not to the nodes of other services. */
   backendSettings?: string;
 }
 
@@ -17,22 +17,22 @@ const BACKEND_RULE =
   /^\s*(#|$|(acl|http-request|http-response|http-after-response|tcp-response)\s)/;
 const ALLOW = /^\s*http-request\s+allow\b/;
 
-/** `http-request allow` does not skip the older keyword `redirect`, which has the same syntax. */
+/** Rewrites the older keyword `redirect`, which `http-request allow` does not skip. The syntax is the same. */
 const splitLines = (text: string) =>
   text.split("\n").map((line) => line.replace(/^(\s*)(?=redirect\s)/, "$1http-request "));
 
-export function arrangeLines(own: OwnLines, hasPassword: boolean): ArrangedLines {
-  const frontend = splitLines(own.frontend);
-  const backend = splitLines(own.backend);
+export function arrangeLines(sections: OwnLines, hasPassword: boolean): ArrangedLines {
+  const frontend = splitLines(sections.frontend);
+  const backend = splitLines(sections.backend);
   const rules = frontend.filter((line) => !FRONTEND_SETTING.test(line));
-  const end = hasPassword ? rules.findLastIndex((line) => ALLOW.test(line)) + 1 : 0;
-  const exemptions = rules.slice(0, end).join("\n");
+  const exemptionCount = hasPassword ? rules.findLastIndex((line) => ALLOW.test(line)) + 1 : 0;
+  const exemptions = rules.slice(0, exemptionCount).join("\n");
   const frontendSettings = frontend.filter((line) => FRONTEND_SETTING.test(line)).join("\n");
   const backendSettings = backend.filter((line) => !BACKEND_RULE.test(line)).join("\n");
   return {
-    frontend: rules.slice(end).join("\n"),
+    frontend: rules.slice(exemptionCount).join("\n"),
     backend: backend.filter((line) => BACKEND_RULE.test(line)).join("\n"),
-    others: own.others,
+    others: sections.others,
     ...(exemptions && { exemptions }),
     ...(frontendSettings && { frontendSettings }),
     ...(backendSettings && { backendSettings }),
@@ -45,8 +45,8 @@ const listStatements = (...texts: (string | undefined)[]) =>
     .map((line) => line.replace(/(^|\s)#.*/, "").trim())
     .filter(Boolean);
 
-/** The lines in the balancer's own sections, without comments. */
-const listOwnStatements = (lines: ArrangedLines) =>
+/** The custom lines in the balancer's built-in sections, without comments. */
+const listMainStatements = (lines: ArrangedLines) =>
   listStatements(lines.exemptions, lines.frontend, lines.backend, lines.backendSettings);
 
 const RULE = /^((http|tcp)-(request|response|after-response)|use_backend|default_backend|filter)\s/;
@@ -56,43 +56,46 @@ const HARMLESS =
 
 /** Whether there are rules, and whether one of them can keep a visitor out. */
 export function classifyRules(lines: ArrangedLines): "none" | "harmless" | "restricting" {
-  const rules = listOwnStatements(lines).filter((line) => RULE.test(line));
+  const rules = listMainStatements(lines).filter((line) => RULE.test(line));
   if (rules.length === 0) return "none";
   return rules.every((line) => HARMLESS.test(line)) ? "harmless" : "restricting";
 }
 
 /** Matches the name of a sample fetch, but not the same word in a path or in the name of a header. */
-const fetching = (names: string) => new RegExp(`(?<=[\\s\\[])(${names})(?![\\w./-])`, "i");
+const sampleFetchPattern = (names: string) =>
+  new RegExp(`(?<=[\\s\\[])(${names})(?![\\w./-])`, "i");
 
-const READS: Record<Hidden, RegExp> = {
-  address: fetching("(fc_)?src(_\\w+)?|base32\\+src|url32\\+src"),
-  host: fetching("(req\\.)?f?hdr(_\\w+)?\\(host(,-?\\d+)?\\)|base(32|_\\w+)?q?"),
-  path: fetching("(path|url|base)(q|32|_(beg|dir|dom|end|len|reg|sub))?|capture\\.req\\.uri"),
-  tls: fetching("ssl_\\w+|(fc_)?dst(_port)?"),
+const DEPENDENCY_PATTERNS: Record<Hidden, RegExp> = {
+  address: sampleFetchPattern("(fc_)?src(_\\w+)?|base32\\+src|url32\\+src"),
+  host: sampleFetchPattern("(req\\.)?f?hdr(_\\w+)?\\(host(,-?\\d+)?\\)|base(32|_\\w+)?q?"),
+  path: sampleFetchPattern(
+    "(path|url|base)(q|32|_(beg|dir|dom|end|len|reg|sub))?|capture\\.req\\.uri",
+  ),
+  tls: sampleFetchPattern("ssl_\\w+|(fc_)?dst(_port)?"),
   session: /^tcp-request\s+(connection|session)\s/,
   connection: /^tcp-request\s+connection\s/,
 };
 
-/** The first line that depends on each part of a request that a proxy can hide. */
+/** For each part of a request that a proxy can hide, the first line that depends on it. */
 export function listNeeds(lines: ArrangedLines): [need: Hidden, line: string][] {
-  const all = [...listOwnStatements(lines), ...listStatements(lines.others)];
-  return (Object.keys(READS) as Hidden[]).flatMap((need) => {
-    const line = all.find((it) => READS[need].test(it));
+  const statements = [...listMainStatements(lines), ...listStatements(lines.others)];
+  return (Object.keys(DEPENDENCY_PATTERNS) as Hidden[]).flatMap((need) => {
+    const line = statements.find((statement) => DEPENDENCY_PATTERNS[need].test(statement));
     return line ? [[need, line]] : [];
   });
 }
 
 /** The lines that HAProxy accepts although they would have no effect, or would disable a rule of the balancer. */
 export function listIneffective(lines: ArrangedLines): [line: string, expected: string][] {
-  const own = listOwnStatements(lines);
+  const mainStatements = listMainStatements(lines);
   const checks: [lines: string[], pattern: RegExp, expected: string][] = [
     [
-      own,
+      mainStatements,
       /^tcp-request\s+content\s+(?!accept\b)/,
       "`http-request`, because the balancer has accepted the request before such a rule",
     ],
     [
-      own,
+      mainStatements,
       /\strack-sc([3-9]|\d\d)\s/,
       "track-sc0, track-sc1 or track-sc2, because the balancer uses the other counters",
     ],

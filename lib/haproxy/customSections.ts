@@ -1,28 +1,28 @@
-/** The user's own lines for haproxy.cfg. */
+/** The user's custom rules for haproxy.cfg, by section. */
 export type OwnLines = ReturnType<typeof splitOwnLines>;
 
 /**
- * Splits the file of `haproxyLines`. Its lines after `frontend` and after `backend` belong to the balancer's own sections,
- * and sections with a name are new ones.
+ * Splits the `haproxyLines` file. Lines after a bare `frontend` or `backend` go into the balancer's built-in sections,
+ * and named sections are added as they are.
  *
  * @throws Error that says what is expected instead
  */
 export function splitOwnLines(text: string) {
-  /** For the end of the frontend, for the backend of the nodes, and whole sections. */
-  const own = { frontend: "", backend: "", others: "" };
-  let place: keyof typeof own | undefined;
+  // Lines for the end of the frontend, lines for the nodes' backend, and complete sections.
+  const sections = { frontend: "", backend: "", others: "" };
+  let current: keyof typeof sections | undefined;
   for (const line of text.replaceAll("\r", "").trimEnd().split("\n")) {
     const isHeader = /^[^\s#]/.test(line);
-    const section = line.trim();
-    if (isHeader) place = section === "frontend" || section === "backend" ? section : "others";
-    if (isHeader && place !== "others") continue;
-    if (place === undefined && /^\s*(#|$)/.test(line)) continue;
-    if (place === undefined) throw new Error("a line `frontend` or `backend` before the others");
-    if (place === "backend" && /^server\s/.test(section)) {
+    const trimmed = line.trim();
+    if (isHeader) current = trimmed === "frontend" || trimmed === "backend" ? trimmed : "others";
+    if (isHeader && current !== "others") continue;
+    if (current === undefined && /^\s*(#|$)/.test(line)) continue;
+    if (current === undefined) throw new Error("a line `frontend` or `backend` before the others");
+    if (current === "backend" && /^server\s/.test(trimmed)) {
       throw new Error("no server in the nodes' own backend; add one to a backend with a name");
     }
-    own[place] += own[place] && "\n";
-    own[place] += line;
+    if (sections[current] !== "") sections[current] += "\n";
+    sections[current] += line;
   }
-  return own;
+  return sections;
 }

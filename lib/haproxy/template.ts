@@ -8,7 +8,7 @@ export const TEMPLATE = "lib/haproxy/haproxy.cfg.hbs";
 interface Line {
   text: string;
   /** File and line number. */
-  place: string;
+  location: string;
 }
 
 /** Reads a file, with each line `{{> parts/NAME}}` replaced by the lines of that part. */
@@ -17,23 +17,23 @@ function readLines(root = join(__dirname, "../.."), file = TEMPLATE): Line[] {
   return lines.flatMap((text, index) => {
     const part = /^\{\{> (parts\/\w+)\}\}$/.exec(text)?.[1];
     if (part) return readLines(root, `lib/haproxy/${part}.hbs`);
-    return { text, place: `${file}:${index + 1}` };
+    return { text, location: `${file}:${index + 1}` };
   });
 }
 
 const joinLines = (lines: string[]) => lines.map((line) => `${line}\n`).join("");
 
-/** The whole template in one text, which the balancer gets. */
+/** The template with all parts inlined, as the balancer receives it. */
 export const readTemplate = (root?: string) => joinLines(readLines(root).map(({ text }) => text));
 
-/** Begins an error message of Handlebars, which has a line number of the whole text, with the file and line. */
+/** Prefixes a Handlebars error with the file and line. Handlebars only knows the line in the inlined template. */
 export function locateError(message: string): string {
   const number = /^Parse error on line (\d+)|- (\d+):\d+$/.exec(message)?.slice(1).find(Boolean);
-  const place = number && readLines()[Number(number) - 1]?.place;
+  const location = number && readLines()[Number(number) - 1]?.location;
   const text = message
     .replace(/^Parse error on line \d+/, "Parse error")
     .replace(/ - \d+:\d+$/, "");
-  return place ? `${place}: ${text}` : `${TEMPLATE}: ${message}`;
+  return location ? `${location}: ${text}` : `${TEMPLATE}: ${message}`;
 }
 
 /**
@@ -43,10 +43,10 @@ export function locateError(message: string): string {
  */
 export function locateLines(render: (template: string) => string): (string | undefined)[] {
   const lines = readLines();
-  // Handlebars removes a line that has only a tag such as {{#if}}, so it must stay as it is.
+  // Handlebars removes a line that has only a tag such as {{#if}}, so such a line must not get a marker.
   const marked = lines.map(({ text }, index) =>
     /^\{\{[#/^].*\}\}$|^\{\{else\}\}$/.test(text) ? text : `${text}#@${index}`,
   );
   const rendered = render(joinLines(marked)).split("\n");
-  return rendered.map((line) => lines[Number(/#@(\d+)$/.exec(line)?.[1])]?.place);
+  return rendered.map((line) => lines[Number(/#@(\d+)$/.exec(line)?.[1])]?.location);
 }

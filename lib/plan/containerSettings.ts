@@ -2,10 +2,10 @@ import type { App } from "./app";
 import { HAND_LABEL, ROLE_LABEL } from "../engine/labels";
 import { LOGGING, type ContainerPlan } from "../engine/containerPlan";
 
-/** Who created a container: the Pulumi program, or a person with `npx scaling-lab node`. Gossip also has this as a tag. */
+/** Who created a container: the Pulumi program, or a user with `npx scaling-lab node`. Also sent as a gossip tag. */
 export type Origin = "pulumi" | "hand";
 
-/** Alias under which Docker's DNS lists all members. A balancer that starts joins them. */
+/** Alias under which Docker's DNS lists all members. A starting balancer uses it to join the cluster. */
 const MEMBERS_ALIAS = "members";
 
 /** File in which images/base expects the gossip key. Only root can read it. */
@@ -23,14 +23,14 @@ const BALANCER_MEMORY = 1024;
 /** Memory limit of the log collector, MiB. It keeps up to 50,000 lines in memory, which take about 100. */
 const COLLECTOR_MEMORY = 256;
 
-/** Names of a container in Docker's DNS. The log collector is no member of the cluster. */
+/** Names of a container in Docker's DNS. The log collector is not a member of the cluster. */
 export const aliasesOf = ({ name, role }: Pick<ContainerPlan, "name" | "role">) =>
   role === "logs" ? [name] : [name, MEMBERS_ALIAS];
 
 /**
  * The settings that containers created by Pulumi and by `npx scaling-lab node` have in common, as plain data.
- * components/container.ts, swarm/components/service.ts and tools/site/manualNodes.ts create containers and services from
- * it.
+ * components/container.ts, swarm/components/service.ts and tools/site/manualNodes.ts build containers and services from
+ * these settings.
  */
 export function describeSettings(
   { name, role, forwardsLogs }: Pick<ContainerPlan, "name" | "role" | "forwardsLogs">,
@@ -44,14 +44,14 @@ export function describeSettings(
   const limits = { backend: app.memory, balancer: BALANCER_MEMORY, logs: COLLECTOR_MEMORY };
   const memory = role === "relay" ? undefined : limits[role];
   return {
-    /** In addition to those of the site. */
+    /** In addition to the site's labels. */
     labels: [
       { label: ROLE_LABEL, value: role },
       ...(origin === "hand" ? [{ label: HAND_LABEL, value: name }] : []),
     ],
     restart: "unless-stopped" as const,
     memory,
-    /** Memory and swap together. The same value means no swap. Without it, Docker would allow as much swap as memory. */
+    /** Memory plus swap. Equal to `memory`, which disables swap; by default, Docker allows as much swap as memory. */
     memorySwap: memory,
     logDriver: LOGGING.driver,
     logOpts: LOGGING.options,
@@ -62,10 +62,10 @@ export function describeSettings(
     ],
     // Images without the program's base image get Docker's default.
     ...(isOnBase && {
-      // s6 runs as root and starts each service as another user. It needs only these capabilities. Docker returns their
-      // names with the prefix CAP_, so a refresh finds no difference.
+      // s6 runs as root and starts each service as another user, which needs only these capabilities. Docker reports
+      // their names with the prefix CAP_, so the prefix keeps a refresh from finding a difference.
       capabilities: { drops: ["ALL"], adds: ["CAP_KILL", "CAP_SETGID", "CAP_SETUID"] },
-      // Debian contains some setuid programs. With this option, they give a user no additional rights.
+      // Debian contains some setuid programs. With this option, they grant no additional privileges.
       securityOpts: ["no-new-privileges"],
     }),
   };

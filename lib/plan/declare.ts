@@ -3,7 +3,7 @@ import type { Declaration } from "../haproxy/protocol/declaration";
 import type { ProxyNode } from "../haproxy/render";
 import { readTemplate } from "../haproxy/template";
 
-/** Puts together what the configurator in the balancer needs to write haproxy.cfg. */
+/** Builds the declaration from which the configurator in the balancer writes haproxy.cfg. */
 export function declare(
   { app, balancer, config, drainTimeout, handMadeRange }: Topology,
   servers: ProxyNode[],
@@ -11,7 +11,7 @@ export function declare(
   const handMade = { range: handMadeRange, port: app.port };
   const { proxy: settings } = balancer;
   const nodes = servers.map((server) => ({ ...server, hasAgent: app.hasAgent }));
-  // On a Swarm, a node gets its stop signal first, and ends its streams itself.
+  // On a Swarm, a node receives its stop signal first, and closes its streams itself.
   const stopAfter = settings.byName ? undefined : config.stopAfter;
   return { template: readTemplate(), settings, nodes, handMade, drainTimeout, stopAfter };
 }

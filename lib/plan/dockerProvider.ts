@@ -2,25 +2,25 @@
 
 export type DockerProvider = "official" | "fallback";
 
-/** The function that only the fallback has. It returns a {@link FallbackIdentity}. */
+/** A provider function that only the fallback implements. The result is a {@link FallbackIdentity}. */
 export const IDENTIFY_FALLBACK = "docker:index/identifyFallback:identifyFallback";
 
 export interface FallbackIdentity {
-  /** Why it runs instead of the official provider. Absent if Pulumi.yaml asks for it, or if it has created the stack. */
+  /** Why the fallback replaces the official provider. Absent if Pulumi.yaml selects it or it created the stack. */
   reason?: string;
 }
 
-/** The variable in which plugins/docker-auto gives the fallback this reason. */
+/** The environment variable in which plugins/docker-auto passes that reason to the fallback. */
 export const FALLBACK_REASON = "SCALING_LAB_FALLBACK_REASON";
 
-/** The first refresh completes the outputs of an older fallback, and the second one gives them the official provider's form. */
+/** The first refresh completes the outputs of an older fallback. The second converts them to the official format. */
 export const SWITCH_TO_OFFICIAL =
   "to use the official provider, run npx pulumi refresh, leave only lab below plugins.providers in Pulumi.yaml, and refresh again";
 
 /** Types whose state is the same with both providers, or that a `lab:` type has taken over. */
 const NEUTRAL_TYPES = ["docker:index/image:Image", "docker:index/service:Service"];
 
-/** The official provider records one of these outputs with each resource, and the fallback neither. */
+/** The official provider records one of these outputs with each resource. The fallback records neither. */
 export const OFFICIAL_MARKS = ["__meta", "__pulumi_raw_state_delta"];
 
 interface Resource {
@@ -29,10 +29,10 @@ interface Resource {
 }
 
 /**
- * Which provider has written the Docker resources of a state. Until a refresh, the official provider would replace those of
- * the fallback, so one of them decides.
+ * Finds the provider that wrote the Docker resources of a state. Until a refresh, the official provider would replace
+ * the fallback's resources, so a single one of those decides.
  *
- * @returns undefined if there are none
+ * @returns undefined if the state has no Docker resources
  */
 export function findStateWriter(resources: Resource[]): DockerProvider | undefined {
   const managed = resources.filter(

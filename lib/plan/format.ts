@@ -1,12 +1,12 @@
 /**
  * The format of the state: what the resources of plugins/lab record, and what they expect. A higher number makes older
- * versions of this program refuse the state. It is only needed if they could damage a newer lab.
+ * versions of this program refuse the state. Raise it only if older versions could damage a newer lab.
  */
 export const FORMAT = 2;
 
 /**
- * The format as the version of plugins/lab. Pulumi records the version before it creates or changes the first resource
- * of a plugin, and gives it to the plugin before each command.
+ * The format, expressed as the version of plugins/lab. Pulumi records the version before it creates or changes the
+ * plugin's first resource, and passes it to the plugin before each command.
  */
 export const FORMAT_VERSION = `0.${FORMAT}.0`;
 
@@ -16,8 +16,8 @@ export const PROVIDER_TYPE = "pulumi:providers:lab";
 /**
  * Checks whether this program knows the format of a state.
  *
- * @param versions of plugins/lab in the state; undefined means format 1
- * @returns a sentence with the command that helps, if the format is newer
+ * @param versions the versions of plugins/lab in the state; undefined means format 1
+ * @returns an error message with the remedy, if the format is newer
  */
 export function refuseFormat(versions: (string | undefined)[], stack: string): string | undefined {
   const format = Math.max(...versions.map((version) => Number(version?.split(".")[1] ?? 1)), 1);

@@ -1,11 +1,11 @@
 /**
- * An ordinary update also repairs the site: it starts what has stopped, and deploys every newer image that the engine has.
- * `update` and `autoscale` run while nobody watches, so they tell the program to do only the part that they name.
+ * An ordinary update also repairs the site: it starts what has stopped, and deploys every newer image on the engine.
+ * `update` and `autoscale` run unattended, so they limit the program to the changes that they name.
  */
 export interface Unattended {
-  /** The services of the compose file that get the image that has their name now. */
+  /** The compose file's services that switch to the image that their tag now points to. */
   outdated: string[];
-  /** The services that Docker Compose may start or recreate for this. They include the outdated ones. */
+  /** The services that Docker Compose may start or recreate for this, including the outdated ones. */
   selected: string[];
 }
 

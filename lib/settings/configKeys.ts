@@ -7,8 +7,8 @@ import { readStackFile } from "./pulumiFiles";
 const isClone = () => process.cwd() === resolve(__dirname, "../..");
 
 /**
- * The keys that the user has set. In a clone, Pulumi also passes the defaults in Pulumi.yaml to the program, and only the
- * stack's file shows the difference. In a project of the user, all keys are the user's own, wherever Pulumi keeps them.
+ * The keys that the user has set. In a clone, Pulumi also passes the defaults in Pulumi.yaml to the program, and only
+ * the stack file shows the difference. In a user's project, the user has set every key, wherever Pulumi stores it.
  *
  * @param passed the keys that the program gets from Pulumi
  */
@@ -19,7 +19,7 @@ export function listSet(passed: string[], stack: string, hasDefaults = isClone()
   return new Set(keys.filter((key) => passed.includes(key)));
 }
 
-/** Keys that a released version had, with what replaces them. They have no effect and are no error. */
+/** Keys of earlier releases, with their replacements. Setting one has no effect, and causes only a warning. */
 const REMOVED: Record<string, string> = {
   balancers: "with orchestrator swarm, every engine has a balancer (docs/swarm.md)",
   secondStatsPort: "each balancer has its statistics page at statsPort",
@@ -31,44 +31,44 @@ const REMOVED: Record<string, string> = {
  * effect and no error.
  */
 export function checkKeys(set: string[], known: string[]) {
-  const others = set.filter((key) => !known.includes(key));
+  const unknown = set.filter((key) => !known.includes(key));
   const isRemoved = (key: string) => Object.hasOwn(REMOVED, key);
   return {
-    warnings: others
+    warnings: unknown
       .filter(isRemoved)
       .map(
         (key) =>
           `${key}: this key no longer has an effect: ${REMOVED[key]}; ` +
           `to remove it: npx pulumi config rm ${key}`,
       ),
-    problems: others.filter((key) => !isRemoved(key)).map((key) => describeUnknown(key, known)),
+    problems: unknown.filter((key) => !isRemoved(key)).map((key) => formatUnknownKey(key, known)),
   };
 }
 
-/** The keys of which the user can set a part, such as `routes.api`. */
-const WITH_PARTS: string[] = ["routes", ...OF_SERVICE];
+/** The keys that accept a nested path, such as `routes.api`. */
+const NESTED_KEYS: string[] = ["routes", ...OF_SERVICE];
 
-function describeUnknown(key: string, known: string[]): string {
+function formatUnknownKey(key: string, known: string[]): string {
   const remove = `npx pulumi config rm ${key}`;
-  const [whole, ...part] = key.split(".");
-  if (part.length === 0 || !WITH_PARTS.includes(whole)) {
+  const [root, ...subpath] = key.split(".");
+  if (subpath.length === 0 || !NESTED_KEYS.includes(root)) {
     return (
       `${key}: unknown key, the closest one is ${findClosest(key, known)}; ` +
       `to remove it: ${remove}. The keys are ${known.join(", ")}`
     );
   }
-  const set = `npx pulumi config set ${whole === "appSecrets" ? "--secret " : ""}--path ${key} VALUE`;
-  return `${key}: Pulumi sets a part of ${whole} only with --path; to correct it: ${remove} && ${set}`;
+  const set = `npx pulumi config set ${root === "appSecrets" ? "--secret " : ""}--path ${key} VALUE`;
+  return `${key}: Pulumi sets a part of ${root} only with --path; to correct it: ${remove} && ${set}`;
 }
 
-/** The key that shares the most pairs of letters. */
+/** The known key that shares the most bigrams with a misspelt one. */
 function findClosest(key: string, known: string[]): string {
-  const pairsOf = (text: string) =>
-    new Set([...text.toLowerCase()].map((letter, i, all) => letter + all[i + 1]));
-  const wanted = pairsOf(key);
-  const likeness = (other: string) => {
-    const pairs = pairsOf(other);
+  const bigramsOf = (text: string) =>
+    new Set([...text.toLowerCase()].map((letter, i, letters) => letter + letters[i + 1]));
+  const wanted = bigramsOf(key);
+  const similarity = (other: string) => {
+    const pairs = bigramsOf(other);
     return [...pairs].filter((pair) => wanted.has(pair)).length / (pairs.size + wanted.size);
   };
-  return known.reduce((best, other) => (likeness(other) > likeness(best) ? other : best));
+  return known.reduce((best, other) => (similarity(other) > similarity(best) ? other : best));
 }

@@ -1,12 +1,12 @@
-/** A new project has the empty passphrase, so that it starts without a question. That passphrase protects nothing. */
+/** A new project has the empty passphrase, so that it starts without a prompt. That passphrase protects nothing. */
 import { chmodSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { STATE, type StackFile } from "./pulumiFiles";
 
-/** A salt for the empty passphrase. Without it, the first command on each computer would change the committed stack file. */
+/** A fixed salt for the empty passphrase. Otherwise, each computer's first command would change the stack file. */
 export const PUBLIC_SALT = "v1:iAESp8Dr5WE=:v1:N8OiXCJn3BDokXmS:HBEXMbTp9LYEb6N+1reN+F81KKM18Q==";
 
-/** Whether everybody who has a stack's file can decrypt its secrets. */
+/** Whether anyone who has a stack's file can decrypt its secrets. */
 export function hasPublicPassphrase(
   { encryptionsalt }: StackFile,
   env: NodeJS.ProcessEnv,
@@ -15,7 +15,7 @@ export function hasPublicPassphrase(
   return encryptionsalt === PUBLIC_SALT || env.PULUMI_CONFIG_PASSPHRASE === "";
 }
 
-/** Pulumi writes a local state that all users can read. With the empty passphrase, they could decrypt the gossip key. */
+/** Pulumi's local state is world-readable. With the empty passphrase, any user could decrypt the gossip key in it. */
 export function closeStateFolder(project: string): void {
   const folder = join(project, STATE);
   try {

@@ -12,10 +12,13 @@ export const ALL_IPV6 = "::";
 /** Where Docker publishes a port that has no address. */
 export const ALL_ADDRESSES = `${ALL_IPV4},${ALL_IPV6}`;
 
-/** A link-local address needs the name of an interface, which Docker does not take. A mapped one is an IPv4 address. */
+/** A link-local address needs an interface name, which Docker does not accept. An IPv4-mapped address is not IPv6. */
 const UNPUBLISHABLE = /^(fe[89ab].:|::ffff:[^:]+:[^:]+$)/;
 
-/** @param text with or without brackets @returns undefined if Docker cannot publish an IPv6 port there */
+/**
+ * @param text an address with or without brackets
+ * @returns undefined if Docker cannot publish an IPv6 port there
+ */
 function parseIpv6(text: string): string | undefined {
   const bare = text.replace(/^\[(.*)\]$/, "$1");
   if (!isIPv6(bare) || bare.includes("%")) return undefined;
@@ -31,19 +34,19 @@ export function parsePublishAddress(text: string): PublishAddress {
   return { ipv4: addresses.find(isIPv4), ipv6: addresses.map(parseIpv6).find(Boolean) };
 }
 
-/** The addresses of the setting, with that of IPv4 first. */
+/** The addresses in the setting, IPv4 first. */
 export function listAddresses(text: string): string[] {
   const { ipv4, ipv6 } = parsePublishAddress(text);
   return [ipv4, ipv6].filter((address) => address !== undefined);
 }
 
-/** If a text cannot be the setting, returns what is expected instead. */
+/** Validates the setting. Returns what is expected if it is invalid. */
 export const expectPublishAddress = (text: string) =>
   listAddresses(text).length !== split(text).length &&
   `an IPv4 address of this host, an IPv6 address that is not link-local, or one of each, such as ${ALL_ADDRESSES} for all`;
 
 /**
- * What a client opens for a published address. It cannot open one that stands for all.
+ * The host that a client connects to for a published address. A client cannot connect to a wildcard address.
  *
  * @param machine name or address of the machine with the engine
  */
@@ -52,6 +55,6 @@ export function chooseHost(address: string, machine = "127.0.0.1"): string {
   return address === ALL_IPV4 ? machine : address;
 }
 
-/** An address and a port as a URL and `docker run --publish` have them. */
+/** Formats an address and a port for a URL or for `docker run --publish`. */
 export const formatHostPort = (host: string, port: number) =>
   `${isIPv6(host) ? `[${host}]` : host}:${port}`;

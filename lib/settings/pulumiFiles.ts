@@ -1,11 +1,11 @@
-/** The one reader of Pulumi's files: Pulumi.yaml, Pulumi.STACK.yaml and the selected stack. */
+/** The only reader of Pulumi's files: Pulumi.yaml, Pulumi.STACK.yaml and the selected stack. */
 import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { parseDocument, type Document } from "yaml";
 
-/** The folder of a project with its local state and passphrase, or with links to them: see tools/launcher/keepState.ts. */
+/** A project's folder for its local state and passphrase, or for links to them; see tools/launcher/keepState.ts. */
 export const STATE = ".pulumi-state";
 
 /** The Pulumi CLI's own folder, which the user's other projects share. */
@@ -23,7 +23,7 @@ export interface ProjectFile {
 export interface StackFile {
   /** The keys begin with the project's name and a colon. */
   config?: Record<string, unknown>;
-  /** Present if a passphrase encrypts the secrets. Each change of the passphrase makes a new salt. */
+  /** Present if a passphrase encrypts the secrets. Each change of the passphrase generates a new salt. */
   encryptionsalt?: string;
   /** `passphrase`, or the URL of a key service. */
   secretsprovider?: string;
@@ -31,11 +31,11 @@ export interface StackFile {
 
 export const projectFileOf = (folder: string): string => join(folder, "Pulumi.yaml");
 
-/** @param stack its name, with or without organization and project */
+/** @param stack the stack's name, with or without organization and project */
 export const stackFileOf = (stack: string, folder: string): string =>
   join(folder, `Pulumi.${stack.split("/").at(-1)}.yaml`);
 
-/** The nearest folder with a Pulumi.yaml, from this one upwards. */
+/** The nearest folder with a Pulumi.yaml, searching upwards. */
 export function findProjectFolder(from: string): string | undefined {
   if (existsSync(projectFileOf(from))) return from;
   return from === dirname(from) ? undefined : findProjectFolder(dirname(from));
@@ -50,7 +50,7 @@ export function readDocument(file: string): Document {
   const text = existsSync(file) ? readFileSync(file, "utf8") : "";
   const document = parseDocument(text, { merge: true });
   const [error] = document.errors;
-  // The following lines of the message quote the file, which can contain a secret.
+  // The rest of the message quotes the file, which can contain a secret.
   if (error) throw new Error(`${file}: ${error.message.split(":\n")[0]}`);
   return document;
 }
@@ -61,7 +61,7 @@ export const formatDocument = (document: Document): string => document.toString(
 export const readProjectFile = (folder: string) =>
   (readDocument(projectFileOf(folder)).toJS() ?? {}) as ProjectFile;
 
-/** Pulumi Cloud can have a stack without a file. */
+/** The file can be missing, because a stack in Pulumi Cloud needs none. */
 export const readStackFile = (stack: string, folder: string) =>
   (readDocument(stackFileOf(stack, folder)).toJS() ?? {}) as StackFile;
 
@@ -71,17 +71,17 @@ export const findPluginPath = ({ plugins }: ProjectFile, name: string): string |
 
 /** The file in which Pulumi keeps the selected stack of a project. */
 interface WorkspaceFile {
-  /** Up to version 3.255. These versions drop `stacks` when they write the file, so an entry there is always newer. */
+  /** Up to Pulumi 3.255. Those versions drop `stacks` when they write the file, so an entry in `stacks` is newer. */
   stack?: string;
-  /** Since version 3.256, by the URL of the backend, spelled as Pulumi got it. */
+  /** Since Pulumi 3.256: the selection by backend URL, spelled as Pulumi received it. */
   stacks?: Record<string, string>;
 }
 
 /**
  * The stack that `pulumi stack select` has chosen.
  *
- * @param folder of the project, spelled as Pulumi saw it: the name of Pulumi's file contains a hash of this path
- * @param backends the spellings of the backend's URL; the first that has a selection counts
+ * @param folder the project folder, spelled as Pulumi saw it: the workspace file's name contains a hash of this path
+ * @param backends the spellings of the backend's URL; the first that has a selection wins
  */
 export function readSelectedStack(folder: string, backends: string[]): string | undefined {
   const hash = createHash("sha1").update(projectFileOf(folder)).digest("hex");

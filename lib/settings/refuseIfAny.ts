@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 
-/** Ends the program if there are problems, before it declares anything. */
+/** Aborts the program if there are problems, before it declares anything. */
 export function refuseIfAny(problems: string[]): void {
   if (problems.length > 0) refuse(...problems);
 }
@@ -9,8 +9,8 @@ export function refuseIfAny(problems: string[]): void {
 export function refuse(...problems: string[]): never {
   const lines = problems.join("\n").replaceAll("\n", "\n  ");
   const error = new pulumi.RunError(`nothing was changed, because\n  ${lines}`);
-  // Pulumi formats the stack trace although it does not show it. In Node.js 20, `util.inspect` then runs for 15 s until
-  // it is out of memory, because of a frame in `node_modules/@pulumi/resource.ts`.
+  // Pulumi formats the stack trace even though it does not show it. In Node.js 20, `util.inspect` then runs for 15 s
+  // and runs out of memory, because of a frame in `node_modules/@pulumi/resource.ts`.
   error.stack = undefined;
   throw error;
 }

@@ -3,61 +3,69 @@ import { DEFAULTS, type Key, type LabConfig } from "./labConfig";
 import { readObject } from "./settingKinds";
 import { SETTINGS } from "./settings";
 
-/** The keys that describe what a node runs. Without the name of a service, they concern the one that visitors open. */
+/** The keys that describe what a node runs. Without a service name, they apply to the web service. */
 export const OF_SERVICE = [
-  ...(["appPort", "appEnv", "appSecrets", "nodeMemory", "updateOrder"] as const),
-  ...(["healthPath", "healthHost", "healthProtocol"] as const),
+  "appPort",
+  "appEnv",
+  "appSecrets",
+  "nodeMemory",
+  "updateOrder",
+  "healthPath",
+  "healthHost",
+  "healthProtocol",
 ] satisfies Key[];
 
-/** Texts by key, for each service. */
+/** Raw values by service and key. */
 export type Divided = Record<string, Map<string, string>>;
 
 /**
- * Takes the settings of single services out of the configuration.
+ * Moves the per-service settings out of the configuration.
  *
- * @param passed texts by key; it keeps those of the service that visitors open
+ * @param passed raw values by key; modified so that only the web service's values remain
  */
 export function divide(passed: Map<string, string>): Divided {
   const services = Object.keys(readObject(passed.get("routes")) ?? {});
-  const divided: Divided = Object.fromEntries(services.map((name) => [name, new Map()]));
-  const main = passed.get("appService") ?? "";
+  const byService: Divided = Object.fromEntries(services.map((name) => [name, new Map()]));
+  const webService = passed.get("appService") ?? "";
   for (const key of OF_SERVICE) {
     const value = readObject(passed.get(key));
     if (!value) continue;
-    const own = value[main] ?? value[""];
+    const webValue = value[webService] ?? value[""];
     for (const name of services.filter((service) => value[service] !== undefined)) {
-      divided[name].set(key, print(value[name]));
+      byService[name].set(key, stringify(value[name]));
       delete value[name];
     }
     if (SETTINGS[key].type === "object") passed.set(key, JSON.stringify(value));
     else if (Object.keys(value).length === 0) passed.delete(key);
-    // `healthPath.web` beside `healthPath.api`. The check of the value refuses all other names.
-    else if (own !== undefined) passed.set(key, print(own));
+    // `healthPath.web` next to `healthPath.api`. Validation rejects any other service name later.
+    else if (webValue !== undefined) passed.set(key, stringify(webValue));
   }
-  return divided;
+  return byService;
 }
 
-/** Says what helps if a text is refused because it names services, such as `{"web":"/health"}`. */
+/** The hint for a value that is invalid because it names unknown services, such as `{"web":"/health"}`. */
 export const explainNames = (key: Key, text: unknown): string =>
   typeof text === "string" && text.startsWith("{")
     ? `; only the services in appService and routes can have their own: ` +
       `npx pulumi config set appService NAME, or npx pulumi config rm --path ${key}.NAME`
     : "";
 
-const print = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value));
+const stringify = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value));
 
-/** The configuration as it is for the nodes of another service. */
+/** The effective configuration for the nodes of a service in `routes`. */
 export function configOf(config: LabConfig, service: string, nodeCount: number): LabConfig {
-  const own = config.services?.[service] ?? {};
+  const overrides = config.services?.[service] ?? {};
   const defaults = Object.fromEntries(OF_SERVICE.map((key) => [key, DEFAULTS[key]]));
-  const common = [...(config.set ?? [])].filter((key) => !OF_SERVICE.some((it) => it === key));
+  const common = [...(config.set ?? [])].filter(
+    (key) => !OF_SERVICE.some((serviceKey) => serviceKey === key),
+  );
   return {
     ...config,
     ...defaults,
-    ...own,
+    ...overrides,
     rollback: config.rollback?.services?.[service],
     appService: service,
     nodeCount,
-    set: new Set([...common, ...Object.keys(own)]),
+    set: new Set([...common, ...Object.keys(overrides)]),
   };
 }

@@ -1,4 +1,4 @@
-/** The kinds of config keys: how a value is read from text, and which values are allowed. */
+/** The kinds of config keys: how a value is parsed, and which values are allowed. */
 
 /** One config key. `lib/settings/settings.ts` has all of them. */
 export interface Setting<T> {
@@ -8,23 +8,23 @@ export interface Setting<T> {
   about: string;
   /** The allowed values in Markdown, for the reference. */
   allowed?: string;
-  /** No message shows the value, and the stack's file must have it encrypted. */
+  /** Whether the value is hidden in messages and must be encrypted in the stack file. */
   isSecret?: boolean;
-  /** The value is usually in a file. */
+  /** Whether the value usually comes from a file. */
   isFile?: boolean;
   /**
-   * Whose setting it is, if it is not the lab's: that of own applications and public sites, or that of a Swarm. Without a
-   * Swarm, every value of the latter is allowed.
+   * The feature that the setting belongs to, if not to the lab: hosting your application, or a Swarm. A Swarm setting
+   * is validated only on a Swarm.
    */
   owner?: "hosting" | "swarm";
-  /** Reads the value. Returns the text itself if it is not of the type, so that a message can show it. */
+  /** Parses the value. Returns the raw text if it has the wrong type, so that a message can show it. */
   read: (text: string) => unknown;
-  /** If the value is not allowed, returns what is expected instead. */
+  /** Validates the value. Returns what is expected if the value is invalid. */
   check: (value: unknown) => string | undefined;
 }
 
-/** What each kind takes from `lib/settings/settings.ts`. */
-type Common = Pick<Setting<unknown>, "about" | "isSecret" | "isFile" | "owner">;
+/** The options that all kinds accept. */
+type CommonOptions = Pick<Setting<unknown>, "about" | "isSecret" | "isFile" | "owner">;
 
 interface Range {
   from: number;
@@ -33,12 +33,12 @@ interface Range {
   of: string;
 }
 
-/** A whole number. Without a range, `lib/settings/readConfig.ts` checks it together with other keys. */
+/** An integer. Without a range, `lib/settings/readConfig.ts` validates it together with other keys. */
 export const integer = ({
   range,
-  ...it
-}: Common & { default: number; range?: Range }): Setting<number> => ({
-  ...it,
+  ...options
+}: CommonOptions & { default: number; range?: Range }): Setting<number> => ({
+  ...options,
   type: "integer",
   allowed: range && `${range.from} to ${range.to}`,
   read: (text) => (text.trim() === "" || isNaN(Number(text)) ? text : Number(text)),
@@ -50,69 +50,70 @@ export const isInRange = (value: unknown, { from, to }: Omit<Range, "of">) =>
 export const describeRange = ({ from, to, of }: Range) => `${of} from ${from} to ${to}`;
 
 /** A port of the host or of a container. */
-export const port = (it: Common & { default: number }) =>
-  integer({ ...it, range: { from: 1, to: 65535, of: "a port" } });
+export const port = (options: CommonOptions & { default: number }) =>
+  integer({ ...options, range: { from: 1, to: 65535, of: "a port" } });
 
-export const yesOrNo = (it: Common & { default: boolean }): Setting<boolean> => ({
-  ...it,
+export const yesOrNo = (options: CommonOptions & { default: boolean }): Setting<boolean> => ({
+  ...options,
   type: "boolean",
   read: (text) => (["true", "false"].includes(text) ? text === "true" : text),
   check: (value) => (typeof value === "boolean" ? undefined : "true or false"),
 });
 
 /**
- * @param it.read brings a text into the form that the program needs
- * @param it.expects for a text that is not allowed, returns what is expected instead
+ * @param options.read normalizes the value
+ * @param options.expects returns what is expected if the value is invalid
  */
 export const text = (
-  it: Common & {
+  options: CommonOptions & {
     default?: string;
     read?: (value: string) => string;
     expects?: (value: string) => string | undefined | false;
   },
 ): Setting<string> => ({
   read: (value) => value,
-  ...it,
+  ...options,
   type: "string",
-  default: it.default ?? "",
-  check: (value) => it.expects?.(value as string) || undefined,
+  default: options.default ?? "",
+  check: (value) => options.expects?.(value as string) || undefined,
 });
 
 /** What is expected of a {@link password}. */
 export const PASSWORD = "8 to 72 printable ASCII characters";
 
-export const password = (it: Common) =>
+export const password = (options: CommonOptions) =>
   text({
-    ...it,
+    ...options,
     isSecret: true,
-    // bcrypt reads at most 72 bytes. HTTP headers have no reliable encoding for other characters than ASCII.
+    // bcrypt reads at most 72 bytes. HTTP headers have no reliable encoding for non-ASCII characters.
     expects: (value) => !/^([ -~]{8,72})?$/.test(value) && PASSWORD,
   });
 
-/** One of some words. */
-export const word = <const Word extends string>(
-  it: Common & { default: NoInfer<Word>; of: readonly Word[] },
-): Setting<Word> => ({
-  ...it,
+/** One of a fixed set of strings. */
+export const word = <const Choice extends string>(
+  options: CommonOptions & { default: NoInfer<Choice>; of: readonly Choice[] },
+): Setting<Choice> => ({
+  ...options,
   type: "string",
-  allowed: it.of.map((one) => `\`${one}\``).join(", "),
+  allowed: options.of.map((choice) => `\`${choice}\``).join(", "),
   read: (value) => value,
-  check: (value) => (it.of.includes(value as Word) ? undefined : `one of ${it.of.join(", ")}`),
+  check: (value) =>
+    options.of.includes(value as Choice) ? undefined : `one of ${options.of.join(", ")}`,
 });
 
 /**
- * Names with texts.
+ * A map from names to strings.
  *
- * @param it.expects for a text that is not allowed, returns what is expected instead
+ * @param options.expects returns what is expected if one of the strings is invalid
  */
 export const texts = (
-  it: Common & {
+  options: CommonOptions & {
     names: RegExp;
     expected: string;
     expects?: (text: string) => string | undefined | false;
   },
 ): Setting<Record<string, string>> => ({
-  ...it,
+  ...options,
   type: "object",
   default: {},
   read(text) {
@@ -127,14 +128,14 @@ export const texts = (
   },
   check(value) {
     if (!isObject(value)) return "names with values";
-    if (!Object.keys(value).every((name) => it.names.test(name))) return it.expected;
-    return Object.values(value).flatMap((text: string) => it.expects?.(text) || [])[0];
+    if (!Object.keys(value).every((name) => options.names.test(name))) return options.expected;
+    return Object.values(value).flatMap((text: string) => options.expects?.(text) || [])[0];
   },
 });
 
-/** A value that a command writes. */
-export const record = <T extends object>(it: Common): Setting<T | undefined> => ({
-  ...it,
+/** An object that a command writes, not the user. */
+export const record = <T extends object>(options: CommonOptions): Setting<T | undefined> => ({
+  ...options,
   type: "object",
   default: undefined,
   read: readJson,
@@ -142,13 +143,13 @@ export const record = <T extends object>(it: Common): Setting<T | undefined> => 
     value === undefined || isObject(value) ? undefined : "what the command records",
 });
 
-/** The names of texts that Pulumi has stored as numbers. */
+/** The names in a string map whose values Pulumi has stored as numbers. */
 export function listNumbers(text: string): string[] {
   const parts = Object.entries(readObject(text) ?? {});
   return parts.flatMap(([name, part]) => (typeof part === "number" ? [name] : []));
 }
 
-/** @returns undefined if the text is no object in JSON */
+/** @returns undefined if the text is not a JSON object */
 export function readObject(text = ""): Record<string, unknown> | undefined {
   const value = readJson(text);
   return isObject(value) ? (value as Record<string, unknown>) : undefined;

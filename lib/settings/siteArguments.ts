@@ -1,6 +1,6 @@
-/** The settings as arguments of a site in a Pulumi program of the user. */
+/** Maps the settings to the arguments of a site in a user's Pulumi program. */
 
-/** Those with an argument of their own. All others are in `settings`. */
+/** The settings that have a dedicated argument. All others go into `settings`. */
 const ARGUMENTS: Record<string, string> = {
   appPort: "port",
   appEnv: "environment",
@@ -15,12 +15,15 @@ const ARGUMENTS: Record<string, string> = {
 
 export const nameArgument = (key: string): string => ARGUMENTS[key] ?? `settings.${key}`;
 
-const COMMAND =
+const CONFIG_COMMAND =
   /(?:(?:run|set|set it with): )?npx pulumi config (set|rm) (?:--(?:path|secret|type \w+) )*(\w+)((?:\.[\w.]+)?)(?: ([^\s;,)]+))?(?: --stack \S+)?(?: && npx pulumi up(?: --stack \S+)?)?/g;
 
-/** Puts the arguments of a component into a message, instead of the commands that change the settings of a stack. */
+/** Rewrites the `pulumi config` commands in a message as instructions to change the component's arguments. */
 export const nameArguments = (message: string): string =>
-  message.replace(COMMAND, (_, action: string, key: string, part: string, value?: string) => {
-    const name = `the argument ${nameArgument(key)}${part}`;
-    return action === "rm" ? `remove ${name}` : `set ${name}${value ? ` to ${value}` : ""}`;
-  });
+  message.replace(
+    CONFIG_COMMAND,
+    (_, action: string, key: string, part: string, value?: string) => {
+      const name = `the argument ${nameArgument(key)}${part}`;
+      return action === "rm" ? `remove ${name}` : `set ${name}${value ? ` to ${value}` : ""}`;
+    },
+  );

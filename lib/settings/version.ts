@@ -1,12 +1,12 @@
 /** How HAProxy finds out whether a node serves. */
 export interface HealthCheck {
-  /** Path of a GET. */
+  /** Path of the GET request. */
   path: string;
   /** The status codes of a healthy node, such as `200` or `200-299`. */
   status: string;
   /** Host name in the request; `localhost` if absent. */
   host?: string;
-  /** Protocol that the request says the visitor has used; `http` if absent. */
+  /** Value of `X-Forwarded-Proto` in the request; `http` if absent. */
   protocol?: "http" | "https";
 }
 
@@ -19,21 +19,21 @@ export interface Version {
   /** Port on which the application listens. */
   port: number;
   health: HealthCheck;
-  /** The same for the services to which `routes` leads; absent if there are none. */
+  /** The versions of the services in `routes`; absent if there are none. */
   services?: Record<string, Version>;
 }
 
-/** Images by service. That of the service that visitors open has no name. */
+/** Images by service name. The web service has the empty name. */
 export type Images = Record<string, string>;
 
 export const imagesOf = ({ image, services = {} }: Version): Images => ({
   "": image,
-  ...Object.fromEntries(Object.entries(services).map(([name, own]) => [name, own.image])),
+  ...Object.fromEntries(Object.entries(services).map(([name, version]) => [name, version.image])),
 });
 
 /**
- * The services that have another image in another version. Two versions without such services are the same: nodes can run
- * a service since one of them.
+ * The services whose image differs between two versions. A service that only one version has does not count, because
+ * it may have been added to `routes` in between.
  */
 export const listChanged = (from: Images, to: Images): string[] =>
   Object.keys(to).filter((name) => from[name] !== undefined && from[name] !== to[name]);

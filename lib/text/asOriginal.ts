@@ -1,5 +1,8 @@
+// tools/server/preview sets this variable.
 const [copy, original] = process.env.SCALING_LAB_COPY?.split(":") ?? [];
 
-/** A preview from a copy of the project must not differ in the paths of its files: see tools/server/preview. */
-export const asOriginal = <T extends object>(value: T): T =>
-  copy && original ? (JSON.parse(JSON.stringify(value).replaceAll(copy, original)) as T) : value;
+/** Replaces the path of a project's copy with the original's, so that a preview shows no false differences. */
+export function asOriginal<T extends object>(value: T): T {
+  if (!copy || !original) return value;
+  return JSON.parse(JSON.stringify(value).replaceAll(copy, original)) as T;
+}

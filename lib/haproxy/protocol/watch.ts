@@ -1,6 +1,6 @@
 import type { ClusterView, ServerStatus } from "./control";
 
-/** A line of the stream that the request `watch` starts. */
+/** One line of the stream that a `watch` request starts. */
 export type WatchReply = { views: Views } | { event: LabEvent } | { sample: Sample };
 
 /** The nodes as each part of the balancer sees them. HAProxy's view is in each sample instead. */
@@ -8,37 +8,37 @@ export type Views = Omit<ClusterView, "servers" | "runtime">;
 
 /** HAProxy's counters at one moment. */
 export interface Sample {
-  /** Clock time, ms. */
+  /** Wall-clock time, ms. */
   at: number;
-  /** Requests of clients; absent while HAProxy does not run, and then there are no servers either. */
+  /** Client requests; absent while HAProxy is not running, and then `servers` is empty. */
   frontend?: Counters;
   servers: (ServerStatus & Counters)[];
-  /** Number of answers by their response time in ms, in steps of 5. After a reload, the numbers start again at 0. */
+  /** Histogram of the response times, in buckets of 5 ms. A reload resets it. */
   times: Record<string, number>;
 }
 
-/** All except `sessions` only grow. They start again at 0 if HAProxy lost them. */
+/** All counters except `sessions` only grow. They restart at 0 if HAProxy loses them. */
 export interface Counters {
   /** Open requests. */
   sessions: number;
   requests: number;
-  /** Answers with a status of 500 or more, and for a server connections that failed. */
+  /** Responses with a status of 500 or more, and for a server also failed connections. */
   errors: number;
-  /** Answers with a status of 500 or more, and requests without an answer from a server, also if another one got them then. */
+  /** Responses with a status of 500 or more, and requests to which a server did not respond, even if retried. */
   failed: number;
-  /** Average time until the last answers of servers began. */
+  /** Average time to the first byte of the servers' latest responses. */
   answerMs?: number;
 }
 
 export type Count = Pick<Counters, "requests" | "failed">;
 
-/** How a text became the running configuration. */
+/** How a new haproxy.cfg became the running configuration. */
 export type ApplyMethod = "Runtime API" | "reload" | "start";
 
-/** Something that happened; no two have the same id. */
+/** An event in the balancer, with a unique id. */
 export type LabEvent = { id: string; at: number } & Happening;
 
 export type Happening =
   | { what: "apply"; way: ApplyMethod; ms: number; reason: string; change: string; diff: string[] }
-  /** A problem, for people. */
+  /** A human-readable problem report. */
   | { what: "note"; text: string };

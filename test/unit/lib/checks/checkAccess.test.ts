@@ -7,16 +7,16 @@ import { LAB, SWARM_LAB } from "../../../support/labConfig";
 
 const PASSWORD = { sitePassword: "correct horse" };
 
-/** @param kind of a gap that a compose file adds */
+/** @param kind the kind of an extra gap, as a compose file would add it */
 function check(lines: string, change: Partial<LabConfig> = {}, kind?: Gap["kind"]) {
   const config = { ...LAB, haproxyLines: "lines.cfg", ...change };
-  const own = splitOwnLines(`frontend\n  ${lines.replaceAll("\n", "\n  ")}`);
-  const { gaps = [], ownLines } = describeProxy(config, { path: "/", status: "200" }, own);
+  const sections = splitOwnLines(`frontend\n  ${lines.replaceAll("\n", "\n  ")}`);
+  const { gaps = [], ownLines } = describeProxy(config, { path: "/", status: "200" }, sections);
   const added = kind ? [{ kind, text: "a path" }] : [];
   return checkAccess(config, { gaps: [...gaps, ...added], ownLines });
 }
 
-test("a password is refused if visitors can bypass the balancer, and stays hidden", () => {
+test("a password is refused if visitors can bypass the balancer, and the message hides it", () => {
   expect(check("", PASSWORD, "address").problems).toEqual([]);
   expect(check("", PASSWORD, "login").warnings).toEqual([
     expect.stringMatching(/log in:\n {2}a path$/),
@@ -69,7 +69,7 @@ test.each<[string, Partial<LabConfig>, string]>([
   expect(problems[0]).not.toContain("secret");
 });
 
-test("the nodes' ports are no path of visitors on a loopback address, also with domain", () => {
+test("node ports on a loopback address are no bypass, which includes every site with domain", () => {
   expect(check("", PASSWORD).problems).toEqual([]);
   const open = { ...PASSWORD, domain: "a.test", publishAddress: "0.0.0.0" };
   expect(check("", open).problems).toEqual([]);
@@ -83,6 +83,6 @@ test("an update cannot open a new path into a closed site", () => {
   expect(update({ proxy: {} })).toEqual(refused);
   expect(update({ proxy: { gaps: [] }, resources })).toEqual(refused);
   expect(update({ proxy: { gaps }, resources })).toEqual([]);
-  // An earlier version has closed the site, and has not recorded its paths.
+  // An older version closed the site without recording its gaps.
   expect(update({ proxy: {}, resources })).toEqual([]);
 });

@@ -6,7 +6,7 @@ import { checkContext, listFolderContext, mentionGit } from "../../../../lib/che
 import { DOCKER_IGNORED } from "../../../../tools/init/ignored";
 import { LAB } from "../../../support/labConfig";
 
-const before = process.cwd();
+const originalCwd = process.cwd();
 beforeEach(() => {
   process.chdir(mkdtempSync(join(tmpdir(), "context-")));
   writeFileSync("Dockerfile", "FROM debian\n");
@@ -18,7 +18,7 @@ beforeEach(() => {
 });
 afterEach(() => {
   const folder = process.cwd();
-  process.chdir(before);
+  process.chdir(originalCwd);
   rmSync(folder, { recursive: true });
 });
 
@@ -38,13 +38,13 @@ test("an image must not contain the state, and the message names the line that e
   expect(check(".")).toEqual([]);
 });
 
-test("links to the state are allowed, also beside a file of the Finder", () => {
+test("symlinks to the state are allowed, even next to a .DS_Store file", () => {
   rmSync(".pulumi-state/.pulumi", { recursive: true });
   symlinkSync("/elsewhere", ".pulumi-state/.pulumi");
   writeFileSync(".pulumi-state/.DS_Store", "");
   expect(check(".")).toEqual(["Pulumi.*.yaml", ".git"]);
 });
 
-test("an application in a folder of its own needs no such file", () => {
+test("an application in a subfolder needs no .dockerignore", () => {
   expect(check("shop")).toEqual([]);
 });

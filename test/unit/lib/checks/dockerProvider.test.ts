@@ -17,7 +17,9 @@ jest.mock("../../../../lib/engine/endpoint", () => ({
 const folder = mkdtempSync(join(tmpdir(), "docker-provider-"));
 process.env.PULUMI_NODEJS_ROOT_DIRECTORY = folder;
 afterAll(() => rmSync(folder, { recursive: true }));
-beforeEach(() => void (mockEndpoint = DEFAULT));
+beforeEach(() => {
+  mockEndpoint = DEFAULT;
+});
 
 async function check(writer: DockerProvider | undefined, running: DockerProvider, config = {}) {
   await pulumi.runtime.setMocks({
@@ -38,11 +40,11 @@ test.each<[DockerProvider | undefined, DockerProvider, RegExp]>([
   ["official", "fallback", /^$/],
   ["fallback", "fallback", /^$/],
   ["fallback", "official", /would replace .*name: docker, path: \.\/plugins\/docker /],
-])("a state of %s with the %s provider", async (writer, running, problems) => {
+])("a state written by %s, managed by the %s provider", async (writer, running, problems) => {
   expect(await check(writer, running)).toMatch(problems);
 });
 
-test("another host for the provider than for the nodes is refused", async () => {
+test("a provider host that differs from the nodes' engine is refused", async () => {
   const withHost = (host: string) => check("official", "official", { "docker:host": host });
   expect(await withHost("ssh://far")).toContain("export DOCKER_HOST=ssh://far");
   expect(await withHost(DEFAULT.address)).toBe("");

@@ -2,20 +2,20 @@ import { readdirSync, readFileSync } from "node:fs";
 import type Docker from "dockerode";
 import { findFreeSubnet, placeOf } from "../../../../lib/checks/freePorts";
 
-test("labs of simultaneous tests begin to search free ports and subnets at different places", () => {
+test("concurrent end-to-end tests start their search for ports and subnets at different offsets", () => {
   const files = readdirSync("test/e2e").filter((name) => /^\w+\.test\.ts$/.test(name));
   const texts = files.map((file) => readFileSync(`test/e2e/${file}`, "utf8"));
   // Some files need no ports, or let `init` choose them.
-  const named = /(?:LabCheckout\.create\(|findFreeRun\(|findFreeSubnet\(engine, )"(.+?)"/;
-  const stacks = texts.flatMap((text) => named.exec(text)?.[1] ?? []);
+  const stackName = /(?:LabCheckout\.create\(|findFreeRun\(|findFreeSubnet\(engine, )"(.+?)"/;
+  const stacks = texts.flatMap((text) => stackName.exec(text)?.[1] ?? []);
   expect(stacks).toContain("e2e-main");
   expect(new Set(stacks.map(placeOf)).size).toBe(stacks.length);
 });
 
-test("a free subnet has no address of a larger network", async () => {
-  const place = placeOf("shop");
-  const larger = `10.213.${place & 0xf0}.0/20`;
+test("a free subnet does not overlap a larger network", async () => {
+  const offset = placeOf("shop");
+  const larger = `10.213.${offset & 0xf0}.0/20`;
   const networks = [{ IPAM: { Config: [{ Subnet: larger }, { Subnet: "fd00::/80" }] } }, {}];
   const docker = { listNetworks: () => Promise.resolve(networks) } as unknown as Docker;
-  expect(await findFreeSubnet(docker, "shop")).toBe(`10.213.${((place & 0xf0) + 16) % 256}.0/24`);
+  expect(await findFreeSubnet(docker, "shop")).toBe(`10.213.${((offset & 0xf0) + 16) % 256}.0/24`);
 });

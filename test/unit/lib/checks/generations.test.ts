@@ -23,10 +23,10 @@ test.each<[string, string[] | undefined, string[], number | undefined]>([
   ["removed", [], [], 1],
   ["created again", ["1"], [s1], 1],
   ["removed once more", ["1"], [], 2],
-])("a container that is %s", (_what, recorded, present, generation) => {
+])("the generation of a container that is %s", (_what, recorded, existing, generation) => {
   const labels = recorded?.map((value) => ({ label: GENERATION_LABEL, value }));
   const host = {
-    containers: present.map((name) => ({ name })),
+    containers: existing.map((name) => ({ name })),
     recorded: { labels: new Map(labels ? [[s1, labels]] : []) },
   };
   expect(planContainerGenerations(topology, host as Host)[s1]).toBe(generation);
@@ -45,8 +45,8 @@ test.each([
   [[base, ha], { [ha]: 2, [webapp]: 1 }],
   [[ha], { [base]: 1, [ha]: 2, [webapp]: 1 }],
   [[], { [base]: 1, [ha]: 3, [webapp]: 1 }],
-])("the images on an engine that has only %j", async (present, generations) => {
-  mockImages = present;
+])("the image generations on an engine that has only %j", async (existing, generations) => {
+  mockImages = existing;
   const recorded = { buildArgs, imageIds: new Map() };
   expect(await planImageGenerations(topology, recorded)).toEqual(generations);
 });

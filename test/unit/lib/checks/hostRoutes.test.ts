@@ -27,7 +27,7 @@ const check = (subnet: string) => {
   return checkRoutes({ config, topology: planTopology(config) }, host);
 };
 
-test("the routing table is read", () => {
+test("parses the kernel's routing table", () => {
   expect(parseRoutes(TABLE).slice(0, 3)).toEqual([
     { network: "0.0.0.0/0", interface: "eth0", gateway: "192.168.77.1" },
     { network: "192.168.77.0/24", interface: "eth0" },
@@ -58,9 +58,9 @@ test.each([
   expect(check(subnet)).toEqual([]);
 });
 
-test("a part of a VPN gives a warning", () => {
+test("a subnet inside a VPN's network causes a warning", () => {
   expect(listHiddenRoutes("10.20.30.0/24", host)).toEqual([
-    expect.stringContaining("reaches 10.0.0.0/8 by interface tun0"),
+    expect.stringContaining("reaches 10.0.0.0/8 through interface tun0"),
   ]);
   expect(listHiddenRoutes("192.168.42.0/24", host)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** The checks of ports on a laptop, whose engine runs in a virtual machine. */
+/** The port checks on a laptop whose engine runs in a virtual machine. */
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { createServer, type AddressInfo, type Server } from "node:net";
@@ -41,7 +41,7 @@ const container = (State: string, ...ports: number[]) => ({
   NetworkSettings: { Networks: {} },
 });
 
-/** @returns the port of a new program on this computer */
+/** Starts a local listener, and returns its port. */
 async function listen(host = "127.0.0.1"): Promise<number> {
   const program = createServer().listen(0, host);
   programs.push(program);
@@ -49,14 +49,14 @@ async function listen(host = "127.0.0.1"): Promise<number> {
   return (program.address() as AddressInfo).port;
 }
 
-/** Lets `docker run` fail if it publishes port 80. */
+/** Makes `docker run` fail if it publishes port 80. */
 const refusePort80 = (reason: string) =>
   computer.install(
     "bin/docker",
     `touch "$HOME/tried"; case "$*" in *127.0.0.1:80:*) echo "${reason}" >&2; exit 125;; esac`,
   );
 
-/** @returns the problems and warnings, one in each line */
+/** @returns the problems and warnings, one per line */
 function check(settings: Partial<LabConfig>, hardware?: Hardware, variables = {}): Promise<string> {
   const script = `
     const config = ${JSON.stringify({ ...LAB, adminAddress: "127.0.0.1", ...settings })};
@@ -82,7 +82,7 @@ test.each([
   );
 });
 
-test("in WSL, a program of Windows can have the port", async () => {
+test("in WSL, a port that a Windows program uses is refused", async () => {
   await startEngine();
   refusePort80(`${DESKTOP} bind: Only one usage of each socket address is normally permitted.`);
   expect(await check({ httpPort: 80 }, {}, { WSL_DISTRO_NAME: "Ubuntu" })).toContain(
@@ -90,16 +90,16 @@ test("in WSL, a program of Windows can have the port", async () => {
   );
 });
 
-test("if the ports cannot be tried, a warning says so", async () => {
+test("if the ports cannot be probed, a warning says so", async () => {
   await startEngine();
   refusePort80("no space left on device");
   expect(await check({ httpPort: 80 })).toMatch(/^warning: .* cannot be checked.*no space left/);
 });
 
 test.each([
-  ["containers have all ports", container("running", 80, 8081, 8082, 8100, 8101)],
+  ["containers publish all of them", container("running", 80, 8081, 8082, 8100, 8101)],
   ["a container is restarting", container("restarting")],
-])("no container tries the ports if %s", async (_, other) => {
+])("the ports are not probed if %s", async (_, other) => {
   await startEngine(other);
   refusePort80(DESKTOP);
   await check({ httpPort: 80 });
@@ -117,7 +117,7 @@ test("on a Mac, the port of another program is refused although the engine accep
 
 test("on a Mac, the ports of programs and containers are not free", async () => {
   const ports = [await listen(), await listen(), await listen()];
-  // The second port is that of a container, and nobody has the third one.
+  // A container publishes the second port, and the third is free.
   for (const program of programs.slice(1)) program.close();
   await startEngine(container("running", ports[1]));
   const script = `

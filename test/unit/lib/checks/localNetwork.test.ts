@@ -24,7 +24,7 @@ test.each<[string, LabConfig, boolean]>([
   ["a loopback adminAddress", LAB, true],
   ["another adminAddress", { ...LAB, adminAddress: "0.0.0.0" }, false],
   ["a Swarm", SWARM_LAB, false],
-])("haproxy.cfg for %s, on an open engine and on another", (_, config, hasRules) => {
+])("whether haproxy.cfg rejects the local network for %s", (_, config, hasRules) => {
   const rule = "tcp-request connection reject if { dst 10.20.30.0/24 } !{ src 10.20.30.0/24 }";
   expect(renderFor(config, false)).not.toContain(rule);
   expect(renderFor(config, true).includes(rule)).toBe(hasRules);

@@ -26,15 +26,15 @@ Local:
         /32 host LOCAL
 `;
 
-test("the answer of another machine has its ports, files, addresses and routes", () => {
+test("parses the ports, files, addresses and routes of a remote machine", () => {
   const listener = "   0: 0501000A:0050 00000000:0000 0A 00000000:00000000\n";
-  const answer = (anywhere: string) =>
-    ["/home/me/my shop", ROUTES, ADDRESSES, "1024\n", anywhere, listener, ""].join("\0");
+  const output = (nonlocalBind: string) =>
+    ["/home/me/my shop", ROUTES, ADDRESSES, "1024\n", nonlocalBind, listener, ""].join("\0");
   const wanted = ["0.0.0.0", "10.0.1.5", "127.0.0.1", "192.0.2.1"];
   const ports = wanted.flatMap((ip) => [80, 81].map((port) => ({ ip, port })));
   const used = { "0.0.0.0:80": "EADDRINUSE", "10.0.1.5:80": "EADDRINUSE" };
-  expect(parseAnswer(answer("1\n"), ports).refused).toEqual(used);
-  expect(parseAnswer(answer("0\n"), ports)).toEqual({
+  expect(parseAnswer(output("1\n"), ports).refused).toEqual(used);
+  expect(parseAnswer(output("0\n"), ports)).toEqual({
     refused: { ...used, "192.0.2.1:80": "EADDRNOTAVAIL", "192.0.2.1:81": "EADDRNOTAVAIL" },
     missing: ["/home/me/my shop"],
     routes: [
@@ -46,7 +46,7 @@ test("the answer of another machine has its ports, files, addresses and routes",
   });
 });
 
-test("files of this computer that the server does not have are refused by name", () => {
+test("mounted local files that the server lacks are refused by name", () => {
   const folder = mkdtempSync(join(tmpdir(), "mounts-"));
   const bind = (source: string) => ({ type: "bind", source, target: "/there" });
   const model: ComposeModel = {
@@ -82,6 +82,6 @@ test.each([
   const config = { ...LAB, publishAddress };
   const engine = { server: { host: "far", login: "far" } };
   const host = { containers: [], engine, networks: [] } as unknown as Host;
-  const said = mentionAddress({ config, topology: planTopology(config) }, host);
-  expect(said.map((text) => text.split(";")[0])).toEqual(warnings);
+  const messages = mentionAddress({ config, topology: planTopology(config) }, host);
+  expect(messages.map((text) => text.split(";")[0])).toEqual(warnings);
 });

@@ -36,7 +36,7 @@ const engine = {
 
 type Network = Host["networks"][number];
 
-/** The network belongs to the lab if its stack is `test`. {@link theirs} assigns it to another checkout. */
+/** The network belongs to the lab if its stack is `test`, unless {@link ofOtherCheckout} reassigns it. */
 const network = (name: string, stack?: string, ...subnets: string[]): Network => ({
   name,
   stack,
@@ -65,13 +65,13 @@ const container = (name: string, stack?: string, ...ports: Container["ports"]): 
 });
 
 /** The same networks and containers, but of another checkout with the same stack name. */
-const theirs = ({ networks, containers, ...host }: Host): Host => ({
+const ofOtherCheckout = ({ networks, containers, ...host }: Host): Host => ({
   ...host,
   networks: networks.map((network) => ({ ...network, own: false })),
   containers: containers.map((container) => ({ ...container, own: false })),
 });
 const at = (ip: string, port: number) => ({ ip, port });
-const other = (key: string) => `; to choose another: npx pulumi config set ${key} PORT`;
+const portHint = (key: string) => `; to choose another: npx pulumi config set ${key} PORT`;
 
 /** An engine on which the lab of {@link LAB} runs. */
 const deployed: Host = {
@@ -90,13 +90,18 @@ const deployed: Host = {
   ),
 };
 
-/** A node added by hand. It has no port on the host. */
-const hand = (name: string, address: string, network = "x-heig", stack = "test"): Container => ({
+/** A manually added node, which has no host port. */
+const manualNode = (
+  name: string,
+  address: string,
+  network = "x-heig",
+  stack = "test",
+): Container => ({
   ...container(`x-${name}`, stack),
   hand: name,
   addresses: { bridge: "172.17.0.9", [network]: address },
 });
-const withHandMade = (...nodes: Container[]): Partial<Host> => ({
+const withManualNodes = (...nodes: Container[]): Partial<Host> => ({
   ...deployed,
   containers: [...deployed.containers, ...nodes],
 });
@@ -110,14 +115,14 @@ test.each<[string, Partial<LabConfig>, Partial<Host>]>([
   ["the lab itself, on every address", { publishAddress: "0.0.0.0" }, deployed],
   ["the lab itself, under another prefix", { namePrefix: "y-" }, deployed],
   ["the lab itself, in a part of its subnet", { subnet: "10.20.30.0/26" }, deployed],
-  ["a node added by hand", { nodeCount: 8 }, withHandMade(hand("s9", "10.20.30.254"))],
+  ["a manually added node", { nodeCount: 8 }, withManualNodes(manualNode("s9", "10.20.30.254"))],
   [
-    "a node added by hand to another stack's lab",
+    "a manually added node in another stack's lab",
     { nodeCount: 9, namePrefix: "y-", subnet: "10.20.40.0/24", httpPort: 8090, nodePorts: 8200 },
-    withHandMade(hand("s9", "10.20.31.254", "z-heig", "other")),
+    withManualNodes(manualNode("s9", "10.20.31.254", "z-heig", "other")),
   ],
   [
-    "a node added by hand to the lab of another checkout with the same stack name",
+    "a manually added node in the lab of another checkout with the same stack name",
     { nodeCount: 9 },
     {
       ...deployed,
@@ -127,7 +132,7 @@ test.each<[string, Partial<LabConfig>, Partial<Host>]>([
       ],
       containers: [
         ...deployed.containers,
-        { ...hand("s9", "10.20.31.254", "y-heig"), name: "y-s9", own: false },
+        { ...manualNode("s9", "10.20.31.254", "y-heig"), name: "y-s9", own: false },
       ],
     },
   ],
@@ -148,12 +153,12 @@ test.each<[string, Partial<LabConfig>, Partial<Host>]>([
   expect(findProblems(declared(change), { ...bare, ...host })).toEqual([]);
 });
 
-test("another container in the network is not in the way of a relay without a planned address", () => {
+test("a foreign container on the network does not conflict with a relay that has no planned address", () => {
   const lab = declared({});
   const relay = { ...lab.topology.balancer, name: "ha-relay.store", address: "", ports: [] };
   const topology = { ...lab.topology, relay: { ...relay, containerName: "x-ha-relay.store" } };
   const database = { ...container("database", undefined), addresses: { "x-heig": "10.20.30.224" } };
-  expect(findProblems({ ...lab, topology }, { ...bare, ...withHandMade(database) })).toEqual([]);
+  expect(findProblems({ ...lab, topology }, { ...bare, ...withManualNodes(database) })).toEqual([]);
 });
 
 test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
@@ -162,7 +167,7 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
     { engine: { ...engine, version: "1.13.1", api: "1.5" } },
     [
       "the Docker engine at unix:///var/run/docker.sock (the default) is version 1.13.1 with API 1.5; " +
-        "allowed is 20.10 with API 1.41 or newer",
+        "this program needs 20.10 with API 1.41 or newer",
     ],
   ],
   [
@@ -190,7 +195,7 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
   ],
   [
     { stack: "second", httpPort: 8090, adminPort: 8092 },
-    theirs(deployed),
+    ofOtherCheckout(deployed),
     [
       'subnet: got "10.20.30.0/24", expected a subnet that no other Docker network overlaps ' +
         "(network x-heig of stack test has 10.20.30.0/24)",
@@ -198,16 +203,16 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
         "(network x-heig of stack test, container x-ha of stack test, container x-s1 of stack test, 1 more)",
       "statsPort: got 8081, expected a free port " +
         "(container x-ha of stack test publishes 127.0.0.2:8081)" +
-        other("statsPort"),
-      "nodePorts: got 8100, expected a port from which 2 ports in a row are free " +
+        portHint("statsPort"),
+      "nodePorts: got 8100, expected the first of 2 consecutive free ports " +
         "(container x-s1 of stack test publishes 127.0.0.1:8100, " +
         "container x-s2 of stack test publishes 127.0.0.1:8101)" +
-        other("nodePorts"),
+        portHint("nodePorts"),
     ],
   ],
   [
     { httpPort: 8090, statsPort: 8091, nodePorts: 0 },
-    theirs(deployed),
+    ofOtherCheckout(deployed),
     [
       'subnet: got "10.20.30.0/24", expected a subnet that no other Docker network overlaps ' +
         "(network x-heig of another checkout's stack test has 10.20.30.0/24)",
@@ -217,50 +222,50 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
         "container x-s1 of another checkout's stack test, 1 more)",
       "adminPort: got 8082, expected a free port " +
         "(container x-ha of another checkout's stack test publishes 127.0.0.2:8082)" +
-        other("adminPort"),
+        portHint("adminPort"),
     ],
   ],
   [
     { nodeCount: 9 },
-    withHandMade(hand("s9", "10.20.30.254"), hand("s10", "10.20.30.253")),
+    withManualNodes(manualNode("s9", "10.20.30.254"), manualNode("s10", "10.20.30.253")),
     [
-      "nodeCount: got 9, expected a number that leaves the nodes added by hand their names and addresses " +
+      "nodeCount: got 9, expected a number that does not need the names and addresses of manually added nodes " +
         "(s9 at 10.20.30.254), or run: npx scaling-lab node remove s9 --stack test",
     ],
   ],
   [
     { nodeCount: 3 },
-    withHandMade(hand("extra", "10.20.30.13"), hand("other", "10.20.30.42")),
+    withManualNodes(manualNode("extra", "10.20.30.13"), manualNode("other", "10.20.30.42")),
     [
-      "nodeCount: got 3, expected a number that leaves the nodes added by hand their names and addresses " +
+      "nodeCount: got 3, expected a number that does not need the names and addresses of manually added nodes " +
         "(extra at 10.20.30.13, other at 10.20.30.42), or run: " +
         "npx scaling-lab node remove extra other --stack test",
     ],
   ],
   [
     { subnet: "10.20.40.0/24" },
-    withHandMade(hand("s9", "10.20.30.254")),
+    withManualNodes(manualNode("s9", "10.20.30.254")),
     [
-      'subnet: got "10.20.40.0/24", expected the network of the containers added by hand ' +
+      'subnet: got "10.20.40.0/24", expected the network of the manually added containers ' +
         "(s9 at 10.20.30.254), or run: npx scaling-lab node remove s9 --stack test",
     ],
   ],
   [
     { subnet: "10.20.40.0/24" },
-    withHandMade({
+    withManualNodes({
       ...container("mail", undefined, at("127.0.0.1", 25)),
       addresses: { "x-heig": "10.20.30.225" },
     }),
     [
-      'subnet: got "10.20.40.0/24", expected the network of the containers added by hand ' +
+      'subnet: got "10.20.40.0/24", expected the network of the manually added containers ' +
         "(mail at 10.20.30.225), or run: docker network disconnect x-heig mail",
     ],
   ],
   [
     { namePrefix: "y-" },
-    withHandMade(hand("s9", "10.20.30.254"), hand("s10", "10.20.30.253")),
+    withManualNodes(manualNode("s9", "10.20.30.254"), manualNode("s10", "10.20.30.253")),
     [
-      'namePrefix: got "y-", expected the prefix of the containers added by hand ' +
+      'namePrefix: got "y-", expected the prefix of the manually added containers ' +
         "(s9 at 10.20.30.254, s10 at 10.20.30.253), or run: " +
         "npx scaling-lab node remove s9 s10 --stack test",
     ],
@@ -270,7 +275,7 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
     { containers: [container("web", undefined, at("0.0.0.0", 8080))] },
     [
       "httpPort: got 8080, expected a free port (container web publishes 127.0.0.1:8080)" +
-        other("httpPort"),
+        portHint("httpPort"),
     ],
   ],
   [
@@ -278,7 +283,7 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
     { containers: [container("web", "dev", at("192.168.1.4", 8082))] },
     [
       "adminPort: got 8082, expected a free port (container web of stack dev publishes 0.0.0.0:8082)" +
-        other("adminPort"),
+        portHint("adminPort"),
     ],
   ],
   [
@@ -286,10 +291,10 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
     { refused: { "127.0.0.1:8080": "EADDRINUSE", "127.0.0.1:8101": "EADDRINUSE" } },
     [
       "httpPort: got 8080, expected a free port (another program on this host has 127.0.0.1:8080; to see it: sudo ss -ltnp)" +
-        other("httpPort"),
-      "nodePorts: got 8100, expected a port from which 2 ports in a row are free " +
+        portHint("httpPort"),
+      "nodePorts: got 8100, expected the first of 2 consecutive free ports " +
         "(another program on this host has 127.0.0.1:8101; to see it: sudo ss -ltnp)" +
-        other("nodePorts"),
+        portHint("nodePorts"),
     ],
   ],
   [
@@ -302,7 +307,7 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
 });
 
 test("the lab's own network, names and ports are never a conflict", () => {
-  const own = fc.record({
+  const labObjects = fc.record({
     subnet: fc.constantFrom("10.20.30.0/24", "10.20.0.0/16", "172.16.0.0/12"),
     name: fc.constantFrom("x-ha", "x-s1", "x-s2", "other"),
     ports: fc.array(
@@ -313,7 +318,7 @@ test("the lab's own network, names and ports are never a conflict", () => {
     ),
   });
   fc.assert(
-    fc.property(own, ({ subnet, name, ports }) => {
+    fc.property(labObjects, ({ subnet, name, ports }) => {
       const host = {
         ...bare,
         networks: [network("x-heig", "test", subnet)],
@@ -334,13 +339,14 @@ test("the error message has HAProxy's errors, but not its summary", () => {
 [ALERT]    (69) : config : Error(s) found in configuration file : /dev/stdin
 [ALERT]    (69) : config : Fatal errors found in configuration.
 `;
-  expect(complaintOf(stderr)).toBe(`lib/haproxy/haproxy.cfg.hbs: haproxy -c refuses what it renders
+  expect(complaintOf(stderr))
+    .toBe(`lib/haproxy/haproxy.cfg.hbs: haproxy -c rejects the rendered configuration
   parsing [haproxy.cfg:50] : unknown keyword 'balanc' in 'backend' section
   Proxy 'x': unable to find required default_backend: 'nope'.`);
 });
 
-test("if the engine does not answer, the error message shows its address and source", async () => {
-  const before = process.env.DOCKER_HOST;
+test("if the engine does not respond, the error message shows its address and source", async () => {
+  const originalHost = process.env.DOCKER_HOST;
   process.env.DOCKER_HOST = "unix:///nonexistent/docker.sock";
   try {
     await expect(preflight(declared(), bare.recorded, lab)).rejects.toMatchObject({
@@ -351,8 +357,8 @@ test("if the engine does not answer, the error message shows its address and sou
       __pulumiRunError: true,
     });
   } finally {
-    if (before === undefined) delete process.env.DOCKER_HOST;
-    else process.env.DOCKER_HOST = before;
+    if (originalHost === undefined) delete process.env.DOCKER_HOST;
+    else process.env.DOCKER_HOST = originalHost;
   }
 });
 
@@ -366,7 +372,7 @@ test("a node runs if its container runs and belongs to the lab", () => {
   expect(listed(deployed.containers.slice(0, 2))).toEqual(["s1"]);
   expect(listed(others)).toEqual([]);
   expect(listed([container("x-s1", "test")])).toEqual([]);
-  expect(listed(theirs(deployed).containers)).toEqual([]);
+  expect(listed(ofOtherCheckout(deployed).containers)).toEqual([]);
 });
 
 test("if the kernel's neighbour table is too small, the error message shows the solution", () => {
@@ -381,18 +387,18 @@ test("if the kernel's neighbour table is too small, the error message shows the 
   ]);
 });
 
-test("if the engine accepts a connection but does not answer, the check fails after 30 s", async () => {
-  const ended = new AbortController();
-  const silent = createServer(
-    (socket) => void addAbortSignal(ended.signal, socket).on("error", () => undefined),
-  );
+test("if the engine accepts a connection but does not respond, the check fails after 30 s", async () => {
+  const shutdown = new AbortController();
+  const silent = createServer((socket) => {
+    addAbortSignal(shutdown.signal, socket).on("error", () => undefined);
+  });
   silent.listen(0, "127.0.0.1");
   await once(silent, "listening");
   const address = `tcp://127.0.0.1:${(silent.address() as AddressInfo).port}`;
-  const before = process.env.DOCKER_HOST;
+  const originalHost = process.env.DOCKER_HOST;
   process.env.DOCKER_HOST = address;
-  const later = jest.fn(() => once(silent, "connection").then(() => undefined));
-  jest.doMock("node:timers/promises", () => ({ setTimeout: later }));
+  const mockDelay = jest.fn(() => once(silent, "connection").then(() => undefined));
+  jest.doMock("node:timers/promises", () => ({ setTimeout: mockDelay }));
   try {
     // The program reuses its connection to the engine. Isolated modules open a new one.
     await jest.isolateModulesAsync(async () => {
@@ -401,16 +407,16 @@ test("if the engine accepts a connection but does not answer, the check fails af
       );
       await expect(fresh.preflight(declared(), bare.recorded, lab)).rejects.toThrow(
         "nothing was changed, because\n" +
-          `  the Docker engine at ${address} (DOCKER_HOST): no answer within 30 s`,
+          `  the Docker engine at ${address} (DOCKER_HOST): no response within 30 s`,
       );
-      expect(later).toHaveBeenCalledWith(30_000, undefined, { ref: false });
+      expect(mockDelay).toHaveBeenCalledWith(30_000, undefined, { ref: false });
     });
   } finally {
     jest.dontMock("node:timers/promises");
-    if (before === undefined) delete process.env.DOCKER_HOST;
-    else process.env.DOCKER_HOST = before;
+    if (originalHost === undefined) delete process.env.DOCKER_HOST;
+    else process.env.DOCKER_HOST = originalHost;
     silent.close();
-    ended.abort();
+    shutdown.abort();
   }
 });
 
@@ -463,28 +469,33 @@ describe("on a Swarm", () => {
     );
   });
 
-  const after = (recorded: Partial<typeof served>): Host => ({
+  const hostAfterRelease = (recorded: Partial<typeof served>): Host => ({
     ...bare,
     recorded: { ...bare.recorded, release: { image: "", __settings: { ...served, ...recorded } } },
   });
 
   test("a node runs if its service exists", () => {
-    const listed = swarmChecks.listRunning(declared(SWARM_LAB), after({}), swarm);
+    const listed = swarmChecks.listRunning(declared(SWARM_LAB), hostAfterRelease({}), swarm);
     expect(listed).toEqual(new Set(["s1"]));
   });
 
-  test("after a failed first update, no node counts as running", () => {
+  test("hostAfterRelease a failed first update, no node counts as running", () => {
     expect(swarmChecks.listRunning(declared(SWARM_LAB), bare, swarm)).toEqual(new Set());
   });
 
   test.each<[what: string, host: Host, running: string[], problem: string | undefined]>([
-    ["the same port and health check", after({}), ["s1"], undefined],
-    ["another port", after({ port: 3000 }), ["s1"], "appPort: got 8000, expected port 3000"],
+    ["the same port and health check", hostAfterRelease({}), ["s1"], undefined],
+    [
+      "another port",
+      hostAfterRelease({ port: 3000 }),
+      ["s1"],
+      "appPort: got 8000, expected port 3000",
+    ],
     ["another port before the first successful update", bare, ["s1"], undefined],
-    ["another port, but no nodes", after({ port: 3000 }), [], undefined],
+    ["another port, but no nodes", hostAfterRelease({ port: 3000 }), [], undefined],
   ])("new settings for a running lab: %s", async (_what, host, running, problem) => {
-    const found = await checkApp(declared(SWARM_LAB), host, new Set(running));
-    expect(found.map((text) => text.split(",").slice(0, 2).join(","))).toEqual(
+    const problems = await checkApp(declared(SWARM_LAB), host, new Set(running));
+    expect(problems.map((text) => text.split(",").slice(0, 2).join(","))).toEqual(
       problem ? [problem] : [],
     );
   });

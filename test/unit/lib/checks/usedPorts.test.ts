@@ -25,7 +25,7 @@ const TABLES = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->wh
    3: 000080FE00000000FF005450B6AD1DFE:0055 00000000000000000000000000000000:0000 0A 00000000:00000000
 `;
 
-test("the kernel's tables are read", () => {
+test("parses the listeners in the kernel's tables", () => {
   expect(parseListeners(TABLES)).toEqual([
     { address: "127.0.0.1", port: 80 },
     { address: "0.0.0.0", port: 443 },
@@ -38,14 +38,14 @@ test("the kernel's tables are read", () => {
 
 const isLinux = process.platform === "linux";
 
-const WAYS: [string, typeof findListeners][] = [["by a connection", findListeners]];
-if (isLinux) WAYS.push(["in the tables of Linux", async (ports) => readKernel(ports).refused]);
+const FINDERS: [string, typeof findListeners][] = [["by a connection", findListeners]];
+if (isLinux) FINDERS.push(["in the tables of Linux", async (ports) => readKernel(ports).refused]);
 
-describe.each(WAYS)("a listener is found %s", (_, find) => {
+describe.each(FINDERS)("a listener is found %s", (_, find) => {
   test.each([
     ["the same address", "127.0.0.1", true],
     ["all addresses", "0.0.0.0", true],
-    // macOS has no second loopback address of IPv4.
+    // macOS has no second IPv4 loopback address.
     ["another address", isLinux ? "127.0.0.2" : "::1", false],
     ["all addresses of IPv6 and IPv4", "::", true],
   ])("on %s", async (_, host, expected) => {
@@ -64,27 +64,24 @@ describe.each(WAYS)("a listener is found %s", (_, find) => {
 /** Prints whether the port in its argument is refused. */
 const AS_USER = `const { readKernel } = require("./lib/checks/machine");
 console.log(JSON.stringify(readKernel([{ ip: "127.0.0.1", port: Number(process.argv[1]) }]).refused))`;
-/** Only root on Linux can open such a port, and then drop the right to do so. */
+/** Only root on Linux can bind a privileged port, and then drop the capability to do so. */
 const ifRoot = isLinux && process.getuid?.() === 0 ? test : test.skip;
 
-ifRoot(
-  "without the right to open a port below 1024, the program learns whether another program has it",
-  async () => {
-    const findRefused = (port: number) => {
-      const program = ["--require", "./typescript.cjs", "--eval", AS_USER, String(port)];
-      const withoutRight = ["--bounding-set=-net_bind_service", process.execPath, ...program];
-      return execFileSync("setpriv", withoutRight, { encoding: "utf8" }).trim();
-    };
-    const server = createServer().listen(1023, "0.0.0.0");
-    await once(server, "listening");
-    try {
-      expect(findRefused(1023)).toBe('{"127.0.0.1:1023":"EADDRINUSE"}');
-      expect(findRefused(1022)).toBe("{}");
-    } finally {
-      server.close();
-    }
-  },
-);
+ifRoot("a used port below 1024 is detected without the capability to bind it", async () => {
+  const findRefused = (port: number) => {
+    const program = ["--require", "./typescript.cjs", "--eval", AS_USER, String(port)];
+    const withoutCapability = ["--bounding-set=-net_bind_service", process.execPath, ...program];
+    return execFileSync("setpriv", withoutCapability, { encoding: "utf8" }).trim();
+  };
+  const server = createServer().listen(1023, "0.0.0.0");
+  await once(server, "listening");
+  try {
+    expect(findRefused(1023)).toBe('{"127.0.0.1:1023":"EADDRINUSE"}');
+    expect(findRefused(1022)).toBe("{}");
+  } finally {
+    server.close();
+  }
+});
 
 const engine = {
   address: "unix:///run/user/1000/docker.sock",
@@ -95,10 +92,10 @@ const engine = {
 };
 const recorded = describeRecorded([], "test");
 const bare = { engine, networks: [], containers: [], left: [], refused: {}, recorded } as Host;
-const check = (lowestPort: number | undefined, more: Partial<Host> = {}) => {
+const check = (lowestPort: number | undefined, overrides: Partial<Host> = {}) => {
   const config = { ...LAB, httpPort: 80 };
   const lab = { config, topology: planTopology(config) };
-  return checkPorts(lab, { ...bare, engine: { ...engine, lowestPort }, ...more });
+  return checkPorts(lab, { ...bare, engine: { ...engine, lowestPort }, ...overrides });
 };
 
 test("a rootless engine cannot publish port 80, unless the kernel or the user allows it", () => {

@@ -56,31 +56,37 @@ describe("`--replace` builds without the cache", () => {
     engine.stop();
   });
 
-  const newStore = ["driver-type", "io.containerd.snapshotter.v1"];
+  const containerdStore = ["driver-type", "io.containerd.snapshotter.v1"];
   const offline = /^the current debian stays in use, .*offline/;
   test.each<[string, string[], object, string, RegExp[]]>([
     ["pulls an image from a registry", ["Filesystem", "extfs"], {}, "pull build", [offline]],
     [
-      "pulls it with the newer store",
-      newStore,
+      "pulls it with the containerd image store",
+      containerdStore,
       { Identity: { Pull: [{}] } },
       "image pull build",
       [offline],
     ],
-    ["keeps an image that was built", newStore, { Identity: { Build: [{}] } }, "image build", []],
+    [
+      "keeps an image that was built",
+      containerdStore,
+      { Identity: { Build: [{}] } },
+      "image build",
+      [],
+    ],
     [
       "keeps an image whose origin neither the engine nor the registry confirms",
-      newStore,
+      containerdStore,
       { Id: "sha256:1" },
       "image buildx build",
       [/may have been built or imported.*offline/],
     ],
-  ])("and %s", async (_what, status, found, commands, warned) => {
+  ])("and %s", async (_what, status, inspected, commands, warned) => {
     info.DriverStatus = [status];
     const calls = join(engine.folder, "calls");
     const script = `#!/bin/sh
 echo "$*" >>${calls}
-case $1 in pull | buildx) echo offline; exit 1 ;; image) echo '${JSON.stringify([found])}' ;; esac`;
+case $1 in pull | buildx) echo offline; exit 1 ;; image) echo '${JSON.stringify([inspected])}' ;; esac`;
     writeFileSync(calls, "");
     writeFileSync(join(engine.folder, "docker"), script);
     chmodSync(join(engine.folder, "docker"), 0o755);
@@ -89,9 +95,9 @@ case $1 in pull | buildx) echo offline; exit 1 ;; image) echo '${JSON.stringify(
     const files = { folder: engine.folder, dockerfile: join(engine.folder, "Dockerfile") };
     await buildImage(files, { name: "lab", isFresh: true, warn });
     const called = readFileSync(calls, "utf8").trim().split("\n");
-    expect(called.map((it) => it.split(" ", 1)[0]).join(" ")).toBe(commands);
+    expect(called.map((call) => call.split(" ", 1)[0]).join(" ")).toBe(commands);
     expect(called.at(-1)).toContain("--no-cache");
-    expect(called.slice(0, -1).every((it) => / debian(@sha256:1)?$/.test(it))).toBe(true);
-    expect(warnings).toEqual(warned.map((it) => expect.stringMatching(it) as string));
+    expect(called.slice(0, -1).every((call) => / debian(@sha256:1)?$/.test(call))).toBe(true);
+    expect(warnings).toEqual(warned.map((pattern) => expect.stringMatching(pattern) as string));
   });
 });

@@ -14,7 +14,9 @@ import { dirname, join } from "node:path";
 import { digestFiles, listEntries } from "../../../../lib/engine/buildFiles";
 
 let folder: string;
-beforeEach(() => (folder = mkdtempSync(join(tmpdir(), "build-files-"))));
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "build-files-"));
+});
 afterEach(() => rmSync(folder, { recursive: true }));
 
 const write = (path: string, text = "") => {
@@ -25,9 +27,9 @@ const write = (path: string, text = "") => {
 const files = () => ({ folder, dockerfile: join(folder, "Dockerfile") });
 const list = () => [...listEntries(files())].map(({ path }) => path);
 
-test("the digest is that of the official plugin", () => {
+test("the digest matches the official provider's", () => {
   write("Dockerfile", 'FROM debian:trixie-slim\nRUN echo one > /one\nCMD ["sleep","infinity"]\n');
-  // The official plugin 5.2.0 recorded this one.
+  // Recorded by version 5.2.0 of the official provider.
   const recorded = "d3df1ee22faba4d8fe256f1d2d34196272bf8464d9ae693d6faee1a3a13e98cc";
   expect(digestFiles(files())).toBe(recorded);
   write("run");
@@ -54,7 +56,7 @@ test("an error in .dockerignore names the file", () => {
   expect(list).toThrow(`${join(folder, ".dockerignore")}: Invalid regular expression: /^a[$/`);
 });
 
-test("links to nothing, circles of links, pipes, sockets and large files have a digest", async () => {
+test("dangling links, link loops, pipes, sockets and large files have a digest", async () => {
   write("Dockerfile");
   symlinkSync("user@host.123", join(folder, ".#index.html"));
   symlinkSync("circle", join(folder, "circle"));

@@ -23,7 +23,7 @@ const connect = (address = engine.address) => connectTo({ address, source: "the 
 test.each([
   ["1.41", "v1.41"],
   ["1.99", "v1.45"],
-])("an engine with the API %s gets calls of %s, after one question", async (api, version) => {
+])("an engine with API %s is called with %s, after a single ping", async (api, version) => {
   engine = await FakeEngine.start(api);
   const docker = connect();
   await docker.info();
@@ -32,7 +32,7 @@ test.each([
   expect(engine.calls).toEqual(["GET /_ping", call, call]);
 });
 
-test("after an engine did not answer, the next call asks again", async () => {
+test("after a failed ping, the next call pings again", async () => {
   engine = await FakeEngine.start("1.41", { "/_ping": [503, { message: "starting" }] });
   const docker = connect();
   await expect(docker.info()).rejects.toThrow("starting");
@@ -40,7 +40,7 @@ test("after an engine did not answer, the next call asks again", async () => {
   expect(engine.calls).toEqual(["GET /_ping", "GET /_ping"]);
 });
 
-test("to start a container that runs is no error", async () => {
+test("starting a running container is not an error", async () => {
   engine = await FakeEngine.start("1.41", { "/start": [304] });
   await connect().getContainer("s1").start();
 });
@@ -61,7 +61,7 @@ function writeRelay(): string {
   return `${process.execPath} ${engine.folder}/relay.js`;
 }
 
-test("an engine at ssh:// is called through the program ssh, which serves several calls", async () => {
+test("an ssh:// engine is reached through one ssh process, which serves several calls", async () => {
   engine = await FakeEngine.start("1.41", { "/info": [200, { Name: "far" }] });
   const docker = writeSsh(
     "ssh://me@far.invalid:2222/run/docker.sock",
@@ -89,7 +89,7 @@ test("after a remote engine has closed an idle connection, the next call opens a
   expect(engine.connections).toBe(2);
 });
 
-test("a connection that is closed ends its program, also one that ignores SIGTERM", async () => {
+test("closing a connection kills its process, even one that ignores SIGTERM", async () => {
   engine = await FakeEngine.start("1.41");
   writeSsh("", 'trap "" TERM; echo $$; exec sleep 30');
   const socket = connectProgram({ address: "ssh://far.invalid", source: "the test" });

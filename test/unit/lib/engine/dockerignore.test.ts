@@ -46,7 +46,7 @@ test.each([
 });
 
 test.each([
-  ["UTF-8 with a mark", Buffer.from("\ufeff.env\r\nkey\r\n")],
+  ["UTF-8 with a byte order mark", Buffer.from("\ufeff.env\r\nkey\r\n")],
   ["UTF-16", Buffer.from("\ufeff.env\r\nkey\r\n", "utf16le")],
   ["UTF-16, other byte order", Buffer.from("\ufeff.env\r\nkey", "utf16le").swap16()],
 ])("a file in %s works", (_, content) => {

@@ -52,11 +52,11 @@ test("a Docker context that does not exist is an error", () => {
 test.each([
   ["unix:///nowhere.sock", "connect ENOENT /nowhere.sock"],
   ["tcp://127.0.0.1:1", "connect: connection refused"],
-  ["fd://", "allowed are unix://, npipe://, tcp:// and ssh://"],
-])("if no engine answers at %s, the error shows address and reason", async (address, reason) => {
-  const asked = connectTo(chooseEndpoint({ DOCKER_HOST: address })).ping();
-  await expect(asked).rejects.toThrow(`the Docker engine at ${address} (DOCKER_HOST): `);
-  await expect(asked).rejects.toThrow(reason);
+  ["fd://", "the address must begin with unix://, npipe://, tcp:// or ssh://"],
+])("if no engine responds at %s, the error shows address and reason", async (address, reason) => {
+  const ping = connectTo(chooseEndpoint({ DOCKER_HOST: address })).ping();
+  await expect(ping).rejects.toThrow(`the Docker engine at ${address} (DOCKER_HOST): `);
+  await expect(ping).rejects.toThrow(reason);
 });
 
 test("certificates matter only with TLS, and the error names a missing one", async () => {
@@ -81,6 +81,6 @@ test("if the user may not open the socket, the error message says how to get acc
     (done as (error: Error) => void)(denied);
   await expect(docker.ping()).rejects.toThrow(
     "the Docker engine at unix:///run/docker.sock (DOCKER_HOST): connect EACCES /run/docker.sock; " +
-      "add yourself to the group `docker` (`sudo usermod -aG docker $USER`, then log in anew), or use sudo",
+      "add yourself to the group `docker` (`sudo usermod -aG docker $USER`, then log in again), or use sudo",
   );
 });

@@ -12,7 +12,7 @@ async function read(container: Docker.Container): Promise<string[]> {
   return lines;
 }
 
-/** A part of a log as the engine sends it: the stream, the length and the text. */
+/** A log frame as the engine sends it: the stream, the length and the text. */
 function frame(stream: number, text: string): Buffer {
   const head = Buffer.alloc(8);
   head[0] = stream;
@@ -20,7 +20,7 @@ function frame(stream: number, text: string): Buffer {
   return Buffer.concat([head, Buffer.from(text)]);
 }
 
-test("the parts of a long line are joined without the times between them", async () => {
+test("the parts of a long line are joined without the timestamps between them", async () => {
   const log = [
     frame(1, "T1 aaa"),
     frame(2, "T2 other\n"),
@@ -29,23 +29,23 @@ test("the parts of a long line are joined without the times between them", async
   ];
   const lines = ["T2 other", "T1 aaabbbc c"];
   expect(await read(container(Buffer.concat(log)))).toEqual(lines);
-  // New lines arrive in pieces of any length.
+  // A followed log arrives in chunks of any length.
   const bytes = Array.from(Buffer.concat(log), (byte) => Buffer.from([byte]));
   expect(await read(container(Readable.from(bytes)))).toEqual(lines);
 });
 
-test("a container with a terminal has a log without headers, and Windows line ends", async () => {
+test("reads the log of a container with a TTY, which has no headers and uses CRLF", async () => {
   const log = container(Buffer.from("2026-01-02T03:04:05Z one\r\n2026-01-02T03:04:06Z two\r\n"));
   expect(await read(log)).toEqual(["2026-01-02T03:04:05Z one", "2026-01-02T03:04:06Z two"]);
   expect(await readLogs(log)).toContain("Z one");
 });
 
 test("a line ends only at its line feed", () => {
-  const found: string[] = [];
-  const lines = new Lines((line) => found.push(line));
+  const emitted: string[] = [];
+  const lines = new Lines((line) => emitted.push(line));
   for (const part of ['{"text":"\u2028', '10 %\r20 %"}\r', "\nlast"]) lines.take(part);
   lines.end();
-  expect(found).toEqual(['{"text":"\u202810 %\r20 %"}', "last"]);
+  expect(emitted).toEqual(['{"text":"\u202810 %\r20 %"}', "last"]);
 });
 
 test.each([
@@ -74,11 +74,11 @@ test.each([
     ["connected", "ready", '"GET /?health-check HTTP/1.1" 200', "GET / 200 3.1 ms"],
     "ready",
   ],
-])("the last words of %s have the reason", async (_, lines, words) => {
-  expect(await readLastWords(container(frame(2, `${lines.join("\n")}\n`)))).toBe(words);
+])("finds the failure reason in the log of %s", async (_, lines, reason) => {
+  expect(await readLastWords(container(frame(2, `${lines.join("\n")}\n`)))).toBe(reason);
 });
 
-test("each process in a node has its own last words", async () => {
+test("finds the failure reason separately for each process in a node", async () => {
   const lines = [
     "2026-12-23 02:44:00.1  app: Error: no database",
     "2026-12-23 02:44:01.7  serf: ==> Error decoding '/etc/serf/colour.json'",

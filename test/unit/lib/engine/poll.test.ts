@@ -8,7 +8,7 @@ function count(): () => Promise<number> {
   return async () => ++seen;
 }
 
-test("poll ends when the condition is true", async () => {
+test("poll returns when the condition is true", async () => {
   expect(await poll(count(), (seen) => seen === 3, options)).toBe(3);
 });
 
@@ -20,15 +20,15 @@ test("after the time limit, poll returns the last value, and it always makes at 
 
 test("each call gets the remaining time", async () => {
   const left: number[] = [];
-  const look = async (leftMs: number) => left.push(leftMs);
-  await poll(look, (looks) => looks === 2, options);
+  const read = async (leftMs: number) => left.push(leftMs);
+  await poll(read, (reads) => reads === 2, options);
   expect(left[0]).toBeGreaterThan(left[1]);
   expect(left[1]).toBeGreaterThan(0);
 });
 
-test("an error or an abort ends poll at once", async () => {
-  const look = async () => Promise.reject(new Error("broken"));
-  await expect(poll(look, Boolean, options)).rejects.toThrow("broken");
+test("an error or an abort stops poll immediately", async () => {
+  const read = async () => Promise.reject(new Error("broken"));
+  await expect(poll(read, Boolean, options)).rejects.toThrow("broken");
   const interruption = new AbortController();
   const waiting = poll(count(), () => false, { ...options, signal: interruption.signal });
   interruption.abort();

@@ -11,15 +11,15 @@ test("returns the standard output; if the program fails, the error has the compl
   expect(await runAside(node(script))).toBe("out\n");
   const failing = runAside(node(`${script} process.exitCode = 3`));
   await expect(failing).rejects.toThrow(/^(out\nerr|err\nout)$/);
-  await expect(runAside(["false"])).rejects.toThrow("false ended with 1");
+  await expect(runAside(["false"])).rejects.toThrow("false exited with 1");
 });
 
-test("the program reads its input, or ends without reading it", async () => {
+test("the program reads its input, or exits without reading it", async () => {
   expect(await runAside(["cat"], { input: "a\n" })).toBe("a\n");
   expect(await runAside(["true"], { input: "a".repeat(2 ** 20) })).toBe("");
 });
 
-test("a character can arrive in two parts", async () => {
+test("decodes a character that arrives in two chunks", async () => {
   const script = `
     process.stdout.write(Buffer.from([0xe2, 0x9c]));
     setTimeout(() => process.stdout.write(Buffer.from([0x93])), 200);`;
@@ -27,12 +27,12 @@ test("a character can arrive in two parts", async () => {
 });
 
 describe("an interruption", () => {
-  const folder = mkdtempSync(join(tmpdir(), "aside-"));
-  const file = join(folder, "said");
+  const folder = mkdtempSync(join(tmpdir(), "spawn-"));
+  const file = join(folder, "status");
   const script = `
     const { writeFileSync } = require("node:fs");
-    const end = () => { writeFileSync(${JSON.stringify(file)}, "wound up"); process.exit(); };
-    process.on("SIGINT", () => setTimeout(end, 50));
+    const stop = () => { writeFileSync(${JSON.stringify(file)}, "cleaned up"); process.exit(); };
+    process.on("SIGINT", () => setTimeout(stop, 50));
     setInterval(() => {}, 1000);
     writeFileSync(${JSON.stringify(file)}, "ready");`;
   const ready = () =>
@@ -40,26 +40,26 @@ describe("an interruption", () => {
   beforeEach(() => rmSync(file, { force: true }));
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  test("by a signal of the caller lets the program end, and throws the reason", async () => {
+  test("by the caller's abort signal waits for the program to exit, and throws the reason", async () => {
     const interruption = new AbortController();
     const { signal } = interruption;
-    const reason = new Error("told to end");
+    const reason = new Error("told to stop");
     const running = runAside(node(script), { signal });
     await ready();
     interruption.abort(reason);
     await expect(running).rejects.toBe(reason);
-    expect(readFileSync(file, "utf8")).toBe("wound up");
+    expect(readFileSync(file, "utf8")).toBe("cleaned up");
     await expect(runAside(["true"], { signal })).rejects.toBe(reason);
   });
 
   test.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)(
-    "by %s lets the program end, and is an error also if the program ends with 0",
+    "by %s waits for the program to exit, and is an error even if it exits with 0",
     async (name) => {
       const running = runAside(node(script));
       await ready();
       process.emit(name);
       await expect(running).rejects.toThrow(Interruption);
-      expect(readFileSync(file, "utf8")).toBe("wound up");
+      expect(readFileSync(file, "utf8")).toBe("cleaned up");
       expect(process.listenerCount(name)).toBe(0);
     },
     20_000,

@@ -5,18 +5,18 @@ import { listStrayFiles } from "../../../support/strayFiles";
 
 const PATHS = listStrayFiles("run").map((name) => `rootfs/etc/s6/dns/${name}`);
 
-test("git ignores the files of desktops and editors", () => {
+test("git ignores the stray files of file managers and editors", () => {
   const ignored = execFileSync("git", ["check-ignore", ...PATHS], { encoding: "utf8" });
   expect(ignored.trim().split("\n")).toEqual(PATHS);
 });
 
-test("they do not change the image of the simulated machines", () => {
+test("stray files do not change the image of the simulated machines", () => {
   const folder = "workshop/machines/image";
   const ignored = readIgnored({ folder, dockerfile: `${folder}/Dockerfile` });
   expect(PATHS.filter((path) => !ignored.has(path))).toEqual([]);
 });
 
-test("no file of the repository counts as one", () => {
+test("no tracked file counts as a stray file", () => {
   const files = execFileSync("git", ["ls-files"], { encoding: "utf8" }).split("\n");
   expect(files.filter(isStray)).toEqual([]);
 });

@@ -82,13 +82,13 @@ test("warnings about open and closed ports consider both addresses", () => {
   expect(warn("127.0.0.1,::1")).toHaveLength(1);
 });
 
-test("a site with IPv6 shares the IPv4 ports with those that have none", () => {
+test("a site with IPv6 shares its IPv4 ports with IPv4-only sites", () => {
   const { config } = plan({ publishAddress: "0.0.0.0,::" });
   const names = ["0.0.0.0", "::", "2001:db8::5"].map((address) => entranceOf(config, address));
   expect(names).toEqual(["sites-80-443", "sites-ipv6-80-443", "sites-ipv6-2001-db8--5-80-443"]);
 });
 
-describe("the checks of ports", () => {
+describe("the port checks", () => {
   test.each([
     ["::", "::1", true],
     ["::1", "2001:db8::5", false],
@@ -100,14 +100,15 @@ describe("the checks of ports", () => {
 
   const HEADER = "  sl  local_address rem_address st\n";
   const listen = (hex: string) => `${HEADER}   0: ${hex}:0050 ${"0".repeat(32)}:0000 0A 0:0\n`;
-  const [ON_ALL, ON_LOOPBACK] = ["0".repeat(32), `${"0".repeat(24)}01000000`].map(listen);
+  const ON_ALL = listen("0".repeat(32));
+  const ON_LOOPBACK = listen(`${"0".repeat(24)}01000000`);
   const ADDRESSES = `${"0".repeat(31)}1 01 80 10 80 lo\n20010db8${"0".repeat(23)}5 04 40 00 80 eth0\n`;
 
-  /** What a machine with these tables of IPv6 refuses a site. */
-  function refuse({ balancer }: Topology, tcp6: string, addresses = ADDRESSES) {
+  /** The ports that a site cannot bind on a machine with these IPv6 tables. */
+  function findRefused({ balancer }: Topology, tcp6: string, addresses = ADDRESSES) {
     const wanted = balancer.ports.map(({ ip, external }) => ({ ip, port: external }));
-    const answer = ["", "", "", "", "0\n", HEADER, tcp6, addresses, "0\n"].join("\0");
-    return parseAnswer(answer, wanted).refused;
+    const output = ["", "", "", "", "0\n", HEADER, tcp6, addresses, "0\n"].join("\0");
+    return parseAnswer(output, wanted).refused;
   }
 
   const onAll = { name: "blog", ports: [{ ip: "::", port: 80 }] };
@@ -120,7 +121,7 @@ describe("the checks of ports", () => {
     ["0.0.0.0,::", "itself on ::", ON_ALL, [{ ...onAll, own: true }], undefined],
   ])("a site at %s beside %s", (publishAddress, _, tcp6, containers, holder) => {
     const lab = plan({ publishAddress });
-    const problems = checkPorts(lab, hostWith(refuse(lab.topology, tcp6), ...containers));
+    const problems = checkPorts(lab, hostWith(findRefused(lab.topology, tcp6), ...containers));
     expect(problems).toEqual(holder ? [expect.stringContaining(holder)] : []);
   });
 
@@ -140,15 +141,15 @@ describe("the checks of ports", () => {
     "the machine must have the address %s (case %#)",
     (publishAddress, tcp6, addresses, problem) => {
       const { config, topology } = plan({ publishAddress });
-      const problems = checkIpv6(config, refuse(topology, tcp6, addresses));
+      const problems = checkIpv6(config, findRefused(topology, tcp6, addresses));
       expect(problems).toEqual(problem ? [expect.stringContaining(problem)] : []);
     },
   );
 
-  test("on a kernel without IPv6, a site for all addresses has IPv4, and says so", () => {
+  test("on a kernel without IPv6, a site for all addresses falls back to IPv4 with a warning", () => {
     const lab = plan({ publishAddress: "0.0.0.0,::" });
-    const refused = refuse(lab.topology, "", "");
-    expect([refused, refuse(lab.topology, HEADER, "")].map(lacksIpv6)).toEqual([true, false]);
+    const refused = findRefused(lab.topology, "", "");
+    expect([refused, findRefused(lab.topology, HEADER, "")].map(lacksIpv6)).toEqual([true, false]);
     expect(checkPorts(lab, hostWith(refused))).toEqual([]);
     expect(listPorts(withoutIpv6(lab.topology))).toEqual(
       listPorts(plan({ publishAddress: "0.0.0.0" }).topology),

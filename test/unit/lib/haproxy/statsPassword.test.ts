@@ -1,7 +1,7 @@
 import { compare } from "bcryptjs";
 import { hashPassword } from "../../../../lib/haproxy/statsPassword";
 
-test("the hash of a password is the same in each update, and another one in each lab", async () => {
+test("a password's hash is stable across updates, and differs between labs", async () => {
   const hash = await hashPassword("correct horse", "key");
   expect(hash).toMatch(/^\$2b\$06\$.{53}$/);
   expect(await compare("correct horse", hash)).toBe(true);

@@ -20,14 +20,16 @@ test.each([
 
 describe("an application in a folder", () => {
   let app: string;
-  beforeEach(() => (app = mkdtempSync(join(tmpdir(), "app-"))));
+  beforeEach(() => {
+    app = mkdtempSync(join(tmpdir(), "app-"));
+  });
   afterEach(() => rmSync(app, { recursive: true }));
   const read = (change: Partial<LabConfig> = {}, from = "python:3.13-slim") => {
     writeFileSync(join(app, "Dockerfile"), `FROM ${from}\n`);
     return readApps({ ...LAB, app, ...change })[0].app;
   };
 
-  test("is healthy if it answers with a status below 500, unless healthPath is set", () => {
+  test("is healthy if it returns a status below 500, unless healthPath is set", () => {
     const health = { path: "/?health-check", status: "100-499" };
     expect(read()).toMatchObject({ folder: app, hasAgent: false, health });
     const ready = { path: "/ready", status: "200-299" };
@@ -44,7 +46,7 @@ describe("an application in a folder", () => {
     expect(read(change).node).toMatchObject({ service });
   });
 
-  test("is no service of Docker Compose on the lab's base image", () => {
+  test("is not run by Docker Compose if it uses the lab's base image", () => {
     expect(read({}, "${BASE}").node).toBeUndefined();
   });
 

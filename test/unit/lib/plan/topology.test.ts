@@ -30,14 +30,14 @@ test.each<[string, LabConfig, string[]]>([
     SWARM_LAB,
     ["x-heig 10.20.30.0/24", "x-ha ha 0.0.0.0:8080->80 0.0.0.0:8081->1936", "x-s1 s1", "x-s2 s2"],
   ],
-])("names, addresses and ports of %s", (_, config, places) => {
+])("names, addresses and ports of %s", (_, config, expected) => {
   const { balancer, network, nodes } = planLab(config);
-  const describe = ({ address, containerName, ports }: ContainerPlan) => {
+  const formatContainer = ({ address, containerName, ports }: ContainerPlan) => {
     const published = ports.map(({ external, internal, ip }) => `${ip}:${external}->${internal}`);
     return [containerName, address, ...published].join(" ");
   };
-  const containers = [balancer, ...nodes].map(describe);
-  expect([`${network.name} ${network.subnet}`, ...containers]).toEqual(places);
+  const containers = [balancer, ...nodes].map(formatContainer);
+  expect([`${network.name} ${network.subnet}`, ...containers]).toEqual(expected);
 });
 
 test("only containers with s6 forward their log lines", () => {
@@ -54,7 +54,7 @@ test("nodePorts 0 publishes no node", () => {
   expect(nodes.map((node) => node.ports)).toEqual([[], []]);
 });
 
-test("a path in the registry belongs to the images' names, and the login is to its host", () => {
+test("a registry's path becomes part of the image names, and the login uses only its host", () => {
   const { images, registry } = planLab({ ...SWARM_LAB, registry: "ghcr.io/owner/shop" });
   expect(images.webapp).toBe("ghcr.io/owner/shop/x-lab-webapp:test");
   expect(registry?.server).toBe("ghcr.io");

@@ -34,10 +34,10 @@ test("in every subnet, no address is used twice", () => {
     fc.property(subnets, (subnet) => {
       const plan = planAddresses(subnet.toString());
       const nodes = Array.from({ length: plan.mostNodes }, (_, i) => plan.node(i + 1));
-      const all = [plan.gateway, plan.collector, plan.balancer, ...nodes];
+      const addresses = [plan.gateway, plan.collector, plan.balancer, ...nodes];
       const reservedForDocker = asNumber(plan.dockersRange.split("/")[0]);
-      expect(new Set(all).size).toBe(all.length);
-      for (const address of all.map(asNumber)) {
+      expect(new Set(addresses).size).toBe(addresses.length);
+      for (const address of addresses.map(asNumber)) {
         expect(address).toBeGreaterThan(subnet.netLong);
         expect(address).toBeLessThan(reservedForDocker);
       }
@@ -82,7 +82,7 @@ test.each([
 
 test.each(["10.0.0.0/33", "10.0/8", "fd00::/24", "010.0.0.0/8", "/8", ""])(
   "%j is not in CIDR notation",
-  (it) => {
-    expect(parseCidr(it)).toBeUndefined();
+  (text) => {
+    expect(parseCidr(text)).toBeUndefined();
   },
 );

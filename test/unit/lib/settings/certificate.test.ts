@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expectCertificate, orderCertificate } from "../../../../lib/settings/certificate";
 
-/** A certificate that an authority has issued, and the parts from which users make files. */
+/** A certificate issued by a certificate authority, and the other PEM blocks from which users assemble files. */
 let part: Record<"leaf" | "key" | "authority" | "authorityKey" | "locked", string>;
 beforeAll(() => {
   const folder = mkdtempSync(join(tmpdir(), "certificate-"));
@@ -26,20 +26,20 @@ beforeAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-const windows = (text: string) => text.replaceAll("\n", "\r\n");
+const toCrlf = (text: string) => text.replaceAll("\n", "\r\n");
 test.each<[string, () => string]>([
   ["the usual order", () => part.leaf + part.authority + part.key],
   ["the key first", () => part.key + part.leaf + part.authority],
-  ["the authority first", () => part.authority + part.leaf + part.key],
+  ["the CA certificate first", () => part.authority + part.leaf + part.key],
   ["parts that were joined without a line end", () => part.leaf.trim() + part.key.trim()],
-  ["the line ends of Windows", () => windows(part.key + part.authority + part.leaf)],
-  ["a mark at the start", () => `\uFEFF${part.leaf}${part.key}`],
+  ["the line ends of Windows", () => toCrlf(part.key + part.authority + part.leaf)],
+  ["a byte order mark", () => `\uFEFF${part.leaf}${part.key}`],
   ["UTF-16", () => [...`\uFFFD\uFFFD${part.leaf}${part.key}`].join("\0")],
   ["other text between the parts", () => `Bag Attributes\n${part.key}subject=shop\n${part.leaf}`],
-])("a certificate with %s can be used", (_, make) => {
-  const text = orderCertificate(make());
+])("a certificate with %s can be used", (_, build) => {
+  const text = orderCertificate(build());
   expect(expectCertificate(text)).toBeUndefined();
-  // HAProxy reads it like this: the first certificate is the site's own.
+  // HAProxy takes the first certificate as the site's certificate.
   const first = new X509Certificate(text);
   expect(first.subject).toBe("CN=shop");
   expect(first.checkPrivateKey(createPrivateKey(text))).toBe(true);
@@ -57,8 +57,8 @@ test.each<[string, () => string, RegExp]>([
   ["with a locked key", () => part.leaf + part.locked, /^a private key without a password; remove/],
   ["with a lost part", () => part.leaf.slice(200) + part.key, /^a certificate too/],
   ["in binary form", () => "0\u0082\u0003", /^certificate and private key in PEM format/],
-])("a certificate %s is refused, with the reason", (_, make, reason) => {
-  const text = make();
+])("a certificate %s is refused, with the reason", (_, build, reason) => {
+  const text = build();
   expect(orderCertificate(text)).toBe(text);
   expect(expectCertificate(text)).toMatch(reason);
 });

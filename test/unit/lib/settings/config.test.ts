@@ -17,25 +17,27 @@ const defaults: LabConfig = { stack: "dev", ...DEFAULTS };
 
 /** Sets these keys of the stack, as the CLI passes them to the program. */
 function setKeys(values: object, secrets: string[] = []): void {
-  const all = Object.entries(values).map(([key, value]: [string, unknown]) => [
+  const entries = Object.entries(values).map(([key, value]: [string, unknown]) => [
     `project:${key}`,
     typeof value === "string" ? value : JSON.stringify(value),
   ]);
   const others = { "docker:host": "another provider's" };
-  pulumi.runtime.setAllConfig({ ...(Object.fromEntries(all) as object), ...others }, secrets);
+  pulumi.runtime.setAllConfig({ ...(Object.fromEntries(entries) as object), ...others }, secrets);
 }
 
 test("docs/reference.md is as `npm run format` writes it", () => {
   const text = readFileSync("docs/reference.md", "utf8");
   // Prettier aligns the columns.
-  const [written, expected] = [writeTables(text), text].map((it) => it.replace(/[ -]+/g, " "));
+  const [written, expected] = [writeTables(text), text].map((page) => page.replace(/[ -]+/g, " "));
   expect(written).toBe(expected);
 });
 
 test("Pulumi.yaml has the defaults, so `npx pulumi config` lists every key", () => {
   const { config } = parse(readFileSync("Pulumi.yaml", "utf8")) as { config: object };
   const simple = Object.entries(SETTINGS).filter(([, { type }]) => type !== "object");
-  expect(config).toEqual(Object.fromEntries(simple.map(([key, it]) => [key, it.default])));
+  expect(config).toEqual(
+    Object.fromEntries(simple.map(([key, setting]) => [key, setting.default])),
+  );
 });
 
 // `pulumi config set` changes this file, so a value can be committed by mistake.
@@ -54,7 +56,7 @@ function problemsOf(config: LabConfig): string {
     expect(first).toBe("nothing was changed, because");
     return problems.join("\n  ");
   }
-  throw new Error("it is allowed");
+  throw new Error("the configuration was accepted");
 }
 
 test("the defaults are valid", () => {
@@ -82,11 +84,11 @@ test("keys that the stack does not set get their defaults", () => {
 });
 
 describe("a key counts as set", () => {
-  const before = process.cwd();
+  const originalCwd = process.cwd();
   beforeEach(() => process.chdir(mkdtempSync(join(tmpdir(), "project-"))));
   afterEach(() => {
     const folder = process.cwd();
-    process.chdir(before);
+    process.chdir(originalCwd);
     rmSync(folder, { recursive: true });
   });
 
@@ -100,7 +102,7 @@ describe("a key counts as set", () => {
     expect(listSet(["appPort", "nodeMemory"], "dev", true).has("appPort")).toBe(expected);
   });
 
-  test("in a project of the user also without such a file", () => {
+  test("in a user's project, even without a stack file", () => {
     setKeys({ publishAddress: "127.0.0.1", domain: "shop.test" });
     expect(readConfig()).toMatchObject({ publishAddress: "127.0.0.1", httpPort: 80 });
     setKeys({ domain: "shop.test" });
@@ -119,18 +121,18 @@ describe("a key counts as set", () => {
   };
 
   test.each(OF_SERVICE)("%s of one service changes no other service", (key) => {
-    const own = { [key]: VALUES[key] };
-    const read = (more: object) => {
-      setKeys({ appService: "web", routes: { api: "/api" }, ...more }, ["project:appSecrets"]);
+    const setting = { [key]: VALUES[key] };
+    const read = (values: object) => {
+      setKeys({ appService: "web", routes: { api: "/api" }, ...values }, ["project:appSecrets"]);
       const { services, set, ...web } = readConfig();
-      // A variable or a secret of one service does not hide those of the others.
+      // A variable or a secret of one service does not hide the other services' values.
       const isText = SETTINGS[key].type !== "object";
       return { web: { ...web, isSet: isText && set!.has(key) }, api: services!.api };
     };
     const { web } = read({});
-    expect(read({ [key]: { api: VALUES[key] } })).toEqual({ web, api: own });
-    expect(read(own)).toEqual({
-      web: { ...web, ...own, isSet: SETTINGS[key].type !== "object" },
+    expect(read({ [key]: { api: VALUES[key] } })).toEqual({ web, api: setting });
+    expect(read(setting)).toEqual({
+      web: { ...web, ...setting, isSet: SETTINGS[key].type !== "object" },
       api: {},
     });
   });
@@ -161,7 +163,7 @@ test.each<Partial<LabConfig>>([
   { stack: "-x" },
   { publishAddress: "localhost" },
   { adminAddress: "" },
-  // Another key has the same port.
+  // Invalid ports, and ports that another key already has.
   { httpPort: 0 },
   { adminPort: 65536 },
   { statsPort: 80 },

@@ -7,9 +7,12 @@ test.each([
   ["a passphrase of the user", { encryptionsalt: "v1:new" }, "mine", false],
   ["a passphrase from a file or the prompt", { encryptionsalt: "v1:new" }, undefined, false],
   ["a key service", { secretsprovider: "awskms://alias/a" }, "", false],
-])("%s", (_what, stackFile, PULUMI_CONFIG_PASSPHRASE, isPublic) => {
-  expect(hasPublicPassphrase(stackFile, { PULUMI_CONFIG_PASSPHRASE })).toBe(isPublic);
-});
+])(
+  "whether the passphrase is public with %s",
+  (_what, stackFile, PULUMI_CONFIG_PASSPHRASE, isPublic) => {
+    expect(hasPublicPassphrase(stackFile, { PULUMI_CONFIG_PASSPHRASE })).toBe(isPublic);
+  },
+);
 
 test("the clone's stack has the public salt", () => {
   expect(readStackFile("dev", ".").encryptionsalt).toBe(PUBLIC_SALT);
