@@ -5,11 +5,11 @@ import { readApp } from "../lib/plan/app";
 import { planContainers } from "../lib/plan/planTopology";
 import type { Topology } from "../lib/plan/topology";
 
-/** Constraints on the engines that may have nodes. */
+/** Placement constraints: which engines may run nodes. */
 export const listConstraints = ({ placement }: LabConfig) =>
   placement === "" ? [] : [placement.replaceAll(" ", "")];
 
-/** A task of a Swarm can't have a fixed address, so the names of the containers are their addresses. */
+/** A Swarm task cannot have a fixed address, so containers are addressed by name. */
 export function planSwarm(config: LabConfig): Topology {
   const lab = planContainers(config, readApp(config));
   const { httpPort, httpsPort, statsPort, registry, registryUser, registryPassword } = config;
@@ -17,17 +17,21 @@ export function planSwarm(config: LabConfig): Topology {
   const { balancer, images } = lab;
   // A Swarm publishes ports on all addresses. The admin CLI has no password, so it is not published there.
   const publish = (internal: number, external: number) => ({ internal, external, ip: "0.0.0.0" });
-  const push = (name: string) => `${registry}/${name}`;
+  const inRegistry = (name: string) => `${registry}/${name}`;
   return {
     ...lab,
     network: { ...lab.network, driver: "overlay", attachable: true },
-    // The user logs in to the host. The path is a part of the images' names.
+    // The login is for the registry's host. A path after the host is only a part of the image names.
     registry: {
       server: registry.split("/")[0],
       username: registryUser,
       password: registryPassword,
     },
-    images: { base: push(images.base), ha: push(images.ha), webapp: push(images.webapp) },
+    images: {
+      base: inRegistry(images.base),
+      ha: inRegistry(images.ha),
+      webapp: inRegistry(images.webapp),
+    },
     balancer: {
       ...balancer,
       ports: [
@@ -37,7 +41,7 @@ export function planSwarm(config: LabConfig): Topology {
       ],
       proxy: { ...balancer.proxy, byName: true },
     },
-    // The stop signal comes before the balancers know that the node leaves.
+    // The stop signal arrives before the balancers know that the node is leaving, so allow time for the drain too.
     nodes: lab.nodes.map((node) => ({
       ...node,
       stopSeconds: lab.drainTimeout + node.stopSeconds,

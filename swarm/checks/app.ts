@@ -5,12 +5,12 @@ import { OWN_HEALTH } from "../../lib/plan/app";
 import { refusal } from "../../lib/settings/labConfig";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
 
-const START_AGAIN = "interrupt the service: npx pulumi destroy && npx pulumi up";
+const RECREATE_HINT = "interrupt the service: npx pulumi destroy && npx pulumi up";
 
 /**
- * Refuses a port or a health check to which a running lab cannot change. The balancers of a Swarm have one port and one
- * health check for all nodes. They get new ones after the last node was replaced, and until then each replaced node has
- * to pass the previous check.
+ * Refuses a port or a health check to which a running lab cannot change. The balancers of a Swarm use one port and one
+ * health check for all nodes. The balancers get the new values only after the last node was replaced, so each replaced
+ * node must still pass the previous check.
  *
  * @param running names of the running nodes
  */
@@ -20,29 +20,24 @@ export async function checkApp(
   running: ReadonlySet<string>,
 ): Promise<string[]> {
   const { app, balancer } = topology;
-  if (app.compose) {
-    return [
-      "app: on a Swarm, a compose file cannot be used, because Docker Compose works on one engine only",
-    ];
-  }
-  const served = recorded.release?.__settings;
-  if (!served || running.size === 0) return [];
-  if (served.port !== app.port) {
+  const deployed = recorded.release?.__settings;
+  if (!deployed || running.size === 0) return [];
+  if (deployed.port !== app.port) {
     const allowed =
-      `port ${served.port}, because the balancers of a Swarm use one port for all nodes; ` +
-      `let the application listen on the port in its variable PORT, or ${START_AGAIN}`;
+      `port ${deployed.port}, because the balancers of a Swarm use one port for all nodes; ` +
+      `let the application listen on the port in its variable PORT, or ${RECREATE_HINT}`;
     return [refusal(config, config.rollback ? "rollback" : "appPort", allowed)];
   }
-  if (isDeepStrictEqual(served.health, app.health)) return [];
-  if (isDeepStrictEqual(served.health, OWN_HEALTH) && app.folder !== undefined) {
+  if (isDeepStrictEqual(deployed.health, app.health)) return [];
+  if (isDeepStrictEqual(deployed.health, OWN_HEALTH) && app.folder !== undefined) {
     const allowed = `"", because a Swarm cannot replace the example application group by group`;
-    return [refusal(config, "app", `${allowed}; to replace it, ${START_AGAIN}`)];
+    return [refusal(config, "app", `${allowed}; to replace it, ${RECREATE_HINT}`)];
   }
   const problem = await tryHealth(balancer.containerName, app.health);
   if (problem === undefined) return [];
   const allowed = `a path at which the running nodes are healthy (${problem})`;
-  const way = "first deploy a version that has the path, then set healthPath";
-  return [refusal(config, "healthPath", `${allowed}; ${way}`)];
+  const hint = "first deploy a version that has the path, then set healthPath";
+  return [refusal(config, "healthPath", `${allowed}; ${hint}`)];
 }
 
 /** Why the running nodes do not pass a health check, if the balancer on this engine says so. */

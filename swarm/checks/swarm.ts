@@ -5,7 +5,7 @@ import type { DeclaredLab, Host } from "../../lib/checks/host";
 import { isOwnOf } from "../../lib/checks/inspectHost";
 import { FREE_PREFIX, list, refuseHeld } from "../../lib/checks/messages";
 
-/** What exists in the Swarm, if it can conflict with the lab. */
+/** The facts about the Swarm that can conflict with the lab. */
 export interface Swarm {
   /** Docker's error message, if the engine cannot manage a Swarm now. */
   error?: string;
@@ -13,9 +13,9 @@ export interface Swarm {
   managers: string[];
   /** Whether tasks may run on this engine: active, pause or drain. */
   availability?: string;
-  /** `own`: it belongs to this lab, and the state has it. */
+  /** `own`: the service belongs to this lab and is in the state. */
   services: { name: string; own: boolean }[];
-  /** Error message, if the registry refuses the user and the password. */
+  /** Error message, if the registry refuses the credentials. */
   registryError?: string;
 }
 
@@ -23,20 +23,20 @@ interface EngineInfo {
   Swarm: { NodeID: string; RemoteManagers: { Addr: string }[] | null };
 }
 
-/** Reads the Swarm. This needs no time limit, because Swarm itself reports an error if it has no leader. */
+/** Reads the Swarm. This needs no timeout, because Swarm itself reports an error if it has no leader. */
 export async function inspectSwarm({ topology }: DeclaredLab, { recorded }: Host): Promise<Swarm> {
   const docker = connectDocker();
   const { Swarm } = (await docker.info()) as EngineInfo;
   const isOwn = isOwnOf(recorded);
   const { server: serveraddress, username, password } = topology.registry!;
-  const failed = (error: Error) => error.message;
+  const messageOf = (error: Error) => error.message;
   const [services, node, registryError] = await Promise.all([
-    docker.listServices().catch(failed),
+    docker.listServices().catch(messageOf),
     // If this fails, the request for the services fails too, and its error is reported.
-    docker.getNode(Swarm.NodeID).inspect().catch(failed) as Promise<{
+    docker.getNode(Swarm.NodeID).inspect().catch(messageOf) as Promise<{
       Spec?: { Availability: string };
     }>,
-    docker.checkAuth({ serveraddress, username, password }).then(() => undefined, failed),
+    docker.checkAuth({ serveraddress, username, password }).then(() => undefined, messageOf),
   ]);
   const common = {
     managers: (Swarm.RemoteManagers ?? []).map(({ Addr }) => Addr),
@@ -44,11 +44,11 @@ export async function inspectSwarm({ topology }: DeclaredLab, { recorded }: Host
     registryError,
   };
   if (typeof services === "string") return { ...common, error: services, services: [] };
-  const described = services.map(({ Spec: { Name = "", Labels } = {} }) => ({
+  const existing = services.map(({ Spec: { Name = "", Labels } = {} }) => ({
     name: Name,
     own: isOwn(Name, Labels) && recorded.labels.has(Name),
   }));
-  return { ...common, services: described };
+  return { ...common, services: existing };
 }
 
 /** Checks that the engine is a manager of a Swarm, the names are free and the registry accepts the images. */
@@ -64,7 +64,7 @@ export function checkSwarm(
     return [`orchestrator is swarm, but ${where} says: ${error} ${help}`];
   }
   const problems: string[] = [];
-  // The update asks the balancer on this engine whether all nodes serve. A drained engine runs no balancer.
+  // The update queries the balancer on this engine to learn whether all nodes serve. A drained engine runs no balancer.
   if (availability === "drain") {
     problems.push(
       `orchestrator is swarm, but ${where} is drained, so it runs no balancer. Set DOCKER_HOST to another manager, ` +
@@ -86,9 +86,9 @@ export function checkSwarm(
 /** Names of the declared nodes whose services exist. */
 export function listRunning({ topology }: DeclaredLab, { recorded }: Host, { services }: Swarm) {
   // If no update has succeeded yet, the balancers may need this update before they can use a node.
-  const own = recorded.release
+  const ownServices = recorded.release
     ? services.filter((service) => service.own).map(({ name }) => name)
     : [];
-  const nodes = topology.nodes.filter(({ containerName }) => own.includes(containerName));
+  const nodes = topology.nodes.filter(({ containerName }) => ownServices.includes(containerName));
   return new Set(nodes.map(({ name }) => name));
 }

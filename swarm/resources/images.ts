@@ -13,17 +13,17 @@ import type { SwarmServiceInputs } from "./service";
 const IMAGES = ["base", "ha", "webapp"] as const;
 type ImageName = (typeof IMAGES)[number];
 
-/** The images in the registry, and what their download needs. */
+/** The images in the registry, and what is needed to pull them. */
 export interface SwarmImagesInputs {
   base: pulumi.Input<string>;
   ha: pulumi.Input<string>;
   webapp: pulumi.Input<string>;
   __login: SwarmServiceInputs["login"];
   __labId: pulumi.Output<string>;
-  /** Start of the names of temporary services. */
+  /** Name prefix of the temporary services. */
   __prefix: string;
   __platform: string;
-  /** Constraints on the engines that may have nodes. */
+  /** Placement constraints: which engines may run nodes. */
   __constraints: string[];
 }
 
@@ -34,10 +34,10 @@ export const swarmImages: ResourceType<SwarmImagesProperties> = {
   diff: (last, news) => diffParts([...IMAGES, "__constraints"], last, news),
 
   async apply(news, context, last) {
-    const isElsewhere = !isDeepStrictEqual(last?.__constraints, news.__constraints);
+    const hasNewPlacement = !isDeepStrictEqual(last?.__constraints, news.__constraints);
     const isMissing = (name: ImageName) =>
-      last?.[name] !== news[name] || (name === "webapp" && isElsewhere);
-    // An update that was killed can have left some.
+      last?.[name] !== news[name] || (name === "webapp" && hasNewPlacement);
+    // An update that was killed can have left jobs behind.
     await removeJobs(news.__labId);
     try {
       const jobs = IMAGES.filter(isMissing).map((name) => runJob(name, news, context));
@@ -56,7 +56,7 @@ export const swarmImages: ResourceType<SwarmImagesProperties> = {
   delete: ({ __labId }) => removeJobs(__labId),
 };
 
-/** Swarm creates the tasks of a job at once. If no engine fulfils the constraints, there are none. */
+/** Swarm creates the tasks of a job immediately. If no engine meets the constraints, no task ever appears. */
 const FIRST_TASK_WITHIN_MS = 10_000;
 
 /**
@@ -70,27 +70,30 @@ async function runJob(
   inputs: SwarmImagesProperties,
   { signal, log }: Context,
 ): Promise<string[]> {
-  const { id } = await connectDocker().createService(inputs.__login, describeJob(name, inputs));
+  const { id } = await connectDocker().createService(inputs.__login, buildJobSpec(name, inputs));
   const started = Date.now();
-  let said = "";
-  const look = async () => {
+  let lastLine = "";
+  const readPulls = async () => {
     const [{ tasks }] = await readServices([id]);
-    const pulls = judgePulls(tasks);
+    const pulls = summarizePulls(tasks);
     const line = pulls.waiting.join(", ");
-    if (line && line !== said) log("info", `${name}: waiting for ${(said = line)}`, true);
+    if (line && line !== lastLine) {
+      lastLine = line;
+      log("info", `${name}: waiting for ${line}`, true);
+    }
     const hasTasks = tasks.length > 0 || Date.now() - started > FIRST_TASK_WITHIN_MS;
-    return { ...pulls, hasEnded: hasTasks && line === "" };
+    return { ...pulls, isFinished: hasTasks && line === "" };
   };
   const options = { everyMs: 200, withinMs: Infinity, signal };
-  const { pulled, refused } = await poll(look, ({ hasEnded }) => hasEnded, options);
-  const lines = refused.map((why) => `${name} on ${why}`);
+  const { pulled, refused } = await poll(readPulls, ({ isFinished }) => isFinished, options);
+  const lines = refused.map((reason) => `${name} on ${reason}`);
   // A balancer runs on every engine. Nodes and the log collector can move to an engine that has the image.
   if (name === "ha" || pulled.length === 0) return lines;
   for (const line of lines) log("warning", `an engine cannot pull the image ${line}`);
   return [];
 }
 
-function describeJob(name: ImageName, inputs: SwarmImagesProperties) {
+function buildJobSpec(name: ImageName, inputs: SwarmImagesProperties) {
   const { __labId, __prefix, __platform, __constraints } = inputs;
   const [OS, Architecture] = __platform.split("/");
   return {
@@ -98,7 +101,7 @@ function describeJob(name: ImageName, inputs: SwarmImagesProperties) {
     Labels: { [LAB_LABEL]: __labId },
     Mode: { GlobalJob: {} },
     TaskTemplate: {
-      // The command does not matter. A task that cannot start it has pulled the image too.
+      // The command does not matter: even a task that cannot run it has pulled the image.
       ContainerSpec: { Image: inputs[name], Command: ["true"] },
       RestartPolicy: { Condition: "none" },
       Placement: {
@@ -110,18 +113,28 @@ function describeJob(name: ImageName, inputs: SwarmImagesProperties) {
 }
 
 /** States of a task before its engine has the image. */
-const BEFORE = ["new", "allocated", "pending", "assigned", "accepted", "preparing", "rejected"];
+const STATES_BEFORE_PULL = [
+  "new",
+  "allocated",
+  "pending",
+  "assigned",
+  "accepted",
+  "preparing",
+  "rejected",
+];
 
 /** Says which engines have pulled the image of a job. Swarm replaces a task that an engine has refused. */
-function judgePulls(tasks: Task[]) {
-  const pulled = tasks.filter(({ state }) => !BEFORE.includes(state)).map(({ engine }) => engine);
-  const others = tasks
+function summarizePulls(tasks: Task[]) {
+  const pulled = tasks
+    .filter(({ state }) => !STATES_BEFORE_PULL.includes(state))
+    .map(({ engine }) => engine);
+  const remaining = tasks
     .filter(({ engine }) => !pulled.includes(engine))
-    // An engine with another platform gets neither this task nor those of the services.
+    // An engine with another platform gets neither this task nor the tasks of the site's services.
     .filter(({ state, error }) => state !== "pending" || error === "");
-  const refusals = others.filter(({ state }) => state === "rejected");
+  const refusals = remaining.filter(({ state }) => state === "rejected");
   const refused = new Map(refusals.map(({ engine, error }) => [engine, `${engine}: ${error}`]));
-  const waiting = others.map(({ engine }) => engine).filter((engine) => !refused.has(engine));
+  const waiting = remaining.map(({ engine }) => engine).filter((engine) => !refused.has(engine));
   return { pulled, waiting, refused: [...refused.values()] };
 }
 

@@ -21,18 +21,18 @@ export interface ServiceSpec extends Docker.ServiceSpec {
   TaskTemplate: Docker.ContainerTaskSpec & { ContainerSpec: Docker.ContainerSpec };
 }
 
-/** A service of a Swarm, managed by plugins/lab. Docker's plugin cannot give it another login to the registry. */
+/** A Swarm service. The `lab` provider manages it, because the Docker provider cannot update its registry login. */
 export interface SwarmServiceInputs {
   name: string;
   labels: Deep<Label[]>;
   spec: Deep<ServiceSpec>;
-  /** The login to the registry, which Swarm keeps: an engine can get a task later. */
+  /** The registry login. Swarm stores it, because an engine can get a task at any later time. */
   login: pulumi.Input<Docker.AuthConfig>;
 }
 
 type Inputs = pulumi.Unwrap<SwarmServiceInputs>;
 
-interface Info {
+interface ServiceInfo {
   Version: { Index: number };
   Spec: ServiceSpec;
   UpdateStatus?: { State: string };
@@ -40,32 +40,35 @@ interface Info {
 
 /** A service of a Swarm. Nothing here waits until its tasks run; the balancers report that. */
 export const swarmService: ResourceType<Inputs> = {
-  ...compareInputs({ name: {}, labels: LABELS, spec: {}, login: {} }, (property, old, now) => {
-    if (property !== "spec") return property === "name" ? "replace" : "update";
-    const networksOf = (spec: unknown) => (spec as ServiceSpec).TaskTemplate?.Networks;
-    // `now` is not known if Pulumi is about to replace the network. The service must then go first.
-    const isSame = !old || isDeepStrictEqual(networksOf(old), networksOf(now));
-    return isSame && typeof now === "object" ? "update" : "replace";
-  }),
+  ...compareInputs(
+    { name: {}, labels: LABELS, spec: {}, login: {} },
+    (property, oldValue, newValue) => {
+      if (property !== "spec") return property === "name" ? "replace" : "update";
+      const networksOf = (spec: unknown) => (spec as ServiceSpec).TaskTemplate?.Networks;
+      // `newValue` is unknown if Pulumi is about to replace the network. The service must then be deleted first.
+      const isSame = !oldValue || isDeepStrictEqual(networksOf(oldValue), networksOf(newValue));
+      return isSame && typeof newValue === "object" ? "update" : "replace";
+    },
+  ),
 
   async apply(inputs, context, last) {
     const id = last ? context.id : await create(inputs);
-    if (last) await change(connectDocker().getService(id), inputs);
-    return { id, run: describeRun(id, inputs) };
+    if (last) await updateService(connectDocker().getService(id), inputs);
+    return { id, run: fingerprintOf(id, inputs) };
   },
 
   /** Swarm restores the old image and configs if the new tasks fail. */
   async read({ spec }, { id }) {
-    const { Spec, UpdateStatus } = (await connectDocker().getService(id).inspect()) as Info;
-    // Docker's plugin created the service.
+    const { Spec, UpdateStatus } = (await connectDocker().getService(id).inspect()) as ServiceInfo;
+    // The Docker provider created this service, so the state has no `spec`.
     if (spec === undefined) return {};
     const { Image, Configs } = Spec.TaskTemplate.ContainerSpec;
     const ContainerSpec = { ...spec.TaskTemplate.ContainerSpec, Image, Configs };
     const TaskTemplate = { ...spec.TaskTemplate, ContainerSpec };
-    const seen = { spec: { ...spec, Mode: Spec.Mode, TaskTemplate } };
-    // Swarm calls a service rolled back until the next update, also if the restored settings are wanted again. Without a
-    // recorded login, there is always an update.
-    return UpdateStatus?.State.startsWith("rollback") ? { ...seen, login: undefined } : seen;
+    const actual = { spec: { ...spec, Mode: Spec.Mode, TaskTemplate } };
+    // Swarm reports a service as rolled back until its next update, even if the restored settings are declared again.
+    // Dropping the recorded login forces that update.
+    return UpdateStatus?.State.startsWith("rollback") ? { ...actual, login: undefined } : actual;
   },
 
   async delete({ spec }, { id }) {
@@ -82,31 +85,34 @@ export const swarmService: ResourceType<Inputs> = {
 async function create(inputs: Inputs): Promise<string> {
   const docker = connectDocker();
   try {
-    return (await docker.createService(inputs.login, describe(inputs))).id;
+    return (await docker.createService(inputs.login, toServiceSpec(inputs))).id;
   } catch (error) {
-    // An interrupted update has created it, or the state is older than the service.
+    // The service can already exist, after an interrupted update or with an older state.
     const labels = inputs.labels.map(({ label, value }) => `${label}=${value}`);
-    const found = await docker.listServices({ filters: { name: [inputs.name], label: labels } });
-    const twin = found.find(({ Spec }) => Spec?.Name === inputs.name);
-    if (twin === undefined) throw error;
-    await change(docker.getService(twin.ID), inputs);
-    return twin.ID;
+    const candidates = await docker.listServices({
+      filters: { name: [inputs.name], label: labels },
+    });
+    const existing = candidates.find(({ Spec }) => Spec?.Name === inputs.name);
+    if (existing === undefined) throw error;
+    await updateService(docker.getService(existing.ID), inputs);
+    return existing.ID;
   }
 }
 
-const describe = ({ name, labels, spec }: Inputs) => {
+function toServiceSpec({ name, labels, spec }: Inputs) {
   return { ...spec, Name: name, Labels: toLabelMap(labels) };
-};
+}
 
-function describeRun(id: string, { spec }: Inputs): string {
+/** The service's id, and a digest that changes whenever Swarm has to replace the tasks. */
+function fingerprintOf(id: string, { spec }: Inputs): string {
   const text = JSON.stringify(spec.TaskTemplate);
   return `${id} ${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
 }
 
-async function change(service: Docker.Service, inputs: Inputs): Promise<void> {
-  const { Version, Spec } = (await service.inspect()) as Info;
-  const body = describe(inputs);
-  // Another number would start new tasks without a reason.
+async function updateService(service: Docker.Service, inputs: Inputs): Promise<void> {
+  const { Version, Spec } = (await service.inspect()) as ServiceInfo;
+  const body = toServiceSpec(inputs);
+  // Keep the counter, because any change of it would restart the tasks.
   const { ForceUpdate } = Spec.TaskTemplate;
   const _body = { ...body, TaskTemplate: { ...body.TaskTemplate, ForceUpdate } };
   try {
@@ -114,6 +120,6 @@ async function change(service: Docker.Service, inputs: Inputs): Promise<void> {
   } catch (error) {
     // Swarm itself has changed the service since `inspect`, for example the status of its last update.
     if (!(error as Error).message.includes("out of sequence")) throw error;
-    await change(service, inputs);
+    await updateService(service, inputs);
   }
 }

@@ -12,18 +12,18 @@ import { isUp, listWaiting } from "./waiting";
 import type { Awaited } from "../../rollout/health/watch";
 
 /**
- * What a resource of plugins/lab waits for on a Swarm: `SwarmNodesReady` ends one step of a rolling update, when every
- * balancer sends requests to the replaced nodes. `SwarmHaproxyConfig` ends the update, when each balancer runs on its
- * haproxy.cfg and every declared node has passed its health check. Its diff is the diff of the file.
+ * The inputs of the two `lab` resources that wait on a Swarm. `SwarmNodesReady` completes one step of a rolling update
+ * once every balancer sends requests to the replaced nodes. `SwarmHaproxyConfig` completes the update once every
+ * balancer runs its haproxy.cfg and every declared node has passed its health check. Its diff is the diff of the file.
  */
 export interface ServingInputs {
   /** Name of the balancers' service. */
   balancer: string;
-  /** By node name: the id of its service, a space, and a text that changes when the node is replaced. */
+  /** By node name: the id of its service, a space, and a digest that changes when the node is replaced. */
   runs: Record<string, pulumi.Input<string>>;
-  /** A text that changes when the balancers are replaced. The update then waits for the new ones. */
+  /** A string that changes when the balancers are replaced. The update then waits for the new ones. */
   balancerRun?: pulumi.Input<string>;
-  /** What does not serve although the state has it; absent if there is nothing. The update then waits for it. */
+  /** Containers that are in the state but do not serve; absent if there are none. The update waits for them. */
   waiting?: ContainerNames;
   /** The rendered haproxy.cfg with the declared nodes. */
   text?: string;
@@ -31,7 +31,7 @@ export interface ServingInputs {
   __proxy?: { template: string; settings: ProxySettings };
 }
 
-/** Longest time until Swarm has replaced one balancer, s. It replaces them one after the other. */
+/** Time allowed for replacing one balancer. Swarm replaces the balancers one at a time. */
 const REPLACED_WITHIN_S = 40;
 
 /** Waits for replaced nodes of a Swarm, and with `text` also for haproxy.cfg in its balancers. */
@@ -49,37 +49,45 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
    *   error of its task
    */
   async apply({ balancer, balancerRun, runs, text }, context, last) {
-    const isLast = text !== undefined;
-    const names = isLast ? Object.keys(runs) : listReplaced(last?.runs ?? {}, runs);
+    const isLastStep = text !== undefined;
+    const names = isLastStep ? Object.keys(runs) : listReplaced(last?.runs ?? {}, runs);
     if (names.length === 0) return;
-    const [present] = await readServices([balancer]);
+    const [balancers] = await readServices([balancer]);
     // Without balancers there is nothing to wait for. This update creates them later.
-    if (present === undefined) return;
+    if (balancers === undefined) return;
     const isReplaced = last && last.balancerRun !== balancerRun;
-    const replaced = isReplaced ? present.tasks.filter(({ isWanted }) => isWanted).length : 0;
-    const seconds = context.timeoutSeconds + REPLACED_WITHIN_S * replaced;
+    const replacedCount = isReplaced
+      ? balancers.tasks.filter(({ isWanted }) => isWanted).length
+      : 0;
+    const seconds = context.timeoutSeconds + REPLACED_WITHIN_S * replacedCount;
     const idOf = (name: string) => runs[name].split(" ")[0];
     const awaited: Awaited = { names: {}, appPort: 0, isOnSwarm: true };
     let hasServed = false;
-    const look = async () => {
+    const checkServing = async () => {
       const services = await readServices([balancer, ...names.map(idOf)]);
       const find = (wanted: string) => services.find(({ id, name }) => [id, name].includes(wanted));
       const nodes = Object.fromEntries(names.map((name) => [name, find(idOf(name))]));
-      const answer = await askHere(balancer, context.signal).catch(() => undefined);
-      const failing = answer?.cluster?.servers?.filter((server) => !isServing(server)) ?? [];
-      const hereOf = (name: string) => nodes[name]?.tasks.find((task) => task.isHere && isUp(task));
+      const localReply = await queryLocalBalancer(balancer, context.signal).catch(() => undefined);
+      const failing = localReply?.cluster?.servers?.filter((server) => !isServing(server)) ?? [];
+      const localTaskOf = (name: string) =>
+        nodes[name]?.tasks.find((task) => task.isHere && isUp(task));
       Object.assign(awaited, {
-        names: Object.fromEntries(failing.map(({ name }) => [hereOf(name)?.container ?? "", name])),
+        names: Object.fromEntries(
+          failing.map(({ name }) => [localTaskOf(name)?.container ?? "", name]),
+        ),
         ports: Object.fromEntries(failing.map(({ name, port }) => [name, port])),
         waitingFor: failing.map(({ name }) => name),
       });
-      const waiting = listWaiting({ nodes, balancers: find(balancer), answer }, isLast);
-      // One look is not enough, because it can show the health check of a task that has just ended.
+      const waiting = listWaiting(
+        { nodes, balancers: find(balancer), answer: localReply },
+        isLastStep,
+      );
+      // One check is not enough, because it can show the health status of a task that has just exited.
       if (waiting.length === 0 && hasServed) return undefined;
       hasServed = waiting.length === 0;
-      return { unavailable: waiting.join("; ") || "a second look" };
+      return { unavailable: waiting.join("; ") || "a second check" };
     };
-    await askUntilDone(context, awaited, look, { everyMs: LOOK_EVERY_MS, seconds });
+    await askUntilDone(context, awaited, checkServing, { everyMs: LOOK_EVERY_MS, seconds });
   },
 
   /**
@@ -87,17 +95,18 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
    * use.
    */
   async read({ balancer, runs, __proxy }, { signal }) {
-    const { cluster, status } = (__proxy && (await askHere(balancer, signal))) ?? {};
-    if (!__proxy || !cluster || !status) return {};
-    const present = cluster.file.filter(({ name }) => name in runs);
+    if (!__proxy) return {};
+    const { cluster, status } = (await queryLocalBalancer(balancer, signal)) ?? {};
+    if (!cluster || !status) return {};
+    const inUse = cluster.file.filter(({ name }) => name in runs);
     const { template, settings } = __proxy;
-    const isAsMade = status.live === status.expected;
-    return { text: isAsMade ? renderHaproxyConfig(template, settings, present) : status.live };
+    const isUnedited = status.live === status.expected;
+    return { text: isUnedited ? renderHaproxyConfig(template, settings, inUse) : status.live };
   },
 };
 
-/** What the balancer on this engine says about all of them; undefined if it does not answer. */
-async function askHere(balancer: string, signal: AbortSignal) {
+/** What the balancer on this engine reports about all balancers; undefined if it does not respond. */
+async function queryLocalBalancer(balancer: string, signal: AbortSignal) {
   const container = await findHere(balancer);
   const outcome = container && (await askConfigurator(container, { do: "balancers" }, { signal }));
   return outcome && "done" in outcome ? outcome : undefined;

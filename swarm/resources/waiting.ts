@@ -1,4 +1,4 @@
-/** What an update on a Swarm still waits for, as texts. Pure functions. */
+/** Pure functions that list what an update on a Swarm still waits for. */
 import type { ServiceTasks, Task } from "../../lib/engine/tasks";
 import {
   describeCheck,
@@ -12,22 +12,24 @@ export interface Seen {
   /** The awaited nodes, by their names; undefined for one without a service. */
   nodes: Record<string, ServiceTasks | undefined>;
   balancers: ServiceTasks | undefined;
-  /** Answer of the balancer on this engine; undefined if there is none. */
+  /** Response of the balancer on this engine; undefined if there is none. */
   answer?: Extract<ControlReply, { done: true }>;
 }
 
-/** Whether a task runs the present version of its service. */
+/** Whether a task runs the current version of its service. */
 export const isUp = ({ isWanted, isCurrent, state }: Task) =>
   isWanted && isCurrent && state === "running";
 
 /**
  * Lists what does not serve yet, one line each.
  *
- * @param isLast whether this is the last step of the update, which also waits for new balancers
+ * @param isLastStep whether this is the last step of the update, which also waits for new balancers
  */
-export function listWaiting({ nodes, balancers, answer }: Seen, isLast: boolean): string[] {
-  const services = isLast ? { ...nodes, "the balancer": balancers } : nodes;
-  const lines = Object.entries(services).flatMap(([name, it]) => describeTasks(name, it));
+export function listWaiting({ nodes, balancers, answer }: Seen, isLastStep: boolean): string[] {
+  const services = isLastStep ? { ...nodes, "the balancer": balancers } : nodes;
+  const lines = Object.entries(services).flatMap(([name, service]) =>
+    listTaskProblems(name, service),
+  );
   if (answer?.cluster === undefined) return [...lines, "the balancer on this engine"];
   const { cluster, status, balancers: views = [] } = answer;
   for (const [name, service] of Object.entries(nodes)) {
@@ -41,53 +43,55 @@ export function listWaiting({ nodes, balancers, answer }: Seen, isLast: boolean)
       lines.push(`${name} (${describeCheck(server, cluster.healthPath ?? "/")})`);
     }
   }
-  if (isLast && status?.live !== status?.expected) {
+  if (isLastStep && status?.live !== status?.expected) {
     lines.push("haproxy.cfg is not as declared on this engine");
   }
-  return lines.length > 0 ? lines : describeOthers(balancers?.tasks ?? [], views);
+  return lines.length > 0 ? lines : listLaggingBalancers(balancers?.tasks ?? [], views);
 }
 
-/** Describes the tasks that do not run, and why. */
-function describeTasks(name: string, service: ServiceTasks | undefined): string[] {
+/** Lists the tasks that are not running, and why. */
+function listTaskProblems(name: string, service: ServiceTasks | undefined): string[] {
   if (service === undefined) return [`${name} has no service`];
   const { isGlobal, isRolledBack, tasks } = service;
-  const ended = tasks.filter(({ isWanted }) => !isWanted);
+  const retired = tasks.filter(({ isWanted }) => !isWanted);
   const wanted = tasks.filter(({ isWanted }) => isWanted);
   const lines = wanted
     .filter((task) => !isUp(task))
     .map((task) => {
       // The error of the previous attempt explains why there is a new one.
-      const failed = ended.find(
+      const failed = retired.find(
         ({ isCurrent, error, engine }) =>
           isCurrent && error !== "" && (!isGlobal || engine === task.engine),
       );
-      return describeTask(name, task.error || !failed ? task : failed);
+      return formatTask(name, task.error || !failed ? task : failed);
     });
   if (isRolledBack) {
-    const failed = ended.find((it) => !it.isCurrent && /^(failed|rejected)$/.test(it.state));
-    const why = failed
-      ? `, as ${describeTask("the new one", failed)}`
+    const failed = retired.find(
+      (task) => !task.isCurrent && /^(failed|rejected)$/.test(task.state),
+    );
+    const reason = failed
+      ? `, as ${formatTask("the new one", failed)}`
       : "; try again with: npx pulumi up --refresh";
-    lines.unshift(`${name} was rolled back${why}`);
+    lines.unshift(`${name} was rolled back${reason}`);
   }
   return wanted.length > 0 ? lines : [...lines, `${name} has no task`];
 }
 
-function describeTask(name: string, { engine, state, error }: Task): string {
+function formatTask(name: string, { engine, state, error }: Task): string {
   const where = engine ? ` on ${engine}` : "";
   return `${name}${where} is ${state}${error ? `: ${error}` : ""}`;
 }
 
-/** Describes the balancers whose state is different from that of the balancer on this engine. */
-function describeOthers(balancers: Task[], views: BalancerView[]): string[] {
+/** Lists the balancers whose state differs from the state of the balancer on this engine. */
+function listLaggingBalancers(balancers: Task[], views: BalancerView[]): string[] {
   const running = balancers.filter(({ isWanted, state }) => isWanted && state === "running");
   const viewOf = (task?: Task) => views.find(({ name }) => name === `ha-${task?.engine}`);
-  const own = viewOf(running.find(({ isHere }) => isHere));
+  const localView = viewOf(running.find(({ isHere }) => isHere));
   return running.flatMap((task) => {
     const name = `the balancer ha-${task.engine}`;
     const view = viewOf(task);
-    if (view === undefined) return [`${name} does not answer`];
-    const why = view.waiting || "its configuration or its nodes still differ";
-    return view.serving === own?.serving ? [] : [`${name} (${why})`];
+    if (view === undefined) return [`${name} does not respond`];
+    const reason = view.waiting || "its configuration or its nodes still differ";
+    return view.serving === localView?.serving ? [] : [`${name} (${reason})`];
   });
 }

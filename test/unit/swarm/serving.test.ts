@@ -44,7 +44,7 @@ jest.mock("../../../rollout/health/watch", () => ({
 const { signal } = new AbortController();
 const context = { timeoutSeconds: 10, log: jest.fn(), signal } as unknown as Context;
 const group = { balancer: "x-ha", runs: { s1: "1 a", s2: "2 a" } };
-const all = { ...group, text: "global", balancerRun: "3 a" };
+const lastStep = { ...group, text: "global", balancerRun: "3 a" };
 beforeEach(() => {
   jest.clearAllMocks();
   mockBalancers = [{ tasks: [{ isWanted: true }, { isWanted: true }, {}] }];
@@ -65,15 +65,15 @@ test.each<[string, string | undefined, number]>([
   ["the same balancers", "3 a", 10],
   ["new balancers, which Swarm replaces one after the other", "3 old", 90],
 ])("the last step waits for all nodes: %s", async (_what, balancerRun, seconds) => {
-  const last = balancerRun && { ...all, balancerRun };
-  await swarmServing.apply!(all, context, last || undefined);
+  const last = balancerRun && { ...lastStep, balancerRun };
+  await swarmServing.apply!(lastStep, context, last || undefined);
   expect(mockList).toHaveBeenCalledWith(["s1", "s2"], true);
   expect(mockPoll).toHaveBeenCalledWith(seconds * 1000);
 });
 
 test("without balancers, there is nothing to wait for", async () => {
   mockBalancers = [];
-  await swarmServing.apply!(all, context, all);
+  await swarmServing.apply!(lastStep, context, lastStep);
   expect(mockPoll).not.toHaveBeenCalled();
 });
 
@@ -83,6 +83,6 @@ test("the wait looks for the reason in the nodes on this engine that fail their 
     { name: "s2", port: 80, status: "DOWN", check: "L4CON" },
   ];
   mockBalancers = [{ tasks: [] }, { id: "2", tasks: [{ isHere: true, container: "c2" }] }];
-  await swarmServing.apply!(all, context, all);
+  await swarmServing.apply!(lastStep, context, lastStep);
   expect(awaited).toMatchObject({ names: { c2: "s2" }, ports: { s2: 80 }, waitingFor: ["s2"] });
 });

@@ -54,7 +54,7 @@ const views: BalancerView[] = ["m1", "m2"].map((engine) => ({
 }));
 
 /** Differences from a lab without problems. */
-interface Scene {
+interface Scenario {
   balancers?: ServiceTasks;
   s1?: ServiceTasks | undefined;
   servers?: ServerStatus[];
@@ -62,20 +62,20 @@ interface Scene {
   views?: BalancerView[];
 }
 
-function see(scene: Scene = {}): Seen {
-  const servers = scene.servers ?? [server("s1", "10.0.0.1"), server("s2", "10.0.0.2")];
+function snapshotOf(scenario: Scenario = {}): Seen {
+  const servers = scenario.servers ?? [server("s1", "10.0.0.1"), server("s2", "10.0.0.2")];
   const cluster: ClusterView = { declared: [], nodes: [], members: [], file: [], servers };
   return {
-    balancers: scene.balancers ?? service("ha", task("m1"), task("m2")),
+    balancers: scenario.balancers ?? service("ha", task("m1"), task("m2")),
     nodes: {
-      s1: "s1" in scene ? scene.s1 : service("s1", task("m1")),
+      s1: "s1" in scenario ? scenario.s1 : service("s1", task("m1")),
       s2: service("s2", task("m2", { addresses: { "x-heig": "10.0.0.2" } })),
     },
     answer: {
       done: true,
       cluster,
-      status: { live: scene.live ?? "as declared", expected: "as declared" },
-      balancers: scene.views ?? views,
+      status: { live: scenario.live ?? "as declared", expected: "as declared" },
+      balancers: scenario.views ?? views,
     },
   };
 }
@@ -83,7 +83,7 @@ function see(scene: Scene = {}): Seen {
 const noNode = "no suitable node (scheduling constraints not satisfied on 3 nodes)";
 const failed = { isWanted: false, state: "failed", error: "task: non-zero exit (1)" };
 
-test.each<[string, Scene, string[]]>([
+test.each<[string, Scenario, string[]]>([
   ["no problem", {}, []],
   ["a node without a service", { s1: undefined }, ["s1 has no service"]],
   ["a node without a task", { s1: service("s1") }, ["s1 has no task"]],
@@ -154,29 +154,33 @@ test.each<[string, Scene, string[]]>([
     },
     ["the balancer was rolled back, as the new one on m2 is failed: task: non-zero exit (1)"],
   ],
-  ["a balancer without an answer", { views: [views[0]] }, ["the balancer ha-m2 does not answer"]],
+  [
+    "a balancer that does not respond",
+    { views: [views[0]] },
+    ["the balancer ha-m2 does not respond"],
+  ],
   [
     "a balancer that does not use all nodes",
     { views: [views[0], { name: "ha-m2", serving: "def", waiting: "s1 is DOWN" }] },
     ["the balancer ha-m2 (s1 is DOWN)"],
   ],
-])("%s", (_what, scene, lines) => {
-  expect(listWaiting(see(scene), true)).toEqual(lines);
+])("%s", (_what, scenario, lines) => {
+  expect(listWaiting(snapshotOf(scenario), true)).toEqual(lines);
 });
 
-test("an update waits for a balancer that does not answer", () => {
-  expect(listWaiting({ ...see(), answer: undefined }, true)).toEqual([
+test("an update waits for a balancer that does not respond", () => {
+  expect(listWaiting({ ...snapshotOf(), answer: undefined }, true)).toEqual([
     "the balancer on this engine",
   ]);
 });
 
 test("between two groups of nodes, an update does not wait for new balancers", () => {
   const changing = { balancers: service("ha", task("m1", { isCurrent: false }), task("m2")) };
-  expect(listWaiting(see({ ...changing, live: "other" }), false)).toEqual([]);
-  expect(listWaiting(see(changing), true)).toEqual(["the balancer on m1 is running"]);
+  expect(listWaiting(snapshotOf({ ...changing, live: "other" }), false)).toEqual([]);
+  expect(listWaiting(snapshotOf(changing), true)).toEqual(["the balancer on m1 is running"]);
 });
 
-test("the newest tasks of a service come first, with the errors of those that have ended", async () => {
+test("the newest tasks of a service come first, and tasks that have exited keep their errors", async () => {
   const TaskTemplate = { ContainerSpec: { Image: "new" } };
   const info = { ServiceID: "1", Spec: TaskTemplate, DesiredState: "running" };
   const old = { ...info, DesiredState: "shutdown", Spec: { ContainerSpec: { Image: "old" } } };
@@ -239,7 +243,7 @@ describe("the status that balancers exchange", () => {
     ]);
   });
 
-  test("fits into an answer of Serf", () => {
+  test("fits into a Serf query response", () => {
     const many = Array.from({ length: 200 }, (_, i) =>
       server(`s${i}`, "10.0.0.1", { status: "DOWN" }),
     );
@@ -327,7 +331,7 @@ describe("after a change of the registry's password", () => {
     expect(diff.length > 0).toBe(pulled.length > 0);
     expect(diff.filter((path) => !path.startsWith("__"))).toEqual(shown);
     await update({ __login: login, ...change });
-    expect(created).toEqual(pulled.map((one) => [change.__login ?? login, ...one]));
+    expect(created).toEqual(pulled.map((pull) => [change.__login ?? login, ...pull]));
     expect([...services]).toEqual([]);
   });
 
@@ -387,16 +391,21 @@ describe("after a change of the registry's password", () => {
     async (State) => {
       const inspect = () => Promise.resolve({ Spec: spec("a"), UpdateStatus: { State } });
       mockDocker = { getService: () => ({ inspect }) };
-      const seen = { ...inputs, ...(await swarmService.read!(inputs, context)) };
+      const refreshed = { ...inputs, ...(await swarmService.read!(inputs, context)) };
       const isRolledBack = State.startsWith("rollback");
-      expect(swarmService.diff!(seen, inputs)).toEqual(isRolledBack ? { login: "add" } : {});
+      expect(swarmService.diff!(refreshed, inputs)).toEqual(isRolledBack ? { login: "add" } : {});
     },
   );
 
   test.each<[string, object, object, string]>([
     ["another version", inputs, { spec: spec("b") }, "update"],
     ["a network that will be replaced", inputs, { spec: UNKNOWN }, "update-replace"],
-    ["a service of Docker's plugin", { name: "x-s1", labels: [], taskSpec: {} }, {}, "add"],
+    [
+      "a service that the Docker provider created",
+      { name: "x-s1", labels: [], taskSpec: {} },
+      {},
+      "add",
+    ],
   ])("the change that a service needs: %s", (_what, olds, change, kind) => {
     const news = { ...inputs, ...change };
     expect(swarmService.diff!(olds as never, news as never)).toMatchObject({ spec: kind });
