@@ -38,13 +38,13 @@ const KINDS: Record<DiffKind, rpc.PropertyDiff.Kind> = {
 /** Leaves out the properties that begin with two underscores, which Pulumi does not show. */
 export function toDiffResponse(changes: Changes) {
   const { DIFF_SOME, DIFF_NONE } = rpc.DiffResponse.DiffChanges;
-  const all = Object.entries(changes);
-  const changed = all
+  const entries = Object.entries(changes);
+  const changed = entries
     .filter(([path]) => !path.startsWith("__"))
     .map(([path, kind]) => ({ path, kind, property: path.replace(/[.[].*/, "") }));
   const replacing = changed.filter(({ kind }) => kind.endsWith("-replace"));
   const response = new rpc.DiffResponse()
-    .setChanges(all.length > 0 ? DIFF_SOME : DIFF_NONE)
+    .setChanges(entries.length > 0 ? DIFF_SOME : DIFF_NONE)
     .setHasdetaileddiff(true)
     .setDiffsList([...new Set(changed.map(({ property }) => property))])
     .setReplacesList([...new Set(replacing.map(({ property }) => property))])
@@ -63,7 +63,7 @@ export function pack(value: object): Struct {
   );
 }
 
-/** Pulumi sends an empty struct, or none, if there is nothing. */
+/** Pulumi sends either an empty struct or no struct for an absent value. */
 export function unpack(struct: Struct | undefined): object | undefined {
   const isEmpty = struct === undefined || struct.getFieldsMap().getLength() === 0;
   return isEmpty ? undefined : struct.toJavaScript();

@@ -1,4 +1,4 @@
-/** What the resource types of both plugins consist of. */
+/** The interface of a resource type, for the `lab` provider and the fallback Docker provider. */
 import { SWITCH_TO_OFFICIAL } from "../lib/plan/dockerProvider";
 import type { Changes, SEVERITIES } from "./protocol";
 
@@ -21,7 +21,7 @@ export function secret(value: unknown): object {
   return { "4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", value };
 }
 
-/** Information about the call that a function of a resource type answers. */
+/** Information about the current call from Pulumi. */
 export interface Context {
   urn: string;
   /** The resource's name in the program. */
@@ -31,11 +31,11 @@ export interface Context {
   preview: boolean;
   /** The program's `customTimeouts` for this operation. */
   timeoutSeconds: number;
-  /** Aborted when the user cancels, and when Pulumi ends. */
+  /** Aborted when the user cancels, and when Pulumi exits. */
   signal: AbortSignal;
   /** Shows a message at the resource; an ephemeral message appears only in its status column. */
   log: (severity: keyof typeof SEVERITIES, message: string, ephemeral?: boolean) => void;
-  /** Registers work for the moment at which Pulumi ends or is killed. @returns a function that cancels it */
+  /** Registers a handler that runs when Pulumi exits or is killed. @returns a function that unregisters it */
   onExit: (work: () => Promise<unknown>) => () => void;
 }
 
@@ -44,21 +44,21 @@ export const warnIn = ({ log }: Pick<Context, "log">) => ({
   warn: (message: string) => log("warning", message),
 });
 
-/** One resource type. Its state has its inputs and outputs. Both are plain JSON; undefined properties are left out. */
+/** One resource type. Its state holds inputs and outputs, both as plain JSON without undefined properties. */
 export interface ResourceType<Inputs extends object, Outputs extends object = object> {
   /**
    * Adds defaults to the program's inputs. Without this function, all inputs are valid.
    *
-   * @param olds the last inputs, if any
-   * @param name of the resource in the program
+   * @param olds the previous inputs, if any
+   * @param name the resource's name in the program
    * @throws if an input is not valid
    */
   check?(news: Inputs, olds: Inputs | undefined, name?: string): Inputs | Promise<Inputs>;
   /**
    * Finds what an update has to change. Pulumi does not show properties that begin with two underscores.
    *
-   * @param olds the last inputs
-   * @param outputs of the last update; the state of an earlier version can lack some
+   * @param olds the previous inputs
+   * @param outputs the outputs of the last update; an older state can lack some
    */
   diff?(
     olds: Inputs,
@@ -67,7 +67,7 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
     outputs?: Partial<Outputs>,
   ): Changes | Promise<Changes>;
   /**
-   * Begins each update, also in a preview.
+   * Runs before each create or update, also in a preview.
    *
    * @param last as for `apply`
    * @returns the outputs that are known already
@@ -76,7 +76,7 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
   /**
    * Creates or updates the resource. A preview does not call it.
    *
-   * @param last its state with the last inputs, which can have changed without an update; undefined if it is new
+   * @param last the state, merged with the previous inputs, which can change without an update; undefined on creation
    * @returns the outputs, and `id` for a new resource whose id is not its name
    */
   apply?(
@@ -85,8 +85,8 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
     last?: Inputs & Outputs,
   ): Promise<(Outputs & { id?: string }) | void>;
   /**
-   * Returns what is different from the last inputs now, and as `outputs` what only the state has; by default, nothing is
-   * different. If the resource is gone, it returns undefined or throws Docker's error 404.
+   * Refreshes the resource. Returns the inputs whose actual values differ, and under `outputs` the values that only the
+   * state holds. By default, nothing differs. If the resource is gone, returns undefined or throws Docker's error 404.
    */
   read?(
     inputs: Inputs,

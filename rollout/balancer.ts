@@ -12,7 +12,7 @@ import type { Context } from "../plugins/resourceType";
 import { Watch, type Awaited } from "./health/watch";
 
 const RETRY_MS = 100;
-/** Pause between two looks that need more of the processor. */
+/** Interval for polls that cost more CPU time. */
 export const LOOK_EVERY_MS = 500;
 
 /** Sends one request. The configurator's progress messages appear as progress of the operation. */
@@ -32,22 +32,21 @@ export function ask(
 }
 
 /**
- * Sends one request, with the remaining time in ms. Returns undefined if there is nothing to wait for, and `unavailable`
- * with what does not serve yet to be called again.
+ * Sends one request, given the remaining time in ms. Returns undefined if there is nothing to wait for. To be called
+ * again, returns `unavailable` with the names of what does not serve yet.
  */
 type Attempt = (
   deadlineMs: number,
-  ask: (balancer: string, request: ControlRequest) => Promise<Outcome>,
+  send: (balancer: string, request: ControlRequest) => Promise<Outcome>,
 ) => Promise<Outcome | undefined>;
 
 /**
- * Repeats a request until the configurator has done it. If the balancer is starting or restarts, the request is sent
- * again.
+ * Retries a request until the configurator has completed it, for example while the balancer starts or restarts.
  *
- * @param seconds longest wait
+ * @param seconds the timeout
  * @returns why the canary check has failed, if it has
- * @throws Error if the configurator refuses the request or the time of the operation is over, with the most likely
- *   cause first; earlier if waiting cannot help
+ * @throws Error if the configurator refuses the request or on a timeout, with the most likely cause first; before the
+ *   timeout if waiting cannot help
  */
 export async function askUntilDone(
   context: Context,
@@ -56,59 +55,66 @@ export async function askUntilDone(
   { everyMs = RETRY_MS, seconds = context.timeoutSeconds } = {},
 ): Promise<string | undefined> {
   const { log } = context;
-  const over = new AbortController();
-  const signal = AbortSignal.any([context.signal, over.signal]);
+  const finished = new AbortController();
+  const signal = AbortSignal.any([context.signal, finished.signal]);
   const watch = new Watch(awaited, context);
-  let said = "";
-  const look = async (leftMs: number) => {
-    const seen = await attempt(leftMs, (balancer, request) =>
-      ask(balancer, request, { log, signal }, (names) => (awaited.waitingFor = names)),
-    );
-    const line = seen && "unavailable" in seen ? `waiting for ${seen.unavailable}` : said;
-    if (line !== said) log("info", (said = line), true);
-    return seen;
+  const send = (balancer: string, request: ControlRequest) =>
+    ask(balancer, request, { log, signal }, (names) => {
+      awaited.waitingFor = names;
+    });
+  let lastLine = "";
+  const tryOnce = async (leftMs: number) => {
+    const outcome = await attempt(leftMs, send);
+    const line =
+      outcome && "unavailable" in outcome ? `waiting for ${outcome.unavailable}` : lastLine;
+    if (line !== lastLine) {
+      lastLine = line;
+      log("info", line, true);
+    }
+    return outcome;
   };
-  const asked = poll(look, (seen) => seen === undefined || !("unavailable" in seen), {
+  const isFinal = (outcome?: Outcome) => outcome === undefined || !("unavailable" in outcome);
+  const polling = poll(tryOnce, isFinal, {
     everyMs,
     signal,
     withinMs: seconds * 1000,
   });
   try {
-    const outcome = await Promise.race([asked, watch.follow(signal)]);
+    const outcome = await Promise.race([polling, watch.follow(signal)]);
     if (outcome === undefined || "done" in outcome) {
       for (const note of outcome?.notes ?? []) log("info", note);
       for (const warning of outcome?.warnings ?? []) log("warning", warning);
       return outcome?.worse;
     }
-    const late = `not serving after ${seconds} s`;
-    const reason = "refused" in outcome ? outcome.refused : `${late}: ${outcome.unavailable}`;
+    const timedOut = `not serving after ${seconds} s`;
+    const reason = "refused" in outcome ? outcome.refused : `${timedOut}: ${outcome.unavailable}`;
     const cause = watch.explain();
     throw new Error(cause ? `${cause}\n${reason}` : reason);
   } finally {
-    over.abort();
+    finished.abort();
   }
 }
 
 /**
  * Starts the balancer's container if it has stopped, because no visitor reaches a node without it.
  *
- * @param isAllowed false to only find out whether it runs
- * @returns whether it runs now; false if there is none
+ * @param mayStart false to only check whether the balancer is running
+ * @returns whether the balancer is running now; false if it has no container
  */
 export async function startBalancer(
   balancer: string,
   { log }: Pick<Context, "log">,
-  isAllowed = true,
+  mayStart = true,
 ): Promise<boolean> {
   const container = connectDocker().getContainer(balancer);
-  const found = await container.inspect().catch(orGone);
-  if (found?.State.Running) return true;
-  if (!found || !isAllowed) return false;
+  const info = await container.inspect().catch(orGone);
+  if (info?.State.Running) return true;
+  if (!info || !mayStart) return false;
   try {
     await container.start();
-    log("info", `started ha, which was ${found.State.Status}`);
+    log("info", `started ha, which was ${info.State.Status}`);
   } catch (error) {
-    // Another request has just started it.
+    // 304 means that another request has just started the container.
     if ((error as { statusCode?: number }).statusCode !== 304) throw error;
   }
   return true;
@@ -122,14 +128,14 @@ export function nameById(containers: Record<string, string>): Record<string, str
 /**
  * Waits until HAProxy has passed a health check of each declared node.
  *
- * @throws Error that names the nodes that do not serve when the time of the operation is over
+ * @throws Error on a timeout, with the names of the nodes that do not serve
  */
 export const awaitServing = (balancer: string, context: Context): Promise<unknown> =>
   askUntilDone(
     context,
     { names: {}, appPort: 0 },
-    async (_, ask) => {
-      const outcome = await ask(balancer, { do: "cluster" });
+    async (_, send) => {
+      const outcome = await send(balancer, { do: "cluster" });
       if (!("done" in outcome)) return outcome;
       const { declared, servers = [] } = outcome.cluster!;
       const waiting = declared.flatMap(({ name }) => {

@@ -14,7 +14,7 @@ import type { Containers, Ids } from "./rollout";
 /** The containers that `surge` starts. */
 export interface Trial {
   nodes: Spares["nodes"];
-  /** Digests by node name, if the containers take the place of parked ones. */
+  /** Version digests by node name, if the containers replace parked ones. */
   versions?: Record<string, string>;
   starter: NodeStarter;
 }
@@ -22,12 +22,12 @@ export interface Trial {
 /** Names of the spare nodes that a service has on the engine. */
 export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step) {
   const label = [`${LAB_LABEL}=${labId}`, SPARE_LABEL];
-  const found = await connectDocker().listContainers({ all: true, filters: { label } });
-  const names = found.map(({ Labels }) => Labels[SPARE_LABEL]);
+  const containers = await connectDocker().listContainers({ all: true, filters: { label } });
+  const names = containers.map(({ Labels }) => Labels[SPARE_LABEL]);
   return names.filter((name) => suffixOf(name) === suffix).sort();
 }
 
-/** @throws Error if the engine does not have the image of the new version, so that no node stops for it */
+/** @throws Error if the engine has lost the image of the new version, before any node is stopped */
 export async function checkImage({ nodes, starter }: Trial): Promise<void> {
   const image = nodes.length > 0 && starter.imageOf(nodes[0].container);
   if (!image || !(await isLostImage(connectDocker(), image))) return;
@@ -37,7 +37,7 @@ export async function checkImage({ nodes, starter }: Trial): Promise<void> {
   );
 }
 
-/** Like Promise.all, but an error waits for the other tasks, so that a recovery finds all their results. */
+/** Like Promise.all, but rejects only after all tasks have settled, so that a recovery sees all their effects. */
 export async function finishAll<T>(tasks: Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(tasks);
   return Promise.all(tasks);
@@ -48,25 +48,24 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
   const options = warnIn(context);
   const current = (node: string) => docker.getContainer(containerNameOf(step, node));
   const parked = (node: string) => current(node + PREVIOUS);
-  /** Somebody else can have taken the name of a spare node or of a parked one. */
-  const findOwn = async (container: Docker.Container) => {
-    const found = await container.inspect().catch(orGone);
-    return found?.Config.Labels[LAB_LABEL] === step.__labId ? found : undefined;
+  /** An unrelated container can have the name of a spare node or of a parked node. */
+  const inspectIfOurs = async (container: Docker.Container) => {
+    const info = await container.inspect().catch(orGone);
+    return info?.Config.Labels[LAB_LABEL] === step.__labId ? info : undefined;
   };
-  const forEach = (work: (node: string) => Promise<unknown>) => async (nodes: string[]) =>
-    void (await finishAll(nodes.map(work)));
+  const forEach = (work: (node: string) => Promise<unknown>) => async (nodes: string[]) => {
+    await finishAll(nodes.map(work));
+  };
   return {
     async inspect(node) {
-      const found = await current(node).inspect().catch(orGone);
-      return found && { id: found.Id, isRunning: found.State.Running };
+      const info = await current(node).inspect().catch(orGone);
+      return info && { id: info.Id, isRunning: info.State.Running };
     },
 
     async surge() {
       const started = trial!.nodes.map(async ({ container, name }) => {
-        return [
-          name,
-          await trial!.starter.start(container, context, trial!.versions?.[name]),
-        ] as const;
+        const id = await trial!.starter.start(container, context, trial!.versions?.[name]);
+        return [name, id] as const;
       });
       return Object.fromEntries(await finishAll(started)) satisfies Ids;
     },
@@ -74,26 +73,26 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
     start: (node) => startAgain(current(node), options),
 
     remove: forEach(async (node) => {
-      if (await findOwn(current(node))) await endContainer(current(node), options);
+      if (await inspectIfOurs(current(node))) await endContainer(current(node), options);
     }),
 
     park: forEach(async (node) => {
-      const found = await current(node).inspect().catch(orGone);
-      if (found?.State.Running) await stopContainer(current(node), options);
-      if (found) await current(node).rename({ name: containerNameOf(step, node + PREVIOUS) });
+      const info = await current(node).inspect().catch(orGone);
+      if (info?.State.Running) await stopContainer(current(node), options);
+      if (info) await current(node).rename({ name: containerNameOf(step, node + PREVIOUS) });
     }),
 
     unpark: forEach(async (node) => {
-      const found = await findOwn(parked(node));
-      if (!found) return;
+      const info = await inspectIfOurs(parked(node));
+      if (!info) return;
       await endContainer(current(node), options);
-      const previous = docker.getContainer(found.Id);
+      const previous = docker.getContainer(info.Id);
       await previous.rename({ name: containerNameOf(step, node) });
       await startAgain(previous, options);
     }),
 
     discardParked: forEach(async (node) => {
-      if (await findOwn(parked(node))) await endContainer(parked(node));
+      if (await inspectIfOurs(parked(node))) await endContainer(parked(node));
     }),
   };
 }

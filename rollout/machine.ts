@@ -1,31 +1,31 @@
 /**
- * A rollout as a state machine. docs/updates.md tells the same story for users.
+ * A rollout as a state machine. docs/updates.md explains the same process for users.
  *
- * The nodes of a service are replaced in groups, and each group is one stage. The first group also tries the new version,
- * either on spare nodes (`start-first`) or in place (`stop-first`). The last stage removes the spare nodes. On a site that
- * Docker Compose has run until now, `migration` then hands the ports over to the balancer.
+ * The nodes of a service are replaced in groups, and each group is one stage. The first group also tries the new
+ * version, either on spare nodes (`start-first`) or in place (`stop-first`). The last stage removes the spare nodes. If
+ * Docker Compose still runs the site, `migration` then hands the ports over to the balancer.
  *
- * One rule shapes the table: nothing that can serve is removed before something else is known to serve. So a failure never
- * leads straight to `withdraw` while the spare nodes may be the only ones in the balancer. `restore` comes first.
+ * One rule shapes the table: nothing that can serve is removed before something else is known to serve. So a failure
+ * never leads straight to `withdraw` while the spare nodes may be the only ones in the balancer: `restore` comes first.
  *
- * phases.ts does the work of each phase, run.ts follows the table, and provider.ts starts a stage for each Pulumi resource.
- * The balancer does its part in images/ha/src: canary.ts makes the canary check, and removals.ts the drain.
+ * phases.ts does the work of each phase, run.ts follows the table, and provider.ts starts a stage for each Pulumi
+ * resource. The balancer does its part in images/ha/src: canary.ts runs the canary check, and removals.ts the drain.
  */
 export type Stage = "start-first" | "stop-first" | "next group" | "last stage" | "migration";
 
-/** Phases that bring the new version forward. */
+/** Phases that advance the new version. */
 export type ForwardPhase =
   /** Starts containers with the new version. */
   | "surge"
-  /** They pass the health check, and then the canary check. */
+  /** The new containers pass the health check, and then the canary check. */
   | "canary"
   /** The nodes with the new version pass a new health check. */
   | "verify"
-  /** The leaving nodes get no new requests, and finish their open ones. The others must keep serving meanwhile. */
+  /** The leaving nodes get no new requests, and finish their open ones. The other nodes must keep serving meanwhile. */
   | "drain"
   /** Stops the old containers, but keeps them. */
   | "park"
-  /** Gives up the parked containers. */
+  /** Discards the parked containers. */
   | "commit"
   /** Removes the spare nodes. */
   | "clean up"
@@ -36,16 +36,16 @@ export type ForwardPhase =
 
 /** Phases after a failure or an interruption. Ctrl-C does not cancel them. */
 export type RecoveryPhase =
-  /** Puts the nodes back into the balancer that it had before the stage, and waits until they serve. */
+  /** Gives the balancer back the nodes that it had before the stage, and waits until they serve. */
   | "restore"
   /** Takes the new version out of the balancer, and removes its spare nodes. */
   | "withdraw"
-  /** Starts the parked containers again, instead of the new ones. */
+  /** Removes the new containers, and starts the parked ones again. */
   | "unpark"
   /** Starts the original containers again, with their ports. */
   | "switch back";
 
-/** Phases that Pulumi does between two calls of this provider. If Pulumi ends before the next call, that is an interruption. */
+/** Phases that Pulumi runs between two calls to this provider. If Pulumi exits first, that is an interruption. */
 export type PulumiPhase =
   /** Replaces the containers of the group. */
   | "replace"
@@ -63,7 +63,7 @@ interface Transition {
   interruption?: Phase | End;
 }
 
-/** Each stage begins with its first phase. */
+/** The transitions of each stage. A stage begins with the phase that is listed first. */
 const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
   "start-first": {
     surge: { success: "canary", failure: "restore" },
@@ -71,7 +71,7 @@ const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
     drain: { success: "replace", failure: "restore" },
     // The old containers can be gone from here on. The spare nodes serve until a later update completes.
     replace: { success: "done", failure: "failed" },
-    // If the old nodes do not serve any more, the spare nodes stay.
+    // If the old nodes no longer serve, the spare nodes stay.
     restore: { success: "withdraw", failure: "failed" },
     withdraw: { success: "failed", failure: "failed" },
   },
@@ -109,7 +109,7 @@ const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
   },
 };
 
-/** The phases of a stage, the first one first. */
+/** The phases of a stage, beginning with its initial phase. */
 export const listPhases = (stage: Stage) => Object.keys(STAGES[stage]) as Phase[];
 
 /** Decides what follows a phase. */

@@ -1,4 +1,4 @@
-/** The containers that run a service for the user's `docker compose up`. They serve until the nodes can. */
+/** The original containers, which the user's `docker compose up` has started. They serve until the nodes can. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker, orGone } from "../lib/engine/connect";
 import { runHooks, startAgain, type Hooks, type LifecycleOptions } from "../lib/engine/lifecycle";
@@ -11,7 +11,7 @@ import { finishAll } from "./containers";
 import { containerNameOf, type Step } from "./inputs";
 import type { Originals } from "./rollout";
 
-/** A program that takes no new requests any more interrupts the site, so it has only so long for the open ones. */
+/** Time for open requests once the application has closed its port. Kept short, because the site is down meanwhile. */
 const FINISH_MS = 1000;
 
 /** Names of the stopped containers whose restart policy was `always`. */
@@ -29,21 +29,23 @@ export function connectOriginals(
   return {
     probe: (nodes, ids) => probeNodes({ nodes, health }, { ids, image }, context),
 
-    stop: async (names) =>
-      void (await finishAll(names.map((name) => stop(name, appPort, options)))),
+    async stop(names) {
+      await finishAll(names.map((name) => stop(name, appPort, options)));
+    },
 
     async restore(names) {
-      // The relay has the names and the other ports of the service. None of these containers has open requests.
-      const holders = suffix ? [RELAY_NAME + suffix] : [BALANCER_NAME, RELAY_NAME];
-      const free = async (name: string) => {
+      // The relay holds the service's host names and its other ports. None of these containers has open requests.
+      const portHolders = suffix ? [RELAY_NAME + suffix] : [BALANCER_NAME, RELAY_NAME];
+      const releasePorts = async (name: string) => {
         if (await isRunning(name)) await docker.getContainer(name).stop({ t: 0 });
       };
-      await finishAll(holders.map((name) => free(containerNameOf(step, name))));
+      await finishAll(portHolders.map((name) => releasePorts(containerNameOf(step, name))));
       const start = async (name: string) => {
         const container = docker.getContainer(name);
         if (!(await isRunning(name))) await startAgain(container, options);
-        if (restartedAlways.delete(name))
+        if (restartedAlways.delete(name)) {
           await container.update({ RestartPolicy: { Name: "always" } });
+        }
       };
       await finishAll(names.map(start));
     },
@@ -55,7 +57,7 @@ export function connectOriginals(
   };
 }
 
-/** Stops a container until a person starts it, also if the machine restarts. */
+/** Stops a container so that it stays stopped, even after a reboot. */
 async function stop(name: string, appPort: number, options: LifecycleOptions): Promise<void> {
   const container = connectDocker().getContainer(name);
   const { Config, HostConfig } = await container.inspect();
@@ -64,9 +66,9 @@ async function stop(name: string, appPort: number, options: LifecycleOptions): P
     restartedAlways.add(name);
   }
   await runHooks(container, "pre_stop", options);
-  const over = new AbortController();
-  const { signal } = over;
-  // The user can have set a longer time in the compose file.
+  const stopped = new AbortController();
+  const { signal } = stopped;
+  // Kill the container soon after it closes its port, unless the compose file sets a grace period.
   if ((Config as { StopTimeout?: number }).StopTimeout === undefined) {
     const hasClosed = async () => {
       const listeners = await readListeners(container, signal).catch(() => undefined);
@@ -77,5 +79,5 @@ async function stop(name: string, appPort: number, options: LifecycleOptions): P
       .then(() => container.kill())
       .catch(() => undefined);
   }
-  await container.stop().finally(() => over.abort());
+  await container.stop().finally(() => stopped.abort());
 }

@@ -4,15 +4,15 @@ import { suffixOf } from "../lib/settings/nodeName";
 import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
 import { namesOf, type Rollout, type Tools, type View } from "./rollout";
 
-/** @param isInterrupted whether Pulumi is ending, so that little time is left */
-type Work = (rollout: Rollout, tools: Tools, isInterrupted: boolean) => Promise<void>;
+/** @param isInterrupted whether Pulumi is exiting, so that little time is left */
+type PhaseHandler = (rollout: Rollout, tools: Tools, isInterrupted: boolean) => Promise<void>;
 
 /** After an interruption, open requests delay the return of the previous version for at most this long. */
-const HURRIED_DRAIN_S = 1;
+const INTERRUPTED_DRAIN_S = 1;
 /** On a busy machine, a healthy node can fail its health check for a moment. */
 const SERVING_WITHIN_MS = 3000;
 
-export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
+export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
   async surge(rollout, { containers }) {
     rollout.ids = await containers.surge();
   },
@@ -22,9 +22,10 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
   verify: ({ arriving, ids }, { traffic }) => traffic.admit(arriving, { ids }),
 
   drain({ arriving, ids, leaving, spares, stage }, { traffic }) {
-    // The spare nodes of an interrupted update have an earlier version too. The last stage removes their containers.
-    const all = isFirstStage(stage) ? [...spares, ...leaving] : leaving;
-    return traffic.drain(all, stage === "stop-first" ? {} : { successors: namesOf(arriving), ids });
+    // Spare nodes left by an interrupted update are outdated too. The last stage removes their containers.
+    const outdated = isFirstStage(stage) ? [...spares, ...leaving] : leaving;
+    const options = stage === "stop-first" ? {} : { successors: namesOf(arriving), ids };
+    return traffic.drain(outdated, options);
   },
 
   park: ({ arriving }, { containers }) => containers.park(namesOf(arriving)),
@@ -32,7 +33,7 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
   async commit({ arriving, isAdopted }, { containers, traffic }) {
     const names = namesOf(arriving);
     if (isAdopted) return containers.discardParked(names);
-    // A Docker provider takes over no running container. The trial ends, and Pulumi replaces the parked containers.
+    // A Docker provider cannot adopt a running container. Remove the new ones, and let Pulumi replace the parked ones.
     await traffic.drain(names);
     await containers.remove(names);
   },
@@ -46,8 +47,8 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
 
   async switch({ arriving, originals: names = [] }, { originals, say }) {
     await originals.stop(names);
-    const wayBack = explainWayBack(arriving[0].name);
-    say(`stopped ${names.join(", ")}, which starts again if this update fails; ${wayBack}`);
+    const hint = explainWayBack(arriving[0].name);
+    say(`stopped ${names.join(", ")}, which starts again if this update fails; ${hint}`);
   },
 
   restore,
@@ -58,7 +59,7 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
     const view = await traffic.view();
     const serving = namesOf(await listServing(tools, view));
     const successors = leaving.filter((name) => serving.includes(name));
-    const seconds = isInterrupted && stage === "stop-first" ? HURRIED_DRAIN_S : undefined;
+    const seconds = isInterrupted && stage === "stop-first" ? INTERRUPTED_DRAIN_S : undefined;
     // After a failed canary check, the balancer has already sent the clients back.
     const inUse = namesOf(view.declared).filter((name) => names.includes(name));
     await traffic.drain(inUse, { successors, seconds });
@@ -68,7 +69,7 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, Work> = {
   unpark: ({ arriving }, { containers }) => containers.unpark(namesOf(arriving)),
 
   async "switch back"({ originals: names = [] }, tools) {
-    // Pulumi can have ended for a reason that does not concern this service.
+    // Pulumi may have exited for a reason that has nothing to do with this service.
     const serving = await listServing(tools).catch(() => []);
     if (serving.length === 0) await tools.originals.restore(names);
   },
@@ -85,28 +86,30 @@ async function restore({ before, previousHealth: health }: Rollout, tools: Tools
     const container = await containers.inspect(name);
     if (container?.isRunning) continue;
     const hasStarted = container && (await succeeds(containers.start(name)));
-    (hasStarted ? started : gone).push(name);
+    if (hasStarted) started.push(name);
+    else gone.push(name);
   }
   const returning = before.declared.filter(
     ({ name }) => !declared.includes(name) || started.includes(name),
   );
   const awaited = returning.filter(({ name }) => wanted.includes(name) && !gone.includes(name));
   const others = returning.filter((node) => !awaited.includes(node));
-  // One node that serves is enough, so only the view below decides.
+  // One serving node is enough, so errors are ignored here and the poll below decides.
   await succeeds(traffic.admit(others, { health, seconds: 0 }));
   await succeeds(traffic.admit(awaited, { health }));
   if (before.serving.length === 0) return;
-  const isBack = async () => (await listServing(tools)).some(({ name }) => wanted.includes(name));
-  if (!(await poll(isBack, Boolean, { everyMs: 200, withinMs: SERVING_WITHIN_MS }))) {
+  const isAnyServing = async () =>
+    (await listServing(tools)).some(({ name }) => wanted.includes(name));
+  if (!(await poll(isAnyServing, Boolean, { everyMs: 200, withinMs: SERVING_WITHIN_MS }))) {
     throw new Error(`none of ${wanted.join(", ")} serves any more`);
   }
 }
 
-/** The nodes that serve. The balancer alone does not know, because it notices a stopped container only at a health check. */
+/** The nodes that serve. Also checks the engine, as the balancer notices a stopped container only at a health check. */
 export async function listServing({ containers, traffic }: Tools, view?: View) {
   const { serving } = view ?? (await traffic.view());
-  const found = await Promise.all(serving.map((name) => containers.inspect(name)));
-  return found.flatMap((container, i) =>
+  const inspected = await Promise.all(serving.map((name) => containers.inspect(name)));
+  return inspected.flatMap((container, i) =>
     container?.isRunning ? [{ name: serving[i], id: container.id }] : [],
   );
 }
@@ -117,7 +120,7 @@ const succeeds = (work: Promise<unknown>) =>
     () => false,
   );
 
-/** Docker Compose can only run a service again when the site has given up its ports. */
+/** How to return to Docker Compose, which can run a service again only after the site has released its ports. */
 export function explainWayBack(node: string): string {
   const suffix = suffixOf(node);
   const commands = suffix

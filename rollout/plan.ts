@@ -1,22 +1,22 @@
-/** The steps in which a new version replaces the nodes. components/webapp.ts declares them, and tells them with an example. */
+/** The steps in which a new version replaces the nodes. components/webapp.ts declares them, and has an example. */
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 
-/** Docker replaces some nodes, while others serve. */
+/** One step of an update: Docker replaces some nodes while the others serve. */
 export interface Step<T = ContainerPlan> {
   name: string;
-  /** They try the new version, before any node is replaced. Only the first step has them. */
+  /** Nodes that try the new version before any node is replaced. Set only for the first step. */
   start?: T[];
-  /** Earlier steps have replaced them. This one waits until they serve, and sends them requests again. */
+  /** Nodes that earlier steps have replaced. This step waits until they serve, and sends them requests again. */
   serve: T[];
-  /** They finish their requests and get no more. Then Docker replaces them. */
+  /** Nodes that this step drains, and that Docker then replaces. */
   replace: T[];
 }
 
-/** @param spares if there are none, the first group tries the new version itself, and its old containers wait */
-export function planUpdate<T>(nodes: T[], spares: T[], groups: number): Step<T>[] {
-  const all = splitIntoGroups(nodes, groups);
-  return all.map((replace, i) => {
-    const replaced = all.slice(0, i).flat();
+/** @param spares if there are none, the first group tries the new version itself, and its old containers are parked */
+export function planUpdate<T>(nodes: T[], spares: T[], groupCount: number): Step<T>[] {
+  const groups = splitIntoGroups(nodes, groupCount);
+  return groups.map((replace, i) => {
+    const replaced = groups.slice(0, i).flat();
     return {
       name: `group${i + 1}`,
       ...(i === 0 && { start: spares.length > 0 ? spares : replace }),
@@ -27,9 +27,9 @@ export function planUpdate<T>(nodes: T[], spares: T[], groups: number): Step<T>[
 }
 
 /**
- * Assigns the nodes to the groups in turn. So a new node does not move the other nodes to another group.
+ * Assigns the nodes to the groups round-robin, so that adding a node moves no other node to another group.
  *
- * @param wanted 0 for one group of up to 4 nodes, and 4 groups of more
+ * @param wanted the number of groups; 0 means one group for up to 4 nodes, and 4 groups for more
  */
 export function splitIntoGroups<T>(nodes: readonly T[], wanted: number): T[][] {
   const groups = wanted || (nodes.length > 4 ? 4 : 1);

@@ -14,11 +14,13 @@ import type { NodeStarter } from "./starter";
 
 type Group = Unwrap<RollingStepInputs>;
 
-/** One group of nodes. It prepares their replacement, which Pulumi then does. */
+/** The resource for one group of nodes. It prepares their replacement, which Pulumi then carries out. */
 export const defineRollingStep = (starter: NodeStarter): ResourceType<Group, { done: string }> => ({
   diff(last, news) {
     const leaving = listLeaving(last, news);
-    const paths = isUnknown(news.versions) ? ["versions"] : leaving.map((it) => `versions.${it}`);
+    const paths = isUnknown(news.versions)
+      ? ["versions"]
+      : leaving.map((name) => `versions.${name}`);
     return {
       ...Object.fromEntries((leaving.length > 0 ? paths : []).map((path) => [path, "update"])),
       ...(news.surplus ? { surplus: "add" } : {}),
@@ -43,18 +45,18 @@ export const defineRollingStep = (starter: NodeStarter): ResourceType<Group, { d
       if (news.surplus) await removeSurplus(news.surplus, session.connect(context.signal), context);
       if (leaving.length > 0) {
         const previous = last ?? news;
-        const parts = { ...(await session.prepare()), leaving, previousHealth: previous.__health };
-        const next: Rollout = { ...parts, stage: "next group" };
+        const common = { ...(await session.prepare()), leaving, previousHealth: previous.__health };
+        const next: Rollout = { ...common, stage: "next group" };
         // Without a balancer or running nodes, there are no visitors who could notice a broken version.
-        const isTried = session.hasBalancer && trial.nodes.length > 0;
-        await session.run(isTried ? planFirstStage(next, trial, news, previous) : next);
+        const triesFirst = session.hasBalancer && trial.nodes.length > 0;
+        await session.run(triesFirst ? planFirstStage(next, trial, news, previous) : next);
       }
     }
     return { done: last || leaving.length > 0 ? randomUUID() : "" };
   },
 });
 
-/** The end of a rollout. When all nodes serve, the spare nodes and the original containers leave. */
+/** The last resource of a rollout. Once all nodes serve, it removes spare nodes and stops the original containers. */
 export const spareNodes: ResourceType<Unwrap<SpareNodesInputs>> = {
   diff: (last, news) => ({
     ...diffParts(["__steps"], last, news),
@@ -64,16 +66,16 @@ export const spareNodes: ResourceType<Unwrap<SpareNodesInputs>> = {
 
   async apply(news, context) {
     const { __health: previousHealth, former: originals } = news;
-    const isUnderWay = hasWaitingStage(news) || (await listSpares(news)).length > 0;
-    if (!isUnderWay && !originals) return;
+    const isInProgress = hasWaitingStage(news) || (await listSpares(news)).length > 0;
+    if (!isInProgress && !originals) return;
     const session = await Session.open(news, context);
-    const parts = { ...(await session.prepare()), previousHealth };
-    if (isUnderWay) await session.run({ ...parts, stage: "last stage", leaving: parts.spares });
-    if (originals) await session.run({ ...parts, stage: "migration", leaving: [], originals });
+    const common = { ...(await session.prepare()), previousHealth };
+    if (isInProgress) await session.run({ ...common, stage: "last stage", leaving: common.spares });
+    if (originals) await session.run({ ...common, stage: "migration", leaving: [], originals });
   },
 };
 
-/** Makes the update of haproxy.cfg the phase `publish` of a migration. */
+/** Wraps the haproxy.cfg resource, so that its update counts as the phase `publish` of a migration. */
 export const withPublishPhase = <Inputs extends { backends: Record<string, string> }>(
   haproxyConfig: ResourceType<Inputs>,
 ): ResourceType<Inputs> => ({
@@ -95,8 +97,8 @@ export const withPublishPhase = <Inputs extends { backends: Record<string, strin
 });
 
 /**
- * Names of the nodes that Docker replaces after this step. Before the update, some versions can be unknown. An older state
- * can lack a step whose nodes serve.
+ * Names of the nodes that Docker replaces after this step. In a preview, some versions can be unknown. An older state
+ * can lack the step for nodes that are serving.
  */
 function listLeaving(last: Group | undefined, news: Group): string[] {
   const { versions, __before, __unrecorded = [] } = news;
@@ -113,7 +115,7 @@ function chooseTrial({ __spares, versions }: Group, leaving: string[]): Omit<Tri
     : { nodes };
 }
 
-/** Turns the stage of a group into one that tries the new version first. */
+/** Turns the stage of a group into a first stage, which tries the new version before it replaces a node. */
 function planFirstStage(rollout: Rollout, trial: Trial, news: Group, previous: Group): Rollout {
   const listNodes = ({ __appPort: port }: Group) =>
     trial.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
@@ -127,20 +129,20 @@ function planFirstStage(rollout: Rollout, trial: Trial, news: Group, previous: G
   return { ...rollout, stage: "stop-first", arriving, before, isAdopted };
 }
 
-/** Drains and removes the nodes that are not declared any more. Restores those that an interrupted update has left parked. */
+/** Drains and removes nodes that are no longer declared. Restores nodes that an interrupted update has left parked. */
 async function removeSurplus(
   surplus: Record<string, string>,
   { containers, say, traffic }: Tools,
   context: Context,
 ) {
-  const all = Object.keys(surplus);
-  const parked = all.filter((name) => name.endsWith(PREVIOUS));
+  const surplusNames = Object.keys(surplus);
+  const parked = surplusNames.filter((name) => name.endsWith(PREVIOUS));
   await containers.unpark(parked.map((name) => name.slice(0, -PREVIOUS.length)));
-  const names = all.filter((name) => !parked.includes(name));
+  const names = surplusNames.filter((name) => !parked.includes(name));
   if (names.length === 0) return;
   await traffic.drain(names);
-  const end = (name: string) =>
+  const remove = (name: string) =>
     endContainer(connectDocker().getContainer(surplus[name]), warnIn(context));
-  await Promise.all(names.map(end));
+  await Promise.all(names.map(remove));
   say(`removed ${names.join(", ")}`);
 }

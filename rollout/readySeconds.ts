@@ -4,7 +4,7 @@ import type { App } from "../lib/plan/app";
 
 /**
  * The seconds that an update waits until new nodes serve. `readyTimeout` decides if the user has set it. Otherwise, the
- * nodes have at least as much time as the health check of the compose file gives the web service.
+ * nodes get at least as much time as the health check in the compose file gives the web service.
  */
 export function readySeconds(config: LabConfig, { rollout }: Pick<App, "rollout">): number {
   if (isSet(config, "readyTimeout")) return config.readyTimeout;

@@ -1,4 +1,4 @@
-/** What the phases of a stage work on, and with which tools. */
+/** The data that the phases of a stage work on, and the interfaces through which they act. */
 import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../lib/settings/version";
 import type { Stage } from "./machine";
@@ -18,7 +18,7 @@ export interface Rollout {
   stage: Stage;
   /** The nodes that have the new version, or get it in the phase `surge`. */
   arriving: DeclaredNode[];
-  /** Their containers. `surge` adds those that it starts. */
+  /** The containers of the arriving nodes. `surge` sets this to the containers that it starts. */
   ids: Ids;
   /** The nodes that get no more requests after the phase `drain`. */
   leaving: string[];
@@ -28,18 +28,18 @@ export interface Rollout {
   before: View;
   /** The health check of the nodes that leave. */
   previousHealth: HealthCheck;
-  /** Whether Pulumi keeps the containers that `surge` starts in place. Otherwise, it creates them once more. */
+  /** Whether Pulumi adopts the containers that `surge` starts in place. Otherwise, Pulumi creates them again. */
   isAdopted?: boolean;
   /** Names of the containers of `docker compose up` that the nodes replace. */
   originals?: string[];
 }
 
 export interface AdmitOptions {
-  /** The containers to watch. If one of them exits, the wait ends. */
+  /** The containers to watch. If one of them exits, the wait fails. */
   ids?: Ids;
-  /** By default, that of the new version. */
+  /** By default, the health check of the new version. */
   health?: HealthCheck;
-  /** Longest wait, s. By default, `readyTimeout`. */
+  /** The timeout. By default, `readyTimeout`. */
   seconds?: number;
 }
 
@@ -48,13 +48,13 @@ export interface Traffic {
   view: () => Promise<View>;
   /** Sends requests to the nodes, and waits until all have passed a new health check. */
   admit(nodes: DeclaredNode[], options: AdmitOptions): Promise<void>;
-  /** The same, followed by the canary check. @param replaces nodes whose sticky clients take part */
+  /** Like `admit`, followed by the canary check. @param replaces nodes whose sticky clients take part */
   compare(nodes: DeclaredNode[], ids: Ids, replaces: string[]): Promise<void>;
   /**
    * Takes nodes out of the balancer, and waits for their open requests.
    *
-   * @param successors get their sticky clients. If they are given with `ids`, the drain fails when they stop serving
-   * @param seconds longest wait; by default, `drainTimeout`
+   * @param successors nodes that take over the sticky clients. With `ids`, the drain fails if they stop serving
+   * @param seconds the timeout; by default, `drainTimeout`
    */
   drain(
     nodes: string[],
@@ -70,7 +70,7 @@ export interface Containers {
   surge(): Promise<Ids>;
   /** Starts an existing container again. */
   start(node: string): Promise<void>;
-  /** Each container has its grace period. */
+  /** Stops the containers, each with its grace period, and removes them. */
   remove(nodes: string[]): Promise<void>;
   park(nodes: string[]): Promise<void>;
   /** Does nothing for a node without a parked container. */
@@ -96,7 +96,7 @@ export interface Tools {
   say: (line: string) => void;
 }
 
-/** Visitors get worse responses from the new version. */
+/** The canary check has failed: visitors get worse responses from the new version than from the current one. */
 export class CanaryFailure extends Error {}
 
 export const namesOf = (nodes: { name: string }[]) => nodes.map(({ name }) => name);

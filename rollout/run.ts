@@ -26,7 +26,7 @@ interface Failure {
   isInterruption: boolean;
 }
 
-/** Begins the line of an error that says which version serves where. */
+/** Start of the line in an error message that says which version serves where. */
 export const ROLLOUT_STOPPED = "The rollout stopped in the phase";
 
 const UNCANCELLABLE = new AbortController().signal;
@@ -34,13 +34,13 @@ const UNCANCELLABLE = new AbortController().signal;
 /**
  * Runs a stage until it ends, or until it is Pulumi's turn.
  *
- * @returns in the latter case, how to continue
+ * @returns in the second case, the function that continues the stage
  * @throws Error with the cause of a failure, and with the versions that serve after the recovery
  */
 export const runStage = (rollout: Rollout, connect: Connect, signal: AbortSignal) =>
-  follow(rollout, connect, signal, listPhases(rollout.stage)[0]);
+  runPhases(rollout, connect, signal, listPhases(rollout.stage)[0]);
 
-async function follow(
+async function runPhases(
   rollout: Rollout,
   connect: Connect,
   signal: AbortSignal,
@@ -51,15 +51,15 @@ async function follow(
   let phase = first;
   while (phase !== "done" && phase !== "failed") {
     if (isForPulumi(phase)) return resumeAfter(phase, rollout, connect);
-    const own = isRecovery(phase) ? UNCANCELLABLE : signal;
+    const phaseSignal = isRecovery(phase) ? UNCANCELLABLE : signal;
     let outcome: Outcome = "success";
     try {
-      own.throwIfAborted();
-      await PHASES[phase](rollout, connect(own), failure?.isInterruption ?? false);
+      phaseSignal.throwIfAborted();
+      await PHASES[phase](rollout, connect(phaseSignal), failure?.isInterruption ?? false);
     } catch (error) {
-      outcome = own.aborted ? "interruption" : "failure";
+      outcome = phaseSignal.aborted ? "interruption" : "failure";
       if (failure) problems.push(`The phase "${phase}" failed too: ${(error as Error).message}`);
-      else failure = { phase, error: error as Error, isInterruption: own.aborted };
+      else failure = { phase, error: error as Error, isInterruption: phaseSignal.aborted };
     }
     phase = nextPhase(rollout.stage, phase, outcome);
   }
@@ -68,7 +68,7 @@ async function follow(
     failure.error.message,
     ...problems,
     await reportVersions(rollout, failure, connect(UNCANCELLABLE)),
-    ...advise(rollout, failure),
+    ...listHints(rollout, failure),
   ];
   throw new Error(lines.join("\n"), { cause: failure.error });
 }
@@ -79,10 +79,10 @@ const resumeAfter =
     const isInterruption = outcome === "interruption";
     const failure = outcome === "success" ? undefined : { phase, error, isInterruption };
     const next = nextPhase(rollout.stage, phase, outcome);
-    return follow(rollout, connect, UNCANCELLABLE, next, failure);
+    return runPhases(rollout, connect, UNCANCELLABLE, next, failure);
   };
 
-/** Says which version serves where. It asks the balancer and the engine, because a recovery can fail too. */
+/** Says which version serves where. Queries the balancer and the engine, because a recovery can fail too. */
 async function reportVersions(rollout: Rollout, { phase }: Failure, tools: Tools): Promise<string> {
   const stopped = `${ROLLOUT_STOPPED} "${phase}".`;
   try {
@@ -91,13 +91,14 @@ async function reportVersions(rollout: Rollout, { phase }: Failure, tools: Tools
     const groups = Object.entries({ "started by Docker Compose": originals, ...nodes })
       .filter(([, names]) => names.length > 0)
       .map(([version, names]) => `${names.join(", ")} (${version})`);
-    return `${stopped} ${groups.length > 0 ? `Serving now: ${groups.join("; ")}.` : "No node serves."}`;
+    const serving = groups.length > 0 ? `Serving now: ${groups.join("; ")}.` : "No node serves.";
+    return `${stopped} ${serving}`;
   } catch (error) {
     return `${stopped} It is not known which nodes serve: ${(error as Error).message}`;
   }
 }
 
-/** The names of the nodes that serve. */
+/** The names of the nodes that serve, by the version that they run. */
 async function groupByVersion({ ids, spares, stage }: Rollout, tools: Tools) {
   const groups: Record<string, string[]> = {};
   for (const { id, name } of await listServing(tools)) {
@@ -105,20 +106,21 @@ async function groupByVersion({ ids, spares, stage }: Rollout, tools: Tools) {
     if (spares.includes(name)) {
       version = isFirstStage(stage) ? "version of an interrupted update" : "new version";
     }
-    (groups[version] ??= []).push(name);
+    groups[version] ??= [];
+    groups[version].push(name);
   }
   return groups;
 }
 
-function advise(rollout: Rollout, failure: Failure): string[] {
+function listHints(rollout: Rollout, failure: Failure): string[] {
   const { arriving, leaving, originals = [], stage } = rollout;
   const { error, isInterruption, phase } = failure;
   if (stage === "migration") {
-    const stay = `The nodes stay for the next attempt; ${explainWayBack(arriving[0].name)}`;
-    if (phase !== "probe" || isInterruption) return [stay];
+    const nodesKept = `The nodes stay for the next attempt; ${explainWayBack(arriving[0].name)}`;
+    if (phase !== "probe" || isInterruption) return [nodesKept];
     const command = `docker stop ${originals.join(" ")} && npx pulumi up`;
     return [
-      stay,
+      nodesKept,
       `If they only fail while the original containers run, as with a locked file: ${command}`,
     ];
   }
@@ -135,7 +137,7 @@ function advise(rollout: Rollout, failure: Failure): string[] {
     ];
   }
   if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
-  // A lock or a limit on connections can stop a program that would serve alone.
+  // A lock or a connection limit can break a program that would work if it ran alone.
   const command = `${commandToSet("updateOrder", leaving[0])} stop-first`;
   return [`${untouched} If the new version only fails while the current one runs: ${command}`];
 }

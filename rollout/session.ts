@@ -1,4 +1,4 @@
-/** Connects the stages of a rollout to the engine, and keeps those that wait for Pulumi between two of its calls. */
+/** Connects the stages of a rollout to the engine, and holds each stage that waits for Pulumi between two calls. */
 import { startBalancer } from "./balancer";
 import { startStopped } from "./health/restart";
 import type { Context } from "../plugins/resourceType";
@@ -17,7 +17,7 @@ interface WaitingStage {
   cancelOnExit: () => void;
 }
 
-/** At most one for each service. */
+/** The stages that wait for Pulumi, at most one for each service. */
 const waiting = new Map<string, WaitingStage>();
 
 const keyOf = ({ balancer, __suffix: suffix = "" }: Step) => balancer + suffix;
@@ -35,20 +35,22 @@ async function resume(key: string, outcome: Outcome, cause?: Error): Promise<voi
 /**
  * Continues the stages that wait for the configuration of a balancer.
  *
- * @param ids of the containers of its nodes
- * @throws Error if there is a cause: that one, with what the recoveries have to say
+ * @param ids the container ids of the balancer's nodes
+ * @throws `cause`, if there is one, extended by the reports of the recoveries
  */
 export async function resumeAfterPublish(ids: string[], outcome: Outcome, cause?: Error) {
   let failure = cause;
-  const own = [...waiting].filter(([, stage]) => stage.ids.some((id) => ids.includes(id)));
-  // The service that visitors open comes first. If it takes the balancer's ports back, the others have to follow.
-  for (const [key] of own.reverse()) {
-    await resume(key, outcome, failure).catch((error: Error) => (failure = error));
+  const affected = [...waiting].filter(([, stage]) => stage.ids.some((id) => ids.includes(id)));
+  // The service that visitors open comes first. If it takes back the balancer's ports, the other services must follow.
+  for (const [key] of affected.reverse()) {
+    await resume(key, outcome, failure).catch((error: Error) => {
+      failure = error;
+    });
   }
   if (failure) throw failure;
 }
 
-/** One call of Pulumi for a resource of a rollout. */
+/** One call from Pulumi for a resource of a rollout. */
 export class Session {
   private constructor(
     private readonly step: Step,
@@ -59,7 +61,8 @@ export class Session {
 
   /** Starts a stopped balancer, because without its checks a broken version would replace all nodes. */
   static async open(step: Step, context: Context, trial?: Trial): Promise<Session> {
-    // In a migration, the original containers have its ports. A port can also be the reason why this update replaces it.
+    // In a migration, the original containers hold the balancer's ports. A failed start is not an error, because a port
+    // conflict can be the very reason why this update replaces the balancer.
     const started = startBalancer(step.balancer, context, !step.__isMigration);
     return new Session(step, context, await started.catch(() => false), trial);
   }
@@ -69,16 +72,16 @@ export class Session {
     const context = { ...this.context, signal };
     const traffic = connectTraffic(step, context);
     // A migration has to see the balancer that Pulumi creates later.
-    const absent = step.__isMigration ? { ...NO_TRAFFIC, view: traffic.view } : NO_TRAFFIC;
+    const fallback = step.__isMigration ? { ...NO_TRAFFIC, view: traffic.view } : NO_TRAFFIC;
     return {
-      traffic: hasBalancer ? traffic : absent,
+      traffic: hasBalancer ? traffic : fallback,
       containers: connectContainers(step, context, trial),
       originals: connectOriginals(step, context),
       say: (line) => context.log("info", line),
     };
   };
 
-  /** Finds the parts that all stages have. Starts the replaced nodes that have stopped, because no stage could verify them. */
+  /** Collects the fields that all stages share. Starts replaced nodes that have stopped, so they can be verified. */
   async prepare() {
     const { context, step } = this;
     await startStopped(step.__containers, context);
@@ -87,7 +90,7 @@ export class Session {
     return { arriving: step.__arrived, ids: step.__containers, before, spares };
   }
 
-  /** Runs a stage. That Pulumi has called for it shows that the stage before has succeeded. */
+  /** Runs a stage. Pulumi's call for this stage also shows that the previous stage has succeeded. */
   async run(rollout: Rollout): Promise<void> {
     const { context, step } = this;
     const key = keyOf(step);

@@ -8,7 +8,7 @@ export interface NodeStarter {
   /** The image that the inputs name. */
   imageOf(inputs: object): string | undefined;
   /**
-   * @param version digest of the node, if the container takes the place of a parked one
+   * @param version the node's version digest, if the container replaces a parked one
    * @returns the id of the container
    */
   start(inputs: object, context: Context, version?: string): Promise<string>;

@@ -1,6 +1,6 @@
 /**
- * The balancer's part of each phase. All of them are forms of the request `roll`, which every released balancer knows. An
- * older one ignores the newer fields: it makes a simpler canary check or none, and waits for streams as for requests.
+ * The balancer's part of each phase. Every phase uses a form of the request `roll`, which all released balancers know.
+ * An older balancer ignores the newer fields: it runs a simpler canary check or none, and drains streams like requests.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import type { RollRequest } from "../lib/haproxy/protocol/control";
@@ -10,8 +10,8 @@ import type { Context } from "../plugins/resourceType";
 import type { Step } from "./inputs";
 import { CanaryFailure, type Ids, type Traffic, type View } from "./rollout";
 
-const LOOK_EVERY_MS = 500;
-/** A drain fails if no successor has served for this long. Requests wait for a node for 6 s, and the restore needs the rest. */
+const POLL_INTERVAL_MS = 500;
+/** A drain fails after this long without a serving successor. Requests wait 6 s, and `restore` needs the rest. */
 const UNSERVED_FOR_MS = 2000;
 /** A balancer that has just started needs a moment. */
 const VIEW_WITHIN_S = 10;
@@ -34,8 +34,8 @@ export function connectTraffic(step: Step, context: Context): Traffic {
     __suffix: suffix = "",
   } = step;
 
-  /** Repeats the request if the balancer goes away meanwhile, so that no check is skipped. */
-  function roll(parts: Partial<RollRequest>, options: RollOptions = {}) {
+  /** Sends `roll`, and sends it again if the balancer restarts meanwhile, so that no check is skipped. */
+  function roll(fields: Partial<RollRequest>, options: RollOptions = {}) {
     const { ids = {}, isTrial, seconds, signal = context.signal } = options;
     const request = {
       do: "roll" as const,
@@ -44,59 +44,66 @@ export function connectTraffic(step: Step, context: Context): Traffic {
       health: step.__health,
       drainTimeout,
       stopAfter: step.__stopAfter,
-      ...parts,
+      ...fields,
     };
-    const limit = seconds === undefined ? context.timeoutSeconds : seconds + drainTimeout;
+    const timeout = seconds === undefined ? context.timeoutSeconds : seconds + drainTimeout;
     return askUntilDone(
       { ...context, signal },
       { names: nameById(ids), appPort, isTrial },
-      async (deadlineMs, ask) => {
+      async (deadlineMs, send) => {
         if (!(await startBalancer(balancer, context))) throw new Error(`${balancer} was removed`);
-        return ask(balancer, { ...request, deadlineMs });
+        return send(balancer, { ...request, deadlineMs });
       },
-      { seconds: limit },
+      { seconds: timeout },
     );
   }
 
   async function view(signal = context.signal): Promise<View> {
-    let seen = EMPTY;
+    let result = EMPTY;
     await askUntilDone(
       { ...context, signal },
       { names: {}, appPort },
-      async (_, ask) => {
+      async (_, send) => {
         // In a migration, the original containers can have the ports of a stopped balancer.
         if (!(await startBalancer(balancer, context, !step.__isMigration))) return undefined;
-        const outcome = await ask(balancer, { do: "cluster" });
+        const outcome = await send(balancer, { do: "cluster" });
         if (!("done" in outcome)) return outcome;
-        const { declared: all, servers } = outcome.cluster!;
-        const declared = all.filter(({ name }) => suffixOf(name) === suffix);
+        const { declared: allDeclared, servers } = outcome.cluster!;
+        const declared = allDeclared.filter(({ name }) => suffixOf(name) === suffix);
         if (declared.length > 0 && !servers) return { unavailable: "HAProxy" };
         // A node in a canary check has the status DRAIN.
         const healthy = servers?.filter(({ status }) => /^(UP|DRAIN|no check)/.test(status)) ?? [];
-        const serving = declared.filter(({ name }) => healthy.some((it) => it.name === name));
-        seen = { declared, serving: serving.map(({ name }) => name) };
+        const serving = declared.filter(({ name }) =>
+          healthy.some((server) => server.name === name),
+        );
+        result = { declared, serving: serving.map(({ name }) => name) };
         return undefined;
       },
       { seconds: VIEW_WITHIN_S },
     );
-    return seen;
+    return result;
   }
 
-  /** Returns when the drain is over and one of the nodes still serves. */
-  async function guard(nodes: string[], drained: Promise<unknown>, signal: AbortSignal) {
+  /** Resolves once the drain has finished and one of the nodes still serves. Throws if all of them stop serving. */
+  async function guardDrain(nodes: string[], drained: Promise<unknown>, signal: AbortSignal) {
     let isDrained = false;
-    const end = drained.then(() => (isDrained = true));
+    const drainEnd = drained.then(() => {
+      isDrained = true;
+    });
     let unservedSince: number | undefined;
     for (;;) {
-      await Promise.race([end, delay(LOOK_EVERY_MS, undefined, { signal })]);
-      const isLast = isDrained;
+      await Promise.race([drainEnd, delay(POLL_INTERVAL_MS, undefined, { signal })]);
+      const isLastCheck = isDrained;
       const { declared, serving } = await view(signal);
       // The balancer ignores a service to which no route leads yet.
       const isKnown = declared.some(({ name }) => nodes.includes(name));
       if (!isKnown || serving.some((name) => nodes.includes(name))) {
-        if (isLast) return;
+        if (isLastCheck) return;
         unservedSince = undefined;
-      } else if (Date.now() - (unservedSince ??= Date.now()) >= UNSERVED_FOR_MS) {
+        continue;
+      }
+      unservedSince ??= Date.now();
+      if (Date.now() - unservedSince >= UNSERVED_FOR_MS) {
         throw new Error(`${nodes.join(", ")} stopped passing the health check`);
       }
     }
@@ -111,19 +118,19 @@ export function connectTraffic(step: Step, context: Context): Traffic {
 
     async compare(arrived, ids, replaces) {
       const compareSeconds = step.__compareSeconds;
-      const worse = await roll({ arrived, replaces, compareSeconds }, { ids, isTrial: true });
-      if (worse) throw new CanaryFailure(`the canary check failed: ${worse}`);
+      const reason = await roll({ arrived, replaces, compareSeconds }, { ids, isTrial: true });
+      if (reason) throw new CanaryFailure(`the canary check failed: ${reason}`);
     },
 
     async drain(leaving, { successors = [], ids = {}, seconds = drainTimeout } = {}) {
       if (leaving.length === 0) return;
-      const over = new AbortController();
-      const signal = AbortSignal.any([context.signal, over.signal]);
+      const finished = new AbortController();
+      const signal = AbortSignal.any([context.signal, finished.signal]);
       const guarded = Object.keys(ids);
       const options = { ids, signal, isTrial: step.__arrived.length === 0 };
       const drained = roll({ leaving, successors, drainTimeout: seconds }, options);
-      const guarding = guarded.length > 0 && guard(guarded, drained, signal);
-      await Promise.all([drained, guarding]).finally(() => over.abort());
+      const guarding = guarded.length > 0 && guardDrain(guarded, drained, signal);
+      await Promise.all([drained, guarding]).finally(() => finished.abort());
     },
   };
 }
@@ -131,9 +138,9 @@ export function connectTraffic(step: Step, context: Context): Traffic {
 interface RollOptions {
   /** The containers to watch. */
   ids?: Ids;
-  /** See Awaited. */
+  /** Whether a failure restores the old version; see health/watch.ts. */
   isTrial?: boolean;
-  /** Longest wait for the arrived nodes, s. */
+  /** Timeout for the arrived nodes. */
   seconds?: number;
   signal?: AbortSignal;
 }

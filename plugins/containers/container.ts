@@ -15,53 +15,53 @@ export const container: ResourceType<Inputs> = {
   ...compared,
 
   diff(last, news) {
-    // A refresh of the official provider records the container's first network in the place of the default mode.
+    // After a refresh, the official provider records the container's first network instead of the default mode.
     const isDefault =
       news.networkMode === "bridge" && last.networkMode === last.networksAdvanced?.[0]?.name;
     return compared.diff(isDefault ? { ...last, networkMode: "bridge" } : last, news);
   },
 
   async apply(inputs, { id, signal }, last) {
-    const existing = last ? connectDocker().getContainer(id) : await create(inputs, signal);
+    const target = last ? connectDocker().getContainer(id) : await create(inputs, signal);
     if (last) {
-      await existing.update(toApi(inputs, LIMITS).HostConfig as object);
-      if (inputs.start && inputs.mustRun) await existing.start();
+      await target.update(toApi(inputs, LIMITS).HostConfig as object);
+      if (inputs.start && inputs.mustRun) await target.start();
     }
-    return { ...describeOutputs(inputs, await existing.inspect()), id: existing.id };
+    return { ...toOutputs(inputs, await target.inspect()), id: target.id };
   },
 
   async read(inputs, { id }) {
     const { memory, memorySwap, mustRun } = inputs;
-    const found = await connectDocker().getContainer(id).inspect();
-    const { HostConfig, State } = found;
+    const info = await connectDocker().getContainer(id).inspect();
+    const { HostConfig, State } = info;
     return {
       restart: HostConfig.RestartPolicy?.Name,
       memory: readLimit(memory, HostConfig.Memory),
       memorySwap: readLimit(memorySwap, HostConfig.MemorySwap),
       // The next update starts a stopped container.
       mustRun: mustRun && State.Running,
-      outputs: describeOutputs(inputs, found),
+      outputs: toOutputs(inputs, info),
     };
   },
 
   async delete({ destroyGraceSeconds = 0, removeVolumes }, { id }) {
-    const existing = connectDocker().getContainer(id);
-    // A container that cannot be stopped is removed all the same.
-    await existing.stop({ t: destroyGraceSeconds }).catch(() => undefined);
-    await removeContainer(existing, removeVolumes);
+    const target = connectDocker().getContainer(id);
+    // A container that cannot be stopped is removed anyway.
+    await target.stop({ t: destroyGraceSeconds }).catch(() => undefined);
+    await removeContainer(target, removeVolumes);
   },
 };
 
-function describeOutputs(inputs: Inputs, found: Docker.ContainerInspectInfo): object {
+function toOutputs(inputs: Inputs, info: Docker.ContainerInspectInfo): object {
   const ports = inputs.ports?.map((port) => {
     // A stopped container has no ports.
-    const chosen = found.NetworkSettings.Ports?.[keyOf(port)]?.[0].HostPort ?? 0;
-    return { ...port, external: port.external ?? Number(chosen) };
+    const hostPort = info.NetworkSettings.Ports?.[keyOf(port)]?.[0].HostPort ?? 0;
+    return { ...port, external: port.external ?? Number(hostPort) };
   });
-  return { ...describeContainer(found), ...inputs, ports };
+  return { ...describeContainer(info), ...inputs, ports };
 }
 
-/** @param signal ends its wait for an image or a health check */
+/** @param signal aborts the wait for an image pull or a health check */
 export async function create(inputs: Inputs, signal?: AbortSignal): Promise<Docker.Container> {
   const docker = connectDocker();
   const { image, name, platform, networksAdvanced = [], uploads = [] } = inputs;
@@ -69,14 +69,16 @@ export async function create(inputs: Inputs, signal?: AbortSignal): Promise<Dock
   const options = { _query: { name, platform }, _body: toCreateOptions(inputs) } as object;
   const created = await docker.createContainer(options);
   try {
-    // Older engines accept only one network at the creation.
+    // Older engines accept only one network when a container is created.
     for (const network of networksAdvanced.slice(1)) {
       const EndpointConfig = toApi(network, ENDPOINT);
       await docker.getNetwork(network.name).connect({ Container: created.id, EndpointConfig });
     }
-    for (const { file, executable, permissions = executable ? "0744" : "0644", ...it } of uploads) {
-      const base64 = it.contentBase64 && Buffer.from(it.contentBase64, "base64");
-      const content = it.content ?? base64 ?? (it.source ? readFileSync(it.source) : "");
+    for (const upload of uploads) {
+      const { file, executable, permissions = executable ? "0744" : "0644" } = upload;
+      const decoded = upload.contentBase64 && Buffer.from(upload.contentBase64, "base64");
+      const content =
+        upload.content ?? decoded ?? (upload.source ? readFileSync(upload.source) : "");
       await created.putArchive(archiveOf(file, content, parseInt(permissions, 8)), { path: "/" });
     }
     if (inputs.start) await created.start();
@@ -90,12 +92,12 @@ export async function create(inputs: Inputs, signal?: AbortSignal): Promise<Dock
 
 async function waitUntilHealthy(created: Docker.Container, seconds: number, signal?: AbortSignal) {
   const read = async () => (await created.inspect()).State.Health?.Status;
-  const isEnough = (status?: string) => !status || status === "healthy";
-  const status = await poll(read, isEnough, { everyMs: 200, withinMs: seconds * 1000, signal });
+  const isSettled = (status?: string) => !status || status === "healthy";
+  const status = await poll(read, isSettled, { everyMs: 200, withinMs: seconds * 1000, signal });
   if (status === "healthy") return;
   if (!status) throw new Error("wait: got true, expected also a healthcheck");
-  const last = (await readLastWords(created)) ?? "";
-  throw new Error(`waitTimeout: the container is ${status} after ${seconds} seconds. ${last}`);
+  const logTail = (await readLastWords(created)) ?? "";
+  throw new Error(`waitTimeout: the container is ${status} after ${seconds} seconds. ${logTail}`);
 }
 
 type Port = NonNullable<Inputs["ports"]>[number];
@@ -103,21 +105,25 @@ const keyOf = ({ internal, protocol }: Port) => `${internal}/${protocol}`;
 
 const toKeys = (keys: string[]) => Object.fromEntries(keys.map((key) => [key, {}]));
 
-/** Describes a container as Docker's API does. */
+/** Translates the inputs into the request body for Docker's API. */
 export function toCreateOptions(inputs: Inputs): Docker.ContainerCreateOptions {
   const { capabilities, devices = [], ports = [], volumes = [], networksAdvanced = [] } = inputs;
   const [network] = networksAdvanced;
-  const places = devices.map((device) => ({ containerPath: device.hostPath, ...device }));
-  const options: Docker.ContainerCreateOptions = toApi({ ...inputs, devices: places }, PROPERTIES);
+  const fullDevices = devices.map((device) => ({ containerPath: device.hostPath, ...device }));
+  const options: Docker.ContainerCreateOptions = toApi(
+    { ...inputs, devices: fullDevices },
+    PROPERTIES,
+  );
   const PortBindings: Record<string, { HostIp?: string; HostPort: string }[]> = {};
   for (const port of ports) {
     const binding = { HostIp: port.ip, HostPort: String(port.external ?? "") };
-    (PortBindings[keyOf(port)] ??= []).push(binding);
+    PortBindings[keyOf(port)] ??= [];
+    PortBindings[keyOf(port)].push(binding);
   }
   return {
     ...options,
     ExposedPorts: toKeys(Object.keys(PortBindings)),
-    // Docker creates a volume without a name for a path that is in no bind.
+    // Docker creates an anonymous volume for each path that no bind covers.
     Volumes: toKeys(volumes.flatMap(({ containerPath }) => containerPath ?? [])),
     ...(network && {
       NetworkingConfig: { EndpointsConfig: { [network.name]: toApi(network, ENDPOINT) } },
@@ -127,9 +133,9 @@ export function toCreateOptions(inputs: Inputs): Docker.ContainerCreateOptions {
       // Otherwise, the container would also be in Docker's default network.
       ...(network && { NetworkMode: network.name }),
       PortBindings,
-      Binds: volumes.flatMap(({ hostPath, volumeName = hostPath, ...it }) => {
-        const mode = [it.readOnly ? "ro" : "rw", it.selinuxRelabel].filter(Boolean).join();
-        return volumeName ? `${volumeName}:${it.containerPath}:${mode}` : [];
+      Binds: volumes.flatMap(({ hostPath, volumeName = hostPath, ...volume }) => {
+        const mode = [volume.readOnly ? "ro" : "rw", volume.selinuxRelabel].filter(Boolean).join();
+        return volumeName ? `${volumeName}:${volume.containerPath}:${mode}` : [];
       }),
       VolumesFrom: volumes.flatMap(({ fromContainer }) => fromContainer ?? []),
       CapAdd: capabilities?.adds,
@@ -139,9 +145,9 @@ export function toCreateOptions(inputs: Inputs): Docker.ContainerCreateOptions {
 }
 
 /**
- * The limit in MiB. An engine that cannot limit the memory, or not together with the swap, drops the limit and reports 0
- * or -1. It would do so after each update, so this is no change.
+ * The memory limit in MiB. An engine that cannot limit memory, or memory plus swap, drops the limit and reports 0
+ * or -1. That would happen again after every update, so it does not count as drift.
  */
-function readLimit(wanted: number | undefined, found = 0): number | undefined {
-  return wanted && found > 0 ? found / MEBIBYTE : wanted;
+function readLimit(declared: number | undefined, reportedBytes = 0): number | undefined {
+  return declared && reportedBytes > 0 ? reportedBytes / MEBIBYTE : declared;
 }

@@ -1,11 +1,11 @@
-/** The outputs that the official provider computes from what the engine reports. A program can read each of them. */
+/** The outputs that the official provider computes from what the engine reports. A program can read any of them. */
 import type { Container, Network, Volume } from "@pulumi/docker";
 import type { Output, Unwrap } from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { MEBIBYTE } from "./properties";
 
 /** The outputs that the SDK's types promise to be defined, except those that every resource has. */
-type Promised<Resource> = {
+type RequiredOutputs<Resource> = {
   [
     Key in Exclude<keyof Resource, "id" | "urn"> as Resource[Key] extends Output<infer Value>
       ? undefined extends Value
@@ -15,15 +15,15 @@ type Promised<Resource> = {
   ]: Unwrap<Resource[Key]> | null;
 };
 
-/** Settings that the types of dockerode do not have. */
+/** Settings that are missing from dockerode's types. */
 interface StopSettings {
   StopSignal?: string;
   StopTimeout?: number;
 }
 
-/** Declared inputs take the place of these values. `null` stands where the official provider has no value either. */
-export function describeContainer(found: Docker.ContainerInspectInfo): Promised<Container> {
-  const { Config, HostConfig, NetworkSettings } = found;
+/** Declared inputs override these values. A value is `null` where the official provider has none either. */
+export function describeContainer(info: Docker.ContainerInspectInfo): RequiredOutputs<Container> {
+  const { Config, HostConfig, NetworkSettings } = info;
   const { StopSignal = "", StopTimeout = 0 } = Config as StopSettings;
   return {
     bridge: (NetworkSettings as { Bridge?: string }).Bridge ?? "",
@@ -34,12 +34,12 @@ export function describeContainer(found: Docker.ContainerInspectInfo): Promised<
     exitCode: null,
     healthcheck: null,
     hostname: Config.Hostname,
-    image: found.Image,
+    image: info.Image,
     init: HostConfig.Init ?? false,
     ipcMode: HostConfig.IpcMode ?? "",
     labels: [],
     logDriver: HostConfig.LogConfig?.Type ?? "",
-    name: found.Name.slice(1),
+    name: info.Name.slice(1),
     networkDatas: Object.entries(NetworkSettings.Networks).map(([networkName, endpoint]) => ({
       networkName,
       gateway: endpoint.Gateway,
@@ -50,7 +50,7 @@ export function describeContainer(found: Docker.ContainerInspectInfo): Promised<
       ipv6Gateway: endpoint.IPv6Gateway,
       macAddress: endpoint.MacAddress,
     })),
-    platform: found.Platform,
+    platform: info.Platform,
     runtime: HostConfig.Runtime ?? "",
     securityOpts: (HostConfig.SecurityOpt as string[] | null) ?? [],
     shmSize: (HostConfig.ShmSize ?? 0) / MEBIBYTE,
@@ -59,22 +59,22 @@ export function describeContainer(found: Docker.ContainerInspectInfo): Promised<
   };
 }
 
-export const describeNetwork = (found: Docker.NetworkInspectInfo): Promised<Network> => ({
-  driver: found.Driver,
-  internal: found.Internal,
-  ipamConfigs: (found.IPAM?.Config ?? []).map((range) => ({
+export const describeNetwork = (info: Docker.NetworkInspectInfo): RequiredOutputs<Network> => ({
+  driver: info.Driver,
+  internal: info.Internal,
+  ipamConfigs: (info.IPAM?.Config ?? []).map((range) => ({
     auxAddress: range.AuxiliaryAddresses as Record<string, string> | undefined,
     gateway: range.Gateway ?? "",
     ipRange: range.IPRange ?? "",
     subnet: range.Subnet,
   })),
-  name: found.Name,
-  options: found.Options ?? {},
-  scope: found.Scope,
+  name: info.Name,
+  options: info.Options ?? {},
+  scope: info.Scope,
 });
 
-export const describeVolume = (found: Docker.VolumeInspectInfo): Promised<Volume> => ({
-  driver: found.Driver,
-  mountpoint: found.Mountpoint,
-  name: found.Name,
+export const describeVolume = (info: Docker.VolumeInspectInfo): RequiredOutputs<Volume> => ({
+  driver: info.Driver,
+  mountpoint: info.Mountpoint,
+  name: info.Name,
 });

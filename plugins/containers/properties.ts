@@ -1,4 +1,4 @@
-/** Where Docker's API has the properties of a container. */
+/** Maps the properties of `docker.Container` to Docker's API. */
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { readDuration } from "../../lib/text/duration";
@@ -8,11 +8,17 @@ export type Inputs = Unwrap<ContainerArgs>;
 
 export const MEBIBYTE = 1024 * 1024;
 
-/** A number of MiB. Docker has no limit for -1. */
-const size = (to: string) => ({ to, as: (it: number) => (it > 0 ? it * MEBIBYTE : it) });
+/** A size in MiB. For Docker, -1 means no limit. */
+const size = (to: string) => ({
+  to,
+  as: (mebibytes: number) => (mebibytes > 0 ? mebibytes * MEBIBYTE : mebibytes),
+});
 
 /** A duration such as `1m30s`. */
-const time = (to: string) => ({ to, as: (it: string) => Math.round(readDuration(it) * 1e9) });
+const time = (to: string) => ({
+  to,
+  as: (duration: string) => Math.round(readDuration(duration) * 1e9),
+});
 
 /** What Docker can change while the container runs. */
 export const LIMITS: Table = {
@@ -23,8 +29,8 @@ export const LIMITS: Table = {
   memorySwap: size("HostConfig.MemorySwap"),
 };
 
-/** What Docker does not know. */
-const OWN: Table = {
+/** Properties that only control the provider, and are not sent to Docker. */
+const PROVIDER_ONLY: Table = {
   start: {},
   mustRun: {},
   wait: {},
@@ -34,7 +40,7 @@ const OWN: Table = {
   containerReadRefreshTimeoutMilliseconds: {},
 };
 
-/** What a container has in one of its networks. */
+/** The settings of a container in one of its networks. */
 export const ENDPOINT: Table = {
   ...named("aliases macAddress gwPriority"),
   ...named("ipv4Address:IPv4Address ipv6Address:IPv6Address", "IPAMConfig."),
@@ -43,7 +49,7 @@ export const ENDPOINT: Table = {
 
 export const PROPERTIES: Table = {
   ...LIMITS,
-  ...OWN,
+  ...PROVIDER_ONLY,
   name: {},
   platform: {},
   ...named("image hostname domainname user workingDir tty stopSignal stopTimeout"),
@@ -55,7 +61,7 @@ export const PROPERTIES: Table = {
     "HostConfig.",
   ),
   shmSize: size("HostConfig.ShmSize"),
-  cpus: { to: "HostConfig.NanoCpus", as: (it: string) => Math.round(Number(it) * 1e9) },
+  cpus: { to: "HostConfig.NanoCpus", as: (cpus: string) => Math.round(Number(cpus) * 1e9) },
   labels: LABELS,
   healthcheck: {
     to: "Healthcheck",
@@ -94,7 +100,7 @@ export const PROPERTIES: Table = {
       },
     },
   },
-  // These have several places in Docker's API: see container.ts.
+  // Each of the following maps to several fields of Docker's API: see container.ts.
   capabilities: { of: named("adds drops") },
   networksAdvanced: { of: ENDPOINT },
   ports: { of: named("internal external ip protocol") },
@@ -106,8 +112,8 @@ export const PROPERTIES: Table = {
 
 export const compared = compareInputs<Inputs>(
   PROPERTIES,
-  (property) => (property in OWN || property in LIMITS ? "update" : "replace"),
-  // What the official plugin adds to the inputs.
+  (property) => (property in PROVIDER_ONLY || property in LIMITS ? "update" : "replace"),
+  // The defaults that the official provider adds to the inputs.
   {
     "": {
       networkMode: "bridge",

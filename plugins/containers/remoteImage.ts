@@ -8,7 +8,11 @@ import { compareInputs } from "./inputs";
 
 type Inputs = Unwrap<RemoteImageArgs>;
 
-/** Gets an image from its registry, with the logins of Docker's CLI, if the engine does not have it. @returns whether it did that */
+/**
+ * Pulls an image if the engine does not have it, with the credentials of Docker's CLI.
+ *
+ * @returns whether the image was pulled
+ */
 export async function pullMissing(image: Inputs, signal?: AbortSignal): Promise<boolean> {
   const { name, platform, pullTriggers } = image;
   const isLocal = isImageId(name) || (await hasImage(connectDocker(), name));
@@ -17,7 +21,7 @@ export async function pullMissing(image: Inputs, signal?: AbortSignal): Promise<
   return true;
 }
 
-/** An image of a registry, or one that the engine has already. */
+/** An image from a registry, or an image that the engine already has. */
 export const remoteImage: ResourceType<Inputs> = {
   ...compareInputs<Inputs>(
     { name: {}, platform: {}, pullTriggers: {}, keepLocally: {}, forceRemove: {} },
@@ -25,14 +29,14 @@ export const remoteImage: ResourceType<Inputs> = {
   ),
 
   async apply(inputs, { signal }, last) {
-    const isNew = await pullMissing(inputs, signal);
+    const wasPulled = await pullMissing(inputs, signal);
     const { Id, RepoDigests } = await connectDocker().getImage(inputs.name).inspect();
     return {
       id: Id + inputs.name,
       imageId: Id,
       repoDigest: RepoDigests?.[0] ?? "",
-      // An image that was there before stays, because others can use it.
-      keepLocally: inputs.keepLocally ?? last?.keepLocally ?? !isNew,
+      // An image that the engine already had is kept, because other containers may use it.
+      keepLocally: inputs.keepLocally ?? last?.keepLocally ?? !wasPulled,
     };
   },
 

@@ -19,21 +19,22 @@ export interface GossipImageInputs {
 }
 
 /**
- * The nodes' image once more, with the gossip key in it, so that a container from a plain `docker run` joins the site. The key
- * has to be a build secret, or `docker history` would show it, and `docker.Image` has no build secrets.
+ * A second build of the nodes' image that contains the gossip key, so that a container from a plain `docker run` joins
+ * the site. The key must be a build secret, or `docker history` would show it, and `docker.Image` has no build secrets.
  */
 export const gossipImage: ResourceType<GossipImageInputs, { repoDigest: string }> = {
   async diff(last, news) {
     const changes = diffParts(["name", "image", "__gossipKey"], last, news);
     if (Object.keys(changes).length > 0 || isPretended) return changes;
-    // Each build of the image without the key takes the name.
-    const named = await connectDocker().getImage(news.name).inspect().catch(orGone);
-    return named?.Config.Labels?.[IMAGE_LABEL] === news.image ? {} : { name: "update" };
+    // Every build of the image without the key moves the tag to that image.
+    const tagged = await connectDocker().getImage(news.name).inspect().catch(orGone);
+    return tagged?.Config.Labels?.[IMAGE_LABEL] === news.image ? {} : { name: "update" };
   },
 
   async apply({ name, image, __build, __labId, __gossipKey }, { signal }) {
     const { context, dockerfile, platform, args } = __build;
-    // With the containerd image store, a build deletes the image whose name it takes, and the nodes need that one. A tag does not.
+    // With the containerd image store, a build deletes the image that had its name before, and the nodes still need
+    // that image. `docker tag` deletes nothing.
     const temporaryName = `${name}.gossip`;
     const repoDigest = await buildImage(
       { folder: context, dockerfile },
@@ -41,7 +42,7 @@ export const gossipImage: ResourceType<GossipImageInputs, { repoDigest: string }
         name: temporaryName,
         platform,
         signal,
-        // BuildKit's cache ignores secrets, so no build without the key may have this value.
+        // BuildKit's cache ignores secrets, so this value must differ from that of every build without the key.
         args: { ...args, SITE: `${__labId}-gossip` },
         secrets: { [KEY_SECRET]: __gossipKey },
         labels: { [IMAGE_LABEL]: image },

@@ -12,10 +12,10 @@ import { isUnknown, warnIn, type ResourceType } from "../resourceType";
 import { diffParts } from "../diff";
 
 /** The inputs, which are also the state. */
-interface HandMadeNodesProperties {
-  /** Value of the lab's label. The first versions had none. */
+interface ManualNodesProperties {
+  /** Value of the lab's label. The oldest states have none. */
   labId?: string;
-  /** Id of the lab's network. Some versions did not record it. */
+  /** Id of the lab's network. Some older states have none. */
   network?: string;
 }
 
@@ -26,15 +26,16 @@ interface HandMadeNodesProperties {
  */
 export const defineManualNodes = (
   beforeRemoval: (containers: Docker.ContainerInfo[]) => Promise<void>,
-): ResourceType<HandMadeNodesProperties> => ({
-  // Before Pulumi replaces the network, it asks with an unknown id what has to go first. Docker removes no network in use.
+): ResourceType<ManualNodesProperties> => ({
+  // Before Pulumi replaces the network, it calls `diff` with an unknown id to learn what must be deleted first. Docker
+  // cannot remove a network that is in use.
   diff: (last, news) =>
     isUnknown(news.network)
       ? { network: "update-replace" }
       : diffParts(["labId", "network"], last, news),
 
   /**
-   * Removes the nodes with the lab's label, and those on its network. A node that never started is not on it.
+   * Removes the nodes that have the lab's label or are on its network. A node that never started is not on the network.
    * `destroy` deletes this resource first.
    *
    * @throws if another container would later prevent the removal of the network
@@ -46,44 +47,46 @@ export const defineManualNodes = (
       docker.listNetworks(),
     ]);
     const network = networks.find(({ Id }) => Id === id)?.Name;
-    const isIn = ({ NetworkSettings }: Docker.ContainerInfo) =>
+    const isOnNetwork = ({ NetworkSettings }: Docker.ContainerInfo) =>
       network !== undefined && network in NetworkSettings.Networks;
-    const isOwn = ({ Labels }: Docker.ContainerInfo) =>
+    const hasLabId = ({ Labels }: Docker.ContainerInfo) =>
       labId !== undefined && Labels[LAB_LABEL] === labId;
-    if (network) await refuseForeign(containers.filter(isIn), network, parseUrn(urn).stack);
-    const byHand = containers.filter(
-      (container) => isByHand(container.Labels) && (isOwn(container) || isIn(container)),
+    if (network) {
+      await checkForeignContainers(containers.filter(isOnNetwork), network, parseUrn(urn).stack);
+    }
+    const manualNodes = containers.filter(
+      (container) => isByHand(container.Labels) && (hasLabId(container) || isOnNetwork(container)),
     );
     await Promise.all(
-      byHand.map(async (node) => {
+      manualNodes.map(async (node) => {
         await removeContainer(docker.getContainer(node.Id));
-        log("info", `removed ${nameOf(node)}, which was added by hand`);
+        log("info", `removed the manually added node ${nameOf(node)}`);
       }),
     );
-    // Pulumi would stop one group of nodes after the other, and wait 10 s for each program that ignores SIGTERM. It also would
-    // leave containers that are not in the state, after an interrupted update or with an older state.
-    const others = containers.filter(
-      (container) => isOwn(container) && !isByHand(container.Labels),
+    // Pulumi would stop the groups of nodes one by one, and wait 10 s for each program that ignores SIGTERM. It would
+    // also leave behind containers that are not in the state, after an interrupted update or with an older state.
+    const managed = containers.filter(
+      (container) => hasLabId(container) && !isByHand(container.Labels),
     );
-    await beforeRemoval(others);
+    await beforeRemoval(managed);
     await Promise.all(
-      others.map(({ Id }) => endContainer(docker.getContainer(Id), warnIn({ log }))),
+      managed.map(({ Id }) => endContainer(docker.getContainer(Id), warnIn({ log }))),
     );
     const certificates = network && certificateVolume(prefixOf(network));
     const { Volumes } = await docker.listVolumes();
     for (const { Name, Labels } of Volumes) {
       const isLog = labId && (Labels as typeof Labels | null)?.[LAB_LABEL] === labId;
-      const what = isLog ? "collected logs" : "certificates and their private keys";
+      const contents = isLog ? "collected logs" : "certificates and their private keys";
       if (!isLog && Name !== certificates) continue;
-      log("info", `kept the ${what}; to remove them: docker volume rm ${Name}`);
+      log("info", `kept the ${contents}; to remove them: docker volume rm ${Name}`);
     }
   },
 });
 
-/** Containers of a Swarm's tasks have labels of Swarm only. */
-const OWN_LABEL = /^(dynamic-scaling-lab|com\.docker\.swarm)\./;
+/** Labels of the site's containers. The containers of Swarm tasks have only Swarm's labels. */
+const KNOWN_LABEL = /^(dynamic-scaling-lab|com\.docker\.swarm)\./;
 
-/** Ids of the resources in a stack. A provider gets only its own resource, so this asks the CLI. Empty if that fails. */
+/** Ids of a stack's resources; empty on an error. A provider sees only its own resource, so this runs the CLI. */
 async function readRecordedIds(stack: string): Promise<(string | undefined)[]> {
   const exported = await runAside(["pulumi", "stack", "export", "--stack", stack]).catch(
     () => "{}",
@@ -92,18 +95,22 @@ async function readRecordedIds(stack: string): Promise<(string | undefined)[]> {
   return deployment?.resources?.map(({ id }) => id) ?? [];
 }
 
-async function refuseForeign(connected: Docker.ContainerInfo[], network: string, stack: string) {
+async function checkForeignContainers(
+  connected: Docker.ContainerInfo[],
+  network: string,
+  stack: string,
+) {
   const unlabelled = connected
     .filter(({ State }) => hasProcesses(State))
-    .filter(({ Labels }) => !Object.keys(Labels).some((it) => OWN_LABEL.test(it)));
+    .filter(({ Labels }) => !Object.keys(Labels).some((label) => KNOWN_LABEL.test(label)));
   if (unlabelled.length === 0) return;
   // Pulumi itself removes the containers that the program declares beside the site, such as a database.
   const recorded = await readRecordedIds(stack);
-  const ways = unlabelled
+  const commands = unlabelled
     .filter(({ Id }) => !recorded.includes(Id))
-    .map((it) => `docker network disconnect ${network} ${nameOf(it)}`);
-  if (ways.length === 0) return;
+    .map((container) => `docker network disconnect ${network} ${nameOf(container)}`);
+  if (commands.length === 0) return;
   throw new Error(
-    `nothing was removed, because other containers use the site's network; first run: ${ways.join(" && ")}`,
+    `nothing was removed, because other containers use the site's network; first run: ${commands.join(" && ")}`,
   );
 }

@@ -1,6 +1,6 @@
 import type { ResourceType } from "../resourceType";
 
-/** Never exists: it makes the update fail. See `failUpdate` in sdk/sites.ts. */
+/** A resource that is never created: its only purpose is to fail the update. See `failUpdate` in sdk/sites.ts. */
 export const refusal: ResourceType<{ reason: string }> = {
   check({ reason }) {
     throw new Error(reason);

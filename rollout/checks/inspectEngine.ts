@@ -12,16 +12,16 @@ import { findWaiting } from "./waiting";
 /**
  * Compares the declared lab with what the engine runs.
  *
- * @param others the host without the ports that other containers leave to the lab
+ * @param hostForPorts the host, without the ports that other containers will hand over to the lab
  */
 export async function inspectEngine(
   lab: DeclaredLab,
   host: Host,
-  others = host,
+  hostForPorts = host,
 ): Promise<Findings> {
   return {
     ...NOTHING,
-    problems: [...checkPorts(lab, others), ...(await checkRollback(lab))],
+    problems: [...checkPorts(lab, hostForPorts), ...(await checkRollback(lab))],
     ...findWaiting(lab, host, await host.cluster),
     // The owner may have stopped these containers on purpose.
     ...(readUnattended() && { waiting: {} }),
@@ -34,11 +34,11 @@ export async function inspectEngine(
   };
 }
 
-/** Whether the engine still has the version to which the user has returned. */
+/** Checks that the engine still has the images of the version to which the user has rolled back. */
 async function checkRollback({ config, topology }: DeclaredLab): Promise<string[]> {
   const images = backendsOf(topology).flatMap(({ app }) => app.image ?? []);
-  const isThere = await Promise.all(images.map((image) => hasImage(connectDocker(), image)));
-  const missing = images.filter((_, i) => !isThere[i]);
+  const exists = await Promise.all(images.map((image) => hasImage(connectDocker(), image)));
+  const missing = images.filter((_, i) => !exists[i]);
   if (missing.length === 0) return [];
   return [
     `rollback: the engine has no image ${missing.join(" and ")} any more; deploy the current version with: ` +

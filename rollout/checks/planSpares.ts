@@ -1,6 +1,6 @@
 /**
- * Spare nodes run the new version while an update replaces the others, as many as the largest group has. So an update
- * takes no capacity away, and a version that does not serve replaces no node.
+ * Spare nodes run the new version while an update replaces the regular nodes. There are as many as the largest group
+ * has nodes, so an update takes no capacity away, and a version that does not serve replaces no node.
  */
 import { splitIntoGroups } from "../plan";
 import { containersOf, type Backend, type Topology } from "../../lib/plan/topology";
@@ -11,8 +11,8 @@ import { countAllowed, explainNeighbours } from "../../lib/checks/neighbours";
 
 /** Names of the declared nodes whose containers run. */
 export function listRunning({ nodes }: Backend, { containers }: Host): Set<string> {
-  const own = containers.filter(({ own, state }) => own && state === "running");
-  const names = new Set(own.map(({ name }) => name));
+  const ownRunning = containers.filter(({ own, state }) => own && state === "running");
+  const names = new Set(ownRunning.map(({ name }) => name));
   const running = nodes.filter(({ containerName }) => names.has(containerName));
   return new Set(running.map(({ name }) => name));
 }
@@ -20,7 +20,7 @@ export function listRunning({ nodes }: Backend, { containers }: Host): Set<strin
 /**
  * Finds free names and addresses for the spare nodes of a service.
  *
- * @param site all services
+ * @param site the topology of all services
  */
 export function planSpares(site: Topology, backend: Backend, host: Host): SparePlan {
   const { config, nodes: replaced, service } = backend;
@@ -40,44 +40,44 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
   ]);
   const addresses = planAddresses(subnet)
     .listSpare(site.config.nodeCount)
-    .filter((it) => !taken.has(it));
-  const refusal = refuseSpares(backend, host);
+    .filter((address) => !taken.has(address));
+  const noSparesReason = explainNoSpares(backend, host);
   const [limit] = [
-    { most: refusal ? 0 : wanted, why: refusal },
+    { max: noSparesReason ? 0 : wanted, reason: noSparesReason },
     {
-      most: Math.max(0, countAllowed(neighbours) - nodeCount),
-      why: explainNeighbours(neighbours, nodeCount + wanted),
+      max: Math.max(0, countAllowed(neighbours) - nodeCount),
+      reason: explainNeighbours(neighbours, nodeCount + wanted),
     },
-    { most: addresses.length, why: `because ${subnet} has too few free addresses` },
-  ].sort((a, b) => a.most - b.most);
+    { max: addresses.length, reason: `because ${subnet} has too few free addresses` },
+  ].sort((a, b) => a.max - b.max);
   const nodes = Array.from({ length: wanted + containers.length }, (_, i) => `${base}${i + 1}`)
     .filter((name) => !taken.has(namePrefix + name))
-    .slice(0, Math.min(wanted, limit.most))
+    .slice(0, Math.min(wanted, limit.max))
     .map((name, i) => {
-      const place = { name, containerName: namePrefix + name, address: addresses[i], ports: [] };
-      return { ...replaced[0], ...place };
+      const identity = { name, containerName: namePrefix + name, address: addresses[i], ports: [] };
+      return { ...replaced[0], ...identity };
     });
   if (nodes.length === wanted) return { nodes, left };
   const effect =
     nodeCount === 1
       ? "requests wait until the new version serves, and fail after 6 s"
       : `up to ${wanted - nodes.length} of ${nodeCount} nodes are missing during an update`;
-  return { nodes, left, warning: `${effect}, ${limit.why}` };
+  return { nodes, left, warning: `${effect}, ${limit.reason}` };
 }
 
 /** The update order that the user has chosen, if any. */
 export const findOrder = ({ app, config }: Backend) => config.updateOrder || app.rollout?.order;
 
-/** Why the application may not run once more during an update; undefined if it may. */
-function refuseSpares(backend: Backend, host: Host): string | undefined {
+/** Why an update must not run an extra container of the application; undefined if it may. */
+function explainNoSpares(backend: Backend, host: Host): string | undefined {
   const { rollout } = backend.app;
   const [{ containerName, name }, ...others] = backend.nodes;
   const order = findOrder(backend);
   if (order) return order === "stop-first" ? "because the update order is stop-first" : undefined;
-  // Several nodes share their volumes all the time.
+  // An application with several nodes already shares its volumes between containers.
   if (!rollout || others.length > 0) return undefined;
-  const present = host.containers.find((container) => container.name === containerName);
-  const [written] = [...rollout.writableMounts, ...(present?.written ?? [])];
+  const current = host.containers.find((container) => container.name === containerName);
+  const written = rollout.writableMounts[0] ?? current?.written?.[0];
   const help = `if two containers may do this at once, run: ${commandToSet("updateOrder", name)} start-first`;
   return written && `because ${name} writes to ${written}; ${help}`;
 }

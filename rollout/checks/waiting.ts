@@ -1,32 +1,32 @@
-/** Finds what an update has to correct although no setting has changed: what does not serve, and what nobody declares. */
+/** Finds what an update must repair although no setting has changed: containers that do not serve or are undeclared. */
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { backendsOf, containersOf } from "../../lib/plan/topology";
 import type { ContainerNames, DeclaredLab, Findings, Host } from "../../lib/checks/host";
 
-type Found = Pick<Findings, "waiting" | "surplus" | "unrecorded">;
+type Repairs = Pick<Findings, "waiting" | "surplus" | "unrecorded">;
 
 export function findWaiting(
   { config: { namePrefix }, topology }: DeclaredLab,
   { containers, left }: Pick<Host, "containers" | "left">,
   cluster?: ClusterView,
-): Found {
+): Repairs {
   const declared = containersOf(topology);
-  const own = containers.filter(({ own, hand }) => own && hand === undefined);
+  const managed = containers.filter(({ own, hand }) => own && hand === undefined);
   const names = declared.map(({ containerName }) => containerName);
   const isUp = (name: string) =>
     cluster?.servers?.some((server) => server.name === name && server.status.startsWith("UP")) ??
     false;
-  const isPushed = (name: string) => cluster?.declared.some((it) => it.name === name) ?? false;
+  const isPushed = (name: string) => cluster?.declared.some((node) => node.name === name) ?? false;
   const waiting = declared.filter(({ name, containerName, role }) => {
-    const state = own.find((it) => it.name === containerName)?.state;
-    // This update creates it.
+    const state = managed.find((container) => container.name === containerName)?.state;
+    // This update creates the container.
     if (state === undefined) return false;
     if (state !== "running") return true;
     if (role === "balancer") return cluster?.servers === undefined;
     return role === "backend" && isPushed(name) && !isUp(name);
   });
   // With another prefix, all containers are replaced.
-  const surplus = own
+  const surplus = managed
     .filter(({ name }) => !names.includes(name) && name.startsWith(namePrefix))
     .map(({ name }) => ({ name: name.slice(namePrefix.length), containerName: name }))
     .filter(({ name, containerName }) => /^s\d+$/.test(name) || left.includes(containerName));

@@ -23,23 +23,26 @@ const isLocal = ({ address }: Listener) => address.startsWith("127.") || address
 export const isReachable = (listeners: Listener[], appPort: number) =>
   listeners.some((listener) => listener.port === appPort && !isLocal(listener));
 
-/** Says where the application listens, if that is not the port from which the balancer expects answers. */
+/** Explains where the application listens, if the balancer cannot reach it on `appPort`. */
 export function explainPort(
   listeners: Listener[],
   appPort: number,
   node?: string,
 ): string | undefined {
-  const own = listeners.filter(
+  const candidates = listeners.filter(
     ({ address, port }) => address !== DNS && !AGENT_PORTS.includes(port),
   );
-  if (isReachable(listeners, appPort) || own.length === 0) return undefined;
+  if (isReachable(listeners, appPort) || candidates.length === 0) return undefined;
   // The port that needs the smallest correction comes first.
-  const found = own.find((it) => it.port === appPort) ?? own.find((it) => !isLocal(it)) ?? own[0];
-  const { port } = found;
-  const address = `listens on port ${port} only for its own container; make it listen on 0.0.0.0`;
-  const way = `if this is its only port, run: ${commandToSet("appPort", node)} ${port}`;
-  if (port === appPort) return address;
-  return isLocal(found)
-    ? `${address}, and appPort is ${appPort}; ${way}`
-    : `listens on port ${port}, but appPort is ${appPort}; ${way}`;
+  const closest =
+    candidates.find(({ port }) => port === appPort) ??
+    candidates.find((listener) => !isLocal(listener)) ??
+    candidates[0];
+  const { port } = closest;
+  const loopbackOnly = `listens on port ${port} only for its own container; make it listen on 0.0.0.0`;
+  const hint = `if this is its only port, run: ${commandToSet("appPort", node)} ${port}`;
+  if (port === appPort) return loopbackOnly;
+  return isLocal(closest)
+    ? `${loopbackOnly}, and appPort is ${appPort}; ${hint}`
+    : `listens on port ${port}, but appPort is ${appPort}; ${hint}`;
 }

@@ -9,9 +9,9 @@ import { askUntilDone, nameById } from "../balancer";
 /**
  * Runs images/ha/src/probe.ts in the network of the first node.
  *
- * @param ids of the nodes' containers, by their names
- * @param image of the balancer
- * @throws Error with the cause, if a node is not healthy when the time of the operation is over, or cannot become so
+ * @param ids container ids by node name
+ * @param image the balancer's image
+ * @throws Error with the cause, if a node is still unhealthy at the timeout or cannot become healthy
  */
 export async function probeNodes(
   probe: Probe,
@@ -19,7 +19,7 @@ export async function probeNodes(
   context: Context,
 ): Promise<void> {
   const [first] = probe.nodes;
-  const look = async () => {
+  const runProbe = async () => {
     const container = await connectDocker().createContainer({
       Image: image,
       Entrypoint: ["node", "/opt/configurator/configurator.js", "probe"],
@@ -39,5 +39,5 @@ export async function probeNodes(
     }
   };
   const awaited = { names: nameById(ids), appPort: first.port, waitingFor: Object.keys(ids) };
-  await askUntilDone(context, awaited, look);
+  await askUntilDone(context, awaited, runProbe);
 }

@@ -1,4 +1,4 @@
-/** Brings back what an update finds in a bad state, although nothing has changed for it. */
+/** Starts or restarts the containers that an update finds stopped or failing, although their inputs are unchanged. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker } from "../../lib/engine/connect";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
@@ -7,32 +7,38 @@ import { askConfigurator } from "../../lib/haproxy/client";
 import { isHeld } from "../../lib/haproxy/protocol/control";
 import { warnIn, type Context } from "../../plugins/resourceType";
 
-const LOOK_EVERY_MS = 1000;
-/** Many applications need a moment until they have a new connection to their database. */
+const POLL_INTERVAL_MS = 1000;
+/** Many applications need a moment to reconnect to their database. */
 const FAILING_FOR_S = 3;
-/** Time after which the next node restarts, although the last one does not serve yet. */
-const BACK_WITHIN_MS = 10_000;
+/** After this time the next node restarts, even if the previous one does not serve yet. */
+const RECOVERY_TIMEOUT_MS = 10_000;
 
 type Log = Pick<Context, "log">;
 
-/** Starts the containers that do not run. @param containers their names or ids on the engine, by their names in the lab */
+/**
+ * Starts the containers that are stopped or paused.
+ *
+ * @param containers container names or ids, by their names in the lab
+ */
 export async function startStopped(containers: Record<string, string>, { log }: Log) {
   const start = async ([name, containerName]: [string, string]) => {
     const container = connectDocker().getContainer(containerName);
     const { State } = await container.inspect();
     if (State.Running && !State.Paused) return;
-    await (State.Paused ? container.unpause() : startAgain(container, warnIn({ log })));
+    if (State.Paused) await container.unpause();
+    else await startAgain(container, warnIn({ log }));
     log("info", `started ${name}, which was ${State.Status}`);
   };
   await Promise.all(Object.entries(containers).map(start));
 }
 
 /**
- * Restarts each node once that has served and fails now, until the signal aborts. Programs such as nginx look up the address of
- * another service only when they start. The nodes restart one after the other, because a busy machine can also be the reason.
+ * Until the signal aborts, restarts the nodes that used to serve and are failing now, each at most once. Programs such
+ * as nginx resolve the address of another service only at startup. The nodes restart one at a time, because the cause
+ * can also be a busy machine.
  *
- * @param balancer id of its container
- * @param nodes ids of the containers by node name
+ * @param balancer id of the balancer's container
+ * @param nodes container ids by node name
  * @param restarting contains the id of a container while it restarts
  */
 export async function restartFailing(
@@ -42,33 +48,33 @@ export async function restartFailing(
   signal: AbortSignal,
   { log }: Log,
 ): Promise<void> {
-  const left = new Map(Object.entries(nodes));
+  const candidates = new Map(Object.entries(nodes));
   let restarted = { name: "", until: 0 };
-  while (left.size > 0) {
-    await delay(LOOK_EVERY_MS, undefined, { signal });
+  while (candidates.size > 0) {
+    await delay(POLL_INTERVAL_MS, undefined, { signal });
     const outcome = await askConfigurator(balancer, { do: "cluster" }, { signal });
     const servers = ("done" in outcome && outcome.cluster?.servers) || [];
     const isUp = ({ status }: (typeof servers)[number]) => status.startsWith("UP");
-    const isBack = servers.some((server) => server.name === restarted.name && isUp(server));
-    if (!isBack && Date.now() < restarted.until) continue;
-    for (const { name, unchangedFor } of servers.filter(
-      (server) => !isUp(server) && !isHeld(server),
-    )) {
-      if (!left.has(name) || unchangedFor < FAILING_FOR_S) continue;
-      const container = connectDocker().getContainer(left.get(name)!);
+    const hasRecovered = servers.some((server) => server.name === restarted.name && isUp(server));
+    if (!hasRecovered && Date.now() < restarted.until) continue;
+    const failing = servers.filter((server) => !isUp(server) && !isHeld(server));
+    for (const { name, unchangedFor } of failing) {
+      if (!candidates.has(name) || unchangedFor < FAILING_FOR_S) continue;
+      const container = connectDocker().getContainer(candidates.get(name)!);
       const { State } = await container.inspect();
-      // Somebody has stopped it. `startStopped` starts it if the update may do that.
+      // The container was stopped on purpose. `startStopped` starts it if the update may do that.
       if (STOPPED_STATES.includes(State.Status)) continue;
       const age = (Date.now() - Date.parse(State.StartedAt)) / 1000;
-      // Docker waits longer and longer before it starts a container again that keeps ending.
+      // Skip a node that has started since it began to fail, unless it is in a crash loop: Docker's restart delay grows
+      // with each crash.
       if (!State.Restarting && age < unchangedFor + 1) continue;
-      left.delete(name);
-      log("info", `restarts ${name}, because it does not answer any more`);
+      candidates.delete(name);
+      log("info", `restarts ${name}, because it no longer responds`);
       restarting.add(container.id);
       await restartContainer(container, warnIn({ log })).finally(() =>
         restarting.delete(container.id),
       );
-      restarted = { name, until: Date.now() + BACK_WITHIN_MS };
+      restarted = { name, until: Date.now() + RECOVERY_TIMEOUT_MS };
       break;
     }
   }

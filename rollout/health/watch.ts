@@ -12,45 +12,46 @@ import { parseUrn } from "../../plugins/protocol";
 import type { Context } from "../../plugins/resourceType";
 import { explainPort, readListeners } from "./listeners";
 
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /** Longer than Docker needs to restart a container. */
 const STOPPED_FOR_MS = 2000;
-/** Number of restarts after which a container keeps ending. */
-const OFTEN = 2;
-/** Number of ends, about one each second, after which a new version has had its chance. */
-const TOO_OFTEN = 6;
+/** Number of restarts from which a container counts as crash-looping. */
+const CRASH_LOOP_RESTARTS = 2;
+/** Number of crashes, about one per second, after which the rollout gives up on a new version. */
+const MAX_CRASHES = 6;
 const MEBIBYTE = 2 ** 20;
 
-/** Prints a line for each of the last ends of a process: the time, then `exitcode 1` or `signal SIGKILL`, then its name. */
-const LIST_ENDS = 'for it in app serf; do s6-svdt /etc/s6/$it | sed "s/$/ $it/"; done | sort';
+/** Prints one line per recent exit of a process: the time, `exitcode 1` or `signal SIGKILL`, and the process name. */
+const LIST_EXITS = 'for it in app serf; do s6-svdt /etc/s6/$it | sed "s/$/ $it/"; done | sort';
 
-/** What an update waits for. It can change meanwhile. */
+/** What an update waits for. The caller can change these values during the wait. */
 export interface Awaited {
   /** Names in the lab by container id. */
   names: Record<string, string>;
   /** Port on which the application in a node listens. */
   appPort: number;
-  /** The same for the nodes that have another one, by their names. */
+  /** Ports by node name, for nodes that do not use `appPort`. */
   ports?: Record<string, number>;
   /** Names of the nodes that do not serve yet. By default, only the balancer reports them. */
   waitingFor?: string[];
-  /** Whether the old version comes back after a failure. Then the update need not wait for a program that keeps ending. */
+  /** Whether a failure restores the old version. If so, the update need not wait for a program that keeps crashing. */
   isTrial?: boolean;
-  /** Whether a Swarm replaces containers that end. */
+  /** Whether the containers run on a Swarm, which replaces them when they exit. */
   isOnSwarm?: boolean;
   /** Ids of the containers that the update is restarting. A busy engine shows them as exited for some seconds. */
   restarting?: Set<string>;
 }
 
-/** Looks at the containers while an update waits for them. Many applications need several attempts to start. */
+/** Monitors the containers while an update waits for them. Many applications need several attempts to start. */
 export class Watch {
   private readonly stoppedAt = new Map<string, number>();
-  /** The last ends of the application, by container id. The first one was before the wait. */
-  private readonly lastEnds = new Map<string, string[]>();
-  /** Why a node ends, and where its application listens instead, by the name of the node. */
-  private readonly ends = new Map<string, string>();
-  private readonly ports = new Map<string, string | undefined>();
-  private said = "";
+  /** Exit records from s6, by container id. The first entry dates from before the wait. */
+  private readonly exitRecords = new Map<string, string[]>();
+  /** Why a node crashes, by node name. */
+  private readonly crashes = new Map<string, string>();
+  /** Why the balancer cannot reach a node's port, by node name. */
+  private readonly portProblems = new Map<string, string | undefined>();
+  private lastLine = "";
 
   constructor(
     private readonly awaited: Awaited,
@@ -58,39 +59,42 @@ export class Watch {
   ) {}
 
   /**
-   * Looks at the containers until the signal aborts. Reports what it sees as progress.
+   * Polls the containers until the signal aborts, and reports what it finds as progress.
    *
-   * @throws Error if waiting cannot help, with the command that does
+   * @throws Error if waiting cannot help, with the command that fixes the problem
    */
   async follow(signal: AbortSignal): Promise<never> {
     for (let turn = 0; ; turn++) {
       const { names, waitingFor = [] } = this.awaited;
-      const all = await connectDocker()
+      const containers = await connectDocker()
         .listContainers({ all: true })
         .catch(() => []);
-      const awaited = all.filter(({ Id }) => Id in names);
-      for (const container of awaited) await this.lookAtState(container);
-      const unserved = awaited.filter(
+      const awaited = containers.filter(({ Id }) => Id in names);
+      for (const container of awaited) await this.checkState(container);
+      const notServing = awaited.filter(
         ({ Id, State }) => State === "running" && waitingFor.includes(names[Id]),
       );
-      if (unserved.length > 0) {
-        // Only one container at a time, because many nodes that start at once need the processor themselves.
-        await this.lookInside(unserved[turn % unserved.length], signal);
+      if (notServing.length > 0) {
+        // Only one container at a time, because many nodes that start at once need the CPU themselves.
+        await this.checkProcesses(notServing[turn % notServing.length], signal);
       }
       const [line = ""] = (this.explain() ?? "").split("\n");
-      if (line && line !== this.said) this.context.log("info", (this.said = line), true);
-      await delay(LOOK_EVERY_MS, undefined, { signal });
+      if (line && line !== this.lastLine) {
+        this.lastLine = line;
+        this.context.log("info", line, true);
+      }
+      await delay(POLL_INTERVAL_MS, undefined, { signal });
     }
   }
 
-  /** The most likely cause that a node does not serve; undefined if the containers look healthy. */
+  /** The most likely reason why a node does not serve; undefined if the containers look healthy. */
   explain(): string | undefined {
     const { waitingFor = [] } = this.awaited;
-    const causes = [this.ends, this.ports];
-    return causes.flatMap((cause) => waitingFor.flatMap((it) => cause.get(it) ?? []))[0];
+    const causes = [this.crashes, this.portProblems];
+    return causes.flatMap((byNode) => waitingFor.flatMap((name) => byNode.get(name) ?? []))[0];
   }
 
-  private async lookAtState(info: Docker.ContainerInfo): Promise<void> {
+  private async checkState(info: Docker.ContainerInfo): Promise<void> {
     const { Id, State } = info;
     const { isOnSwarm, restarting } = this.awaited;
     if (State === "running" || isOnSwarm || restarting?.has(Id)) {
@@ -106,72 +110,74 @@ export class Watch {
       const { stack } = parseUrn(this.context.urn);
       throw new Error(`${name} ${describeStopped(nameOf(info), State, stack)}`);
     }
-    const { RestartCount, State: last } = await connectDocker().getContainer(Id).inspect();
-    // It can run again by now. Docker calls a container running also while it waits for the next restart.
-    if (RestartCount < OFTEN || !last.Restarting) return;
-    const how = last.OOMKilled ? "signal SIGKILL" : `exitcode ${last.ExitCode}`;
-    await this.recordEnd(info, how);
-    this.giveUp(name, RestartCount);
+    const { RestartCount, State: current } = await connectDocker().getContainer(Id).inspect();
+    // The container may be up again by now. Docker also sets `Running` between restarts, so check `Restarting`.
+    if (RestartCount < CRASH_LOOP_RESTARTS || !current.Restarting) return;
+    const exit = current.OOMKilled ? "signal SIGKILL" : `exitcode ${current.ExitCode}`;
+    await this.recordCrash(info, exit);
+    this.failIfCrashLooping(name, RestartCount);
   }
 
   /** @throws Error if waiting cannot help */
-  private giveUp(name: string, ends: number): void {
-    if (this.awaited.isTrial && ends >= TOO_OFTEN) throw new Error(this.ends.get(name));
+  private failIfCrashLooping(name: string, crashCount: number): void {
+    if (this.awaited.isTrial && crashCount >= MAX_CRASHES) throw new Error(this.crashes.get(name));
   }
 
-  private async lookInside(info: Docker.ContainerInfo, signal: AbortSignal): Promise<void> {
+  private async checkProcesses(info: Docker.ContainerInfo, signal: AbortSignal): Promise<void> {
     const { Id } = info;
     const name = this.awaited.names[Id];
     const container = connectDocker().getContainer(Id);
-    // Images without the lab's base image do not have this program. Docker's error message is then in the output.
-    const list = ["sh", "-c", LIST_ENDS];
-    const ended = await runInContainer(container, list, { user: "root", signal }).catch(
+    // Only images built on the lab's base image have s6. With other images, the output is an error message.
+    const command = ["sh", "-c", LIST_EXITS];
+    const result = await runInContainer(container, command, { user: "root", signal }).catch(
       () => undefined,
     );
-    const last = ended?.stdout.match(/^.* (exitcode|signal) .*$/gm)?.at(-1) ?? "";
-    const ends = this.lastEnds.get(Id) ?? [last];
-    this.lastEnds.set(Id, ends);
-    if (last && last !== ends.at(-1)) {
-      ends.push(last);
-      const [, how, process] = / (.*) (\w+)$/.exec(last)!;
-      await this.recordEnd(info, how, process as Process);
-      this.giveUp(name, ends.length - 1);
+    const latest = result?.stdout.match(/^.* (exitcode|signal) .*$/gm)?.at(-1) ?? "";
+    const records = this.exitRecords.get(Id) ?? [latest];
+    this.exitRecords.set(Id, records);
+    if (latest && latest !== records.at(-1)) {
+      records.push(latest);
+      const [, exit, process] = / (.*) (\w+)$/.exec(latest)!;
+      await this.recordCrash(info, exit, process as Process);
+      this.failIfCrashLooping(name, records.length - 1);
     }
     const listeners = (await readListeners(container, signal).catch(() => undefined)) ?? [];
     const { appPort, ports } = this.awaited;
     const problem = explainPort(listeners, ports?.[name] ?? appPort, name);
-    this.ports.set(name, problem && `${name}'s application ${problem}`);
+    this.portProblems.set(name, problem && `${name}'s application ${problem}`);
   }
 
-  /** @param how as s6 reports it: `exitcode 1` or `signal SIGKILL` */
-  private async recordEnd(info: Docker.ContainerInfo, how: string, process?: Process) {
+  /** @param exit as s6 reports it: `exitcode 1` or `signal SIGKILL` */
+  private async recordCrash(info: Docker.ContainerInfo, exit: string, process?: Process) {
     const container = connectDocker().getContainer(info.Id);
     const name = this.awaited.names[info.Id];
-    const what = process ? `${name}'s ${PROCESSES[process]}` : name;
+    const subject = process ? `${name}'s ${PROCESSES[process]}` : name;
     const lines = await readLastLines(container, process);
     if (lines.some((line) => line.includes("exec format error"))) {
-      throw new Error(`${what} cannot start; its image is for another type of processor`);
+      throw new Error(`${subject} cannot start; its image is for another CPU architecture`);
     }
-    // This container will be removed.
-    const see = this.awaited.isTrial ? "" : `; see: docker logs ${nameOf(info)}`;
-    let reason = `keeps ending: ${how}`;
-    if (/SIGKILL|exitcode 137/.test(how)) {
+    // The rollout removes a trial container, and its logs with it.
+    const logHint = this.awaited.isTrial ? "" : `; see: docker logs ${nameOf(info)}`;
+    let reason = `keeps crashing: ${exit}`;
+    if (/SIGKILL|exitcode 137/.test(exit)) {
       const { HostConfig } = await container.inspect();
       const limit = Math.round((HostConfig.Memory ?? 0) / MEBIBYTE);
-      const more = `${commandToSet("nodeMemory", name)} ${2 * limit}`;
+      const command = `${commandToSet("nodeMemory", name)} ${2 * limit}`;
       reason = limit
-        ? `was killed, probably because it needs more than ${limit} MiB of memory; to allow more: ${more}`
+        ? `was killed, probably because it needs more than ${limit} MiB of memory; to allow more: ${command}`
         : "was killed";
     } else {
       const script = await findWindowsScript(container);
-      const way = `to change them: sed -i 's/\\r$//' ${basename(script ?? "")}`;
-      if (script) reason = `keeps ending, because ${script} has Windows line ends; ${way}`;
+      if (script) {
+        const hint = `to convert them: sed -i 's/\\r$//' ${basename(script)}`;
+        reason = `keeps crashing, because ${script} has Windows line endings; ${hint}`;
+      }
     }
-    this.ends.set(name, [`${what} ${reason}${see}`, ...lines].join("\n  "));
+    this.crashes.set(name, [`${subject} ${reason}${logHint}`, ...lines].join("\n  "));
   }
 }
 
-/** Finds a script with Windows line ends that a container starts. Linux then looks for a program whose name ends with `\r`. */
+/** Finds a startup script with Windows line endings, for which Linux seeks an interpreter whose name ends in `\r`. */
 async function findWindowsScript(container: Docker.Container): Promise<string | undefined> {
   const { Args, Config, Path } = await container.inspect();
   const words = [Path, ...Args].flatMap((text) => text.split(/[\s;&|]+/).filter(Boolean));
@@ -180,7 +186,7 @@ async function findWindowsScript(container: Docker.Container): Promise<string | 
   for (const path of [...scripts, "/etc/s6/app/run"]) {
     const archive = await container.getArchive({ path }).catch(() => []);
     for await (const part of archive) {
-      // The name of the file and more takes 512 bytes.
+      // Skip the tar header, which has 512 bytes.
       if (/^#!.*\r\n/.test(String(part).slice(512))) return path;
       break;
     }

@@ -83,7 +83,7 @@ test.each([
   expect(compare(before, { declared: state.text, expected, live: expected })).toEqual(before);
 });
 
-test("a preview says that an update interrupts the site, unless its visitors wait at the shared ports", () => {
+test("a preview warns of an interruption, unless requests wait at the shared proxy", () => {
   const declare = (entrance: string) => {
     const settings = { ...state.__declaration.settings, entrance };
     return { ...state, __declaration: { ...state.__declaration, settings } };

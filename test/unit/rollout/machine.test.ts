@@ -1,4 +1,4 @@
-/** Each failure in each phase of each stage. Afterwards a healthy node serves, and the message says truthfully which. */
+/** Injects each failure into each phase of each stage. A healthy node must still serve, and the error must name it. */
 import {
   isForPulumi,
   isRecovery,
@@ -68,7 +68,7 @@ const STARTS: Record<string, Start> = {
   migration: { stage: "migration", serving: {}, replaced: ["s1", "s2"], leaving: [] },
 };
 
-function begin({ isAdopted, leaving, replaced = [], serving, stage, trial }: Start) {
+function setUp({ isAdopted, leaving, replaced = [], serving, stage, trial }: Start) {
   const site = new FakeSite(trial);
   for (const [name, version] of Object.entries(serving)) site.add(name, version);
   site.isOriginalRunning = stage === "migration";
@@ -87,19 +87,20 @@ function begin({ isAdopted, leaving, replaced = [], serving, stage, trial }: Sta
   return { site, rollout, interruption: new AbortController() };
 }
 
-type Scene = ReturnType<typeof begin>;
+type Scenario = ReturnType<typeof setUp>;
 
-const harm = (
+const damage = (
   site: FakeSite,
   isVictim: (container: FakeContainer, name: string) => boolean,
   change: Partial<FakeContainer>,
 ) => {
-  for (const [name, container] of site.containers)
+  for (const [name, container] of site.containers) {
     if (isVictim(container, name)) Object.assign(container, change);
+  }
 };
 
-/** What goes wrong in a phase. @param work does the phase itself */
-const FAILURES: Record<string, (scene: Scene, work: () => Promise<void>) => Promise<void>> = {
+/** What can go wrong in a phase. @param work runs the real phase */
+const FAILURES: Record<string, (scenario: Scenario, work: () => Promise<void>) => Promise<void>> = {
   "an error at its start": () => Promise.reject(new Error("the engine is busy")),
   async "an error at its end"(_, work) {
     await work();
@@ -112,24 +113,24 @@ const FAILURES: Record<string, (scene: Scene, work: () => Promise<void>) => Prom
   },
   async "the arriving nodes break"({ rollout, site }, work) {
     await work();
-    harm(site, ({ id }) => Object.values(rollout.ids).includes(id), { isBroken: true });
+    damage(site, ({ id }) => Object.values(rollout.ids).includes(id), { isBroken: true });
     throw new Error("they do not serve");
   },
   async "all containers are killed"({ site }, work) {
     await work();
-    harm(site, () => true, { isRunning: false });
+    damage(site, () => true, { isRunning: false });
     throw new Error("they have stopped");
   },
 };
 
-function inject(scene: Scene, phase: Phase, failure: (typeof FAILURES)[string]): void {
+function inject(scenario: Scenario, phase: Phase, failure: (typeof FAILURES)[string]): void {
   const work = PHASES[phase as ForwardPhase];
   jest
     .spyOn(PHASES, phase as ForwardPhase)
-    .mockImplementation((...args) => failure(scene, () => work(...args)));
+    .mockImplementation((...args) => failure(scenario, () => work(...args)));
 }
 
-const run = ({ interruption, rollout, site }: Scene) =>
+const run = ({ interruption, rollout, site }: Scenario) =>
   runStage(rollout, site.connect, interruption.signal);
 
 const messageOf = (running: Promise<unknown>) =>
@@ -161,53 +162,54 @@ describe.each(Object.entries(STARTS))("%s", (_name, start) => {
     Object.keys(FAILURES).map((failure) => [phase, failure] as const),
   );
 
-  /** Once the last container of the previous version is gone, a failure is one of the site, not of its rollout. */
-  const isBeyondHelp = (phase: Phase, failure: string) =>
-    phase === "clean up"
-      ? /break|killed/.test(failure)
-      : phase === "commit" && start.isAdopted === true && /break/.test(failure);
+  /** Once the last container of the previous version is gone, the rollout has nothing left to restore. */
+  const isUnrecoverable = (phase: Phase, failure: string) => {
+    if (phase === "clean up") return /break|killed/.test(failure);
+    return phase === "commit" && start.isAdopted === true && /break/.test(failure);
+  };
 
   test.each(cases)("%s: %s", async (phase, failure) => {
-    const scene = begin(start);
-    inject(scene, phase, FAILURES[failure]);
-    const message = await messageOf(run(scene));
+    const scenario = setUp(start);
+    inject(scenario, phase, FAILURES[failure]);
+    const message = await messageOf(run(scenario));
     expect(message).toContain(`The rollout stopped in the phase "${phase}".`);
-    expectTrueReport(message, scene.site);
-    expect(isServing(scene.site)).toBe(!isBeyondHelp(phase, failure));
+    expectTrueReport(message, scenario.site);
+    expect(isServing(scenario.site)).toBe(!isUnrecoverable(phase, failure));
     if (!message.includes("No node was replaced.")) return;
-    expect([...scene.site.containers].map(([name, { version }]) => [name, version]).sort()).toEqual(
-      Object.entries(start.serving),
-    );
-    expect(scene.site.serving.sort()).toEqual(Object.keys(start.serving));
+    expect(
+      [...scenario.site.containers].map(([name, { version }]) => [name, version]).sort(),
+    ).toEqual(Object.entries(start.serving));
+    expect(scenario.site.serving.sort()).toEqual(Object.keys(start.serving));
   });
 
   const recoveries = listPhases(start.stage).filter(isRecovery);
   test.each(forward.flatMap((phase) => recoveries.map((recovery) => [phase, recovery])))(
     "%s fails, and then %s: the message is still true",
     async (phase, recovery) => {
-      const scene = begin(start);
-      inject(scene, phase, FAILURES["an error at its end"]);
-      inject(scene, recovery, FAILURES["an error at its start"]);
-      expectTrueReport(await messageOf(run(scene)), scene.site);
+      const scenario = setUp(start);
+      inject(scenario, phase, FAILURES["an error at its end"]);
+      inject(scenario, recovery, FAILURES["an error at its start"]);
+      expectTrueReport(await messageOf(run(scenario)), scenario.site);
     },
   );
 
-  test("if Pulumi ends in its own phase, a node serves", async () => {
-    const scene = begin(start);
-    const resume = await run(scene);
+  test("if Pulumi exits during its own phase, a node serves", async () => {
+    const scenario = setUp(start);
+    const resume = await run(scenario);
     expect(resume === undefined).toBe(start.stage === "last stage");
-    if (resume) expectTrueReport(await messageOf(resume("interruption")), scene.site);
-    expect(isServing(scene.site)).toBe(true);
+    if (resume) expectTrueReport(await messageOf(resume("interruption")), scenario.site);
+    expect(isServing(scenario.site)).toBe(true);
   });
 
-  test("every path through the table ends, and only an undisturbed one succeeds", () => {
+  test("every path through the table terminates, and only a path without failures succeeds", () => {
     const walk = (phase: Phase, path: Phase[], hasFailed: boolean): void => {
       expect(path).not.toContain(phase);
       for (const outcome of ["success", "failure", "interruption"] as const) {
-        const isSpoiled = hasFailed || outcome !== "success";
+        const hasAnyFailure = hasFailed || outcome !== "success";
         const next = nextPhase(start.stage, phase, outcome);
-        if (next === "done" || next === "failed") expect(next).toBe(isSpoiled ? "failed" : "done");
-        else walk(next, [...path, phase], isSpoiled);
+        const expected = hasAnyFailure ? "failed" : "done";
+        if (next === "done" || next === "failed") expect(next).toBe(expected);
+        else walk(next, [...path, phase], hasAnyFailure);
       }
     };
     walk(listPhases(start.stage)[0], [], false);
@@ -221,64 +223,64 @@ describe.each(["start-first", "start-first with one node", "next group", "last s
       (phase) => !isRecovery(phase) && !isForPulumi(phase),
     );
     test.each(phases)("a node serves at every moment, also if %s fails", async (phase) => {
-      const scene = begin(STARTS[name]);
+      const scenario = setUp(STARTS[name]);
       const moments: boolean[] = [];
-      scene.site.onChange = () => moments.push(isServing(scene.site));
-      inject(scene, phase, FAILURES["an error at its end"]);
-      await messageOf(run(scene));
+      scenario.site.onChange = () => moments.push(isServing(scenario.site));
+      inject(scenario, phase, FAILURES["an error at its end"]);
+      await messageOf(run(scenario));
       expect(moments).not.toContain(false);
     });
   },
 );
 
 test("if the old nodes break during the drain, a failure keeps the spare nodes", async () => {
-  const scene = begin(STARTS["start-first"]);
-  inject(scene, "drain", async ({ site }, work) => {
+  const scenario = setUp(STARTS["start-first"]);
+  inject(scenario, "drain", async ({ site }, work) => {
     await work();
-    harm(site, (_, name) => name !== "spare2", { isBroken: true });
+    damage(site, (_, name) => name !== "spare2", { isBroken: true });
     throw new Error("spare1 has stopped");
   });
-  expect(await messageOf(run(scene))).toMatch(
+  expect(await messageOf(run(scenario))).toMatch(
     /"restore" failed too: none of s1, s2 serves.*\n.* spare2 \(new version\)\./,
   );
 });
 
 test("the clients of withdrawn nodes do not move to a node that has just stopped", async () => {
-  const scene = begin(STARTS["start-first"]);
-  inject(scene, "canary", FAILURES["an error at its end"]);
+  const scenario = setUp(STARTS["start-first"]);
+  inject(scenario, "canary", FAILURES["an error at its end"]);
   const { withdraw } = PHASES;
   jest.spyOn(PHASES, "withdraw").mockImplementation((...args) => {
-    harm(scene.site, (_, name) => name === "s1", { isRunning: false });
+    damage(scenario.site, (_, name) => name === "s1", { isRunning: false });
     return withdraw(...args);
   });
-  await messageOf(run(scene));
-  expect(scene.site.successors).toEqual(["s2"]);
+  await messageOf(run(scenario));
+  expect(scenario.site.successors).toEqual(["s2"]);
 });
 
 test("a spare node of an interrupted update serves again if the next version fails", async () => {
-  const scene = begin({ ...STARTS["start-first"], serving: { spare3: "new" } });
-  inject(scene, "drain", FAILURES["the arriving nodes break"]);
-  expect(await messageOf(run(scene))).toContain(
+  const scenario = setUp({ ...STARTS["start-first"], serving: { spare3: "new" } });
+  inject(scenario, "drain", FAILURES["the arriving nodes break"]);
+  expect(await messageOf(run(scenario))).toContain(
     "Serving now: spare3 (version of an interrupted update).",
   );
 });
 
 test.each([
-  [new CanaryFailure("it is worse"), "compareSeconds 0"],
+  [new CanaryFailure("the canary check failed"), "compareSeconds 0"],
   [new Error("spare1 does not serve"), "updateOrder stop-first"],
 ])("after %s, the message names %s", async (error, command) => {
-  const scene = begin(STARTS["start-first"]);
-  inject(scene, "canary", () => Promise.reject(error));
-  expect(await messageOf(run(scene))).toMatch(
+  const scenario = setUp(STARTS["start-first"]);
+  inject(scenario, "canary", () => Promise.reject(error));
+  expect(await messageOf(run(scenario))).toMatch(
     new RegExp(`^${error.message}\n[^]*npx pulumi config set ${command}$`),
   );
 });
 
 test("a migration restores the original container, although the balancer has not noticed yet that the nodes are dead", async () => {
-  const { interruption, rollout, site } = begin(STARTS.migration);
+  const { interruption, rollout, site } = setUp(STARTS.migration);
   const resume = await runStage(rollout, site.connect, interruption.signal);
   site.declared.add("s1");
-  harm(site, () => true, { isRunning: false });
+  damage(site, () => true, { isRunning: false });
   await expect(resume!("failure", new Error("s2 does not run"))).rejects.toThrow(
     "Serving now: shop-web-1 (started by Docker Compose).",
   );

@@ -8,13 +8,17 @@ import { LAB } from "../../support/labConfig";
 
 type Container = Host["containers"][number];
 
-const container = (name: string, address: string, more: Partial<Container> = {}): Container => ({
+const container = (
+  name: string,
+  address: string,
+  overrides: Partial<Container> = {},
+): Container => ({
   name,
   own: true,
   state: "running",
   ports: [],
   addresses: { "x-heig": address },
-  ...more,
+  ...overrides,
 });
 const s1 = container("x-s1", "10.20.30.11");
 
@@ -36,7 +40,7 @@ test.each<[what: string, config: Partial<LabConfig>, containers: Container[], no
   ],
   ["a lab without running nodes", { nodeCount: 1 }, [], []],
   [
-    "a user's own node with the name and the address",
+    "a manually added node with the same name and address",
     { nodeCount: 1 },
     [s1, container("x-spare1", "10.20.30.223")],
     ["spare2 10.20.30.222"],
@@ -47,8 +51,8 @@ test.each<[what: string, config: Partial<LabConfig>, containers: Container[], no
 
 test("a spare node that an interrupted update has left is found", () => {
   const left = container("x-spare1", "10.20.30.223", { hand: "spare1", spare: true });
-  const others = { ...left, name: "y-spare1", own: false };
-  expect(plan({ nodeCount: 1 }, [left, others])).toEqual({ nodes: [], left: ["spare1"] });
+  const foreign = { ...left, name: "y-spare1", own: false };
+  expect(plan({ nodeCount: 1 }, [left, foreign])).toEqual({ nodes: [], left: ["spare1"] });
 });
 
 test.each<[Partial<LabConfig>, neighbours: number | undefined, started: number, warning: RegExp]>([

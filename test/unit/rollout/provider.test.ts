@@ -28,7 +28,7 @@ test.each([
   expect(rollingStep.diff!(old, { ...old, versions })).toEqual(Object.fromEntries(changes));
 });
 
-test("if a node was in another group, the step knows its present version", () => {
+test("if a node was in another group, the step knows its current version", () => {
   const news = { ...old, versions: { s1: "a", s2: "x", s3: "c" }, __before: { s2: "b", s3: "c" } };
   expect(rollingStep.diff!({ ...old, versions: { s1: "a" } }, news)).toEqual({
     "versions.s2": "update",

@@ -3,7 +3,7 @@ import { DEFAULTS, type LabConfig } from "../../../lib/settings/labConfig";
 import { readySeconds } from "../../../rollout/readySeconds";
 
 const config: LabConfig = { ...DEFAULTS, stack: "dev" };
-const describeApp = (healthcheck?: object) => ({
+const appWith = (healthcheck?: object) => ({
   rollout: readRolloutHints({ name: "shop-nodes", service: { healthcheck } }),
 });
 
@@ -13,14 +13,14 @@ test.each<[string, object | undefined, number]>([
   ["a long start and Docker's usual checks", { start_period: "1h0m1.5s" }, 3692],
   ["many checks instead of a start period", { interval: "5s", retries: 30 }, 150],
   ["a short time", { start_period: "500ms", interval: "1s", retries: 2 }, 60],
-  ["a switched-off check", { disable: true, start_period: "1h0m0s" }, 60],
+  ["a disabled check", { disable: true, start_period: "1h0m0s" }, 60],
   ["no check", { test: ["NONE"], start_period: "1h0m0s" }, 60],
 ])("an update waits as long as the health check of the compose file: %s", (_, check, seconds) => {
-  expect(readySeconds(config, describeApp(check))).toBe(seconds);
+  expect(readySeconds(config, appWith(check))).toBe(seconds);
 });
 
-test("an update waits as long as the user has set, also for the default", () => {
-  const app = describeApp({ start_period: "3m0s" });
+test("an explicit readyTimeout wins, even if it equals the default", () => {
+  const app = appWith({ start_period: "3m0s" });
   expect(readySeconds({ ...config, readyTimeout: 10 }, app)).toBe(10);
   expect(readySeconds({ ...config, set: new Set(["readyTimeout"]) }, app)).toBe(60);
 });

@@ -40,8 +40,8 @@ jest.mock("../../../lib/engine/connect", () => {
   };
 });
 
-/** Tags of the stacks `dev.x` and `dev.previous3`, and one that a person has given. */
-const OF_OTHERS = ["shop:dev.x.previous.api", "shop:dev.previous3", "shop:dev.current.backup"];
+/** Tags of the stacks `dev.x` and `dev.previous3`, and a tag that the user has added. */
+const FOREIGN_TAGS = ["shop:dev.x.previous.api", "shop:dev.previous3", "shop:dev.current.backup"];
 
 type State = NonNullable<Parameters<NonNullable<typeof release.apply>>[2]>;
 
@@ -54,7 +54,7 @@ async function deploy(version: string, last?: State, api?: string): Promise<Stat
   return { ...news, ...((await release.apply!(news, {} as Context, last)) as object) };
 }
 
-test("the last five versions stay, and of the rest only what somebody uses or has named", async () => {
+test("five earlier versions are kept, and older images only if they are in use or tagged", async () => {
   mockImages.set("image of another site", []);
   mockUsed.add("v2");
   let state: State | undefined;
@@ -67,7 +67,7 @@ test("the last five versions stay, and of the rest only what somebody uses or ha
   const others = ["image of another site", "v2", "v3", "v12", "balancer of v12"];
   expect([...mockImages.keys()].sort()).toEqual([...earlier, ...others].sort());
 
-  // After a return to an earlier version, the next return does not bring back the one that the user has left.
+  // After a rollback, the next rollback does not restore the version that the user has just abandoned.
   mockUsed.clear();
   state = await deploy("v9", state);
   expect(listEarlier(state).map(({ image }) => image)).toEqual(["v8", "v7", "v12", "v11", "v10"]);
@@ -76,17 +76,17 @@ test("the last five versions stay, and of the rest only what somebody uses or ha
   expect(mockImages.has("v2")).toBe(false);
 });
 
-test("a version is what served together, and its images have names as long as their routes", async () => {
+test("a version consists of the images that served together, and a service's tags go with its route", async () => {
   mockImages.clear();
-  mockImages.set("x", [...OF_OTHERS]);
+  mockImages.set("x", [...FOREIGN_TAGS]);
   let state = await deploy("web1");
   state = await deploy("web2", state, "api1");
   state = await deploy("web2", state, "api2");
   const images = listEarlier(state).map(({ image, services }) => [image, services?.api.image]);
   expect(images.flat()).toEqual(["web2", "api1", "web1", undefined]);
-  const names = () => Object.fromEntries([...mockImages].filter(([, own]) => own.length > 0));
+  const names = () => Object.fromEntries([...mockImages].filter(([, tags]) => tags.length > 0));
   expect(names()).toEqual({
-    x: [...OF_OTHERS],
+    x: [...FOREIGN_TAGS],
     web1: ["shop:dev.previous2"],
     web2: ["shop:dev.current", "shop:dev.previous"],
     api1: ["shop:dev.previous.api"],
@@ -95,7 +95,7 @@ test("a version is what served together, and its images have names as long as th
 
   state = await deploy("web2", state);
   expect(names()).toEqual({
-    x: [...OF_OTHERS],
+    x: [...FOREIGN_TAGS],
     web1: ["shop:dev.previous"],
     web2: ["shop:dev.current"],
   });

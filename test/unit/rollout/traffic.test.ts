@@ -1,4 +1,4 @@
-/** What the phases of a rollout send to the balancer, and what they make of its replies. */
+/** What the phases of a rollout send to the balancer, and how they handle its replies. */
 import type { ControlRequest } from "../../../lib/haproxy/protocol/control";
 import type { Context } from "../../../plugins/resourceType";
 import type { Step } from "../../../rollout/inputs";

@@ -9,10 +9,10 @@ const config = { ...LAB, namePrefix: "x-", nodeCount: 2 };
 const lab = { config, topology: planTopology(config) };
 
 type Container = Host["containers"][number];
-const run = (name: string, more: Partial<Container> = {}): Container => {
-  return { name: `x-${name}`, own: true, state: "running", ports: [], ...more };
+const container = (name: string, overrides: Partial<Container> = {}): Container => {
+  return { name: `x-${name}`, own: true, state: "running", ports: [], ...overrides };
 };
-const isServer = (name: string, status = "UP") => ({ name, status }) as ServerStatus;
+const server = (name: string, status = "UP") => ({ name, status }) as ServerStatus;
 
 const declared = ["s1", "s2"].map((name, i) => {
   return { name, address: `10.0.0.${i}`, port: 80, hasAgent: true };
@@ -21,50 +21,50 @@ const cluster: ClusterView = {
   declared,
   nodes: [],
   file: [],
-  servers: [isServer("s1"), isServer("s2")],
+  servers: [server("s1"), server("s2")],
 };
-const all = [run("ha"), run("s1"), run("s2")];
+const running = [container("ha"), container("s1"), container("s2")];
 
-function find(containers: Container[], seen: ClusterView | null = cluster, left = [""]) {
-  return findWaiting(lab, { containers, left }, seen ?? undefined);
+function find(containers: Container[], view: ClusterView | null = cluster, left = [""]) {
+  return findWaiting(lab, { containers, left }, view ?? undefined);
 }
 const nothing = { waiting: {}, surplus: {}, unrecorded: [] };
 
 test.each<[string, ReturnType<typeof find>, Partial<typeof nothing> | object]>([
-  ["a site that serves", find(all), {}],
+  ["a site that serves", find(running), {}],
   ["the first update", find([], null, ["x-ha", "x-s1", "x-s2"]), {}],
   [
     "a node that does not pass its health checks",
-    find(all, { ...cluster, servers: [isServer("s1"), isServer("s2", "DOWN")] }),
+    find(running, { ...cluster, servers: [server("s1"), server("s2", "DOWN")] }),
     { waiting: { s2: "x-s2" } },
   ],
   [
     "a node that HAProxy does not have",
-    find(all, { ...cluster, servers: [isServer("s1")] }),
+    find(running, { ...cluster, servers: [server("s1")] }),
     { waiting: { s2: "x-s2" } },
   ],
   [
     "a node that this update declares for the first time",
-    find(all, { ...cluster, declared: declared.slice(0, 1), servers: [isServer("s1")] }),
+    find(running, { ...cluster, declared: declared.slice(0, 1), servers: [server("s1")] }),
     {},
   ],
   [
     "a stopped node",
-    find([run("ha"), run("s1"), run("s2", { state: "exited" })]),
+    find([container("ha"), container("s1"), container("s2", { state: "exited" })]),
     { waiting: { s2: "x-s2" } },
   ],
-  ["a balancer that does not answer", find(all, null), { waiting: { ha: "x-ha" } }],
-  ["a node that is not declared", find([...all, run("s3")]), { surplus: { s3: "x-s3" } }],
-  ["a node added by hand", find([...all, run("s9", { hand: "s9" })]), {}],
-  ["a container of another site", find([...all, run("s3", { own: false })]), {}],
+  ["a balancer that does not respond", find(running, null), { waiting: { ha: "x-ha" } }],
+  ["a node that is not declared", find([...running, container("s3")]), { surplus: { s3: "x-s3" } }],
+  ["a manually added node", find([...running, container("s9", { hand: "s9" })]), {}],
+  ["a container of another site", find([...running, container("s3", { own: false })]), {}],
   [
-    "a collector that an interrupted update has created, and nobody wants any more",
-    find([...all, run("logs")], cluster, ["x-logs"]),
+    "a collector that an interrupted update has created, and that is no longer declared",
+    find([...running, container("logs")], cluster, ["x-logs"]),
     { surplus: { logs: "x-logs" } },
   ],
   [
     "a node that serves, and that an older state does not have",
-    find(all, cluster, ["x-s2"]),
+    find(running, cluster, ["x-s2"]),
     { unrecorded: ["s2"] },
   ],
 ])("%s", (_what, found, expected) => {
@@ -72,12 +72,12 @@ test.each<[string, ReturnType<typeof find>, Partial<typeof nothing> | object]>([
 });
 
 test.each<[string, ServerStatus[] | undefined, object]>([
-  ["serve", [isServer("s1"), isServer("s2")], {}],
-  ["are in maintenance or do not serve", [isServer("s1", "MAINT")], { s2: "x-s2" }],
-  ["are known only to a balancer that does not answer", undefined, { ha: "x-ha" }],
+  ["serve", [server("s1"), server("s2")], {}],
+  ["are in maintenance or do not serve", [server("s1", "MAINT")], { s2: "x-s2" }],
+  ["are known only to a balancer that does not respond", undefined, { ha: "x-ha" }],
 ])("an update of a Swarm waits for the nodes in the state that %s", (_what, servers, waiting) => {
   const labels = new Map(["x-ha", "x-s1", "x-s2"].map((name) => [name, []]));
-  const seen = servers && { ...cluster, declared: [], servers };
-  expect(findFailing(lab, { labels } as never, seen)).toEqual(waiting);
-  expect(findFailing(lab, { labels: new Map() } as never, seen)).toEqual({});
+  const view = servers && { ...cluster, declared: [], servers };
+  expect(findFailing(lab, { labels } as never, view)).toEqual(waiting);
+  expect(findFailing(lab, { labels: new Map() } as never, view)).toEqual({});
 });

@@ -3,13 +3,15 @@ import { archiveOf } from "../../../lib/engine/archive";
 import { explainPort } from "../../../rollout/health/listeners";
 import { Watch } from "../../../rollout/health/watch";
 
-/** The files in a container that ends again and again, and the words that start it. */
+/** The files in a container that keeps crashing, and the command that starts it. */
 const mockFiles: Record<string, string> = {};
-let mockWords = ["sh"];
+let mockCommand = ["sh"];
 let mockState = "restarting";
-let mockEnds = 0;
+let mockExits = 0;
 jest.mock("../../../lib/engine/exec", () => ({
-  runInContainer: async () => ({ stdout: `@40 exitcode 0 app\n@5${mockEnds++} exitcode 1 serf\n` }),
+  runInContainer: async () => ({
+    stdout: `@40 exitcode 0 app\n@5${mockExits++} exitcode 1 serf\n`,
+  }),
 }));
 jest.mock("../../../lib/engine/connect", () => ({
   connectDocker: () => ({
@@ -18,8 +20,8 @@ jest.mock("../../../lib/engine/connect", () => ({
       inspect: async () => ({
         RestartCount: 6,
         State: { Restarting: true, ExitCode: 127 },
-        Path: mockWords[0],
-        Args: mockWords.slice(1),
+        Path: mockCommand[0],
+        Args: mockCommand.slice(1),
         Config: { WorkingDir: "/app" },
       }),
       logs: async () =>
@@ -37,25 +39,25 @@ test.each([
   [["sh", "-c", "cd /;entry.sh web"], "/usr/local/bin/entry.sh", "#!/bin/sh\r\n", "entry.sh"],
   [["s6-svscan", "/etc/s6"], "/etc/s6/app/run", "#!/bin/sh\r\n", "run"],
   [["./start.sh"], "/app/start.sh", "#!/bin/sh\necho '\r\n'", undefined],
-])("after %j keeps ending, %s with %j is the reason: %s", async (words, path, text, file) => {
-  mockWords = words;
+])("if %j keeps crashing, %s with %j is the reason: %s", async (command, path, text, file) => {
+  mockCommand = command;
   mockFiles[path] = text;
   const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], isTrial: true };
   const watch = new Watch(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
     file
-      ? `s1 keeps ending, because ${path} has Windows line ends; to change them: sed -i 's/\\r$//' ${file}`
-      : "s1 keeps ending: exitcode 127",
+      ? `s1 keeps crashing, because ${path} has Windows line endings; to convert them: sed -i 's/\\r$//' ${file}`
+      : "s1 keeps crashing: exitcode 127",
   );
   delete mockFiles[path];
 });
 
-test("the error names the process of a node that keeps ending, and has its last line", async () => {
+test("the error names the process that keeps crashing, and shows its last log line", async () => {
   mockState = "running";
   const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], isTrial: true };
   const watch = new Watch(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
-    /^s1's gossip agent keeps ending: exitcode 1\n {2}==> Error decoding a file$/,
+    /^s1's gossip agent keeps crashing: exitcode 1\n {2}==> Error decoding a file$/,
   );
 });
 
@@ -88,8 +90,8 @@ test.each([
     [at("::1", 8080)],
     /^listens on port 8080 only .* appPort is 80/,
   ],
-])("an application that listens on %s", (_, own, said) => {
-  const text = explainPort([dns, gossip, ...own], 80);
-  if (said) expect(text).toMatch(said);
+])("an application that listens on %s", (_, listeners, expected) => {
+  const text = explainPort([dns, gossip, ...listeners], 80);
+  if (expected) expect(text).toMatch(expected);
   else expect(text).toBeUndefined();
 });
