@@ -1,6 +1,6 @@
 /**
- * Keeps the state and the passphrase of a user's project outside of its folder, because a web server of the application may
- * serve that folder. `.pulumi-state` then has only links, which lead nowhere in a container.
+ * Keeps the state and the passphrase of a user's project outside its folder, because the application's web server may
+ * serve that folder. `.pulumi-state` then holds only symlinks, which are dangling inside a container.
  */
 import { cpSync, existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync } from "node:fs";
 import { readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
@@ -10,7 +10,7 @@ import { isDesktopFile, removeDesktopFiles } from "../../lib/engine/strayFiles";
 import { isPackage, project, STATE } from "../setup/paths";
 
 /**
- * Moves what is in `.pulumi-state`, unless an update runs. A clone keeps its state in this folder.
+ * Moves the contents of `.pulumi-state` out of the project, unless an update is running. A clone keeps them in place.
  *
  * @returns the folder with the state and the passphrase
  * @throws if the links lead to a folder that this user cannot read
@@ -19,26 +19,26 @@ export function keepState(folder = project): string {
   const inside = join(folder, STATE);
   mkdirSync(inside, { recursive: true, mode: 0o700 });
   const state = join(inside, ".pulumi");
-  // Pulumi takes them for locks and stacks, and fails to read them.
+  // Pulumi mistakes files such as .DS_Store for locks and stacks, and fails to read them.
   removeDesktopFiles(state);
   if (!isPackage) return inside;
   if (!isLink(state)) {
     const moving = `${state}.moving`;
-    // Continues a move that was killed.
+    // Resume a move that was interrupted.
     if (!existsSync(state) && existsSync(moving)) renameSync(moving, state);
     mkdirSync(state, { recursive: true });
     if (listLocks(inside).length > 0) return inside;
     const outside = createFolder(basename(folder));
-    // From now on, no command changes the state.
+    // After this rename, no other command can change the state.
     renameSync(state, moving);
     cpSync(moving, join(outside, ".pulumi"), { recursive: true });
     symlinkSync(join(outside, ".pulumi"), state);
   }
   const outside = dirname(readlinkSync(state));
-  if (!existsSync(state)) throw new Error(describeMissing(outside));
+  if (!existsSync(state)) throw new Error(explainMissingState(outside));
   for (const name of readdirSync(inside).filter((name) => !isLink(join(inside, name)))) {
     const path = join(inside, name);
-    // Also what a person puts there, such as the passphrase of a colleague.
+    // This also moves files that the user has put there, such as a colleague's passphrase.
     if (name !== ".pulumi.moving") cpSync(path, join(outside, name), { recursive: true });
     if (name !== "passphrase") rmSync(path, { recursive: true });
   }
@@ -55,22 +55,22 @@ export function keepState(folder = project): string {
 const isLink = (path: string) =>
   lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() ?? false;
 
-/** The random end of the name keeps projects apart, and nobody can guess it. */
+/** The random suffix keeps projects apart, and makes the path impossible to guess. */
 function createFolder(name: string): string {
   const home = process.env.XDG_STATE_HOME || join(homedir(), ".local/state");
-  const all = join(home, "dynamic-scaling-lab");
-  mkdirSync(all, { recursive: true, mode: 0o700 });
-  return mkdtempSync(join(all, `${name}-`));
+  const parent = join(home, "dynamic-scaling-lab");
+  mkdirSync(parent, { recursive: true, mode: 0o700 });
+  return mkdtempSync(join(parent, `${name}-`));
 }
 
-/** The files with which running and interrupted updates lock their stacks, relative to the folder of all locks. */
+/** The lock files of running and interrupted updates, relative to `.pulumi/locks`. */
 export function listLocks(folder: string): string[] {
   const locks = join(folder, ".pulumi/locks");
-  const found = existsSync(locks) ? readdirSync(locks, { recursive: true, encoding: "utf8" }) : [];
-  return found.filter((file) => file.endsWith(".json") && !isDesktopFile(basename(file)));
+  const files = existsSync(locks) ? readdirSync(locks, { recursive: true, encoding: "utf8" }) : [];
+  return files.filter((file) => file.endsWith(".json") && !isDesktopFile(basename(file)));
 }
 
-const describeMissing = (folder: string) =>
+const explainMissingState = (folder: string) =>
   `the state of this project is in ${folder}, on another machine or only for another user. Copy that folder in place of ` +
   `${STATE}. The next command moves it. From another machine:\n` +
   `  rm -r ${STATE} && scp -r MACHINE:${folder} ${STATE}\n` +

@@ -1,4 +1,4 @@
-/** What a user's project gets from the launcher if it does not declare it. */
+/** Defaults that the launcher supplies when a user's project does not declare them. */
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { findPluginPath, readProjectFile } from "../../lib/settings/pulumiFiles";
@@ -7,7 +7,7 @@ import { program, project } from "../setup/paths";
 /**
  * Lets Pulumi find plugins on the PATH if Pulumi.yaml does not name the plugin `lab`.
  *
- * @param folders in plugins/
+ * @param folders names of folders in plugins/
  */
 export function providePlugins(...folders: string[]): void {
   if (findPluginPath(readProjectFile(project), "lab")) return;
@@ -15,7 +15,7 @@ export function providePlugins(...folders: string[]): void {
   process.env.PATH = [process.env.PATH, ...paths].join(delimiter);
 }
 
-/** A project that has not installed `typescript` itself is compiled with this package's, and has never passed a type check. */
+/** A project without its own `typescript` is compiled with this package's version, and may never have been checked. */
 export function skipUnwantedTypeCheck(): void {
   const file = join(project, "package.json");
   if (!existsSync(file)) return;
@@ -25,8 +25,8 @@ export function skipUnwantedTypeCheck(): void {
 }
 
 /**
- * Pulumi looks for its SDK from the project's folder. npm installs it below this package instead if the project has a version of
- * TypeScript that the SDK does not accept, and pnpm always does unless the project names it.
+ * Pulumi resolves its SDK from the project's folder. npm installs the SDK below this package instead if it does not
+ * accept the project's version of TypeScript, and pnpm always does so unless the project depends on the SDK.
  */
 export function provideSdk(): void {
   const packages = join(require.resolve("@pulumi/pulumi/package.json"), "../../..");

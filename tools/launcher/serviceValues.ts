@@ -4,10 +4,10 @@ import { project, settingsOf } from "../setup/paths";
 import { replaceFile } from "../stack/replaceFile";
 
 /**
- * Prepares `pulumi config set` for a key that can have a value for each service, such as `appPort.api`. Pulumi would replace
- * the values of all services by the new one. The web service has the empty name; see lib/settings/serviceSettings.ts.
+ * Prepares `pulumi config set` for a key that can have a value for each service, such as `appPort.api`. Pulumi would
+ * overwrite the values of all services. The web service has the empty name; see lib/settings/serviceSettings.ts.
  *
- * @returns the arguments that stand for the key
+ * @returns the arguments to pass instead of the key
  */
 export function keepServiceValues(key: string, stack: string): string[] {
   const [, name, service] = /^(appPort|nodeMemory|updateOrder|health\w+)(\W.*)?$/.exec(key) ?? [];

@@ -1,13 +1,13 @@
 /**
- * npm puts the launcher before every other `pulumi`, also in the scripts of a project that only uses this package as a library.
- * Such a project keeps its own CLI, login and stacks.
+ * npm puts the launcher before every other `pulumi`, even in the scripts of a project that only uses this package as a
+ * library. Such a project keeps its own CLI, login and stacks.
  */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { findPluginPath, readLogin, readProjectFile } from "../../lib/settings/pulumiFiles";
 import { isPackage, project, STATE } from "../setup/paths";
 
-/** The `pulumi` that would run without this package: that of Pulumi's own npm package, or the next one on the PATH. */
+/** The `pulumi` that would run without this package: from Pulumi's own npm package, or the next one on the PATH. */
 export function findUserCli(): string | undefined {
   const onPath = (process.env.PATH ?? "").split(delimiter).map((folder) => join(folder, "pulumi"));
   return [...findNpmCli(), ...onPath].find((file) => existsSync(file) && !isLauncher(file));
@@ -29,7 +29,7 @@ const isLauncher = (file: string) =>
   file.endsWith("node_modules/.bin/pulumi") ||
   /\/tools\/pulumi\/(bin\/)?pulumi$/.test(realpathSync(file));
 
-/** Whether the launcher finds the state and the passphrase: in a clone, after `init`, and where it has created a state. */
+/** Whether the launcher manages the state and the passphrase: in a clone, after `init`, or once it has made a state. */
 function isLauncherProject(): boolean {
   if (!isPackage || existsSync(join(project, STATE))) return true;
   const file = readProjectFile(project);

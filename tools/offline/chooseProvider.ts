@@ -1,6 +1,7 @@
 /**
- * Chooses the Docker provider for a Pulumi command, and prints the shell commands that start it. A stack that the fallback has
- * created keeps it. Every other stack gets the official provider, unless that is neither installed nor can be downloaded.
+ * Chooses the Docker provider for a Pulumi command, and prints the shell commands that start it. A stack that the
+ * fallback has created stays with the fallback. Any other stack gets the official provider, if that is installed or can
+ * be downloaded.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -11,13 +12,13 @@ import { describeEngine, downloadOfficial, findOfficial } from "../setup/officia
 
 const FALLBACK = join(__dirname, "../../plugins/docker/pulumi-resource-docker");
 
-interface Start {
+interface ProviderCommand {
   file: string;
   env?: Record<string, string>;
 }
 
 /** @param command the command line of the Pulumi CLI */
-async function choose(command: string[]): Promise<Start> {
+async function choose(command: string[]): Promise<ProviderCommand> {
   if (findStateWriter(readLocalState(command)) === "fallback") return { file: FALLBACK };
   const cli = /^\/.*pulumi$/.test(command[0]) ? command[0] : "pulumi";
   const file = findOfficial() ?? (await downloadOfficial(cli));

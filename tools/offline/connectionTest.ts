@@ -1,6 +1,6 @@
 /**
- * Pulumi tests the connection to a language host with a request whose path is empty, and takes a reset of that stream for
- * success. Newer versions of Node.js close the whole connection instead, and Pulumi then repeats the test for 10 s.
+ * Pulumi tests the connection to a language host with a request whose path is empty, and treats a reset of that stream
+ * as success. Newer versions of Node.js close the whole connection instead, and Pulumi then retries the test for 10 s.
  */
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo } from "node:net";

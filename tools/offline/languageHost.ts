@@ -1,6 +1,6 @@
 /**
- * The language host of the offline Pulumi CLI. Like the official host, it starts the SDK's own runner in a new process for
- * every run, so modules, tsconfig.json and errors behave as they do with the official CLI.
+ * The language host of the offline Pulumi CLI. Like the official host, it starts the SDK's own runner in a new process
+ * for every run, so modules, tsconfig.json and errors behave as they do with the official CLI.
  */
 import { spawn, type ChildProcess } from "node:child_process";
 import * as grpc from "@grpc/grpc-js";
@@ -100,7 +100,7 @@ server.bindAsync("127.0.0.1:0", grpc.ServerCredentials.createInsecure(), (error,
   void passConnectionTest(port).then((forPulumi) => console.log(String(forPulumi)));
 });
 
-// When Pulumi is killed, only the end of stdin tells it.
+// When Pulumi is killed, the only sign is that stdin closes.
 process.stdin.resume().on("end", () => {
   interruptRunners();
   process.exit();

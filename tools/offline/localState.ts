@@ -1,6 +1,6 @@
 /**
- * Pulumi tells a provider nothing about the stack when it starts it, so this file looks the state up as Pulumi does. If it finds
- * none, as with a backend in a cloud, lib/checks/checkDockerProvider.ts still protects the stack.
+ * Pulumi starts a provider without telling it the stack, so this file locates the state the same way as Pulumi. If no
+ * state is found, as with a cloud backend, lib/checks/checkDockerProvider.ts still protects the stack.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -18,7 +18,7 @@ interface Checkpoint {
   checkpoint?: { latest?: { resources?: RecordedResource[] } };
 }
 
-/** The resources of the stack on which a Pulumi command works. Empty unless its state is in a folder of this machine. */
+/** The resources of the stack on which a Pulumi command works. Empty unless the state is in a local folder. */
 export function readLocalState(command: string[]): RecordedResource[] {
   const project = findProjectFolder(process.cwd());
   if (project === undefined) return [];
@@ -37,8 +37,8 @@ function findStack(command: string[], project: string, backend: string): string 
   const options = { stack: { type: "string", short: "s" } } as const;
   const { stack } = parseArgs({ args: command, options, strict: false }).values;
   if (typeof stack === "string") return stack;
-  // Pulumi spells the folder as the shell does, with links.
-  const typed = findProjectFolder(process.env.PWD ?? project) ?? project;
+  // Pulumi uses the folder's path as the shell spells it, with symlinks unresolved.
+  const shellPath = findProjectFolder(process.env.PWD ?? project) ?? project;
   const selectedIn = (folder: string) => readSelectedStack(folder, [backend]);
-  return process.env.PULUMI_STACK || selectedIn(typed) || selectedIn(project);
+  return process.env.PULUMI_STACK || selectedIn(shellPath) || selectedIn(project);
 }

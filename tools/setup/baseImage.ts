@@ -5,32 +5,32 @@ import { join } from "node:path";
 import { connectDocker } from "../../lib/engine/connect";
 import { BASE_IMAGE, hasImage, SUITE } from "../../lib/engine/image";
 import { asRoot, findOnPath, installPackages, run, runAsRoot } from "./programs";
-import type { Step } from "./step";
+import type { Step, Way } from "./step";
 
 export const baseImage: Step = {
   name: "Base image",
   check: async () => ((await hasImage(connectDocker(), BASE_IMAGE)) ? BASE_IMAGE : undefined),
   ways: () => {
-    const pull = {
+    const pull: Way = {
       does: `pull ${BASE_IMAGE}`,
       run: () => run(["docker", "pull", BASE_IMAGE]),
     };
-    const make = {
-      does: "make it from Debian's packages, because the pull failed",
+    const build: Way = {
+      does: "build it from Debian's packages, because the pull failed",
       run: bootstrap,
     };
-    return Promise.resolve(findOnPath("apt-get") && asRoot([]) ? [pull, make] : [pull]);
+    return Promise.resolve(findOnPath("apt-get") && asRoot([]) ? [pull, build] : [pull]);
   },
   help: `run \`docker pull ${BASE_IMAGE}\`, or copy the image from another machine with \`docker save\` and \`docker load\``,
 };
 
 /** As in the official image: apt keeps neither packages nor its index in images based on this one. */
-const KEEP_NOTHING = `DPkg::Post-Invoke { "rm -f /var/cache/apt/archives/*.deb"; };
+const APT_CLEAN_CONFIG = `DPkg::Post-Invoke { "rm -f /var/cache/apt/archives/*.deb"; };
 Dir::Cache::pkgcache "";
 Dir::Cache::srcpkgcache "";
 `;
 
-/** Makes the image with the package mirror of this machine. Leaves out what the official image leaves out. */
+/** Builds the image from this machine's package mirror. Leaves out the same files as the official image. */
 async function bootstrap(): Promise<void> {
   await installPackages("mmdebstrap", "debian-archive-keyring");
   const mirror = findMirror();
@@ -40,8 +40,8 @@ async function bootstrap(): Promise<void> {
   const options = [
     ...excluded.map((name) => `--dpkgopt=path-exclude=/usr/share/${name}/*`),
     "--dpkgopt=path-include=/usr/share/doc/*/copyright",
-    `--customize-hook=printf %s '${KEEP_NOTHING}' >"$1/etc/apt/apt.conf.d/docker-clean"; rm -f "$1"/var/cache/apt/*.bin`,
-    // apt in the image needs them to use such a mirror.
+    `--customize-hook=printf %s '${APT_CLEAN_CONFIG}' >"$1/etc/apt/apt.conf.d/docker-clean"; rm -f "$1"/var/cache/apt/*.bin`,
+    // apt in the image needs the CA certificates to use an HTTPS mirror.
     ...(mirror.startsWith("https:") ? ["--include=ca-certificates"] : []),
   ];
   const mmdebstrap = ["mmdebstrap", "--variant=minbase", ...options, SUITE, archive, mirror];

@@ -12,7 +12,7 @@ if (process.platform === "win32") {
 }
 
 const [major, minor] = process.versions.node.split(".").map(Number);
-// Node.js 21 got this function in 21.7.
+// Node.js 21 has `styleText` only from 21.7.
 if (major < 20 || (major === 20 && minor < 19) || !styleText) {
   process.stderr.write(
     `Node.js 20.19, 22 or newer is needed; this is ${process.version}. See https://nodejs.org/\n`,

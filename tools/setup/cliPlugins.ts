@@ -8,7 +8,7 @@ import { findSystem, type System } from "../../lib/engine/system";
 import { run } from "./programs";
 import type { Step } from "./step";
 
-/** The folder in which Docker's CLI looks for the plugins of this user. They shadow those of the system. */
+/** The folder in which Docker's CLI looks for this user's plugins, which shadow the system's plugins. */
 const folder = join(process.env.DOCKER_CONFIG || join(homedir(), ".docker"), "cli-plugins");
 
 const PLUGINS = ["buildx", "compose"] as const;
@@ -32,22 +32,22 @@ const HELP: Record<System, string> = {
     "`brew install docker-buildx docker-compose`, and set cliPluginsExtraDirs as `brew info docker-compose` says",
 };
 
-/** Docker's CLI builds images and runs compose files with them. Many installations of Docker lack them. */
+/** Docker's CLI needs these plugins to build images and run compose files. Many installations of Docker lack them. */
 export const cliPlugins: Step = {
   name: "Docker plugins",
   async check() {
     const { versions, missing } = await findPlugins();
     if (missing.length > 0) return undefined;
-    const found = PLUGINS.map((plugin) => `${plugin} ${versions[plugin]}`).join(", ");
-    return [found, ...describeShadowed(versions)].join("\n  ");
+    const summary = PLUGINS.map((plugin) => `${plugin} ${versions[plugin]}`).join(", ");
+    return [summary, ...listShadowWarnings(versions)].join("\n  ");
   },
   async ways() {
     const { versions, missing } = await findPlugins();
-    const shadowed = describeShadowed(versions);
+    const shadowed = listShadowWarnings(versions);
     if (shadowed.length > 0) throw new Error(`${cliPlugins.name}: ${shadowed.join("\n  ")}`);
     if (!isOlder(versions.compose, NEEDS_NEWER_BUILDX) || !canRunDebianPrograms()) return [];
     const does = `copy ${missing.join(" and ")} from Debian's packages into ${folder}`;
-    return [{ does, run: () => takeFromDebian(missing) }];
+    return [{ does, run: () => copyFromDebian(missing) }];
   },
   help: `${HELP[findSystem()]}, then run the same command again`,
 };
@@ -67,29 +67,29 @@ interface PluginInfo {
   ShadowedPaths?: string[];
 }
 
-/** Names the copies in the user's folder that shadow a newer plugin, such as one that the system got after the set-up. */
-function describeShadowed(versions: Record<Plugin, string>): string[] {
-  // Docker Desktop keeps links to its plugins there.
+/** Warns of each copy in the user's folder that shadows a newer plugin, such as one installed after the setup. */
+function listShadowWarnings(versions: Record<Plugin, string>): string[] {
+  // Only regular files count, because Docker Desktop keeps symlinks to its plugins in this folder.
   const copies = PLUGINS.filter((plugin) =>
     lstatSync(fileOf(plugin), { throwIfNoEntry: false })?.isFile(),
   );
   if (copies.length === 0) return [];
   const format = "{{json .ClientInfo.Plugins}}";
   const { stdout } = spawnSync("docker", ["info", "--format", format], { encoding: "utf8" });
-  const listed = stdout?.startsWith("[") ? (JSON.parse(stdout) as PluginInfo[]) : [];
+  const installed = stdout?.startsWith("[") ? (JSON.parse(stdout) as PluginInfo[]) : [];
   return copies.flatMap((plugin) => {
-    const next = listed.find(({ Path }) => Path === fileOf(plugin))?.ShadowedPaths?.[0];
-    if (next === undefined) return [];
-    const { status, stdout } = spawnSync(next, ["version"], { encoding: "utf8" });
+    const shadowed = installed.find(({ Path }) => Path === fileOf(plugin))?.ShadowedPaths?.[0];
+    if (shadowed === undefined) return [];
+    const { status, stdout } = spawnSync(shadowed, ["version"], { encoding: "utf8" });
     if (status !== 0 || !isOlder(versions[plugin], parseVersion(stdout))) return [];
-    return `${next} is newer than the ${plugin} that you use; to use it: rm ${fileOf(plugin)}`;
+    return `${shadowed} is newer than the ${plugin} that you use; to use it: rm ${fileOf(plugin)}`;
   });
 }
 
-/** Docker's names for those of Node.js, if they differ. */
+/** Docker's architecture names by the names of Node.js, where they differ. */
 const ARCHITECTURES: Record<string, string> = { x64: "amd64", ia32: "386", ppc64: "ppc64le" };
 
-/** Whether the programs of the base image fit this computer. The engine can run in a virtual machine, or on a server. */
+/** Whether the base image's binaries can run on this computer. The engine can be in a virtual machine, or remote. */
 function canRunDebianPrograms(): boolean {
   if (process.platform !== "linux") return false;
   const inspect = ["image", "inspect", "--format", "{{.Architecture}}", BASE_IMAGE];
@@ -98,26 +98,26 @@ function canRunDebianPrograms(): boolean {
 }
 
 /**
- * Installs the packages in a container of the base image, because older versions of Debian do not have them, and copies
- * the programs. Each moves into its place as a whole, so an interruption leaves no incomplete one.
+ * Installs the packages in a container of the base image, because older versions of Debian lack them, and copies the
+ * binaries out. Each binary is renamed into place, so an interruption leaves no incomplete file.
  */
-async function takeFromDebian(plugins: Plugin[]): Promise<void> {
+async function copyFromDebian(plugins: Plugin[]): Promise<void> {
   const packages = plugins.map((plugin) => `docker-${plugin}`).join(" ");
   const container = `docker-plugins-${process.pid}`;
   const script = `apt-get update && apt-get install -y --no-install-recommends ${packages}`;
-  const unfinished = join(folder, `.${container}`);
+  const temporary = join(folder, `.${container}`);
   mkdirSync(folder, { recursive: true });
   try {
     await run(["docker", "run", "--name", container, BASE_IMAGE, "sh", "-c", script]);
     for (const plugin of plugins) {
       const source = `${container}:/usr/libexec/docker/cli-plugins/docker-${plugin}`;
-      await run(["docker", "cp", source, unfinished]);
-      // The program needs Debian's C library, or a newer one.
-      await run([unfinished, "version"]);
-      renameSync(unfinished, fileOf(plugin));
+      await run(["docker", "cp", source, temporary]);
+      // Check that the binary runs here: it needs Debian's C library, or a newer one.
+      await run([temporary, "version"]);
+      renameSync(temporary, fileOf(plugin));
     }
   } finally {
-    rmSync(unfinished, { force: true });
+    rmSync(temporary, { force: true });
     await run(["docker", "rm", "--force", container]).catch(() => undefined);
   }
 }

@@ -25,7 +25,7 @@ const HELP: Record<System, string> = {
     "(https://docs.docker.com/desktop/features/wsl/), then run the same command again",
 };
 
-/** A Docker engine that answers. The set-up installs and starts one only at the default address. */
+/** A Docker engine that responds. The setup installs and starts an engine only at the default address. */
 export const dockerEngine: Step = {
   name: "Docker engine",
   check: () => readVersion().catch(() => undefined),
@@ -38,25 +38,27 @@ export const dockerEngine: Step = {
     if (address !== DEFAULT_ADDRESS) {
       const reason = problem.replace(/^.*?\): /, "");
       throw new Error(
-        `The Docker engine at ${address} (${source}) does not answer. Start it, or choose another engine.\n  ${reason}`,
+        `The Docker engine at ${address} (${source}) does not respond. Start it, or choose another engine.\n  ${reason}`,
       );
     }
     if (problem.includes("EACCES")) throw new Error(problem);
     if (asRoot([]) === undefined) return [];
-    if (findOnPath("dockerd")) return [{ does: "start it, because no engine answers", run: start }];
+    if (findOnPath("dockerd")) {
+      return [{ does: "start it, because no engine responds", run: start }];
+    }
     // In WSL, the socket is missing until Docker Desktop runs, and a second engine would conflict with that one.
     if (findSystem() !== "Linux" || !findOnPath("apt-get")) return [];
-    return [{ does: "install and start it, because no engine answers", run: install }];
+    return [{ does: "install and start it, because no engine responds", run: install }];
   },
   help: HELP[findSystem()],
 };
 
-/** @throws with the reason if no engine answers */
+/** @throws with the reason if no engine responds */
 async function readVersion(): Promise<string> {
-  const silent = sleep(5_000, undefined, { ref: false }).then(() => {
-    throw new Error("no answer within 5 s");
+  const timeout = sleep(5_000, undefined, { ref: false }).then(() => {
+    throw new Error("no response within 5 s");
   });
-  const { Version } = await Promise.race([connectDocker().version(), silent]);
+  const { Version } = await Promise.race([connectDocker().version(), timeout]);
   return `${Version}, ${chooseEndpoint(process.env).address}`;
 }
 
@@ -75,11 +77,11 @@ async function start(): Promise<void> {
 }
 
 /**
- * Starts the engine in a session of its own, so that it continues when the terminal closes.
+ * Starts the engine in its own session, so that it keeps running when the terminal closes.
  *
- * The kernel divides processor time between sessions and control groups. By default, the containers share one group, and
- * on a busy machine they get too little time for their health checks. Here each container has its own share, as with
- * systemd.
+ * The kernel divides CPU time between sessions and control groups. By default, the containers share one group, and on
+ * a busy machine they get too little time for their health checks. `--cgroup-parent=/` gives each container its own
+ * share, as systemd does.
  */
 function startDetached(): void {
   mkdirSync(cache, { recursive: true });

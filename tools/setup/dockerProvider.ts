@@ -4,7 +4,7 @@ import { findCli } from "../launcher/findCli";
 import { project } from "./paths";
 import { progress } from "./progress";
 
-/** Downloads the official Docker provider if the project would use it. If that fails, the first update names the fallback. */
+/** Downloads the official Docker provider if the project would use it. On failure, the first update says so. */
 export async function provideDockerProvider(): Promise<void> {
   const isWanted = findPluginPath(readProjectFile(project), "docker")?.endsWith("docker-auto");
   if (!isWanted || findOfficial() || !mayDownload()) return;

@@ -6,8 +6,8 @@ import { readConfig } from "../stack/stackConfig";
 import { progress } from "./progress";
 
 /**
- * Builds the images that all sites have, while the Pulumi CLI is downloaded or compiled. The first update then finds their
- * steps in the engine's cache. If a build fails, that update says why.
+ * Builds the images that every site needs, while the Pulumi CLI is downloaded or compiled. The first update then finds
+ * their layers in the build cache. Errors are ignored here, because that update reports them.
  */
 export const buildEarly = (stack: string): Promise<void> =>
   progress.during("Images", "build", () => buildAll(stack)).catch(() => undefined);

@@ -13,7 +13,7 @@ const { version } = require("@pulumi/docker/package.json") as { version: string 
 
 const PROGRAM = "pulumi-resource-docker";
 
-/** Without a network, Pulumi tries a download for 10 s. After a failure, the commands of the next hour do not wait for that. */
+/** Without a network, Pulumi tries a download for 10 s. After a failure, commands skip the download for an hour. */
 const RETRY_AFTER_MS = 60 * 60 * 1000;
 const FAILED_DOWNLOAD = join(cache, `docker-provider-${version}.failed`);
 
@@ -27,7 +27,7 @@ export function findOfficial(): string | undefined {
   return folders.map((folder) => join(folder, PROGRAM)).find((file) => existsSync(file));
 }
 
-/** False if the user has switched downloads off, or if one has just failed. */
+/** False if the user has disabled downloads, or if a download has failed recently. */
 export function mayDownload(): boolean {
   const isOff = /^(1|true)$/i.test(process.env.PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION ?? "");
   const failedAt = statSync(FAILED_DOWNLOAD, { throwIfNoEntry: false })?.mtimeMs ?? 0;
@@ -35,13 +35,13 @@ export function mayDownload(): boolean {
 }
 
 /**
- * @param cli Pulumi's
- * @returns the provider, unless the download fails or the user has switched downloads off
+ * @param cli the path of the Pulumi CLI
+ * @returns the provider's path; undefined if the download fails or downloads are disabled
  */
 export async function downloadOfficial(cli: string): Promise<string | undefined> {
   if (!mayDownload()) return;
   try {
-    // In the project's folder, Pulumi would take the line in Pulumi.yaml for an installed provider.
+    // In the project's folder, Pulumi would mistake the entry in Pulumi.yaml for an installed provider.
     await runAside([cli, "plugin", "install", "resource", "docker", version], { cwd: "/" });
   } catch (error) {
     if (error instanceof Interruption) throw error;
@@ -51,7 +51,7 @@ export async function downloadOfficial(cli: string): Promise<string | undefined>
   return findOfficial();
 }
 
-/** Variables that lead the official provider to the engine of Docker's CLI. The provider itself ignores Docker contexts. */
+/** Environment variables that point the official provider, which ignores Docker contexts, at the CLI's engine. */
 export function describeEngine(): Record<string, string> {
   const { address, context } = chooseEndpoint(process.env);
   const certificates = context && findCertificates(context);

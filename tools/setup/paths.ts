@@ -18,7 +18,7 @@ export const program = join(__dirname, "..", "..");
 export const isPackage = program.includes(`${sep}node_modules${sep}`);
 
 /**
- * The folder with Pulumi.yaml, the files of the stacks and the state. For a package, it is the next folder above the
+ * The folder with Pulumi.yaml, the stack files and the state. For a package, this is the nearest folder at or above the
  * working directory that has a Pulumi.yaml. Only `init` works without one.
  */
 export const project = isPackage ? (findProjectFolder(process.cwd()) ?? process.cwd()) : program;
@@ -32,7 +32,7 @@ export const launcher = join(program, "tools/pulumi/bin/pulumi");
 /** The stack of a fresh clone. */
 export const FIRST_STACK = "dev";
 
-/** Whether the secrets are encrypted with a passphrase that others do not know. */
+/** Whether the secrets are encrypted with a private passphrase rather than the empty default. */
 export function hasPassphrase(): boolean {
   const { PULUMI_CONFIG_PASSPHRASE, PULUMI_CONFIG_PASSPHRASE_FILE } = process.env;
   return (

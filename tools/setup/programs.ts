@@ -1,4 +1,4 @@
-/** Other programs: where they are and how the set-up runs them. */
+/** Finds and runs the external programs that the setup needs. */
 import { spawnSync, type SpawnOptions } from "node:child_process";
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { progress } from "./progress";
 
 const log = join(cache, "setup.log");
 
-/** The path of a program, or undefined if no folder of PATH and none of root's folders has it. */
+/** The path of a program on the PATH or in the sbin folders; undefined if it is in neither. */
 export function findOnPath(name: string): string | undefined {
   const script = 'PATH="$PATH:/usr/local/sbin:/usr/sbin"; command -v "$1"';
   return (
@@ -17,7 +17,7 @@ export function findOnPath(name: string): string | undefined {
 }
 
 /**
- * Runs a program. Its output goes to the log of the set-up.
+ * Runs a program. Its output goes to the setup log.
  *
  * @throws with the last lines of the output if the program fails
  */
@@ -32,12 +32,12 @@ export async function run(
   };
   take(`$ ${command.join(" ")}`);
   try {
-    // Ctrl-C ends it.
+    // Not detached, so that Ctrl-C also stops the program.
     await runAside(command, { cwd: project, ...options, take, detached: false });
   } catch (error) {
     const tail = (error as Error).message.split("\n").slice(-8).join("\n    ");
-    const place = `The full output is in ${log}`;
-    throw new Error(`${command[0]} failed. ${place}:\n    ${tail}`, { cause: error });
+    const logHint = `The full output is in ${log}`;
+    throw new Error(`${command[0]} failed. ${logHint}:\n    ${tail}`, { cause: error });
   }
 }
 
@@ -48,8 +48,8 @@ export function asRoot(command: string[]): string[] | undefined {
   return sudo === undefined ? undefined : [sudo, ...command];
 }
 
-/** Lets sudo ask for the password now, because its question would disappear between the lines of the progress. */
-function askPassword(sudo: string): void {
+/** Lets sudo prompt for the password now, because the progress display would overwrite a later prompt. */
+function promptForPassword(sudo: string): void {
   if (!sudo.endsWith("sudo") || !process.stdin.isTTY) return;
   if (spawnSync(sudo, ["-n", "true"]).status === 0) return;
   progress.pause(() => spawnSync(sudo, ["-v"], { stdio: "inherit" }));
@@ -57,10 +57,10 @@ function askPassword(sudo: string): void {
 
 /** Runs a program as root. */
 export async function runAsRoot(command: string[]): Promise<void> {
-  const allowed = asRoot(command);
-  if (!allowed) throw new Error(`only root can run ${command.join(" ")}`);
-  askPassword(allowed[0]);
-  await run(allowed);
+  const rootCommand = asRoot(command);
+  if (!rootCommand) throw new Error(`only root can run ${command.join(" ")}`);
+  promptForPassword(rootCommand[0]);
+  await run(rootCommand);
 }
 
 /** Installs Debian packages. Waits up to 5 minutes for another installation. */

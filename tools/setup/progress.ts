@@ -1,19 +1,19 @@
 /**
- * Shows what the set-up does. A terminal has one line for each running step, which is renewed every second. Elsewhere,
- * one line appears every half minute.
+ * Shows what the setup is doing. A terminal gets one line for each running step, redrawn every second. Any other output
+ * gets one line every half minute.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 
-interface Running {
+interface RunningStep {
   name: string;
   text: string;
   started: number;
 }
 
 export class Progress {
-  private readonly current = new AsyncLocalStorage<Running>();
-  private readonly running = new Set<Running>();
-  /** Number of lines in the terminal that the next drawing replaces. */
+  private readonly current = new AsyncLocalStorage<RunningStep>();
+  private readonly running = new Set<RunningStep>();
+  /** Number of lines in the terminal that the next redraw replaces. */
   private drawn = 0;
   private timer?: NodeJS.Timeout;
 
@@ -24,13 +24,13 @@ export class Progress {
     > = process.stdout,
   ) {}
 
-  /** Does `work`, and shows meanwhile that the step `name` does `text`. */
+  /** Runs `work`, and meanwhile shows `name: text` as a running step. */
   async during<T>(name: string, text: string, work: () => Promise<T>): Promise<T> {
     const step = { name, text, started: Date.now() };
     this.running.add(step);
     if (this.output.isTTY) this.draw();
     else this.print(`→ ${name}: ${text}`);
-    this.timer ??= setInterval(() => this.renew(), this.output.isTTY ? 1000 : 30_000);
+    this.timer ??= setInterval(() => this.refresh(), this.output.isTTY ? 1000 : 30_000);
     try {
       return await this.current.run(step, work);
     } finally {
@@ -49,37 +49,40 @@ export class Progress {
     if (step) step.text = line.replace(/[^ -~]/g, "").slice(0, 100);
   }
 
-  /** Prints a line that stays. */
+  /** Prints a permanent line above the running steps. */
   print(line: string): void {
     this.draw(`${line}\n`);
   }
 
-  /** Does something that uses the terminal itself, such as asking for a password. */
+  /** Hides the running steps while `work` uses the terminal, for example to prompt for a password. */
   pause(work: () => void): void {
     this.draw("", []);
     work();
     this.draw();
   }
 
-  private renew(): void {
+  private refresh(): void {
     if (this.output.isTTY) this.draw();
-    else this.print(`  ${this.describe().join("; ")}`);
+    else this.print(`  ${this.formatLines().join("; ")}`);
   }
 
-  private describe(): string[] {
-    const seconds = ({ started }: Running) => Math.round((Date.now() - started) / 1000);
-    // The end of a long line is cut off in a terminal.
+  private formatLines(): string[] {
+    const seconds = ({ started }: RunningStep) => Math.round((Date.now() - started) / 1000);
+    // The text comes last, because a terminal cuts off the end of a long line.
     return [...this.running].map((step) => `${step.name} (${seconds(step)} s): ${step.text}`);
   }
 
-  /** Replaces the lines of the running steps by `text` and the given lines. */
-  private draw(text = "", lines = this.describe()): void {
-    if (!this.output.isTTY) return void this.output.write(text);
+  /** Replaces the lines of the running steps with `text` and the given lines. */
+  private draw(text = "", lines = this.formatLines()): void {
+    if (!this.output.isTTY) {
+      this.output.write(text);
+      return;
+    }
     const width = (this.output.columns || 80) - 1;
-    const back = this.drawn ? `\x1b[${this.drawn}A\x1b[J` : "";
+    const erase = this.drawn ? `\x1b[${this.drawn}A\x1b[J` : "";
     this.drawn = lines.length;
     this.output.write(
-      back + text + lines.map((line) => `→ ${line}`.slice(0, width) + "\n").join(""),
+      erase + text + lines.map((line) => `→ ${line}`.slice(0, width) + "\n").join(""),
     );
   }
 }

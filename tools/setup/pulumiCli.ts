@@ -2,19 +2,19 @@ import { runCommand } from "../cli/command";
 import { CLI_VERSION, findCli, INSTALL } from "../launcher/findCli";
 import { findOnPath, run } from "./programs";
 import { compileCli } from "../offline/compileCli";
-import { complete, type Step } from "./step";
+import { complete, type Step, type Way } from "./step";
 
 export const pulumiCli: Step = {
   name: "Pulumi CLI",
   check: async () => (findCli() ? CLI_VERSION : undefined),
   async ways() {
-    const download = {
+    const download: Way = {
       does: `download ${CLI_VERSION}`,
-      // The error of a failed download counts too.
+      // With pipefail, a failed download fails the whole pipeline.
       run: () => run(["bash", "-o", "pipefail", "-c", INSTALL]),
     };
-    const compile = {
-      does: "compile it without clouds, because the download failed",
+    const compile: Way = {
+      does: "compile it without cloud support, because the download failed",
       run: compileCli,
     };
     return findOnPath("go") ? [download, compile] : [download];

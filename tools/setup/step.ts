@@ -1,46 +1,48 @@
 import { progress } from "./progress";
 
-/** Something that must be present on this machine. */
+/** A prerequisite that the setup checks, and installs if it is missing. */
 export interface Step {
   name: string;
-  /** Describes in a few words what is present, or returns undefined if it is missing. */
+  /** Returns a short description of what is installed, or undefined if it is missing. */
   check(): Promise<string | undefined>;
   /**
-   * The ways to get it on this machine, in the order in which they are tried.
+   * The installation methods for this machine, in the order in which they are tried.
    *
-   * @throws with the command that helps if no way is possible
+   * @throws with the command that helps if no method is possible
    */
   ways(): Promise<Way[]>;
-  /** What the user can do if every way fails. */
+  /** What the user can do if every method fails. */
   help: string;
 }
 
-/** One way to get it. */
+/** One method of installing a prerequisite. */
 export interface Way {
-  /** A few words that say what this way does and why. */
+  /** A few words that say what this method does and why. */
   does: string;
   run(): Promise<void>;
 }
 
 /**
- * Completes a step: tries its ways until the check succeeds.
+ * Completes a step: tries its installation methods until the check succeeds.
  *
- * @throws if every way fails, with the reason of each
+ * @throws if every method fails, with the reason for each
  */
 export async function complete(step: Step): Promise<void> {
-  const found = await step.check();
-  if (found !== undefined) return progress.print(`✓ ${step.name}: ${found}`);
+  const existing = await step.check();
+  if (existing !== undefined) return progress.print(`✓ ${step.name}: ${existing}`);
   const started = Date.now();
   const failures: string[] = [];
-  for (const way of await step.ways()) {
+  for (const method of await step.ways()) {
     try {
-      await progress.during(step.name, way.does, () => way.run());
-      const made = await step.check();
-      if (made === undefined) throw new Error("the command succeeded, but the result is missing");
+      await progress.during(step.name, method.does, () => method.run());
+      const installed = await step.check();
+      if (installed === undefined) {
+        throw new Error("the command succeeded, but the result is missing");
+      }
       const seconds = Math.round((Date.now() - started) / 1000);
-      return progress.print(`✓ ${step.name}: ${made} (${seconds} s)`);
+      return progress.print(`✓ ${step.name}: ${installed} (${seconds} s)`);
     } catch (error) {
-      failures.push(`  ${way.does}: ${(error as Error).message}\n`);
+      failures.push(`  ${method.does}: ${(error as Error).message}\n`);
     }
   }
   const reasons = failures.length > 0 ? `this failed:\n${failures.join("")}  To continue, ` : "";

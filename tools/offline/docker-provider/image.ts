@@ -13,12 +13,12 @@ interface Inputs extends Pick<Unwrap<ImageArgs>, "imageName" | "skipPush" | "bui
   build: Omit<BuildOptions, "name"> & {
     context: string;
     dockerfile: string;
-    /** Added by the plugin, so that a preview shows a change of the files. */
+    /** Added by the provider, so that a preview shows a change of the files. */
     contextDigest?: string;
   };
 }
 
-/** The official provider builds for the machine on which it runs, too, and not for the engine's. */
+/** Like the official provider, build for the platform of this machine, not for the engine's platform. */
 const platform = `linux/${process.arch === "x64" ? "amd64" : process.arch}`;
 
 const compared = compareInputs<Inputs>(
@@ -29,17 +29,17 @@ const compared = compareInputs<Inputs>(
     registry: { of: named("server username password") },
     build: { of: named("context dockerfile args platform target network addHosts contextDigest") },
   },
-  (property, old, now) => {
+  (property, oldValue, newValue) => {
     const serverOf = (registry: unknown) => (registry as Inputs["registry"])?.server;
-    const isSame = property === "registry" && serverOf(old) === serverOf(now);
+    const isSame = property === "registry" && serverOf(oldValue) === serverOf(newValue);
     return isSame ? "nothing" : "update";
   },
   { "": { skipPush: false, buildOnPreview: false }, build: { context: ".", platform } },
 );
 
 /**
- * An image that the engine builds and, unless `skipPush` is set, pushes to a registry. Like the official provider, it does not
- * notice that the engine has lost the image; see lib/checks/generations.ts.
+ * An image that the engine builds and, unless `skipPush` is set, pushes to a registry. Like the official provider, this
+ * type does not notice that the engine has lost the image; see lib/checks/generations.ts.
  */
 export const image: ResourceType<Inputs> = {
   ...compared,
@@ -50,7 +50,7 @@ export const image: ResourceType<Inputs> = {
     const { context, dockerfile = join(context, "Dockerfile") } = build;
     if (buildOnPreview) throw unsupported("buildOnPreview");
     if (!skipPush && !imageName.startsWith(`${registry?.server}/`)) {
-      throw unsupported("a push without a registry whose server begins the image's name");
+      throw unsupported("a push unless imageName starts with registry.server");
     }
     const contextDigest = digestFiles({ folder: context, dockerfile });
     return { ...inputs, build: { ...build, dockerfile, contextDigest } };
@@ -69,7 +69,7 @@ export const image: ResourceType<Inputs> = {
       platform: build.platform,
       registryServer: registry?.server ?? "",
       repoDigest: registry && !skipPush ? await push(imageName, registry, signal) : id,
-      // The official plugin compares new inputs with these.
+      // The official provider compares new inputs with this copy.
       __inputs: secret(inputs),
     };
   },
@@ -84,12 +84,12 @@ async function push(
   abortSignal: AbortSignal,
 ): Promise<string> {
   const authconfig = { username, password, serveraddress: server };
-  const answer = await connectDocker().getImage(imageName).push({ authconfig, abortSignal });
+  const response = await connectDocker().getImage(imageName).push({ authconfig, abortSignal });
   let digest: string | undefined;
   let reason = "the engine gave no digest";
-  await followProgress(answer, ({ errorDetail, aux, status = "" }: PushMessage) => {
+  await followProgress(response, ({ errorDetail, aux, status = "" }: PushMessage) => {
     reason = errorDetail?.message ?? reason;
-    // With the containerd image store, only the text has the digest.
+    // With the containerd image store, only the status text has the digest.
     digest ??= aux?.Digest ?? /: digest: (sha256:\w+)/.exec(status)?.[1];
   });
   if (digest === undefined) throw new Error(`push of ${imageName} failed: ${reason}`);

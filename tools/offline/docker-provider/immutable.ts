@@ -1,4 +1,4 @@
-/** Networks, volumes, and the secrets and configs of a Swarm. Docker cannot change them. */
+/** Networks, volumes, and the secrets and configs of a Swarm. Docker cannot change any of these after creation. */
 import { isDeepStrictEqual } from "node:util";
 import type { NetworkArgs, SecretArgs, ServiceConfigArgs, VolumeArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
@@ -19,40 +19,43 @@ import {
 
 type Kind = "Network" | "Volume" | "Secret" | "Config";
 
-/** What the engine says of one of them. */
-type Found = Partial<
+/** What the engine reports about any of these objects. */
+type InspectInfo = Partial<
   Docker.NetworkInspectInfo & Docker.VolumeInspectInfo & { ID: string; Spec: { Labels: object } }
 >;
 
 function define<Inputs extends { name?: string; labels?: Label[] }>(
   kind: Kind,
   table: Table,
-  describe: (found: never) => object = () => ({}),
+  toOutputs: (info: never) => object = () => ({}),
   defaults?: Defaults,
 ): ResourceType<Inputs> {
   const get = (id: string) => connectDocker()[`get${kind}`](id);
-  const inspect = (id: string) => get(id).inspect() as Promise<Found>;
+  const inspect = (id: string) => get(id).inspect() as Promise<InspectInfo>;
   return {
     ...compareInputs<Inputs>(table, undefined, defaults),
 
     async apply(inputs) {
-      const docker = connectDocker() as unknown as Record<string, (it: object) => Promise<unknown>>;
+      const docker = connectDocker() as unknown as Record<
+        string,
+        (options: object) => Promise<unknown>
+      >;
       // Older engines accept a second network with the same name.
-      const options = Object.assign(toApi(inputs, table) as Found, { CheckDuplicate: true });
+      const options = Object.assign(toApi(inputs, table) as InspectInfo, { CheckDuplicate: true });
       await docker[`create${kind}`](options).catch(async (error: Error) => {
-        // An interrupted update can have created a secret or a config of a Swarm, whose name has a digest of its content.
-        const found = await inspect(inputs.name!).catch((): Found => ({}));
-        if (!options.Labels || !isDeepStrictEqual(found.Spec?.Labels, options.Labels)) throw error;
+        // An interrupted update can have created this Swarm secret or config. Its name has a digest of its content.
+        const info = await inspect(inputs.name!).catch((): InspectInfo => ({}));
+        if (!options.Labels || !isDeepStrictEqual(info.Spec?.Labels, options.Labels)) throw error;
       });
-      const found = await inspect(inputs.name!);
-      return { ...describe(found as never), id: found.ID ?? found.Id ?? found.Name };
+      const info = await inspect(inputs.name!);
+      return { ...toOutputs(info as never), id: info.ID ?? info.Id ?? info.Name };
     },
 
-    read: async (_inputs, { id }) => ({ outputs: describe((await inspect(id)) as never) }),
+    read: async (_inputs, { id }) => ({ outputs: toOutputs((await inspect(id)) as never) }),
 
     async delete(_last, { id }) {
       await get(id).remove();
-      // The engine keeps an overlay network until its last task has ended, and then accepts its name again.
+      // The engine keeps an overlay network until its last task has exited, and only then accepts its name again.
       const isGone = () => inspect(id).then(() => false, isNotFound);
       await poll(isGone, (gone) => gone, { everyMs: 100, withinMs: 30_000 });
     },
@@ -84,7 +87,7 @@ export const volume = define<Unwrap<VolumeArgs>>(
 );
 
 // The data is in base64.
-const TEXT = { ...named("name data"), labels: LABELS };
-export const secret = define<Unwrap<SecretArgs>>("Secret", TEXT);
-/** Everyone who can use the engine can read it. */
-export const serviceConfig = define<Unwrap<ServiceConfigArgs>>("Config", TEXT);
+const SWARM_DATA = { ...named("name data"), labels: LABELS };
+export const secret = define<Unwrap<SecretArgs>>("Secret", SWARM_DATA);
+/** Unlike a secret, a config is readable by everyone who can use the engine. */
+export const serviceConfig = define<Unwrap<ServiceConfigArgs>>("Config", SWARM_DATA);

@@ -1,6 +1,6 @@
 /**
- * The fallback for machines that cannot download Pulumi's official Docker provider. It has a part of that provider's types and
- * properties, with the same inputs and outputs, and refuses the others.
+ * The fallback for machines that cannot download Pulumi's official Docker provider. It supports a subset of that
+ * provider's types and properties, with the same inputs and outputs, and refuses the rest.
  */
 import { chooseEndpoint } from "../../../lib/engine/endpoint";
 import { FALLBACK_REASON, IDENTIFY_FALLBACK } from "../../../lib/plan/dockerProvider";
@@ -16,12 +16,13 @@ import { tag } from "./tag";
 // eslint-disable-next-line @typescript-eslint/no-require-imports
 const { version } = require("@pulumi/docker/package.json") as { version: string };
 
-/** This provider uses the engine and the logins of Docker's CLI. */
+/** Refuses provider settings, because the fallback always uses the engine and the logins of Docker's CLI. */
 function refuse(_version: string | undefined, _stack: string, settings: { host?: string }) {
   const addressOf = (env: NodeJS.ProcessEnv) => chooseEndpoint(env).address;
-  const isSame = () => addressOf({ DOCKER_HOST: settings.host }) === addressOf(process.env);
-  const isOther = (name: string) => name !== "version" && !(name === "host" && isSame());
-  const names = Object.keys(settings).filter(isOther).join(", ");
+  const isSameEngine = () => addressOf({ DOCKER_HOST: settings.host }) === addressOf(process.env);
+  const isUnsupported = (name: string) =>
+    name !== "version" && !(name === "host" && isSameEngine());
+  const names = Object.keys(settings).filter(isUnsupported).join(", ");
   return names === "" ? undefined : unsupported(`${names} in docker.Provider`).message;
 }
 
@@ -35,7 +36,7 @@ export const plugin: ServerOptions = {
     "docker:index/network:Network": network,
     "docker:index/remoteImage:RemoteImage": remoteImage,
     "docker:index/secret:Secret": secret,
-    // plugins/lab has taken it over. It can still be in a state.
+    // The `lab` provider manages services, but an older state can still have this type.
     "docker:index/service:Service": swarmService,
     "docker:index/serviceConfig:ServiceConfig": serviceConfig,
     "docker:index/tag:Tag": tag,

@@ -17,5 +17,5 @@ export const tag: ResourceType<Inputs, { sourceImageId: string }> = {
     return { id: `${sourceImage}.${targetImage}`, sourceImageId: Id };
   },
 
-  // No `read` and no `delete`: the official provider leaves the name as it is.
+  // No `read` and no `delete`: the official provider also leaves the tag in place.
 };

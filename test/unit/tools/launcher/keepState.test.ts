@@ -46,7 +46,7 @@ test("a new project has its state in a folder that only the user can open", () =
   expect(readFileSync(join(outside, "passphrase"), "utf8")).toBe("secret");
 });
 
-test("the files of desktops are no locks, and are removed before Pulumi would read them", () => {
+test("files that a desktop leaves behind are not locks, and are removed before Pulumi reads them", () => {
   const stacks = inside(".pulumi/stacks/shop");
   const locks = inside(".pulumi/locks/organization/shop/dev");
   write(inside(STACK), "state");
@@ -99,7 +99,7 @@ test("the state stays where it is while an update runs", () => {
   expect(lstatSync(inside(".pulumi")).isDirectory()).toBe(true);
 });
 
-test("without the state, the message says where it is and how to bring it", () => {
+test("if the state is missing, the message says where it is and how to copy it", () => {
   const outside = keepState(shop);
   rmSync(outside, { recursive: true });
   expect(() => keepState(shop)).toThrow(`scp -r MACHINE:${outside} .pulumi-state\n`);

@@ -102,10 +102,10 @@ describe("the value of `config set`", () => {
 
   test.each<[string, Buffer]>([
     ["UTF-8", Buffer.from("pässword'\n")],
-    ["UTF-8 with a mark and Windows line ends", Buffer.from("\uFEFFpässword'\r\n")],
+    ["UTF-8 with a BOM and Windows line endings", Buffer.from("\uFEFFpässword'\r\n")],
     ["UTF-16, as PowerShell saves it", Buffer.from("\uFEFFpässword'\r\n", "utf16le")],
-    ["UTF-16 without a mark", Buffer.from("pässword'\r\n", "utf16le")],
-    ["UTF-16 in the other order", Buffer.from("\uFEFFpässword'", "utf16le").swap16()],
+    ["UTF-16 without a BOM", Buffer.from("pässword'\r\n", "utf16le")],
+    ["big-endian UTF-16", Buffer.from("\uFEFFpässword'", "utf16le").swap16()],
   ])("can come from the input in %s", (_form, input) => {
     expect(set(input, ...SECRET).stdout).toBe(`pässword'|${SECRET.join("|")}`);
   });
@@ -118,7 +118,7 @@ describe("the value of `config set`", () => {
   });
 
   test("is refused in another encoding among the arguments", () => {
-    // A shell with such a terminal passes these bytes.
+    // A shell in a Latin-1 terminal passes these bytes.
     const command = `"$0" config set appEnv.NAME "$(printf 'M\\374ller')"`;
     const launcher = join(checkout, "tools/pulumi/bin/pulumi");
     const { status, stderr } = spawnSync("sh", ["-c", command, launcher], {
@@ -137,7 +137,7 @@ describe("the value of `config set`", () => {
   });
 });
 
-test("the CLI gets the same arguments, and its exit code is that of the launcher", () => {
+test("the launcher passes the arguments to the CLI, and returns its exit code", () => {
   const { status, lines, stderr } = launch({}, "stack", "tag", "a b", "");
   expect({ status, stderr }).toEqual({ status: 7, stderr: "" });
   expect(lines.slice(0, 4)).toEqual(["stack", "tag", "a b", ""]);
@@ -251,13 +251,13 @@ test("a stack that Pulumi 3.256 or newer has selected for this backend counts", 
   };
   const second = "organization/lab/second";
   expect(selectedWith({ stacks: { [variable("PULUMI_BACKEND_URL")!]: second } })).toBe(second);
-  // Plain `pulumi` has the URL from Pulumi.yaml, and leaves the selection of an older version in the file.
+  // Plain `pulumi` takes the URL from Pulumi.yaml, and leaves an older version's selection in the file.
   const plain = { stack: "organization/lab/dev", stacks: { "file://./.pulumi-state": second } };
   expect(selectedWith(plain)).toBe(second);
   expect(selectedWith({ stacks: { "https://api.pulumi.com": "me/lab/cloud" } })).toBe("dev");
 });
 
-describe("a CLI without clouds", () => {
+describe("the offline CLI", () => {
   beforeEach(() => {
     rmSync(join(checkout, OFFICIAL));
     writeProgram(SMALL, "echo small");
@@ -272,8 +272,8 @@ describe("a CLI without clouds", () => {
   });
 
   test.each<[string, NodeJS.ProcessEnv, string, ...string[]]>([
-    ["a state in a cloud", { PULUMI_BACKEND_URL: "azblob://a" }, ""],
-    ["a stack with secrets in a cloud", {}, "secretsprovider: awskms://alias/a\n"],
+    ["a cloud backend", { PULUMI_BACKEND_URL: "azblob://a" }, ""],
+    ["a stack with a cloud secrets provider", {}, "secretsprovider: awskms://alias/a\n"],
     ["a command about such secrets", {}, "", "stack", "init", "--secrets-provider=gcpkms://a"],
   ])("is not used for %s", (_, env, stackFile, ...args) => {
     write("Pulumi.dev.yaml", stackFile);

@@ -1,4 +1,4 @@
-/** Which Docker provider plugins/docker-auto starts. Scripts stand for Pulumi's CLI, Docker's CLI and the official provider. */
+/** Which Docker provider plugins/docker-auto starts. Scripts replace Pulumi, Docker and the official provider. */
 import { spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
@@ -34,15 +34,15 @@ function writeState(stack: string, ...outputs: object[]): void {
   write(`.pulumi-state/.pulumi/stacks/lab/${stack}.json`, JSON.stringify(state));
 }
 
-/** Starts the plugin from a parent with these arguments. @returns `fallback`, or what the official provider prints */
-async function start(args: string[] = [], more: NodeJS.ProcessEnv = {}): Promise<string> {
+/** Starts the plugin from a parent with these arguments. @returns `fallback`, or the official provider's output */
+async function start(args: string[] = [], extraEnv: NodeJS.ProcessEnv = {}): Promise<string> {
   const env = {
     FOLDER: folder,
     PATH: [join(folder, "bin"), dirname(process.execPath), "/usr/bin", "/bin"].join(":"),
     PULUMI_HOME: join(folder, "home"),
     XDG_CACHE_HOME: join(folder, "cache"),
     DOCKER_CONFIG: folder,
-    ...more,
+    ...extraEnv,
   };
   const parent = spawn("sh", ["-c", '"$0" 127.0.0.1:1; exit', PLUGIN, ...args], {
     cwd: folder,
@@ -69,7 +69,7 @@ test("a missing provider is downloaded", async () => {
   expect(await start()).toMatch(/^official/);
 });
 
-test("after a failed download, the fallback steps in, and the next command does not wait for another", async () => {
+test("after a failed download, the fallback is used, and the next command does not retry", async () => {
   // An interrupted installation does not count.
   writeScript(INSTALLED, OFFICIAL);
   write(`${dirname(INSTALLED)}.partial`, "");
@@ -78,7 +78,7 @@ test("after a failed download, the fallback steps in, and the next command does 
   expect(calls).toBe("plugin install resource docker 5.2.0\n");
 });
 
-test("a stack keeps the fallback that has created it, and the stacks beside it do not", async () => {
+test("a stack that the fallback has created keeps it, and the project's other stacks do not", async () => {
   writeScript(INSTALLED, OFFICIAL);
   writeState("old", {});
   writeState("mixed", { __meta: "" }, {});
@@ -93,7 +93,7 @@ test("a stack keeps the fallback that has created it, and the stacks beside it d
     start(["up", "--stack", "new"]),
     start(["up"], { PULUMI_STACK: "destroyed" }),
   ]);
-  expect(chosen.map((it) => it.split(" ")[0]).join(" ")).toBe(
+  expect(chosen.map((line) => line.split(" ")[0]).join(" ")).toBe(
     "fallback fallback fallback official official",
   );
 });

@@ -1,4 +1,4 @@
-/** Parts of the Docker plugin, with a server instead of an engine. */
+/** Parts of the fallback Docker provider, against a fake engine. */
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { container, toCreateOptions } from "../../../../plugins/containers/container";
@@ -12,7 +12,7 @@ let engine: FakeEngine;
 
 beforeAll(async () => {
   const HostConfig = { Memory: 0, MemorySwap: -1, RestartPolicy: { Name: "no" } };
-  const answer = {
+  const inspected = {
     Id: "sha256:1",
     Name: "/x",
     Config: {},
@@ -20,7 +20,7 @@ beforeAll(async () => {
     NetworkSettings: { Networks: {} },
     State: { Running: true },
   };
-  engine = await FakeEngine.start("1.41", { "/json": [200, answer] });
+  engine = await FakeEngine.start("1.41", { "/json": [200, inspected] });
   process.env.DOCKER_HOST = engine.address;
   process.env.PATH = `${engine.folder}:${process.env.PATH}`;
 });
@@ -31,8 +31,8 @@ afterAll(() => {
 
 test("an engine that cannot limit the memory causes no changes", async () => {
   const inputs = { image: "x", memory: 128, memorySwap: 128 };
-  const found = await container.read!(inputs, { id: "sha256:1" } as Context);
-  expect(found).toMatchObject({ memory: 128, memorySwap: 128 });
+  const refreshed = await container.read!(inputs, { id: "sha256:1" } as Context);
+  expect(refreshed).toMatchObject({ memory: 128, memorySwap: 128 });
 });
 
 test("a program can declare a container of another kind, such as a database", () => {

@@ -1,4 +1,4 @@
-/** The Docker plugin continues a stack that the official plugin has deployed. */
+/** The fallback Docker provider takes over a stack that the official provider has deployed. */
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
 import { container } from "../../../../plugins/containers/container";
@@ -14,7 +14,7 @@ jest.mock("../../../../hosting/compose/outdated", () => ({
   readId: async (name: string) => (mockImages.includes(name) ? "sha256:1" : undefined),
 }));
 
-/** What a program declares, and the inputs that the official plugin 5.2.0 records for it. */
+/** What a program declares, and the inputs that the official provider 5.2.0 records for it. */
 const cases: Record<string, [ResourceType<object>, object, object]> = {
   network: [
     network,
@@ -28,7 +28,7 @@ const cases: Record<string, [ResourceType<object>, object, object]> = {
       labels: [{ __defaults: [], ...labels[0] }],
     },
   ],
-  "volume without a name": [volume, {}, { __defaults: ["name"], name: "logs-1a2b3c4" }],
+  "volume with a generated name": [volume, {}, { __defaults: ["name"], name: "logs-1a2b3c4" }],
   container: [
     container,
     {

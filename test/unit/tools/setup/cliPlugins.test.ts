@@ -15,9 +15,9 @@ const listCopies = () => {
 };
 
 /**
- * Runs the step with a Docker CLI that prefers the user's plugins to those in `system`. Its engine is an amd64.
+ * Runs the step with a fake Docker CLI that prefers the user's plugins to the ones in `system`. Its engine is amd64.
  *
- * @param debian what the programs in Debian's packages do
+ * @param debian the script that replaces the binaries in Debian's packages
  */
 function setUp(hardware: Hardware = {}, debian = "echo 2.26.1-4"): Promise<string> {
   const listed = {
@@ -53,20 +53,20 @@ test.each([
 test.each([
   ["v2.20.3", ["docker-buildx", "docker-compose"]],
   ["v2.33.0", ["docker-buildx"]],
-  // These would refuse to build with Debian's buildx.
+  // The following versions refuse to build with Debian's buildx.
   ["v2.40.3", []],
   ["v5.5.1", []],
   ["dev", []],
-])("with Docker Compose %s and without buildx, the set-up copies %j", async (compose, copies) => {
+])("with Docker Compose %s and without buildx, the setup copies %j", async (compose, copies) => {
   install("system", "compose", compose);
-  const end = copies.length > 0 ? "✓ Docker plugins" : "install the newest versions";
-  expect(await setUp()).toContain(end);
+  const expected = copies.length > 0 ? "✓ Docker plugins" : "install the newest versions";
+  expect(await setUp()).toContain(expected);
   expect(listCopies()).toEqual(copies);
 });
 
 test.each<[string, Hardware, string]>([
   ["a Mac", { platform: "darwin" }, "brew install docker-buildx docker-compose"],
-  ["another processor than the engine's", { arch: "arm64" }, "install the newest versions"],
+  ["another CPU architecture than the engine's", { arch: "arm64" }, "install the newest versions"],
 ])("%s gets no programs from Debian", async (_, hardware, help) => {
   const output = await setUp(hardware);
   expect(listCopies()).toEqual([]);
@@ -84,8 +84,8 @@ test.each([
   ["2.26.1-4", "dev", true],
   ["v2.20.3", "v5.5.1", true],
   ["v5.5.1", "2.26.1-4", false],
-])("the user's Compose %s shadows %s, which is newer: %s", async (own, system, isNewer) => {
-  const copy = install(USER, "compose", own);
+])("the user's Compose %s shadows %s, which is newer: %s", async (user, system, isNewer) => {
+  const copy = install(USER, "compose", user);
   install("system", "compose", system);
   install("system", "buildx", "v0.34.1");
   const output = await setUp();

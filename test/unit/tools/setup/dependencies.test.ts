@@ -95,7 +95,7 @@ test("without npm, the message says so", () => {
   expect(stderr).toContain("npm cannot be started (ENOENT). Install it");
 });
 
-test("a failed installation ends the command", () => {
+test("a failed installation fails the command", () => {
   expect(run(100, undefined, { NPM_EXIT: "3" })).toMatchObject({ status: 1, installs: true });
 });
 

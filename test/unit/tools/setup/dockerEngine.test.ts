@@ -1,4 +1,4 @@
-/** What the set-up does if no engine answers at the default address. No test runs one of the ways. */
+/** What the setup would do if no engine responds at the default address. No test runs an installation method. */
 import type { Step } from "../../../../tools/setup/step";
 
 interface Situation {
@@ -43,7 +43,7 @@ test.each<[string, Situation, string[], string]>([
   ["macOS", { platform: "darwin", programs: [] }, [], "start Docker Desktop"],
 ])("on %s", async (_, situation, expected, help) => {
   const step = loadStep(situation);
-  const ways = await step.ways();
-  expect(ways.map(({ does }) => does.split(",")[0])).toEqual(expected);
+  const methods = await step.ways();
+  expect(methods.map(({ does }) => does.split(",")[0])).toEqual(expected);
   expect(step.help).toContain(help);
 });

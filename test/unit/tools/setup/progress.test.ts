@@ -23,8 +23,8 @@ class Screen {
   }
 }
 
-/** Runs two steps at the same time. The first one ends after 40 s, the second one after 70 s. */
-async function runTwo(screen: Screen, look: (seconds: number) => void): Promise<void> {
+/** Runs two steps at the same time. The first finishes after 40 s, the second after 70 s. */
+async function runTwo(screen: Screen, onSecond: (seconds: number) => void): Promise<void> {
   const progress = new Progress(screen);
   const step = async (name: string, seconds: number) => {
     const work = async () => {
@@ -37,7 +37,7 @@ async function runTwo(screen: Screen, look: (seconds: number) => void): Promise<
   const both = Promise.all([step("Engine", 40), step("CLI", 70)]);
   for (let seconds = 1; seconds <= 70; seconds++) {
     await jest.advanceTimersByTimeAsync(1000);
-    look(seconds);
+    onSecond(seconds);
   }
   await both;
 }
@@ -45,7 +45,9 @@ async function runTwo(screen: Screen, look: (seconds: number) => void): Promise<
 test("a terminal shows one line for each running step, and the lines of finished steps above", async () => {
   const screen = new Screen(true, 28);
   const seen: Record<number, string[]> = {};
-  await runTwo(screen, (seconds) => (seen[seconds] = [...screen.lines]));
+  await runTwo(screen, (seconds) => {
+    seen[seconds] = [...screen.lines];
+  });
   expect(seen[9]).toEqual(["→ Engine (9 s): Engine has ", "→ CLI (9 s): CLI has begun", ""]);
   expect(seen[41]).toEqual(["✓ Engine", "→ CLI (41 s): CLI has begun", ""]);
   expect(screen.lines).toEqual(["✓ Engine", "✓ CLI", ""]);

@@ -6,15 +6,15 @@ import { dockerEngine } from "../../../../tools/setup/dockerEngine";
 import { progress } from "../../../../tools/setup/progress";
 import { complete, type Step, type Way } from "../../../../tools/setup/step";
 
-test("the set-up does not replace a Docker engine that the user chose", async () => {
+test("the setup does not replace a Docker engine that the user chose", async () => {
   process.env.DOCKER_HOST = `unix://${__dirname}/no-engine.sock`;
   await expect(complete(dockerEngine)).rejects.toThrow(
-    "no-engine.sock (DOCKER_HOST) does not answer",
+    "no-engine.sock (DOCKER_HOST) does not respond",
   );
 });
 
 test("the official Pulumi CLI is downloaded, and if this fails, the error has the reason", () => {
-  const folder = mkdtempSync(join(tmpdir(), "set-up-"));
+  const folder = mkdtempSync(join(tmpdir(), "setup-"));
   const install = (curl: string) => {
     const script = { mode: 0o755 };
     writeFileSync(join(folder, "curl"), `#!/bin/sh\n${curl}\n`, script);
@@ -34,54 +34,59 @@ test("the official Pulumi CLI is downloaded, and if this fails, the error has th
 });
 
 describe("a step", () => {
-  /** A step that is complete when one of its ways has called `set`. */
-  function makeStep(ways: (set: (value: string) => void) => Way[], found?: string) {
+  /** A step that is complete once one of its installation methods has called `set`. */
+  function makeStep(listMethods: (set: (value: string) => void) => Way[], version?: string) {
+    const set = (value: string) => {
+      version = value;
+    };
     const step: Step = {
       name: "Thing",
-      check: () => Promise.resolve(found),
-      ways: () => Promise.resolve(ways((value) => (found = value))),
+      check: () => Promise.resolve(version),
+      ways: () => Promise.resolve(listMethods(set)),
       help: "get it yourself",
     };
-    const said: string[] = [];
-    jest.spyOn(progress, "print").mockImplementation((line) => void said.push(line));
-    return { said, done: complete(step) };
+    const printed: string[] = [];
+    jest.spyOn(progress, "print").mockImplementation((line) => {
+      printed.push(line);
+    });
+    return { printed, done: complete(step) };
   }
-  const way = (does: string, run: () => void): Way => ({
+  const method = (does: string, run: () => void): Way => ({
     does,
     run: () => Promise.resolve().then(run),
   });
 
   test("that is complete is skipped", async () => {
-    const { said, done } = makeStep(() => [way("never", () => undefined)], "1.0");
+    const { printed, done } = makeStep(() => [method("never", () => undefined)], "1.0");
     await done;
-    expect(said).toEqual(["✓ Thing: 1.0"]);
+    expect(printed).toEqual(["✓ Thing: 1.0"]);
   });
 
-  test("tries its ways until the check succeeds", async () => {
-    const { said, done } = makeStep((set) => [
-      way("download it", () => {
+  test("tries its installation methods until the check succeeds", async () => {
+    const { printed, done } = makeStep((set) => [
+      method("download it", () => {
         throw new Error("no network");
       }),
-      way("pretend", () => undefined),
-      way("make it", () => set("2.0")),
-      way("never", () => set("3.0")),
+      method("do nothing", () => undefined),
+      method("build it", () => set("2.0")),
+      method("never", () => set("3.0")),
     ]);
     await done;
-    expect(said.at(-1)).toBe("✓ Thing: 2.0 (0 s)");
+    expect(printed.at(-1)).toBe("✓ Thing: 2.0 (0 s)");
   });
 
-  test("names the reason of each failure and its help text if no way is left", async () => {
+  test("names the reason of each failure and its help text if no method is left", async () => {
     await expect(makeStep(() => []).done).rejects.toThrow("Thing: get it yourself");
     const { done } = makeStep(() => [
-      way("download it", () => {
+      method("download it", () => {
         throw new Error("no network");
       }),
-      way("pretend", () => undefined),
+      method("do nothing", () => undefined),
     ]);
     await expect(done).rejects.toThrow(
       "Thing: this failed:\n" +
         "  download it: no network\n" +
-        "  pretend: the command succeeded, but the result is missing\n" +
+        "  do nothing: the command succeeded, but the result is missing\n" +
         "  To continue, get it yourself",
     );
   });

@@ -1,2 +1,2 @@
-// Package azureblob leaves out states in azblob://.
+// Package azureblob leaves out the azblob:// backend.
 package azureblob

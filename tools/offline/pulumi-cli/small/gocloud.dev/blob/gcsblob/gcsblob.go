@@ -1,4 +1,4 @@
-// Package gcsblob leaves out states in gs://.
+// Package gcsblob leaves out the gs:// backend.
 package gcsblob
 
 const Scheme = "gs"

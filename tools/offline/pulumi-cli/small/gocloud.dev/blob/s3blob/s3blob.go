@@ -1,2 +1,2 @@
-// Package s3blob leaves out states in s3://.
+// Package s3blob leaves out the s3:// backend.
 package s3blob

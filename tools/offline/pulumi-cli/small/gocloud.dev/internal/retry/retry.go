@@ -1,4 +1,4 @@
-// Package retry leaves out the calls to clouds.
+// Package retry leaves out the calls to cloud APIs.
 package retry
 
 type ContextError struct{ CtxErr, FuncErr error }
