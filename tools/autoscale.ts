@@ -16,27 +16,31 @@ import { chooseStack } from "./stack/stack";
 import { readConfig, writeConfig } from "./stack/stackConfig";
 import { readAddresses, readState } from "./stack/state";
 
-const READ_EVERY_MS = 1000;
-/** The readings of two days. */
-const MOST_MOMENTS = 172_800;
+const SAMPLE_EVERY_MS = 1000;
+/** Enough for at least two days, which is twice the longest window. */
+const MAX_SAMPLES = 172_800;
 /** Pause after a failed or refused update. */
 const RETRY_AFTER_MS = 30_000;
-/** The lab counts as gone if its load cannot be read for so long and it has no containers. */
-const SILENT_MS = 10_000;
+/** The site counts as removed if it has no containers and its load has been unreadable for this long. */
+const GONE_AFTER_MS = 10_000;
 
-/** The autoscaler deploys no image, and starts no service of a compose file. */
+/** The autoscaler deploys no image and starts no compose service. */
 const NO_SERVICES = { outdated: [], selected: [] };
 
-/** @returns whether an update would change something @throws Error if that is more than the number of nodes */
+/**
+ * @returns whether an update would change anything
+ * @throws Error if the update would change more than the number of nodes
+ */
 async function checkChanges(stack: string, site?: string): Promise<boolean> {
   const present = (await findLab(stack)).containers.map(({ name }) => name);
   return previewLimited(stack, NO_SERVICES, (step) => isScalingStep(step, { present, site }));
 }
 
 /**
- * Active and waiting requests of all balancers together. On a Swarm, only gossip reaches those of the other engines.
+ * Active and queued requests, summed over all balancers. On a Swarm, only gossip reaches the balancers on other
+ * engines.
  *
- * @returns undefined if a balancer does not answer
+ * @returns undefined if a balancer does not respond
  */
 async function readLoad(lab: Lab): Promise<number | undefined> {
   const options = ["-format=json", "-no-ack", "-timeout=1s", "-tag=role=balancer"];
@@ -48,22 +52,21 @@ async function readLoad(lab: Lab): Promise<number | undefined> {
   const running = lab.containers.filter(
     ({ role, state }) => role === "balancer" && state === "running",
   );
-  return loads.length < running.length
-    ? undefined
-    : loads.reduce((sum, load) => sum + Number(load), 0);
+  if (loads.length < running.length) return undefined;
+  return loads.reduce((sum, load) => sum + Number(load), 0);
 }
 
-/** Changes the number of nodes as a rule says, until the signal aborts. */
+/** Scales the site to the number of nodes that `choose` returns, until the signal aborts. */
 export async function follow(
   stack: string,
   key: string,
-  choose: (moments: Moment[]) => number,
+  choose: (samples: Moment[]) => number,
   isDryRun: boolean,
   signal: AbortSignal,
 ): Promise<void> {
   const { site } = await readState(stack);
   let nodes = Number(readConfig(stack, key) ?? (await readAddresses(stack)).nodeNames.length);
-  /** Whether the last update has failed. It can have changed some of the nodes. */
+  /** Whether the last update failed, possibly after changing some of the nodes. */
   let isIncomplete = false;
   const scale = async (count: number) => {
     const before = writeConfig(stack, key, String(count));
@@ -76,76 +79,77 @@ export async function follow(
     }
     nodes = count;
     isIncomplete = true;
-    // Ctrl-C ends the autoscaler after the update, so that the state is complete.
+    // Ctrl-C stops the autoscaler only after the update, so that the state is complete.
     await applyLimited(stack, NO_SERVICES, () => undefined, new AbortController().signal);
     isIncomplete = false;
   };
-  const say = async (line: string) => {
+  const log = async (line: string) => {
     console.log(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
-    // The live page shows it too.
+    // Also shows the line on the live page.
     await findLab(stack)
-      .then((found) =>
-        askConfigurator(requireBalancer(found).id, { do: "note", text: `autoscale: ${line}` }),
+      .then((lab) =>
+        askConfigurator(requireBalancer(lab).id, { do: "note", text: `autoscale: ${line}` }),
       )
       .catch(() => undefined);
   };
   await checkChanges(stack, site);
-  console.log(`The autoscaler begins with ${nodes} nodes.`);
-  const moments: Moment[] = [];
-  let knownAt = Date.now();
-  let waitUntil = 0;
-  let said = "";
+  console.log(`The autoscaler starts with ${nodes} nodes.`);
+  const samples: Moment[] = [];
+  let lastSampleAt = Date.now();
+  let retryAt = 0;
+  let lastLogged = "";
   while (!signal.aborted) {
-    await delay(READ_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    await delay(SAMPLE_EVERY_MS, undefined, { signal }).catch(() => undefined);
     const at = Date.now();
     const load = await findLab(stack)
       .then(readLoad)
       .catch((error) => {
-        // While the engine restarts, nobody knows whether the lab still exists.
-        if (error instanceof NoLab && at > knownAt + SILENT_MS) throw error;
+        // Other errors are ignored: while the engine restarts, it is unknown whether the site still exists.
+        if (error instanceof NoLab && at > lastSampleAt + GONE_AFTER_MS) throw error;
       });
     if (load === undefined) continue;
-    knownAt = at;
-    moments.push({ at, load, nodes });
-    if (moments.length > MOST_MOMENTS) moments.shift();
-    const next = choose(moments);
-    if ((next === nodes && !isIncomplete) || at < waitUntil) continue;
+    lastSampleAt = at;
+    samples.push({ at, load, nodes });
+    if (samples.length > MAX_SAMPLES) samples.shift();
+    const next = choose(samples);
+    if ((next === nodes && !isIncomplete) || at < retryAt) continue;
     const change = `load ${load}: ${nodes} → ${next} nodes`;
     if (isDryRun) {
-      if (change !== said) await say(change);
-      said = change;
+      if (change !== lastLogged) await log(change);
+      lastLogged = change;
       continue;
     }
     try {
       await scale(next);
-      await say(`${change}; done in ${((Date.now() - at) / 1000).toFixed(1)} s`);
+      await log(`${change}; done in ${((Date.now() - at) / 1000).toFixed(1)} s`);
     } catch (error) {
-      waitUntil = Date.now() + RETRY_AFTER_MS;
-      await say(`${change}; ${(error as Error).message.replace(/\s*\n\s*/g, " ")}`);
+      retryAt = Date.now() + RETRY_AFTER_MS;
+      await log(`${change}; ${(error as Error).message.replace(/\s*\n\s*/g, " ")}`);
     }
   }
 }
 
 export default command({
-  about: "Changes the number of nodes with the load, until Ctrl-C.",
-  details: "The nodes stay. Reads the load every two seconds. Needs the config key nodeCapacity.",
+  about: "Scales the number of nodes with the load, until Ctrl-C.",
+  details:
+    "Reads the load every two seconds, and leaves the nodes running when it exits. Needs the config key nodeCapacity.",
   supports: EVERY_KIND,
   touches: ["nodes", "settings", "state"],
   options: {
-    min: { value: "NODES", about: "fewest nodes" },
-    max: { value: "NODES", about: "most nodes" },
+    min: { value: "NODES", about: "minimum number of nodes" },
+    max: { value: "NODES", about: "maximum number of nodes" },
     target: {
       value: "SHARE",
-      about: "share of the capacity that should be used, above 0 and at most 1; default 0.7",
+      about: "target utilization of the capacity, above 0 and at most 1; default 0.7",
     },
     window: {
       value: "SECONDS",
-      about: "removes nodes only if fewer were enough for so long; default 60",
+      about: "scales down only after fewer nodes were enough for this long; default 60",
     },
     key: {
       value: "KEY",
       about:
-        "config key with the number of nodes, if a program of your own has one; default nodeCount",
+        "config key with the number of nodes, if your Pulumi program has one; default nodeCount",
     },
     "dry-run": { about: "shows the decisions and changes nothing" },
     stack: STACK,
@@ -155,9 +159,9 @@ export default command({
     await findLab(stack);
     const { proxy = DEFAULTS } = await readState(stack);
     const rule = readRule(values, proxy);
-    const end = new AbortController();
-    for (const name of INTERRUPTIONS) process.on(name, () => end.abort());
-    const choose = (moments: Moment[]) => decide(moments, rule);
-    await follow(stack, values.key ?? "nodeCount", choose, values["dry-run"], end.signal);
+    const interruption = new AbortController();
+    for (const name of INTERRUPTIONS) process.on(name, () => interruption.abort());
+    const choose = (samples: Moment[]) => decide(samples, rule);
+    await follow(stack, values.key ?? "nodeCount", choose, values["dry-run"], interruption.signal);
   },
 });

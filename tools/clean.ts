@@ -32,68 +32,80 @@ import { listRecordedTags } from "../rollout/release";
 type Print = (line: string) => void;
 
 /**
- * @param more options that remove more, such as `--volumes`
- * @param way the command that continues after an interruption
- * @param print gets a line for each thing that is removed or kept
+ * @param flags the options that remove more, such as `--volumes`
+ * @param retryCommand the command that continues after an interruption
+ * @param print receives one line for each thing that is removed or kept
  */
-export async function clean(stack: string, more: string, way: string, print: Print): Promise<void> {
+export async function clean(
+  stack: string,
+  flags: string,
+  retryCommand: string,
+  print: Print,
+): Promise<void> {
   await repair(stack, false, print);
   const state = await readState(stack);
   const { composeProject: project, ids, images, labId, services } = state;
-  const hasData = more.includes("--volumes");
-  const findData = async () => (hasData && project ? listData(project, state.externalVolumes) : []);
+  const removesData = flags.includes("--volumes");
+  const findData = async () =>
+    removesData && project ? listData(project, state.externalVolumes) : [];
   const knownData = await findData();
-  if (project && services && !hasData) {
+  if (project && services && !removesData) {
     await returnVolumes(project, services.web, "s1");
     for (const name of services.others ?? []) await returnVolumes(project, name, `${name}.1`);
   }
   const docker = connectDocker();
   const filters = { label: [`${LAB_LABEL}=${labId}`] };
   const logs = (await docker.listVolumes({ filters })).Volumes.map(({ Name }) => Name);
-  const keys = more.includes("--certificates") ? await listCertificates(docker, stack, state) : [];
-  // The last resource of each update removes what the state does not have. The first update can have ended before it.
+  const certificates = flags.includes("--certificates")
+    ? await listCertificates(docker, stack, state)
+    : [];
+  // The last resource of an update removes unrecorded containers, but the first update may have stopped before it.
   if (labId && !ids.has("handMade")) await removeUnrecorded(docker, filters, ids);
-  // The steps say how to remove what this command removes next.
-  const next = [...logs, ...keys, ...knownData];
-  const say = (line: string) => {
-    if (!next.some((name) => line.startsWith("kept ") && line.includes(name))) print(line);
+  // Hides the hints on how to remove kept volumes if this command removes them anyway.
+  const removedLater = [...logs, ...certificates, ...knownData];
+  const printStep = (line: string) => {
+    if (!removedLater.some((name) => line.startsWith("kept ") && line.includes(name))) print(line);
   };
-  await destroy(stack, say).catch((error: Error) => {
+  await destroy(stack, printStep).catch((error: Error) => {
     const advice = "The site is not removed completely. To continue, run";
-    throw new Error(`${error.message}\n${advice}: ${way}`, { cause: error });
+    throw new Error(`${error.message}\n${advice}: ${retryCommand}`, { cause: error });
   });
-  // The removal of a site of an earlier version records its anonymous volumes.
+  // Destroying a site that an older version deployed records its anonymous volumes, so the list can have grown.
   const data = [...new Set([...knownData, ...(await findData())])];
-  const left = data.length > 0 ? await listContainers(project!) : [];
-  if (left.length > 0 && left.every(({ State }) => State !== "running"))
+  const remaining = data.length > 0 ? await listContainers(project!) : [];
+  if (remaining.length > 0 && remaining.every(({ State }) => State !== "running"))
     await runCompose({ project: project!, folder: "/" }, "down");
-  // The version is among the images that go now.
+  // The pinned version is among the images that are removed next.
   if (readConfig(stack, "rollback")) writeConfig(stack, "rollback", undefined);
   const { base, ha } = imageNames({ namePrefix: "", stack });
-  // After a rollback, only the release has the images of the application.
+  // After a rollback, only the release resource records the application's images.
   const versions = await listVersionTags(stack, state);
   let isShared = false;
   for (const tag of [...versions, ...images]) {
-    // Another checkout with the same images has its balancer from them. It needs the base image too, which is the last one.
+    // The balancer of another checkout runs from these images. That checkout also needs the base image, which is last.
     if (isShared && tag.endsWith(base)) continue;
-    const isGone = await remove(docker.getImage(tag), `image ${tag}`, print);
-    isShared ||= !isGone && tag.endsWith(ha);
+    const isRemoved = await remove(docker.getImage(tag), `image ${tag}`, print);
+    isShared ||= !isRemoved && tag.endsWith(ha);
   }
-  for (const [what, names] of Object.entries({
-    // An authority gives only some new ones in a week. The volume also has the accounts at the authorities.
-    "the certificates and their private keys": keys,
+  const volumesByContents = {
+    // Removed only on request: certificate authorities have weekly rate limits, and the volume holds the ACME accounts.
+    "the certificates and their private keys": certificates,
     "the collected logs": logs,
     "the data": data,
-  })) {
+  };
+  for (const [contents, names] of Object.entries(volumesByContents)) {
     for (const name of names) {
-      await remove(docker.getVolume(name), `${what} in volume ${name}`, print);
+      await remove(docker.getVolume(name), `${contents} in volume ${name}`, print);
     }
   }
-  if (hasData && !project) await mentionKeptData(stack);
+  if (removesData && !project) await warnAboutKeptData(stack);
 }
 
-/** After `destroy` or `clean`, only a setting connects the stack with a project's data. That is too little to delete it. */
-async function mentionKeptData(stack: string): Promise<void> {
+/**
+ * After `destroy` or `clean`, only a setting links the stack to a project's data, which is too weak a reason to delete
+ * it.
+ */
+async function warnAboutKeptData(stack: string): Promise<void> {
   const read = (key: string) => (readConfig(stack, key) ?? "") as string;
   const file = read("app") !== "" && findComposeFile(resolve(projectFolder, read("app")));
   if (!file) return;
@@ -101,17 +113,19 @@ async function mentionKeptData(stack: string): Promise<void> {
   const names = await listData(model.name, listExternal(model));
   if (names.length === 0) return;
   console.log(
-    `Kept the data of the project ${model.name}, because stack ${stack} does not run it. To remove the data for ever, run:\n` +
+    `Kept the data of the project ${model.name}, because stack ${stack} does not run it. To remove the data permanently, run:\n` +
       `  docker compose --project-name ${model.name} down && docker volume rm ${names.join(" ")}`,
   );
 }
 
-/** The volume that the balancer mounts. The state forgets it in `pulumi destroy`, so the label of the stack counts too. */
+/**
+ * The balancer's certificate volume. `pulumi destroy` drops it from the state, so it is also found by the stack label.
+ */
 async function listCertificates(docker: Docker, stack: string, { labels, mounts }: HostingState) {
   const isBalancer = (name: string) => toLabelMap(labels.get(name))[ROLE_LABEL] === "balancer";
   const mounted = [...mounts]
     .filter(([name]) => isBalancer(name))
-    .flatMap(([, own]) => own.flatMap(({ source }) => source ?? []))
+    .flatMap(([, containerMounts]) => containerMounts.flatMap(({ source }) => source ?? []))
     .filter((source) => source.endsWith(certificateVolume("")));
   const namePrefix = (readConfig(stack, "namePrefix") ?? "") as string;
   const { Volumes } = await docker.listVolumes({ filters: { label: [`${STACK_LABEL}=${stack}`] } });
@@ -122,7 +136,7 @@ async function listCertificates(docker: Docker, stack: string, { labels, mounts 
 }
 
 /** @throws if the user has added resources to the program that `pulumi destroy` would delete with the site */
-async function refuseOthers(stack: string): Promise<void> {
+async function refuseUserResources(stack: string): Promise<void> {
   const resources = await readResources(stack);
   const others = resources.filter((resource) => isForeign(resource) || isUserVolume(resource));
   if (others.length === 0) return;
@@ -133,11 +147,11 @@ async function refuseOthers(stack: string): Promise<void> {
   );
 }
 
-/** The tags of the application's versions, and those with which `update` marks images. */
+/** The tags of the application's versions, and the tags with which `update` marks images. */
 async function listVersionTags(stack: string, { release }: HostingState): Promise<string[]> {
   if (!release?.__imageName) return [];
   const { __imageName: name } = release;
-  // A prefix in the settings that is not deployed can be that of another site.
+  // Uses the deployed prefix, because an undeployed prefix in the settings may belong to another site.
   const namePrefix = name.slice(0, -imageNames({ namePrefix: "", stack }).webapp.length);
   return [name, ...listRecordedTags(release), ...(await listMarks({ namePrefix, stack }))];
 }
@@ -149,27 +163,27 @@ async function removeUnrecorded(
 ): Promise<void> {
   await endListed(filters);
   const networks = await docker.listNetworks({ filters });
-  // It is in the networks of several sites.
-  const shared = { all: true, filters: { label: [ENTRANCE_LABEL] } };
-  for (const { Id: Container, NetworkSettings } of await docker.listContainers(shared)) {
+  // The shared proxy is attached to the networks of several sites, so it is disconnected instead of removed.
+  const sharedProxies = { all: true, filters: { label: [ENTRANCE_LABEL] } };
+  for (const { Id: Container, NetworkSettings } of await docker.listContainers(sharedProxies)) {
     const joined = networks.filter(({ Name }) => Name in NetworkSettings.Networks);
     for (const { Id } of joined) await docker.getNetwork(Id).disconnect({ Container });
   }
   for (const { Id } of networks) if (!ids.has(Id)) await docker.getNetwork(Id).remove();
 }
 
-/** @returns false if a container uses it */
+/** @returns false if a container uses the image or volume */
 async function remove(
-  thing: Docker.Image | Docker.Volume,
-  what: string,
+  target: Docker.Image | Docker.Volume,
+  description: string,
   print: Print,
 ): Promise<boolean> {
   try {
-    await thing.remove();
-    print(`Removed ${what}.`);
+    await target.remove();
+    print(`Removed ${description}.`);
   } catch (error) {
     const { statusCode } = error as { statusCode?: number };
-    if (statusCode === 409) print(`Kept ${what}, because a container uses it.`);
+    if (statusCode === 409) print(`Kept ${description}, because a container uses it.`);
     else if (statusCode !== 404) throw error;
     return statusCode !== 409;
   }
@@ -179,29 +193,31 @@ async function remove(
 export default command({
   about: "Removes the site, its images and collected logs.",
   details:
-    "Also removes the nodes added by hand. It asks first; without a terminal, it needs --yes.",
+    "Also removes manually added nodes. Asks for confirmation; without a terminal, it needs --yes.",
   supports: {
     ...EVERY_KIND,
     program: { instead: "To remove one site, delete it from the program, then run: npx pulumi up" },
   },
   touches: ["site", "volumes", "settings", "state"],
   options: {
-    yes: { about: "does not ask" },
+    yes: { about: "skips the confirmation" },
     certificates: { about: "also removes the certificates for `domain` and their private keys" },
-    volumes: { about: "also removes the data of a compose file's services for ever" },
+    volumes: { about: "also permanently removes the data of the compose services" },
     stack: STACK,
   },
-  async run({ certificates, volumes, yes, stack: asked }) {
-    const stack = chooseStack(asked);
-    await refuseOthers(stack);
-    const more = `${certificates ? " --certificates" : ""}${volumes ? " --volumes" : ""}`;
-    const way = `${PROGRAM} clean --yes${more} --stack ${stack}`;
+  async run({ certificates, volumes, yes, stack: requested }) {
+    const stack = chooseStack(requested);
+    await refuseUserResources(stack);
+    const flags = `${certificates ? " --certificates" : ""}${volumes ? " --volumes" : ""}`;
+    const retryCommand = `${PROGRAM} clean --yes${flags} --stack ${stack}`;
     const keys = certificates ? ", certificates" : "";
     const data = volumes ? ", AND THE DATA IN ITS VOLUMES" : "";
     const question = `Take the site of stack ${stack} down, with its images${keys} and collected logs${data}?`;
     if (!yes && !process.stdin.isTTY) {
-      throw new Error(`${question}\nNobody can answer here. If you want this, run: ${way}`);
+      throw new Error(
+        `${question}\nThere is no terminal to ask in. To confirm, run: ${retryCommand}`,
+      );
     }
-    if (yes || (await confirm(question))) await clean(stack, more, way, console.log);
+    if (yes || (await confirm(question))) await clean(stack, flags, retryCommand, console.log);
   },
 });

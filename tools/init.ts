@@ -27,19 +27,24 @@ import { isPackage, program } from "./setup/paths";
 const OPTIONS = {
   from: {
     value: "CLONE",
-    about: "continues the site of a clone of this program, with its settings",
+    about: "takes over the site and the settings of a clone of this program",
   },
   port: { value: "PORT", about: "port on which the application listens in its container" },
   service: { value: "NAME", about: "service of the compose file that is your application" },
-  yes: { about: "changes ignore files and .npmrc without a question" },
+  yes: { about: "changes ignore files and .npmrc without asking" },
 } as const;
 
-async function init({ from, port, service: wanted, yes }: Values<typeof OPTIONS>): Promise<void> {
+async function init({
+  from,
+  port,
+  service: appService,
+  yes,
+}: Values<typeof OPTIONS>): Promise<void> {
   const folder = process.cwd();
   if (!isPackage) {
     throw new UsageError(
-      `${program} is a project already: start it with npm start. To use the program in a project of your own, ` +
-        `make a package with npm pack, and install it there: npm install --save-dev PACKAGE`,
+      `${program} is a project already: start it with npm start. To use the program in your project, ` +
+        `build a package with npm pack, and install it there: npm install --save-dev PACKAGE`,
     );
   }
   if (existsSync("Pulumi.yaml") && !runsPackageProgram(folder)) {
@@ -47,64 +52,66 @@ async function init({ from, port, service: wanted, yes }: Values<typeof OPTIONS>
     const app = compose ? `include: [../${compose}]` : "services: { web: { build: .. } }";
     const text = `name: ${basename(folder).toLowerCase()}\\n${app}\\n`;
     throw new UsageError(
-      `${folder} has another Pulumi project. Create the site in a folder of its own: ` +
+      `${folder} has another Pulumi project. Create the site in a separate folder: ` +
         `mkdir site && printf '${text}' > site/compose.yaml && cd site && ${PROGRAM} init`,
     );
   }
   if (existsSync("Pulumi.yaml")) {
     throw new UsageError(`${folder} has a Pulumi.yaml already; start it with: ${PROGRAM} start`);
   }
-  if (wanted !== undefined && (from !== undefined || !findFileName("."))) {
+  if (appService !== undefined && (from !== undefined || !findFileName("."))) {
     throw new UsageError(
-      `--service: got ${wanted}, expected this option only with a compose file, and without --from`,
+      `--service: got ${appService}, expected this option only with a compose file, and without --from`,
     );
   }
   let sources: Sources = { folder: "." };
   if (from === undefined) {
     const name = basename(folder).replace(/[^\w.-]+/g, "-");
-    const app = await describeApp(port);
+    const app = await detectApp(port);
     const file = findComposeFile(String(app.app));
-    // The start would install it too, but the settings depend on the compose file.
+    // `start` would install Docker Compose too, but it is needed now to derive the settings from the compose file.
     if (file && !hasCompose()) await setUp();
     const model = file && readCompose(file).model;
-    for (const [key, service] of Object.entries(model?.services ?? {}))
+    for (const [key, service] of Object.entries(model?.services ?? {})) {
       service.allVolumes = await completeVolumes(service, imageOf(model!, key, service));
-    const site = model && (await chooseSite(model, wanted, yes));
+    }
+    const site = model && (await chooseSite(model, appService, yes));
     if (model) sources = { compose: { model } };
-    const place = await findPlace(name, site?.settings);
-    // The user's port wins.
-    write({ name, settings: { ...app, ...place, ...site?.settings, ...app } });
+    const freeSettings = await findFreeSettings(name, site?.settings);
+    // `app` is spread again at the end, so that the user's port wins.
+    writeProject({ name, settings: { ...app, ...freeSettings, ...site?.settings, ...app } });
     if (site?.notes.length) console.log(`\n${fold(site.notes.join("\n"))}\n`);
   } else {
     const clone = resolve(from);
-    write({ name: checkClone(clone) });
+    writeProject({ name: checkClone(clone) });
     const files = continueLab(clone, folder).join(", ");
     console.log(`Copied from ${clone}: ${files}\nFrom now on, use only one of the two folders.`);
   }
   for (const [file, lines] of listIgnored(sources)) await addLines(file, lines, "ignores", yes);
   const setting = findMissingSetting(program);
-  if (setting)
+  if (setting) {
     await addLines(setting.file, [setting.line], "lets npm 12 install from git with", yes);
+  }
   console.log(`\nStart it with: ${PROGRAM} start`);
 }
 
 /** Finds the application in the working directory. */
-async function describeApp(port: string | undefined): Promise<Settings> {
-  const asked = port === undefined ? undefined : readPort(port);
+async function detectApp(port: string | undefined): Promise<Settings> {
+  const givenPort = port === undefined ? undefined : readPort(port);
   const dockerfile = existsSync("Dockerfile") ? decodeText(readFileSync("Dockerfile")) : undefined;
   const compose = findFileName(".");
-  // The compose file also describes the database and the other services. It builds the Dockerfile.
-  if (compose) return { app: compose, ...(asked && { appPort: asked }) };
+  // A compose file takes precedence: it builds the Dockerfile, and also defines the database and the other services.
+  if (compose) return { app: compose, ...(givenPort && { appPort: givenPort }) };
   if (dockerfile === undefined) {
     const other = readdirSync(".").find((file) => /compose.*\.ya?ml$/.test(file) && !isStray(file));
-    const way = other ? `Write COMPOSE_FILE=${other} into .env` : "Add one of them";
+    const hint = other ? `Write COMPOSE_FILE=${other} into .env` : "Add one of them";
     throw new UsageError(
-      `${process.cwd()} has no compose.yaml and no Dockerfile. ${way}, then run: ${PROGRAM} init`,
+      `${process.cwd()} has no compose.yaml and no Dockerfile. ${hint}, then run: ${PROGRAM} init`,
     );
   }
   const [exposed, ...others] = listExposed(dockerfile);
-  const found = others.length === 0 ? exposed : undefined;
-  return { app: ".", appPort: asked ?? found ?? (await askPort()) };
+  const onlyExposed = others.length === 0 ? exposed : undefined;
+  return { app: ".", appPort: givenPort ?? onlyExposed ?? (await askPort()) };
 }
 
 const readPort = (text: string) => readWhole("port", text, 1, 65535);
@@ -117,8 +124,8 @@ async function askPort(): Promise<number> {
   );
 }
 
-/** Names, ports and a subnet that nothing else on the engine's machine has. */
-async function findPlace(name: string, site: Settings = {}): Promise<Settings> {
+/** Finds a name prefix, ports and a subnet that are unused on the engine's host. */
+async function findFreeSettings(name: string, site: Settings = {}): Promise<Settings> {
   const server = findServer();
   const prefix = name
     .toLowerCase()
@@ -126,37 +133,38 @@ async function findPlace(name: string, site: Settings = {}): Promise<Settings> {
     .replace(/^-/, "")
     .slice(0, 20);
   const { httpPort, statsPort, adminPort, nodePorts } = DEFAULTS;
-  // The usual port belongs to the proxy in front.
-  const isBehind = site.publishAddress !== undefined && site.httpPort === undefined;
+  // The default port belongs to the front proxy.
+  const isBehindProxy = site.publishAddress !== undefined && site.httpPort === undefined;
   const areFree = await isFree([
-    // The site may still run there.
+    // The port from the compose file is not checked, because the original containers may still listen on it.
     ...(site.httpPort === undefined ? [httpPort] : []),
     statsPort,
     adminPort,
     nodePorts,
     nodePorts + 1,
   ]);
-  const ports = areFree && !isBehind ? undefined : await findFreePorts(name);
-  const isOpen = !isLoopback(String(site.publishAddress ?? ""));
-  // Without an engine, `start` installs one, and that has no networks yet.
+  const ports = areFree && !isBehindProxy ? undefined : await findFreePorts(name);
+  const isPublic = !isLoopback(String(site.publishAddress ?? ""));
+  // If there is no engine, `start` installs one, which has no networks yet.
   const subnet = await findFreeSubnet(connectDocker(), name, [DEFAULTS.subnet]).catch(
     () => DEFAULTS.subnet,
   );
   return {
     namePrefix: `${prefix.replace(/-$/, "")}-`,
     ...ports,
-    // Nobody opens a site on a server itself, unless the compose file wants it.
-    ...(server && isOpen && { publishAddress: "0.0.0.0", nodePorts: 0 }),
+    // A site on a server is visited from other computers, unless the compose file binds it to loopback.
+    ...(server && isPublic && { publishAddress: "0.0.0.0", nodePorts: 0 }),
     ...(subnet !== DEFAULTS.subnet && { subnet }),
   };
 }
 
-function write(project: Project): void {
+function writeProject(project: Project): void {
   const { name } = JSON.parse(readFileSync(join(program, "package.json"), "utf8")) as Project;
   const files = describeFiles(name, project);
-  const there = files.filter(({ path }) => existsSync(path)).map(({ path }) => path);
-  if (there.length > 0)
-    throw new UsageError(`init would replace ${there.join(", ")}; move it away`);
+  const existing = files.filter(({ path }) => existsSync(path)).map(({ path }) => path);
+  if (existing.length > 0) {
+    throw new UsageError(`init would replace ${existing.join(", ")}; move it away`);
+  }
   const width = Math.max(...files.map(({ path }) => path.length));
   for (const { path, text, about, isExecutable } of files) {
     mkdirSync(dirname(path), { recursive: true });
@@ -168,13 +176,13 @@ function write(project: Project): void {
 /**
  * Adds the lines that a file lacks. An existing file changes only if the user agrees.
  *
- * @param effect what the file then does, in words that the lines follow
+ * @param effect the words that precede the added lines in the report, such as `ignores`
  */
 async function addLines(
   file: string,
   lines: readonly string[],
   effect: string,
-  isAgreed: boolean,
+  isConfirmed: boolean,
 ): Promise<void> {
   const before = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
   const completed = completeIgnored(before, lines);
@@ -183,7 +191,7 @@ async function addLines(
   const question = added
     ? `Add ${added} to ${file}?`
     : `Convert ${file} to UTF-8, so that it works?`;
-  const isAllowed = before.length === 0 || isAgreed || (await confirm(fold(question)));
+  const isAllowed = before.length === 0 || isConfirmed || (await confirm(fold(question)));
   if (isAllowed) replaceFile(file, completed.content);
   const done = added ? `${effect} ${added}` : "converted to UTF-8";
   const missing = added ? `add these lines yourself: ${added}` : "convert it to UTF-8 yourself";
@@ -191,7 +199,7 @@ async function addLines(
 }
 
 export default command({
-  about: "Creates the files for your own application in this folder.",
+  about: "Creates the project files for your application in this folder.",
   details:
     "Finds compose.yaml or the Dockerfile, and chooses free names, ports and a subnet. Replaces no file.",
   supports: "independent",

@@ -20,29 +20,36 @@ const FILES: Record<string, [file: string, type: string]> = {
   "/page.js": ["page.js", "text/javascript"],
 };
 
-/** A web site may use a host name of its own that leads to this machine. It must not read the page. */
-const HOST = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
+/** Guards against DNS rebinding: a web site whose host name resolves to this machine must not read the page. */
+const ALLOWED_HOST = /^(127\.0\.0\.1|localhost)(:\d+)?$/;
 
-/** What the page's button sends: requests per second, for so long. */
-const RATE = 20;
-const SENDS_FOR_MS = 60_000;
+/** The test traffic that the page's button sends: requests per second, and duration. */
+const TEST_TRAFFIC_RATE = 20;
+const TEST_TRAFFIC_MS = 60_000;
 
-/** Serves the page. `/events` is a stream with a message for each picture. @param visit sends requests to the site */
-function createPageServer(browsers: Set<ServerResponse>, visit: () => unknown) {
+/**
+ * Serves the page. `/events` is a stream of server-sent events with one message per snapshot.
+ *
+ * @param startTraffic starts sending test requests to the site
+ */
+function createPageServer(browsers: Set<ServerResponse>, startTraffic: () => void) {
   return createServer(({ method, url = "", headers }, response) => {
     const [file, type] = FILES[url] ?? [];
     response.setHeader("content-security-policy", "default-src 'self'; img-src data:");
-    // A form of another web site may lead here too.
-    const isForeign = method === "POST" && headers.origin !== `http://${headers.host}`;
-    if (!HOST.test(headers.host ?? "") || isForeign) response.writeHead(403).end();
-    else if (method === "POST") {
-      visit();
+    // Guards against cross-site request forgery: a form on another web site can post here too.
+    const isCrossSite = method === "POST" && headers.origin !== `http://${headers.host}`;
+    if (!ALLOWED_HOST.test(headers.host ?? "") || isCrossSite) {
+      response.writeHead(403).end();
+    } else if (method === "POST") {
+      startTraffic();
       response.writeHead(204).end();
     } else if (url === "/events") {
       response.writeHead(200, { "content-type": "text/event-stream" }).flushHeaders();
-      browsers.add(response.on("close", () => browsers.delete(response)));
-    } else if (file === undefined) response.writeHead(404).end();
-    else {
+      response.on("close", () => browsers.delete(response));
+      browsers.add(response);
+    } else if (file === undefined) {
+      response.writeHead(404).end();
+    } else {
       response.writeHead(200, { "content-type": `${type}; charset=utf-8` });
       response.end(readFileSync(join(__dirname, "live", file)));
     }
@@ -53,7 +60,7 @@ function createPageServer(browsers: Set<ServerResponse>, visit: () => unknown) {
  * Serves the page until the signal aborts.
  *
  * @param port 0 for a free one
- * @param onReady gets the address of the page
+ * @param onReady receives the URL of the page
  */
 export async function serveLive(
   stack: string,
@@ -62,28 +69,37 @@ export async function serveLive(
   onReady: (url: string) => void,
 ): Promise<void> {
   const browsers = new Set<ServerResponse>();
-  let visits = [] as Exchange[];
-  let sending = undefined as Promise<unknown> | undefined;
-  const wait = () => delay(SENDS_FOR_MS, undefined, { signal });
-  const visit = () =>
-    (sending ??= readAddresses(stack)
-      .then(({ url, httpsUrl = url }) => sendDuring(httpsUrl, () => RATE, wait, (visits = [])))
+  let visits: Exchange[] = [];
+  let isSending = false;
+  const wait = () => delay(TEST_TRAFFIC_MS, undefined, { signal });
+  const sendTraffic = async () => {
+    const { url, httpsUrl = url } = await readAddresses(stack);
+    visits = [];
+    await sendDuring(httpsUrl, () => TEST_TRAFFIC_RATE, wait, visits);
+  };
+  const startTraffic = () => {
+    if (isSending) return;
+    isSending = true;
+    void sendTraffic()
       .catch(() => undefined)
-      .finally(() => (sending = undefined)));
-  const server = createPageServer(browsers, visit).listen(port, "127.0.0.1");
+      .finally(() => {
+        isSending = false;
+      });
+  };
+  const server = createPageServer(browsers, startTraffic).listen(port, "127.0.0.1");
   await once(server, "listening").catch((cause: Error) => {
     throw new Error(`--port: got ${port}, expected a free port (${cause.message})`, { cause });
   });
   onReady(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
-  const send = (picture: Picture) => {
+  const broadcast = (snapshot: Picture) => {
     const lost = visits.flatMap((visit) => visit.lost ?? []);
-    const sent = { isSending: !!sending, all: visits.length, lost: lost.length, why: lost.at(-1) };
-    const message = `data: ${JSON.stringify({ ...picture, visits: sent })}\n\n`;
-    // A slow browser misses pictures; each one is complete.
+    const sent = { isSending, all: visits.length, lost: lost.length, why: lost.at(-1) };
+    const message = `data: ${JSON.stringify({ ...snapshot, visits: sent })}\n\n`;
+    // A slow browser skips snapshots. That is harmless, because each snapshot is complete.
     for (const browser of browsers) if (!browser.writableNeedDrain) browser.write(message);
   };
   try {
-    await followLab(stack, send, signal);
+    await followLab(stack, broadcast, signal);
   } finally {
     server.close();
     server.closeAllConnections();
@@ -92,19 +108,19 @@ export async function serveLive(
 
 export default command({
   about: "Serves a page that shows the traffic, the nodes and each update.",
-  details: "Ctrl-C ends it.",
+  details: "Runs until Ctrl-C.",
   supports: EVERY_KIND,
   touches: [],
   options: {
-    port: { value: "PORT", about: "the page's port; without it, a free one" },
+    port: { value: "PORT", about: "the page's port; by default a free one" },
     stack: STACK,
   },
-  async run({ port: asked = "0", stack: name }) {
-    const port = readWhole("port", asked, 0, 65535);
+  async run({ port: portText = "0", stack: name }) {
+    const port = readWhole("port", portText, 0, 65535);
     const stack = chooseStack(name);
-    const end = new AbortController();
-    for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => end.abort());
-    await serveLive(stack, port, end.signal, (url) => {
+    const interruption = new AbortController();
+    for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort());
+    await serveLive(stack, port, interruption.signal, (url) => {
       const access = describeAccess(url, "127.0.0.1", describeThisComputer());
       console.log([`Site of stack ${stack}: ${url}`, ...access].join("\n"));
     });

@@ -16,48 +16,47 @@ import { readConfig } from "./stack/stackConfig";
 
 const LINES = 200;
 
-/** Time between two searches for containers that are new or run again, ms. */
-const LOOK_EVERY_MS = 500;
+/** Interval at which `--follow` looks for new and restarted containers, ms. */
+const DISCOVER_EVERY_MS = 500;
 
-/**
- * The time at the start of each log line in images with s6, before the name of the process. The engine records it too.
- */
-const OWN_TIME = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ +(?=(app|serf|haproxy|configurator): )/;
+/** The timestamp that s6 writes before the process name in each log line. It duplicates the engine's timestamp. */
+const S6_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+ +(?=(app|serf|haproxy|configurator): )/;
 
 const COLOURS = ["cyan", "yellow", "green", "magenta", "blue", "red"] as const;
 const NODE_NUMBER = /\d+$/;
 
 export interface LogLine {
-  /** RFC 3339 with nanoseconds, so that times can be compared as texts. */
+  /** RFC 3339 with nanoseconds, so that times can be compared as strings. */
   time: string;
-  /** The container's name in the lab. */
+  /** The container's name within the site, such as `s1`. */
   name: string;
   text: string;
 }
 
-/** @param line as the engine has it: its time, a space, and what the container wrote */
+/** @param line in the engine's format: a timestamp, a space, and the container's output */
 export function parseLine(name: string, line: string): LogLine {
   const [time] = line.split(" ", 1);
-  return { name, time, text: line.slice(time.length + 1).replace(OWN_TIME, "") };
+  return { name, time, text: line.slice(time.length + 1).replace(S6_TIMESTAMP, "") };
 }
 
 /**
- * The time in seconds since 1970.
+ * Converts a duration such as `5m` to the Unix time that long ago, in seconds.
  *
  * @throws UsageError if the text is not a number and a unit
  */
 export function parseSince(text: string, now = Date.now()): number {
   const [, amount, unit] = /^(\d+)([smhd])$/.exec(text) ?? [];
-  if (!amount)
+  if (!amount) {
     throw new UsageError(`--since: got ${text}, expected a time such as 30s, 5m, 2h or 1d`);
+  }
   const seconds = { s: 1, m: 60, h: 3600, d: 86_400 }[unit as "s" | "m" | "h" | "d"];
   return Math.floor(now / 1000) - Number(amount) * seconds;
 }
 
 /**
- * Whether an application has logged a health check. The check's user agent or its address contains `health-check`.
+ * Whether a line logs a health check. The check's user agent or URL contains `health-check`.
  *
- * @param path that the user has set for the health check
+ * @param path the configured path of the health check
  */
 export function isHealthCheck({ text }: LogLine, path = "/"): boolean {
   return text.includes("health-check") || (path !== "/" && text.includes(`GET ${path} `));
@@ -73,7 +72,7 @@ function format({ time, name, text }: LogLine, width: number): string {
 
 type LogSource = Pick<LabContainer, "id" | "name" | "state" | "task">;
 
-/** Containers of the lab, and those that Docker Compose runs beside them. */
+/** The site's containers, and the containers of the other compose services. */
 const listSources = ({ containers, services = [] }: Lab): LogSource[] => [
   ...containers,
   ...services,
@@ -82,7 +81,7 @@ const listSources = ({ containers, services = [] }: Lab): LogSource[] => [
 /** On a Swarm, the manager also has the logs of the other engines. */
 function findSource({ id, task }: LogSource): Docker.Container {
   const docker = connectDocker();
-  // The declared type of a task lacks its logs, which have the same options.
+  // The typings of a task lack `logs`, which takes the same options as for a container.
   return task ? (docker.getTask(task) as unknown as Docker.Container) : docker.getContainer(id);
 }
 
@@ -105,7 +104,7 @@ export function parseCentralLines(output: string): LogLine[] {
 /**
  * The collected lines of all containers, also of removed ones.
  *
- * @param since time in seconds; without it, the last lines of each container
+ * @param since Unix time in seconds; if absent, only the last lines of each container are read
  * @throws Error with the command that helps, if the collector cannot be read
  */
 async function readCentralLines({ stack, collector }: Lab, since?: number): Promise<LogLine[]> {
@@ -129,9 +128,8 @@ async function readCentralLines({ stack, collector }: Lab, since?: number): Prom
 }
 
 /**
- * The lines that a container has written, without new ones.
- *
- * @param isWanted many lines are about health checks, so the last ones that are wanted can be far back
+ * The lines that a container has written so far. Health checks can fill most of a log, so the tail grows until it has
+ * enough wanted lines.
  */
 async function readLines(
   container: LogSource,
@@ -139,20 +137,24 @@ async function readLines(
   isWanted: (line: LogLine) => boolean,
 ): Promise<LogLine[]> {
   for (let tail = LINES; ; tail *= 8) {
-    const all: LogLine[] = [];
-    const take = (line: string) => all.push(parseLine(container.name, line));
-    await readTimedLines(findSource(container), since === undefined ? { tail } : { since }, take);
-    const lines = all.filter(isWanted);
+    const unfiltered: LogLine[] = [];
+    const collect = (line: string) => unfiltered.push(parseLine(container.name, line));
+    await readTimedLines(
+      findSource(container),
+      since === undefined ? { tail } : { since },
+      collect,
+    );
+    const lines = unfiltered.filter(isWanted);
     if (since !== undefined) return lines;
-    if (lines.length >= LINES || all.length < tail) return lines.slice(-LINES);
+    if (lines.length >= LINES || unfiltered.length < tail) return lines.slice(-LINES);
   }
 }
 
-/** Whether the user wants the lines of a container. The name of a service in `routes` stands for all its nodes. */
+/** Whether `--node` selects a container. The name of a service in `routes` selects all its nodes. */
 const isChosen = (name: string, nodes?: string[]) =>
   nodes?.some((node) => node === name || `.${node}` === suffixOf(name)) ?? true;
 
-/** @throws UsageError if the lab does not have a node of this name */
+/** @throws UsageError if the site has no node of this name */
 function chooseSources(lab: Lab, nodes: string[] | undefined): LogSource[] {
   const sources = listSources(lab);
   const names = sources.map(({ name }) => name);
@@ -166,33 +168,33 @@ function chooseSources(lab: Lab, nodes: string[] | undefined): LogSource[] {
 /**
  * Shows new lines until Ctrl-C, also of containers that start later.
  *
- * @param nodes their names in the lab; undefined for all
- * @param last time of the last line of each container, by its id
+ * @param nodes the values of `--node`; undefined for all containers
+ * @param lastTimes time of the last line of each container, by container id
  */
 async function follow(
   stack: string,
   nodes: string[] | undefined,
-  last: Map<string, string>,
+  lastTimes: Map<string, string>,
   onLine: (line: LogLine) => void,
 ): Promise<void> {
-  const end = new AbortController();
-  const { signal } = end;
-  process.once("SIGINT", () => end.abort());
+  const interruption = new AbortController();
+  const { signal } = interruption;
+  process.once("SIGINT", () => interruption.abort());
   const followed = new Set<string>();
   const listen = async (source: LogSource) => {
     const { id, name } = source;
     followed.add(id);
-    const from = last.get(id) ?? "1970-01-01T00:00:00Z";
+    const from = lastTimes.get(id) ?? "1970-01-01T00:00:00Z";
     const since = Math.floor(Date.parse(from) / 1000);
     const options = { since, follow: true, abortSignal: signal };
-    const take = (text: string) => {
+    const handleLine = (text: string) => {
       const line = parseLine(name, text);
       // The engine also sends earlier lines of the same second.
       if (line.time <= from) return;
-      last.set(id, line.time);
+      lastTimes.set(id, line.time);
       onLine(line);
     };
-    await readTimedLines(findSource(source), options, take).catch(() => undefined);
+    await readTimedLines(findSource(source), options, handleLine).catch(() => undefined);
     followed.delete(id);
   };
   while (!signal.aborted) {
@@ -201,7 +203,7 @@ async function follow(
       const isNew = source.state === "running" && !followed.has(source.id);
       if (isNew && isChosen(source.name, nodes)) void listen(source);
     }
-    await delay(LOOK_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    await delay(DISCOVER_EVERY_MS, undefined, { signal }).catch(() => undefined);
   }
 }
 
@@ -214,7 +216,7 @@ const OPTIONS = {
   },
   since: {
     value: "TIME",
-    about: `all lines of the last seconds, minutes, hours or days: 30s, 5m, 2h, 1d; without it, at most ${LINES} lines of each container`,
+    about: `all lines of the last seconds, minutes, hours or days: 30s, 5m, 2h, 1d; by default at most ${LINES} lines of each container`,
   },
   central: {
     about:
@@ -223,25 +225,30 @@ const OPTIONS = {
   stack: STACK,
 } as const;
 
+function byTime(a: LogLine, b: LogLine): number {
+  if (a.time === b.time) return 0;
+  return a.time < b.time ? -1 : 1;
+}
+
 async function showLogs(values: Values<typeof OPTIONS>): Promise<void> {
   const since = values.since === undefined ? undefined : parseSince(values.since);
   const stack = chooseStack(values.stack);
   const lab = await findLab(stack);
   if (values.central && values.follow) {
-    throw new UsageError("--central shows only the lines that are there; use it without --follow");
+    throw new UsageError("--central shows only existing lines; use it without --follow");
   }
-  // Each service can have its own, such as `healthPath.api`.
+  // Each service can have a separate health path, such as `healthPath.api`.
   const setting = readConfig(stack, "healthPath") as string | YAMLMap | undefined;
   const healthPaths = isMap(setting) ? Object.values(setting.toJSON() as object) : [setting || "/"];
   const isWanted = (line: LogLine) =>
     !healthPaths.some((path) => isHealthCheck(line, String(path)));
-  // A reader such as `head` may end first.
+  // A reader such as `head` may close the pipe early.
   process.stdout.on("error", () => process.exit(0));
 
-  const last = new Map<string, string>();
+  const lastTimes = new Map<string, string>();
   const read = async (source: LogSource) => {
     const lines = await readLines(source, since, isWanted);
-    last.set(source.id, lines.at(-1)?.time ?? new Date().toISOString());
+    lastTimes.set(source.id, lines.at(-1)?.time ?? new Date().toISOString());
     return lines;
   };
   const lines = values.central
@@ -252,9 +259,8 @@ async function showLogs(values: Values<typeof OPTIONS>): Promise<void> {
   const show = (line: LogLine) => {
     if (isWanted(line)) console.log(format(line, width));
   };
-  const byTime = (a: LogLine, b: LogLine) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0);
   lines.sort(byTime).forEach(show);
-  if (values.follow) await follow(stack, values.node, last, show);
+  if (values.follow) await follow(stack, values.node, lastTimes, show);
 }
 
 export default command({

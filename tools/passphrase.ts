@@ -28,7 +28,7 @@ async function createPassphrase(): Promise<void> {
     }
     keepState();
   }
-  // In a new clone, the file of this stack fits only the empty passphrase.
+  // In a new clone, the file of this stack matches only the empty passphrase.
   if (listStacks().length === 0) await createStack(FIRST_STACK);
   const listed = listStacks();
   const stacks = listed
@@ -43,45 +43,47 @@ async function createPassphrase(): Promise<void> {
   const [locked] = listLocks(folder).map((lock) => lock.split("/").at(-2));
   if (locked) {
     throw new Error(
-      `An update has locked stack ${locked}, so no passphrase was changed. Wait for its end. If no update runs any more, ` +
+      `An update has locked stack ${locked}, so no passphrase was changed. Wait for it to finish. If no update runs any more, ` +
         `run: npx scaling-lab repair --stack ${locked}`,
     );
   }
-  // The passphrase, until all stacks have it, and their files as they were before.
-  const [newFile, before] = ["new", "stacks"].map((end) => join(folder, `passphrase.${end}`));
-  // An interrupted run has already encrypted some stacks with its passphrase.
+  // Holds the passphrase until all stacks use it.
+  const newFile = join(folder, "passphrase.new");
+  // Holds the original stack files until then.
+  const backups = join(folder, "passphrase.stacks");
+  // If the file exists, an interrupted run may have encrypted some stacks with it, so it must be reused.
   if (!statSync(newFile, { throwIfNoEntry: false })?.size) {
-    rmSync(before, { recursive: true, force: true });
+    rmSync(backups, { recursive: true, force: true });
     writeFileSync(newFile, randomBytes(24).toString("base64url"), { mode: 0o600 });
   }
-  mkdirSync(before, { recursive: true });
-  for (const stack of stacks) await encrypt(stack, readFileSync(newFile, "utf8"), before);
+  mkdirSync(backups, { recursive: true });
+  for (const stack of stacks) await encrypt(stack, readFileSync(newFile, "utf8"), backups);
   renameSync(newFile, join(folder, "passphrase"));
-  rmSync(before, { recursive: true });
+  rmSync(backups, { recursive: true });
   keepState();
   const file = join(project, STATE, "passphrase");
   console.log(`The passphrase is in ${file}. Keep a copy of it in a safe place.`);
 }
 
-/** Whether the project can have stacks outside of its folder. */
+/** Whether the project can have stacks outside its folder. */
 const hasOtherBackend = () =>
   hasLogin() || Boolean(process.env.PULUMI_BACKEND_URL || readProjectFile(project).backend?.url);
 
 /** Encrypts a stack with the passphrase, unless an interrupted run has done this. */
-async function encrypt(stack: string, passphrase: string, folder: string): Promise<void> {
+async function encrypt(stack: string, passphrase: string, backups: string): Promise<void> {
   const file = settingsOf(stack);
-  const before = settingsOf(stack, folder);
-  // Pulumi writes a new salt to the file of the stack and to the state.
+  const backup = settingsOf(stack, backups);
+  // Pulumi writes a new salt to the stack file and to the state.
   const salt = readStackFile(stack, project).encryptionsalt;
-  if (existsSync(before) && salt !== readStackFile(stack, folder).encryptionsalt) {
-    // Pulumi first changes the file and then the state. If it stopped in between, the previous file still fits the state.
+  if (existsSync(backup) && salt !== readStackFile(stack, backups).encryptionsalt) {
+    // Pulumi changes the file first and the state second. If it stopped in between, the backup still matches the state.
     if ((await askPulumi(["stack", "export", "--stack", stack])).includes(salt!)) return;
-    replaceFile(file, readFileSync(before));
+    replaceFile(file, readFileSync(backup));
   } else {
-    writeFileSync(`${before}.new`, existsSync(file) ? readFileSync(file) : "");
-    renameSync(`${before}.new`, before);
+    writeFileSync(`${backup}.new`, existsSync(file) ? readFileSync(file) : "");
+    renameSync(`${backup}.new`, backup);
   }
-  // Pulumi reads the new passphrase here, and the old one from its variable.
+  // Pulumi reads the new passphrase from stdin, and the old one from the environment.
   const change = ["stack", "change-secrets-provider", "passphrase", "--non-interactive"];
   await askPulumi([...change, "--stack", stack], { input: `${passphrase}\n` });
 }

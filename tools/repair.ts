@@ -9,39 +9,41 @@ import { readState, requireOwnPending } from "./stack/state";
 const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
 
 /**
- * Can be repeated at any time, and removes nothing.
+ * Refreshes the state, after removing a stale lock if there is one. Safe to repeat at any time, and removes no
+ * resource.
  *
- * @param isForced whether to unlock the stack without a question
- * @param print gets what has changed in the state
- * @throws if another update may still run
+ * @param isForced whether to unlock the stack without asking
+ * @param print receives the changes to the state
+ * @throws if another update may still be running
  */
 export async function repair(stack: string, isForced = false, print = console.log): Promise<void> {
   try {
     print(await refresh(stack));
   } catch (error) {
-    // Explains the error if a newer version of this program wrote the state.
+    // Throws a clearer error if a newer version of this program wrote the state.
     await readState(stack);
-    await allowUnlocking(error as Error, stack, isForced);
+    await requireUnlockable(error as Error, stack, isForced);
     await runPulumi("cancel", "--yes", "--stack", stack);
     print(await refresh(stack));
   }
 }
 
 /**
- * Returns if the lock that stopped Pulumi may be removed: its process is gone, or the user says so.
+ * Checks that the lock that stopped Pulumi may be removed: its process is gone, or the user confirms.
  *
- * @param error of Pulumi
- * @throws the same error if it is not about a lock
+ * @param error Pulumi's error
+ * @throws the same error if it is not about a lock; another Error if the lock must stay
  */
-async function allowUnlocking(error: Error, stack: string, isForced: boolean): Promise<void> {
+async function requireUnlockable(error: Error, stack: string, isForced: boolean): Promise<void> {
   const holders = [...error.message.matchAll(LOCK_HOLDER)];
   if (holders.length === 0) throw error;
   const alive = holders.find(([, host, pid]) => host !== hostname() || isRunning(Number(pid)));
   if (alive === undefined || isForced) return;
-  const problem = `process ${alive[2]} on ${alive[1]} has locked stack ${stack}`;
+  const [, host, pid] = alive;
+  const problem = `process ${pid} on ${host} has locked stack ${stack}`;
   if (await confirm(`${problem}. Unlock it? Answer yes only if no update runs any more.`)) return;
-  const way = `npx scaling-lab repair --yes --stack ${stack}`;
-  const help = `wait for its end. If no update runs any more, run: ${way}`;
+  const unlock = `npx scaling-lab repair --yes --stack ${stack}`;
+  const help = `wait for it to finish. If no update runs any more, run: ${unlock}`;
   throw new Error(`${problem}: ${help}`, { cause: error });
 }
 
@@ -50,8 +52,8 @@ async function refresh(stack: string): Promise<string> {
   await requireOwnPending(stack);
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
   const output = await askPulumi(["refresh", ...options, "--stack", stack]);
-  const isSame = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
-  return isSame ? "✓ Pulumi's state matches what Docker runs" : output;
+  const isUnchanged = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
+  return isUnchanged ? "✓ Pulumi's state matches what Docker runs" : output;
 }
 
 function isRunning(pid: number): boolean {
@@ -63,14 +65,14 @@ function isRunning(pid: number): boolean {
 }
 
 export default command({
-  about: "Makes the next update possible after one that was interrupted.",
+  about: "Recovers from an interrupted update, so that the next one can run.",
   details:
-    "The site continues to serve. Unlocks the stack, and updates the state to what the engine has. The next update takes over " +
+    "The site keeps serving. Unlocks the stack, and refreshes the state from the engine. The next update adopts " +
     "or replaces what the interrupted one has created.",
   supports: EVERY_KIND,
   touches: ["state"],
   options: {
-    yes: { about: "unlocks the stack without a question, also if another update may still run" },
+    yes: { about: "unlocks the stack without asking, even if another update may still be running" },
     stack: STACK,
   },
   run: ({ yes, stack }) => repair(chooseStack(stack), yes),

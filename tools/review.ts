@@ -22,10 +22,10 @@ export default command({
     output: { value: "FILE", about: "file for the Markdown; by default the terminal" },
   },
   failed: 2,
-  async run({ head, output }, [base, ...others]) {
-    if (base === undefined || others.length > 0) throw new UsageError("expected one commit, BASE");
-    const say = (line: string) => console.error(`→ ${line}`);
-    const findings = await previewOnBase(base, head, say);
+  async run({ head, output }, [base, ...extra]) {
+    if (base === undefined || extra.length > 0) throw new UsageError("expected one commit, BASE");
+    const log = (line: string) => console.error(`→ ${line}`);
+    const findings = await previewOnBase(base, head, log);
     const markdown = describeReview(findings);
     if (output === undefined) process.stdout.write(markdown);
     else writeFileSync(output, markdown);

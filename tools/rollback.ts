@@ -15,7 +15,7 @@ import { connectDocker } from "../lib/engine/connect";
 import { listEarlier, orderFrom } from "../rollout/release";
 import { formatTable } from "./cli/table";
 
-/** A change of a service's image. The service that visitors open has no name if it is the only one. */
+/** A change of a service's image. `service` is empty for the web service if nodes run no other service. */
 interface Change {
   service: string;
   from: string;
@@ -23,53 +23,53 @@ interface Change {
 }
 
 /**
- * The versions that have served and are not deployed now, the last one first. After an update that failed, that is the version
- * before it.
+ * The versions that have served and are not currently deployed, newest first. After a failed update, the first one is
+ * the version from before that update.
  *
- * @param pinned version to which the user has returned before
+ * @param pinned the version of an earlier rollback that is still in effect
  */
 function listVersions({ deployed, release, services }: HostingState, pinned?: Version) {
   if (!release) return [];
   const last: Version = { ...release.__settings, image: release.image };
-  const present: Images = { ...imagesOf(last), ...deployed, ...(pinned && imagesOf(pinned)) };
+  const current: Images = { ...imagesOf(last), ...deployed, ...(pinned && imagesOf(pinned)) };
   const web = last.services ? services!.web : "";
-  const all = [last, ...listEarlier(release)];
-  return (pinned ? orderFrom(pinned, all) : all).flatMap((version) => {
+  const history = [last, ...listEarlier(release)];
+  return (pinned ? orderFrom(pinned, history) : history).flatMap((version) => {
     const images = imagesOf(version);
-    const changes = listChanged(present, images).map((name): Change => ({
+    const changes = listChanged(current, images).map((name): Change => ({
       service: name || web,
-      from: present[name],
+      from: current[name],
       to: images[name],
     }));
-    // A service that nodes run only since then keeps its image.
-    const all = last.services && { services: { ...last.services, ...version.services } };
-    return changes.length > 0 ? { version: { ...version, ...all }, changes } : [];
+    // A service that was added after this version keeps its image.
+    const allServices = last.services && { services: { ...last.services, ...version.services } };
+    return changes.length > 0 ? { version: { ...version, ...allServices }, changes } : [];
   });
 }
 
 type Choice = ReturnType<typeof listVersions>[number];
 
-/** Lets the user choose one of several versions. Without an answer, it is the last one. */
+/** Lets the user choose one of several versions. The default is the newest. */
 async function choose(versions: Choice[]): Promise<Choice> {
   const rows = versions.flatMap(({ changes }, i) =>
     changes.map(async ({ service, to }, j) => {
-      const found = await connectDocker()
+      const image = await connectDocker()
         .getImage(to)
         .inspect()
         .catch(() => undefined);
-      const built = found ? `built ${new Date(found.Created).toLocaleString()}` : "";
+      const built = image ? `built ${new Date(image.Created).toLocaleString()}` : "";
       const name = [...(service ? [service] : []), toShortId(to) ?? to].join(" ");
       return [j === 0 ? String(i + 1) : "", name, built];
     }),
   );
   console.log(formatTable(["", "version", ""], await Promise.all(rows)).join("\n"));
-  const answer = (await ask("Return to which one? [1] ")) || "1";
+  const answer = (await ask("Roll back to which version? [1] ")) || "1";
   const chosen = versions[Number(answer) - 1];
   if (chosen) return chosen;
   throw new Error(`got ${answer}, expected a number from 1 to ${versions.length}`);
 }
 
-/** Runs a preview with other settings. Those of the stack change only when the user has agreed. */
+/** Runs a preview with a temporary stack file, because the real one changes only after the user has confirmed. */
 async function previewWith(settings: string, options: string[]): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "rollback-"));
   const file = join(folder, "settings.yaml");
@@ -81,40 +81,41 @@ async function previewWith(settings: string, options: string[]): Promise<void> {
   }
 }
 
-async function rollBack(stack: string, isAgreed: boolean): Promise<number> {
+async function rollBack(stack: string, isConfirmed: boolean): Promise<number> {
   const state = await readState(stack);
   const pinned = readConfig(stack, "rollback") as string | undefined;
   const versions = listVersions(state, pinned ? (JSON.parse(pinned) as Version) : undefined);
   if (versions.length === 0) {
     throw new Error(`stack ${stack} has no previous version: only one version has served`);
   }
-  const hasChoice = versions.length > 1 && !isAgreed && process.stdin.isTTY;
+  const hasChoice = versions.length > 1 && !isConfirmed && process.stdin.isTTY;
   const { version, changes } = hasChoice ? await choose(versions) : versions[0];
   const options = ["--stack", stack];
   const pin = JSON.stringify(version);
   await previewWith(changeSettings(stack, "rollback", pin), options);
-  const ways = changes.map(({ service, from, to }) => {
-    return `${service && `${service} `}from version ${toShortId(from)} to ${toShortId(to)}`;
+  const summaries = changes.map(({ service, from, to }) => {
+    const prefix = service ? `${service} ` : "";
+    return `${prefix}from version ${toShortId(from)} to ${toShortId(to)}`;
   });
-  if (!isAgreed && !(await confirm(`Return ${ways.join(", ")}?`))) {
+  if (!isConfirmed && !(await confirm(`Roll back ${summaries.join(", ")}?`))) {
     console.log(
-      "Nothing was changed. To return without a question: npx scaling-lab rollback --yes",
+      "Nothing was changed. To roll back without confirmation: npx scaling-lab rollback --yes",
     );
     return 1;
   }
   writeConfig(stack, "rollback", pin);
   await runPulumi("up", "--yes", "--skip-preview", "--suppress-outputs", ...options);
-  const way = commandToLeaveRollback(stack);
+  const hint = commandToLeaveRollback(stack);
   console.log(
-    `\nThe site stays on this version. To deploy the application again, run:\n\n  ${way}`,
+    `\nThe site stays on this version. To deploy the application again, run:\n\n  ${hint}`,
   );
   return 0;
 }
 
 export default command({
-  about: "Returns to one of the last five versions of the application.",
+  about: "Rolls back to one of the last five versions of the application.",
   details:
-    "Lets you choose in a terminal; with --yes, it is the previous one. First shows a preview and asks. Environment " +
+    "Lets you choose in a terminal; with --yes, it takes the previous one. Shows a preview and asks first. Environment " +
     "variables and secrets stay as they are configured now. The site keeps this version until you run: " +
     "npx pulumi config rm rollback && npx pulumi up",
   supports: {
@@ -122,6 +123,6 @@ export default command({
     program: { instead: "Set the earlier image in the program, then run: npx pulumi up" },
   },
   touches: ["site", "settings", "state"],
-  options: { yes: { about: "does not ask" }, stack: STACK },
+  options: { yes: { about: "skips the confirmation" }, stack: STACK },
   run: ({ yes, stack }) => rollBack(chooseStack(stack), yes),
 });

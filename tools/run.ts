@@ -10,16 +10,16 @@ import { suffixOf } from "../lib/settings/nodeName";
 import type { Lab } from "./site/inventory";
 
 /**
- * What the names of a service's nodes end with.
+ * The suffix of the names of a service's nodes.
  *
- * @param service without it, the one that visitors open
+ * @param service by default the web service
  * @throws UsageError if no nodes run this service
  */
 export function findSuffix({ containers, web }: Pick<Lab, "containers" | "web">, service = web) {
   if (service === web) return "";
   const suffixes = new Set(containers.map(({ name }) => suffixOf(name)).filter(Boolean));
   if (suffixes.has(`.${service}`)) return `.${service}`;
-  const names = [...(web ? [web] : []), ...[...suffixes].map((it) => it.slice(1))];
+  const names = [...(web ? [web] : []), ...[...suffixes].map((suffix) => suffix.slice(1))];
   const expected = names.join(" or ") || "nothing without a compose file";
   throw new UsageError(`--service: got ${service}, expected ${expected}`);
 }
@@ -44,16 +44,16 @@ async function findServing(lab: Lab, service?: string): Promise<string> {
 }
 
 export default command({
-  about: "Runs a command in a node that serves, such as a migration or a console.",
+  about: "Runs a command, such as a migration or a console, in a serving node.",
   details:
-    "It has the version, the variables, the files and the networks of the node, also after a rollback. An update that replaces " +
-    "the node ends the command. The exit code is that of the command.",
+    "The command has the node's version, variables, files and networks, also after a rollback. An update that replaces " +
+    "the node stops the command. The exit code is the command's.",
   supports: EVERY_KIND,
   touches: ["nodes"],
   operands: "COMMAND…",
   endsWithCommand: true,
   options: {
-    service: { value: "SERVICE", about: "one in `routes`; without it, the one that visitors open" },
+    service: { value: "SERVICE", about: "a service in `routes`; by default the web service" },
     stack: STACK,
   },
   async run({ service, stack }, words) {

@@ -9,19 +9,19 @@ import { pulumiCli } from "./setup/pulumiCli";
 import { complete, type Step } from "./setup/step";
 
 /**
- * Works through all steps. The engine and its base image come from other servers than the CLI, so the two sequences run at
- * the same time.
+ * Runs all setup steps. The engine and the base image come from different servers than the CLI, so the two sequences
+ * run in parallel.
  *
- * @param stack the one that is deployed next
+ * @param stack the stack that is deployed next
  * @throws with the steps that failed and the command that helps
  */
 export async function setUp(stack?: string): Promise<void> {
   const inOrder = async (...steps: Step[]) => {
     for (const step of steps) await complete(step);
   };
-  const early = stack !== undefined && !findCli() ? () => buildEarly(stack) : undefined;
+  const buildImagesEarly = stack !== undefined && !findCli() ? () => buildEarly(stack) : undefined;
   const results = await Promise.allSettled([
-    inOrder(dockerEngine, baseImage, cliPlugins).then(early),
+    inOrder(dockerEngine, baseImage, cliPlugins).then(buildImagesEarly),
     inOrder(pulumiCli).then(provideDockerProvider),
   ]);
   const failures = results.filter((result) => result.status === "rejected");
@@ -32,7 +32,7 @@ export async function setUp(stack?: string): Promise<void> {
 export default command({
   about: "Installs what is missing, and deploys nothing.",
   details:
-    "That is a Docker engine with its plugins, the base image, the Pulumi CLI and its Docker provider.",
+    "Covers a Docker engine with its plugins, the base image, the Pulumi CLI and its Docker provider.",
   supports: "independent",
   touches: ["machine"],
   options: {},

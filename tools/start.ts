@@ -22,9 +22,9 @@ import { chooseFrom, createStack, listStacks } from "./stack/stack";
 import { readConfig } from "./stack/stackConfig";
 
 /**
- * Describes the lab after the start.
+ * Formats the summary that `start` prints at the end.
  *
- * @param access how other computers open the URL
+ * @param access hints on how other computers reach the URL
  * @param option ` --stack NAME` if the stack is not the selected one
  */
 export function describeResult(
@@ -55,21 +55,24 @@ export function describeResult(
 }
 
 const OPTIONS = {
-  verbose: { about: "shows Pulumi's own output" },
+  verbose: { about: "shows Pulumi's full output" },
   stack: STACK,
 } as const;
 
-async function start({ stack: asked, verbose }: Values<typeof OPTIONS>): Promise<void> {
-  await setUp(asked ?? FIRST_STACK);
+async function start({ stack: requested, verbose }: Values<typeof OPTIONS>): Promise<void> {
+  await setUp(requested ?? FIRST_STACK);
   const stacks = listStacks();
-  const stack = chooseFrom(stacks, asked, true);
+  const stack = chooseFrom(stacks, requested, true);
   const selected = stacks.find(({ current }) => current)?.name ?? stack;
-  if (!stacks.some(({ name }) => name === stack)) await createStack(stack);
-  // The state can be wrong after an interrupted update, or if a person removed a container.
-  else await repair(stack);
+  if (stacks.some(({ name }) => name === stack)) {
+    // The state can be stale after an interrupted update, or if somebody removed a container.
+    await repair(stack);
+  } else {
+    await createStack(stack);
+  }
   if ((await readKind(stack)) === "program") await requireOnlySite(stack);
   if (verbose) await runPulumi("up", "--yes", "--skip-preview", "--stack", stack);
-  else await update(stack, console.log).catch(explain(stack));
+  else await update(stack, console.log).catch(explainFailure(stack));
   const { url } = await readAddresses(stack);
   const publishAddress =
     (readConfig(stack, "publishAddress") as string | undefined) ?? DEFAULTS.publishAddress;
@@ -79,22 +82,20 @@ async function start({ stack: asked, verbose }: Values<typeof OPTIONS>): Promise
   console.log(`\n${describeResult(await readModel(stack), url, access, option)}`);
 }
 
-/** Adds which nodes still serve. */
-const explain = (stack: string) => async (error: Error) => {
+/** Returns an error handler that adds which nodes still serve, and what to do next. */
+const explainFailure = (stack: string) => async (error: Error) => {
   const model = await readModel(stack).catch(() => undefined);
   const serving = model?.nodes.filter(({ state }) => state === "serving") ?? [];
   const names = serving.map(({ name }) => name).join(", ");
-  const [what, way] =
-    error instanceof Interruption
-      ? ["The update was interrupted.", "To continue, run"]
-      : [
-          `The update failed:\n  ${error.message.replaceAll("\n", "\n  ")}`,
-          "Fix the error, then run",
-        ];
+  const isInterrupted = error instanceof Interruption;
+  const summary = isInterrupted
+    ? "The update was interrupted."
+    : `The update failed:\n  ${error.message.replaceAll("\n", "\n  ")}`;
+  const hint = isInterrupted ? "To continue, run" : "Fix the error, then run";
   const state = names ? `These nodes still serve: ${names}.` : "No node serves.";
-  // A failed rollout says itself what serves, which can also be a container of Docker Compose.
-  const known = error.message.includes(ROLLOUT_STOPPED) ? "" : `${state} `;
-  throw new Error(`${what}\n\n${known}${way}: ${PROGRAM} start`, { cause: error });
+  // The error of a failed rollout already says what serves, which can also be an original Compose container.
+  const stateNote = error.message.includes(ROLLOUT_STOPPED) ? "" : `${state} `;
+  throw new Error(`${summary}\n\n${stateNote}${hint}: ${PROGRAM} start`, { cause: error });
 };
 
 export default command({

@@ -10,18 +10,20 @@ import { readConfig } from "./stack/stackConfig";
 import { formatTable } from "./cli/table";
 
 const COULD_NOT_READ = 3;
-const EARLIER = "The site stays on an earlier version. To deploy the application again:\n  ";
+const ROLLBACK_NOTE = "The site stays on an earlier version. To deploy the application again:\n  ";
 
-const colourOf = ({ command, state }: LabNode) =>
-  command ? "red" : state === "serving" ? "green" : "dim";
+function colourOf({ command, state }: LabNode) {
+  if (command) return "red";
+  return state === "serving" ? "green" : "dim";
+}
 
-/** One line for each reason why nodes do not serve, if the reason is no problem. */
-function describeWaiting({ nodes, stack }: LabModel): string[] {
+/** One line for each reason why nodes do not serve, for the reasons that are not reported as problems. */
+function formatWaiting({ nodes, stack }: LabModel): string[] {
   const names = new Map<string, string[]>();
   for (const { command, details, name, reason, state } of nodes) {
-    // No update starts a node that a person has added and stopped.
-    const isAtRest = state === "stopped" && details.declared === "by hand";
-    if (command || state === "serving" || isAtRest) continue;
+    // The hint below would not help: no update starts a manually added node.
+    const isStoppedManualNode = state === "stopped" && details.declared === "by hand";
+    if (command || state === "serving" || isStoppedManualNode) continue;
     const text = reason ? `${state}, because ${reason}` : state;
     names.set(text, [...(names.get(text) ?? []), name]);
   }
@@ -31,11 +33,11 @@ function describeWaiting({ nodes, stack }: LabModel): string[] {
 
 function format(model: LabModel, hasDetails: boolean): string {
   const { stack, balancers, closedSince, nodes, services = [], problems } = model;
-  const all = [...balancers, ...nodes];
+  const allNodes = [...balancers, ...nodes];
   const parts = hasDetails ? Object.keys(nodes[0]?.details ?? {}) : [];
   const [header, ...rows] = formatTable(
     ["node", "state", "version", "address", ...parts],
-    all.map(({ name, state, version, address, details }) => [
+    allNodes.map(({ name, state, version, address, details }) => [
       name,
       state,
       version,
@@ -47,59 +49,56 @@ function format(model: LabModel, hasDetails: boolean): string {
   // A spare node never has an agent.
   const hasNoGossip = nodes.every(({ details }) => details.gossip === NO_GOSSIP);
   const count = `${serving} of ${nodes.length} nodes serve.`;
-  const waiting = describeWaiting(model);
-  return [
+  const waiting = formatWaiting(model);
+  const lines = [
     `Site of stack ${stack}`,
     "",
     styleText("dim", header),
-    ...rows.map((row, i) => styleText(colourOf(all[i]), row)),
-    ...(services.length > 0
-      ? [
-          "",
-          ...formatTable(
-            ["service", "state", "version"],
-            services.map(({ name, state, version }) => [name, state, version]),
-          ),
-        ]
-      : []),
-    "",
-    ...(problems.length === 0 && waiting.length === 0
-      ? [styleText("green", `No problems. ${count}`)]
-      : [count]),
-    ...waiting,
-    ...(hasNoGossip
-      ? ["The image of the nodes has no gossip agent, so only health checks tell who serves."]
-      : []),
-    ...(closedSince ? [describeClosed(closedSince)] : []),
-    ...(readConfig(stack, "rollback") ? [EARLIER + commandToLeaveRollback(stack)] : []),
-    ...problems.map(({ text, command }) => `${styleText("red", text)} Run:\n  ${command}`),
-  ].join("\n");
+    ...rows.map((row, i) => styleText(colourOf(allNodes[i]), row)),
+  ];
+  if (services.length > 0) {
+    const serviceRows = services.map(({ name, state, version }) => [name, state, version]);
+    lines.push("", ...formatTable(["service", "state", "version"], serviceRows));
+  }
+  const isHealthy = problems.length === 0 && waiting.length === 0;
+  lines.push("", isHealthy ? styleText("green", `No problems. ${count}`) : count, ...waiting);
+  if (hasNoGossip) {
+    lines.push(
+      "The image of the nodes has no gossip agent, so only health checks tell who serves.",
+    );
+  }
+  if (closedSince) lines.push(describeClosed(closedSince));
+  if (readConfig(stack, "rollback")) lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack));
+  for (const { text, command } of problems) {
+    lines.push(`${styleText("red", text)} Run:\n  ${command}`);
+  }
+  return lines.join("\n");
 }
 
 export default command({
   about: "Shows the nodes, and each problem with the command that helps.",
   details:
-    "Exit codes: 0 all nodes serve, 1 there are problems or nodes that still start, 3 the site could not be read.",
+    "Exit codes: 0 all nodes serve, 1 there are problems or nodes are still starting, 3 the site could not be read.",
   supports: EVERY_KIND,
   touches: [],
   options: {
-    details: { about: "what each part of the site says about each node" },
+    details: { about: "what each part of the site reports about each node" },
     watch: { about: "show changes until Ctrl-C" },
-    json: { about: "the same for a program: stack, balancers, nodes, problems" },
+    json: { about: "the same as JSON: stack, balancers, nodes, problems" },
     stack: STACK,
   },
   failed: COULD_NOT_READ,
-  async run({ details, watch, json, stack: asked }) {
+  async run({ details, watch, json, stack: requested }) {
     if (watch && json) throw new UsageError("--json: not with --watch");
-    const stack = chooseStack(asked);
+    const stack = chooseStack(requested);
     if (watch) {
-      const end = new AbortController();
-      process.once("SIGINT", () => end.abort());
+      const interruption = new AbortController();
+      process.once("SIGINT", () => interruption.abort());
       const show = (model: LabModel) => {
         console.clear();
         console.log(format(model, details));
       };
-      return followLab(stack, show, end.signal);
+      return followLab(stack, show, interruption.signal);
     }
     const model = await readModel(stack);
     console.log(json ? JSON.stringify(model, undefined, 2) : format(model, details));

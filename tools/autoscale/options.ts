@@ -5,22 +5,22 @@ import { readWhole } from "../cli/parseIntOption";
 import type { Rule } from "./decide";
 
 /**
- * Reads the options.
+ * Parses and validates the options.
  *
- * @param config of the stack
+ * @param config the deployed settings of the stack
  * @throws UsageError with the option, its value and what is allowed
  */
 export function readRule(
   values: Partial<Record<"min" | "max" | "target" | "window", string>>,
   config: { nodeCapacity: number; subnet: string },
 ): Rule {
-  const most = expectSubnet(config.subnet) ? 1 : planAddresses(config.subnet).mostNodes;
-  const max = readWhole("max", values.max, 1, most);
+  const maxNodes = expectSubnet(config.subnet) ? 1 : planAddresses(config.subnet).mostNodes;
+  const max = readWhole("max", values.max, 1, maxNodes);
   const min = readWhole("min", values.min, 1, max);
-  const share = values.target ?? "0.7";
-  const target = Number(share);
+  const targetText = values.target ?? "0.7";
+  const target = Number(targetText);
   if (!(target > 0 && target <= 1)) {
-    throw new UsageError(`--target: got ${share}, expected a number above 0 and at most 1`);
+    throw new UsageError(`--target: got ${targetText}, expected a number above 0 and at most 1`);
   }
   if (config.nodeCapacity === 0) {
     throw new UsageError(

@@ -1,14 +1,14 @@
-/** Decides which steps of an update follow from another number of nodes. */
+/** Decides which steps of an update result from changing the number of nodes. */
 import { changesOnly, keepsDeclaration, type Step } from "../stack/limitedUpdate";
 
-interface Scaled {
+interface ScaledSite {
   /** Name of the site's component in your Pulumi program. */
   site?: string;
   /** Names of the nodes that have a container. */
   present: string[];
 }
 
-export function isScalingStep(step: Step, { present, site }: Scaled): boolean {
+export function isScalingStep(step: Step, { present, site }: ScaledSite): boolean {
   const prefix = site ? `${site}-` : "";
   if (!step.name.startsWith(prefix)) return false;
   const name = step.name.slice(prefix.length);
@@ -22,7 +22,7 @@ export function isScalingStep(step: Step, { present, site }: Scaled): boolean {
       return isNode && (isAddedOrRemoved || (step.op === "replace" && !present.includes(name)));
     }
     case "RollingStep":
-      // More nodes can be in more groups. The first group removes the surplus nodes.
+      // Adding nodes can add groups. The first group removes the surplus nodes.
       return /^group\d+$/.test(name) && (isAddedOrRemoved || changesOnly(step, "surplus"));
     case "SpareNodes":
       return name === "spare" && changesOnly(step, "left");

@@ -1,6 +1,6 @@
 /**
- * How a command is declared: what it does, its scope, its options and its function. `--help`, the parser, the dispatcher's
- * refusals and the table in docs/reference.md come from this one declaration.
+ * The declaration of a command: its description, scope, options and function. `--help`, the argument parser, the scope
+ * check and the table in docs/reference.md are all derived from it.
  */
 import { once } from "node:events";
 import { createInterface } from "node:readline/promises";
@@ -8,12 +8,12 @@ import { parseArgs } from "node:util";
 import { formatScope, type Scope } from "./scope";
 import { formatTable } from "./table";
 
-/** An option without `value` is a switch. */
+/** An option without `value` is a boolean flag. */
 export interface Option {
   about: string;
-  /** What stands for its value in the usage, such as `NAME`. */
+  /** Placeholder for the value in the usage, such as `NAME`. */
   value?: string;
-  /** Whether it can be given more than once. */
+  /** Whether the option can be given more than once. */
   isRepeated?: boolean;
 }
 
@@ -29,7 +29,7 @@ export type Values<T extends Options> = { [Name in keyof T]: ValueOf<T[Name]> };
 export interface Command<T extends Options = Options> extends Scope {
   /** One sentence for the list of all commands. */
   about: string;
-  /** More about it, for `--help`. */
+  /** Additional text for `--help`. */
   details?: string;
   /** What follows the command's name, such as `add NAME…`. Without it, only options are allowed. */
   operands?: string;
@@ -42,51 +42,51 @@ export interface Command<T extends Options = Options> extends Scope {
   run(values: Values<T>, operands: string[]): Promise<number | void>;
 }
 
-/** Gives the function of a command the types of its options. What works with one stack also works with one site of it. */
-export const command = <const T extends Options>(declared: Command<T>): Command => ({
-  ...declared,
-  options: { ...declared.options, ...("stack" in declared.options && { site: SITE }) },
+/** Infers the types of the options for `run`. Every command with `--stack` also gets `--site`. */
+export const command = <const T extends Options>(declaration: Command<T>): Command => ({
+  ...declaration,
+  options: { ...declaration.options, ...("stack" in declaration.options && { site: SITE }) },
 });
 
-/** The option of all commands that work with one lab. */
+/** The `--stack` option of all commands that work on one site. */
 export const STACK = {
   value: "NAME",
-  about: "the site's stack; without it, the selected one",
+  about: "the site's stack; by default the selected one",
 } as const;
 
 const SITE: Option = {
   value: "NAME",
-  about: "which site, if a Pulumi program of your own has several",
+  about: "which site, if your Pulumi program has several",
 };
 
 /** What users type before the name of a command. */
 export const PROGRAM = "npx scaling-lab";
 
 /** The text of `--help`. */
-export function describeUsage(name: string, declared: Command): string {
-  const { about, details = "", operands = "", options } = declared;
+export function describeUsage(name: string, declaration: Command): string {
+  const { about, details = "", operands = "", options } = declaration;
   const rows = Object.entries(options).map(([option, { value = "", about, isRepeated }]) => [
     `  --${option} ${value}`,
     isRepeated ? `${about}; can be repeated` : about,
   ]);
   const usage = `usage: ${PROGRAM} ${name} ${rows.length > 0 ? "[OPTIONS] " : ""}${operands}`;
   const [, ...lines] = formatTable(["", ""], rows);
-  return [usage.trimEnd(), `${about} ${details}`.trim(), lines.join("\n"), formatScope(declared)]
+  return [usage.trimEnd(), `${about} ${details}`.trim(), lines.join("\n"), formatScope(declaration)]
     .filter(Boolean)
     .join("\n\n");
 }
 
 /**
- * Reads the arguments of a command.
+ * Parses the arguments of a command.
  *
  * @throws UsageError for an unknown argument
  */
 export function readArguments(
-  declared: Command,
+  declaration: Command,
   args: string[],
 ): { values: Values<Options>; operands: string[] } {
   const options = Object.fromEntries(
-    Object.entries(declared.options).map(([option, { value, isRepeated = false }]) => [
+    Object.entries(declaration.options).map(([option, { value, isRepeated = false }]) => [
       option,
       value === undefined
         ? { type: "boolean" as const, default: false }
@@ -94,9 +94,9 @@ export function readArguments(
     ]),
   );
   try {
-    const allowPositionals = declared.operands !== undefined;
+    const allowPositionals = declaration.operands !== undefined;
     const parse = (args: string[]) => parseArgs({ args, options, allowPositionals });
-    if (!declared.endsWithCommand) {
+    if (!declaration.endsWithCommand) {
       const { values, positionals } = parse(args);
       return { values: values as Values<Options>, operands: positionals };
     }
@@ -112,14 +112,14 @@ export function readArguments(
   }
 }
 
-/** A wrong argument. The exit code of the command is then 2. */
+/** An invalid argument. The command exits with code 2. */
 export class UsageError extends Error {}
 
-/** Exit codes of a command that fails, and of one with wrong arguments. */
+/** Exit codes for a failure and for invalid arguments. */
 const FAILED = 1;
 const MISUSED = 2;
 
-/** Asks the user in the terminal. @returns undefined without a terminal */
+/** Prompts the user in the terminal. Returns undefined without a terminal. */
 export async function ask(question: string): Promise<string | undefined> {
   if (!process.stdin.isTTY) return undefined;
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
@@ -130,18 +130,20 @@ export async function ask(question: string): Promise<string | undefined> {
   }
 }
 
-/** Without a terminal the answer is no. */
+/** Asks a yes/no question. Without a terminal, the answer is no. */
 export const confirm = async (question: string): Promise<boolean> =>
   /^y(es)?$/i.test((await ask(`${question} [y/N] `)) ?? "");
 
-/** Runs a command. Its result is the exit code of the process. If it throws an error, the message is printed last. */
+/** Runs a command and uses its result as the exit code. If the command throws, the error message is printed last. */
 export function runCommand(work: () => Promise<number | void>, failed = FAILED): void {
-  // Node.js exits with 0 if the work waits for something that cannot happen any more.
+  // Without this check, Node.js exits with 0 if the work awaits a promise that can never settle.
   const abandoned = once(process, "beforeExit").then(() => {
-    throw new Error("The command has ended before it was finished.");
+    throw new Error("The command exited before it had finished.");
   });
   Promise.race([Promise.resolve().then(work), abandoned])
-    .then((code) => (process.exitCode = code ?? 0))
+    .then((code) => {
+      process.exitCode = code ?? 0;
+    })
     .catch((error: Error) => {
       console.error(`\n${error.message}`);
       process.exit(error instanceof UsageError ? MISUSED : failed);

@@ -1,13 +1,13 @@
 import { UsageError } from "./command";
 
 /**
- * Reads an option that is a whole number.
+ * Parses an integer option and checks its range.
  *
  * @throws UsageError with the option, its value and what is allowed
  */
-export function readWhole(option: string, text: string | undefined, from: number, to: number) {
+export function readWhole(option: string, text: string | undefined, min: number, max: number) {
   const value = /^\d+$/.test(text ?? "") ? Number(text) : NaN;
-  if (value >= from && value <= to) return value;
-  const allowed = `a whole number from ${from} to ${to}`;
+  if (value >= min && value <= max) return value;
+  const allowed = `a whole number from ${min} to ${max}`;
   throw new UsageError(`--${option}: got ${text || "nothing"}, expected ${allowed}`);
 }

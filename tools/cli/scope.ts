@@ -1,6 +1,6 @@
 /** The scope of a command: the kinds of project that it supports, and what it may change there. */
 
-/** The kinds of project, with their names in messages. tools/stack/kind.ts finds out which one a project is. */
+/** The kinds of project, with their names in messages. tools/stack/kind.ts detects the kind of a project. */
 export const KINDS = {
   lab: "the lab",
   compose: "a compose project",
@@ -12,7 +12,7 @@ export type Kind = keyof typeof KINDS;
 
 export const ALL_KINDS = Object.keys(KINDS) as Kind[];
 
-/** What a command can change, with the words of `--help`. Nothing else may change: no other site, volume or container. */
+/** What a command may change, as `--help` words it. A command must not touch any other site, volume or container. */
 export const TARGETS = {
   balancer: "what the balancer serves",
   nodes: "the site's nodes",
@@ -43,7 +43,7 @@ export interface Scope {
 
 export const EVERY_KIND = { lab: true, compose: true, program: true, swarm: true } as const;
 
-/** What to do instead of the command; undefined if it supports this kind. */
+/** What to do instead of running the command; undefined if the command supports this kind. */
 export function findAlternative({ supports }: Scope, kind: Kind): string | undefined {
   const support = supports === "independent" || supports[kind];
   return support === true ? undefined : support.instead;

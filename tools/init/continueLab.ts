@@ -1,4 +1,4 @@
-/** Continues the lab of a clone in a project of the user. */
+/** Moves the site of a clone of this repository into the user's project, for `init --from`. */
 import { cpSync, existsSync, readdirSync } from "node:fs";
 import { isAbsolute, join, relative, resolve } from "node:path";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
@@ -10,7 +10,7 @@ import { readConfig, writeConfig } from "../stack/stackConfig";
 /**
  * Copies the state, the passphrase and the settings of all stacks. The clone keeps its files.
  *
- * @param folder of the user's project, which has the clone's project name
+ * @param folder the user's project, which has the same project name as the clone
  * @returns names of the copied files and folders
  */
 export function continueLab(clone: string, folder: string): string[] {
@@ -21,7 +21,7 @@ export function continueLab(clone: string, folder: string): string[] {
   for (const stack of stacks) {
     const app = readConfig(stack, "app", folder) as string | undefined;
     if (!app || isAbsolute(app)) continue;
-    // The path begins in the folder of the project.
+    // A relative path is resolved against the project's folder.
     writeConfig(stack, "app", relative(folder, resolve(clone, app)) || ".", folder);
   }
   return files;
@@ -29,7 +29,7 @@ export function continueLab(clone: string, folder: string): string[] {
 
 /**
  * @returns the name of the clone's project
- * @throws UsageError if the folder has no lab, or if an update runs there
+ * @throws UsageError if the folder has no state, or if an update is running there
  */
 export function checkClone(clone: string): string {
   if (!existsSync(join(clone, "Pulumi.yaml")) || !existsSync(join(clone, STATE, ".pulumi"))) {

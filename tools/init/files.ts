@@ -6,17 +6,17 @@ import { PUBLIC_SALT } from "../../lib/settings/passphrase";
 import { STATE } from "../setup/paths";
 import type { Settings } from "../../hosting/migration/deriveSettings";
 
-/** What `init` has found out about the user's project. */
+/** What `init` has detected about the user's project. */
 export interface Project {
   name: string;
-  /** For the first stack. Without them, the project already has the files of its stacks. */
+  /** Settings of the first stack. Absent if the project already has its stack files. */
   settings?: Settings;
 }
 
 export interface NewFile {
   path: string;
   text: string;
-  /** For the user, in a few words. */
+  /** A short description for the user. */
   about: string;
   isExecutable?: boolean;
 }
@@ -28,7 +28,7 @@ const PROGRAM = "scaling-lab.cjs";
 export function describeFiles(packageName: string, { name, settings }: Project): NewFile[] {
   const pulumi = [
     `name: ${JSON.stringify(name)}`,
-    // With the quotes, a CLI that an earlier version compiled does not look for a file of its checkout.
+    // The quotes keep a CLI that an older version compiled from looking for a file in its checkout.
     'runtime: { name: nodejs, options: { "typescript": false } }',
     `main: ${PROGRAM}`,
     `backend: { url: "file://./${STATE}" }`,
@@ -42,7 +42,7 @@ export function describeFiles(packageName: string, { name, settings }: Project):
     text: stringify({ config: Object.fromEntries(config) as object, encryptionsalt: PUBLIC_SALT }),
     about: "the settings of `npx pulumi config`",
   };
-  const startPlugin = (plugin: string): NewFile => ({
+  const pluginLauncher = (plugin: string): NewFile => ({
     path: `${PLUGINS}/pulumi-resource-${plugin}`,
     // The package can also be in a folder above the project, as with the workspaces of npm.
     text: `#!/bin/sh
@@ -53,7 +53,7 @@ exec "$folder/node_modules/${packageName}/plugins/${plugin}/pulumi-resource-${pl
     about: `starts the package's plugin ${plugin}`,
     isExecutable: true,
   });
-  const writeScript = (name: string, about: string): NewFile => ({
+  const serverScript = (name: string, about: string): NewFile => ({
     path: `${PLUGINS}/${name}`,
     text: readFileSync(join(__dirname, name), "utf8"),
     about,
@@ -65,27 +65,27 @@ exec "$folder/node_modules/${packageName}/plugins/${plugin}/pulumi-resource-${pl
     {
       path: PROGRAM,
       text: `module.exports = require("${packageName}").program;\n`,
-      about: "the program: it hands over to the package",
+      about: "the program, which calls the package",
     },
-    startPlugin("lab"),
-    startPlugin("docker"),
-    writeScript("deploy", "updates and starts the site on a server"),
-    writeScript("preview", "shows what a branch would change there"),
+    pluginLauncher("lab"),
+    pluginLauncher("docker"),
+    serverScript("deploy", "updates and starts the site on a server"),
+    serverScript("preview", "shows what a branch would change there"),
     {
       path: `${PLUGINS}/.gitattributes`,
       text: "* text eol=lf\n",
-      about: "keeps their line ends on Windows",
+      about: "keeps their line endings on Windows",
     },
   ];
 }
 
-/** Breaks long lines at spaces, so that they fit into a terminal with 80 columns. Commands stay whole. */
+/** Wraps long lines at spaces to fit 80 columns. Commands are never wrapped. */
 export const fold = (text: string): string =>
   text.replace(/^(?! *npx ).{81,}$/gm, (line) => line.match(/\S.{0,77}(?= |$)|\S+/g)!.join("\n  "));
 
 /**
- * The TCP ports that the image of a Dockerfile exposes. Its last stage counts, and others only if that one exposes none. A
- * port can be a variable with a default.
+ * The TCP ports that a Dockerfile exposes. Earlier stages count only if the last stage exposes none. A port can be a
+ * variable with a default.
  */
 export function listExposed(dockerfile: string): number[] {
   const settings = [...dockerfile.matchAll(/^[ \t]*(?:ENV|ARG)[ \t]+(.+)$/gim)];
@@ -94,17 +94,17 @@ export function listExposed(dockerfile: string): number[] {
       [...text.matchAll(/(\w+)[= \t]["']?(\d+)\b/g)].map(([, name, value]) => [name, value]),
     ),
   );
-  const find = (text: string) =>
+  const findPorts = (text: string) =>
     [...text.matchAll(/^[ \t]*EXPOSE[ \t]+(.+)$/gim)]
       .flatMap(([, ports]) => ports.trim().split(/\s+/))
       .map((port) =>
         port.replace(
           /\$\{?(\w+)(?::?-(\d+))?\}?/,
-          (all, name: string, otherwise?: string) => variables.get(name) ?? otherwise ?? all,
+          (match, name: string, fallback?: string) => variables.get(name) ?? fallback ?? match,
         ),
       )
       .filter((port) => /^\d+(\/tcp)?$/i.test(port))
       .map((port) => parseInt(port));
-  const last = find(dockerfile.split(/^[ \t]*FROM[ \t]/im).at(-1)!);
-  return [...new Set(last.length > 0 ? last : find(dockerfile))];
+  const inLastStage = findPorts(dockerfile.split(/^[ \t]*FROM[ \t]/im).at(-1)!);
+  return [...new Set(inLastStage.length > 0 ? inLastStage : findPorts(dockerfile))];
 }

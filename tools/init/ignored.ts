@@ -10,43 +10,43 @@ import { STATE } from "../setup/paths";
 /** Lines that keep the state and its secrets out of git. */
 const GIT_IGNORED = [`${STATE}/`, "node_modules/"];
 
-/** Lines that keep the same and everything that changes with each command or commit out of images. */
+/** Lines that keep the state out of images, along with everything else that changes with each command or commit. */
 export const DOCKER_IGNORED = [STATE, "Pulumi.*.yaml", "node_modules", ".git"];
 
-/** With `COPY . .`, opening a folder in the Finder or a file in an editor would be a new version. */
+/** Otherwise, with `COPY . .`, opening a folder in the Finder or a file in an editor would produce a new version. */
 const STRAY_IGNORED = STRAY_FILES.map((name) => `**/${name}`);
 
-/** What an ignore file needs. */
+/** The new content of an ignore file, and the lines that were added. */
 export interface Completed {
   content: Buffer;
   added: string[];
 }
 
 /**
- * Adds the lines that an ignore file does not have yet. PowerShell writes UTF-16, which neither git nor Docker reads, so such
- * a file becomes UTF-8.
+ * Adds the lines that an ignore file does not have yet. PowerShell writes UTF-16, which neither git nor Docker reads,
+ * so such a file becomes UTF-8.
  *
  * @returns undefined if the file can stay as it is
  */
 export function completeIgnored(before: Buffer, lines: readonly string[]): Completed | undefined {
   const isUtf16 = before.includes(0);
   const text = decodeText(before);
-  const plain = (line: string) => line.trim().replace(/^\/|\/$/g, "");
-  const present = text.split("\n").map(plain);
-  const added = lines.filter((line) => !present.includes(plain(line)));
+  const normalize = (line: string) => line.trim().replace(/^\/|\/$/g, "");
+  const existing = text.split("\n").map(normalize);
+  const added = lines.filter((line) => !existing.includes(normalize(line)));
   if (added.length === 0 && !isUtf16) return undefined;
-  const end = text === "" || text.endsWith("\n") ? "" : "\n";
-  const more = `${end}${added.map((line) => `${line}\n`).join("")}`;
-  // Other encodings stay as they are.
+  const separator = text === "" || text.endsWith("\n") ? "" : "\n";
+  const appended = `${separator}${added.map((line) => `${line}\n`).join("")}`;
+  // Other encodings keep their bytes.
   return {
-    content: Buffer.concat([isUtf16 ? Buffer.from(text) : before, Buffer.from(more)]),
+    content: Buffer.concat([isUtf16 ? Buffer.from(text) : before, Buffer.from(appended)]),
     added,
   };
 }
 
 /**
- * The lines by file. Docker reads its file in the folder of the build, which can be above the project, as in a repository
- * with several applications.
+ * The required lines, by ignore file. Docker reads its ignore file in the build context, which can be above the
+ * project, as in a monorepo.
  */
 export function listIgnored(app: Sources): Map<string, string[]> {
   const ignored = new Map([[".gitignore", GIT_IGNORED]]);
@@ -56,11 +56,11 @@ export function listIgnored(app: Sources): Map<string, string[]> {
   for (const files of listContexts(app)) {
     const project = relative(files.folder, ".");
     if (project.startsWith("..")) continue;
-    const own = [state, settings, packages].map((line) => join(project, line));
-    // npm can also have put packages into the folder of the build.
-    add(findIgnoreFile(files), [...own, packages, commits, ...STRAY_IGNORED]);
+    const projectFiles = [state, settings, packages].map((line) => join(project, line));
+    // npm may also have installed packages at the root of the build context.
+    add(findIgnoreFile(files), [...projectFiles, packages, commits, ...STRAY_IGNORED]);
   }
-  // For an image that the project builds later.
+  // No build context contains the project yet, but the user may add one later.
   if (ignored.size === 1) add(".dockerignore", [...DOCKER_IGNORED, ...STRAY_IGNORED]);
   for (const folder of listWritten(app).filter(isData)) {
     add(findIgnoreFile(folder.files), [folder.path]);

@@ -1,4 +1,4 @@
-/** The line of `.npmrc` without which npm 12 refuses to install this package from git, in each new copy of the project. */
+/** The `.npmrc` line without which npm 12 refuses to install this package from git in a new copy of the project. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 
@@ -8,12 +8,12 @@ interface LockedPackage {
   devDependencies?: Record<string, string>;
 }
 
-/** The packages of a package-lock.json, by their folders. The project itself has the empty name. */
+/** The packages of a package-lock.json, by folder. The project itself has the empty key. */
 export type Locked = Record<string, LockedPackage | undefined>;
 
 /**
- * The narrowest setting that installs the locked packages. `root` allows git only for those that package.json names, also with
- * older versions of npm, which allow all by default.
+ * The narrowest setting that installs the locked packages. `root` allows git only for the packages that package.json
+ * names. It also applies to older versions of npm, which allow all by default.
  *
  * @returns undefined if no package comes from git
  */
@@ -24,13 +24,13 @@ export function chooseAllowGit(packages: Locked): "root" | "all" | undefined {
   if (fromGit.length === 0) return undefined;
   const { dependencies, devDependencies } = packages[""] ?? {};
   const named = Object.keys({ ...dependencies, ...devDependencies });
-  return fromGit.every((path) => named.includes(path.replace("node_modules/", "")))
-    ? "root"
-    : "all";
+  const areDirect = fromGit.every((path) => named.includes(path.replace("node_modules/", "")));
+  return areDirect ? "root" : "all";
 }
 
 /**
- * @param program folder of the installed package. npm keeps its files beside `node_modules`, which is above the project in a workspace.
+ * @param program folder of the installed package. The lock file and `.npmrc` are next to its `node_modules`, which is
+ * above the project in a workspace
  * @returns undefined if the line is not needed, or if the user has chosen a value
  */
 export function findMissingSetting(program: string): { file: string; line: string } | undefined {

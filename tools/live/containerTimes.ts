@@ -8,10 +8,10 @@ interface ContainerEvent {
 }
 
 /**
- * Learns from Docker when containers start and stop, until the signal aborts or the engine ends.
+ * Records from Docker's events when containers start and stop, until the signal aborts or the engine stops.
  *
- * @param times gets the clock time of the last start or end by the container's id, ms
- * @param since clock time, ms; Docker repeats the events since then
+ * @param times receives the clock time of the last start or stop by container id, ms
+ * @param since clock time, ms; Docker replays the events since then
  */
 export async function followTimes(
   times: Map<string, number>,

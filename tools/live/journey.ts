@@ -1,25 +1,25 @@
-/** How the last change of a node has travelled through the parts of the site. */
+/** How the last change of a node propagated through the parts of the site. */
 
-/** The parts that tell it, in the order in which they notice a new node. */
+/** The parts that report changes, in the order in which they notice a new node. */
 const PARTS = ["container", "gossip", "/nodes", "cfg", "HAProxy"] as const;
 export type Part = (typeof PARTS)[number];
 
-/** A part that is silent for longer belongs to an earlier change. */
+/** Reports that are further apart than this belong to different changes. */
 const SAME_CHANGE_MS = 10_000;
 
 export interface Stop {
   part: Part;
-  /** What the part says now, such as `alive`. */
+  /** The part's current view of the node, such as `alive`. */
   says: string;
   /** Time since the first part noticed the change, ms. */
   after: number;
 }
 
 /**
- * @param details what each part says now
+ * @param details each part's current view of the node
  * @param times clock times at which the parts noticed their last change, ms
  * @param since clock time, ms
- * @returns the parts in the order in which they noticed the last change; empty if it is older than `since`
+ * @returns the parts in the order in which they noticed the last change; empty if that change is older than `since`
  */
 export function describeJourney(
   details: Record<string, string>,

@@ -2,45 +2,46 @@
 
 /** One request and its result. */
 export interface Exchange {
-  /** When it was sent, ms since the load began. */
+  /** When the request was sent, ms since the load started. */
   at: number;
-  /** Time until the answer was complete or the request was lost, ms. */
+  /** Time until the response was complete or the request was lost, ms. */
   took: number;
-  /** Tag of the node that answered, if it runs the course's application. */
+  /** Tag of the node that responded, if it runs the course's application. */
   node?: string;
-  /** Why the request is lost; undefined if it is not. */
+  /** Why the request was lost; undefined if it succeeded. */
   lost?: string;
 }
 
-/** Requests per second, by the seconds since the load began. */
+/** Requests per second, as a function of the seconds since the load started. */
 export type Rate = (second: number) => number;
 
 const TICK_MS = 4;
 /**
- * While more requests are open, no new ones are sent. Otherwise a busy machine that answers too slowly would get more
- * and more connections, until docker-proxy has too many open files and ends.
+ * Limit for requests in flight. Without it, a busy machine that responds too slowly would get more and more
+ * connections, until docker-proxy runs out of file descriptors and crashes.
  */
 const MAX_OPEN = 150;
-/** A request without an answer within this time is lost. */
+/** A request that gets no response within this time is lost. */
 export const LOST_AFTER_MS = 30_000;
 
 /**
- * Calls `send` at a rate that does not depend on the answers.
+ * Calls `send` at a rate that does not depend on the responses.
  *
- * @param skip is called instead if too many requests are open
- * @returns a function that ends this, and waits for the open requests
+ * @param skip is called instead of `send` if too many requests are in flight
+ * @returns a function that stops sending and waits for the requests in flight
  */
 export function repeat(rate: Rate, send: () => Promise<void>, skip = () => {}) {
-  const began = performance.now();
+  const startedAt = performance.now();
   const open = new Set<Promise<void>>();
-  let [last, due] = [began, 0];
-  let isEnding = false;
+  let lastTick = startedAt;
+  let due = 0;
+  let isStopping = false;
   const timer = setInterval(() => {
-    if (isEnding) return;
+    if (isStopping) return;
     const now = performance.now();
-    // Several are due at once if this process could not run for a while.
-    due += (rate((now - began) / 1000) * (now - last)) / 1000;
-    last = now;
+    // Several requests are due at once if this process was stalled for a while.
+    due += (rate((now - startedAt) / 1000) * (now - lastTick)) / 1000;
+    lastTick = now;
     for (; due >= 1; due--) {
       if (open.size >= MAX_OPEN) {
         skip();
@@ -51,41 +52,48 @@ export function repeat(rate: Rate, send: () => Promise<void>, skip = () => {}) {
     }
   }, TICK_MS);
   return async () => {
-    isEnding = true;
-    // Meanwhile the timer keeps the process alive. A `fetch` can wait for nothing but its timeout, which does not.
+    isStopping = true;
+    // The timer keeps the process alive meanwhile. A `fetch` may be waiting only for its timeout, which would not.
     await Promise.all(open).finally(() => clearInterval(timer));
   };
 }
 
-/** Sends GETs until the work has ended. @param exchanges gets them at once */
+/**
+ * Sends GET requests until the work has finished.
+ *
+ * @param exchanges receives each request as soon as it is sent
+ */
 export async function sendDuring(
   url: string,
   rate: Rate,
   work: () => Promise<unknown>,
   exchanges: Exchange[] = [],
 ): Promise<Exchange[]> {
-  const began = performance.now();
-  const note = (lost?: string) => {
-    const exchange: Exchange = { at: performance.now() - began, took: 0, lost };
+  const startedAt = performance.now();
+  const record = (lost?: string) => {
+    const exchange: Exchange = { at: performance.now() - startedAt, took: 0, lost };
     exchanges.push(exchange);
     return exchange;
   };
   const send = async () => {
-    const exchange = note();
+    const exchange = record();
     try {
       // Each request uses a new connection.
       const signal = AbortSignal.timeout(LOST_AFTER_MS);
       const options = { headers: { connection: "close" }, redirect: "manual", signal } as const;
-      const answer = await fetch(url, options);
-      exchange.node = /"tag":"(.+?)"/.exec(await answer.text())?.[1];
-      if (answer.status >= 500) exchange.lost = `status ${answer.status}`;
+      const response = await fetch(url, options);
+      exchange.node = /"tag":"(.+?)"/.exec(await response.text())?.[1];
+      if (response.status >= 500) exchange.lost = `status ${response.status}`;
     } catch (error) {
       const { message, cause } = error as Error;
       exchange.lost = (cause as Error | undefined)?.message ?? message;
     }
-    exchange.took = performance.now() - began - exchange.at;
+    exchange.took = performance.now() - startedAt - exchange.at;
   };
-  const stop = repeat(rate, send, () => void note("too many requests are waiting"));
+  const skip = () => {
+    record("too many requests are waiting");
+  };
+  const stop = repeat(rate, send, skip);
   try {
     await work();
   } finally {
@@ -95,7 +103,7 @@ export async function sendDuring(
 }
 
 /**
- * The smallest value that so many of the values do not exceed; NaN without values.
+ * The smallest value that at least the fraction `q` of the values do not exceed; NaN without values.
  *
  * @param q from 0 to 1; 0.5 is the median
  */

@@ -1,4 +1,4 @@
-/** Remembers what the balancer tells, and adds traffic and events to the model of the lab. */
+/** Records what the balancer reports, and adds traffic and events to the model of the site. */
 import { hueOf } from "../../images/webapp/src/page";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import type { Happening, Sample, Views, WatchReply } from "../../lib/haproxy/protocol/watch";
@@ -7,11 +7,11 @@ import { describeState, type LabModel, type LabNode } from "../site/siteModel";
 import { describeJourney, type Stop } from "./journey";
 import { compareSamples, countBetween, type Traffic } from "./traffic";
 
-/** Rates are measured over this time. HAProxy may be silent for so long: a reload is no outage. */
+/** Rates are measured over this time. HAProxy may also be silent for this long, so that a reload is not an outage. */
 const RATE_OVER_MS = 1500;
-/** The balancer sends something several times per second. */
+/** The balancer reports several times per second, and counts as down after this much silence. */
 const SILENT_MS = 3000;
-/** Each step of the history has the traffic of so long. */
+/** The time that each step of the history covers. */
 const STEP_MS = 5000;
 export const HISTORY_MS = 600_000;
 const MAX_EVENTS = 40;
@@ -32,17 +32,17 @@ export interface Picture extends LabModel {
   traffic: Traffic;
   /** The nodes with problems come first. `hue` is the colour of the node's own page. */
   nodes: (LabNode & Traffic & { hue: number; journey: Stop[] })[];
-  /** The last ten minutes, with clock times. A time without HAProxy has no steps. */
+  /** The last ten minutes, with clock times. There are no steps for times when HAProxy did not run. */
   history: { until: number; steps: (Traffic & { at: number })[]; updates: number[] };
   /** The newest first. */
   events: LabEvent[];
 }
 
-/** Whether an update is the reason for a change of haproxy.cfg, and not a member or a regular check. */
+/** Whether an update caused a change of haproxy.cfg, as opposed to a gossip member or a periodic check. */
 const isUpdate = ({ reason }: { reason: string }) => !/^("|a regular check)/.test(reason);
 
 /** One sentence about a change of haproxy.cfg. */
-function describeApply({ change, way, ms }: Extract<Happening, { what: "apply" }>): string {
+function formatApply({ change, way: method, ms }: Extract<Happening, { what: "apply" }>): string {
   const list = (sign: string) =>
     change
       .split(" ")
@@ -52,81 +52,82 @@ function describeApply({ change, way, ms }: Extract<Happening, { what: "apply" }
   const added = list("+");
   const removed = list("-");
   const parts = [added && `added ${added}`, removed && `removed ${removed}`].filter(Boolean);
-  return `The balancer ${parts.join(" and ") || "changed its settings"} (${way}, ${ms} ms).`;
+  return `The balancer ${parts.join(" and ") || "changed its settings"} (${method}, ${ms} ms).`;
 }
 
 const startOfStep = (at: number) => at - (at % STEP_MS);
 
 export class Recorder {
   private views?: Views;
-  /** Those of the last moments. */
+  /** The samples of the last `RATE_OVER_MS`. */
   private samples: Sample[] = [];
   /** The first sample of each step of the history. */
   private steps: Sample[] = [];
-  private heardAt = Date.now();
-  /** By their ids. */
+  private lastReplyAt = Date.now();
+  /** The events by id. */
   private events = new Map<string, LabEvent>();
-  private last?: Map<string, LabNode>;
-  /** When a node that does not serve was added or stopped serving, by its name. */
+  /** The balancers and nodes of the previous snapshot, by name. */
+  private previous?: Map<string, LabNode>;
+  /** When each node that does not serve was added or stopped serving, by name. */
   private readonly waitingSince = new Map<string, number>();
-  /** Whether HAProxy sends requests to a server, and since when, by its name. */
+  /** Whether HAProxy sends requests to each server, and since when, by name. */
   private readonly served = new Map<string, { isUp: boolean; at: number }>();
 
-  /** Takes one reply of the balancer. After a reconnect it repeats its events, with the same ids. */
+  /** Records one reply of the balancer. After a reconnect, the balancer repeats its events with the same ids. */
   take(reply: WatchReply): void {
-    this.heardAt = Date.now();
+    this.lastReplyAt = Date.now();
     if ("views" in reply) this.views = reply.views;
     else if ("sample" in reply) {
       const { sample } = reply;
-      if (sample.frontend) this.noteServers(sample);
+      if (sample.frontend) this.recordServers(sample);
       const recent = this.samples.filter(({ at }) => at > sample.at - RATE_OVER_MS);
       this.samples = [...recent, sample];
-      const isNext = startOfStep(sample.at) > (this.steps.at(-1)?.at ?? 0);
-      if (sample.frontend && isNext) this.steps.push({ ...sample, servers: [] });
+      const startsStep = startOfStep(sample.at) > (this.steps.at(-1)?.at ?? 0);
+      if (sample.frontend && startsStep) this.steps.push({ ...sample, servers: [] });
     } else {
       const { event } = reply;
       const { id, at } = event;
       if (event.what === "note") this.events.set(id, { at, text: event.text });
       if (event.what === "apply") {
-        const text = describeApply(event);
+        const text = formatApply(event);
         this.events.set(id, { at, text, diff: event.diff, isUpdate: isUpdate(event) });
       }
     }
   }
 
-  private noteServers({ at, servers }: Sample): void {
-    const now = new Map(servers.map((server) => [server.name, server]));
-    for (const name of new Set([...now.keys(), ...this.served.keys()])) {
-      const server = now.get(name);
+  private recordServers({ at, servers }: Sample): void {
+    const byName = new Map(servers.map((server) => [server.name, server]));
+    for (const name of new Set([...byName.keys(), ...this.served.keys()])) {
+      const server = byName.get(name);
       const isUp = isServing(server);
       const last = this.served.get(name);
       if (last?.isUp === isUp) continue;
-      // The first sample has changes from before the connection.
-      const before = last ? 0 : 1000 * (server?.unchangedFor ?? 0);
-      this.served.set(name, { isUp, at: at - before });
+      // The first sample shows changes that happened before the connection was opened.
+      const ageMs = last ? 0 : 1000 * (server?.unchangedFor ?? 0);
+      this.served.set(name, { isUp, at: at - ageMs });
     }
   }
 
-  /** The connection to the balancer has ended. What it said can be wrong now, for example after a restart. */
+  /** Discards the current data when the connection closes, because it may be stale, for example after a restart. */
   forget(): void {
-    this.heardAt = 0;
+    this.lastReplyAt = 0;
     this.samples = [];
   }
 
-  /** Whether the first answer of the balancer may still come. */
+  /** Whether the balancer's first reply may still arrive. */
   isConnecting(): boolean {
-    return this.views === undefined && Date.now() < this.heardAt + SILENT_MS;
+    return this.views === undefined && Date.now() < this.lastReplyAt + SILENT_MS;
   }
 
-  /** The balancer's view of the nodes; undefined if it does not answer. */
+  /** The balancer's view of the nodes; undefined if the balancer does not respond. */
   readCluster(): ClusterView | undefined {
-    if (this.views === undefined || Date.now() > this.heardAt + SILENT_MS) return undefined;
+    if (this.views === undefined || Date.now() > this.lastReplyAt + SILENT_MS) return undefined;
     const last = this.samples.findLast(({ frontend }) => frontend !== undefined);
     return { ...this.views, servers: last?.servers };
   }
 
   /**
-   * Compares the model with the previous one.
+   * Builds a snapshot, and records how the model differs from the previous one as events.
    *
    * @param findStart when the container of a node started or stopped, ms
    */
@@ -135,12 +136,12 @@ export class Recorder {
     findStart: (name: string) => number | undefined = () => undefined,
   ): Picture {
     const now = Date.now();
-    const all = new Map([...model.balancers, ...model.nodes].map((node) => [node.name, node]));
-    for (const name of new Set([...all.keys(), ...(this.last?.keys() ?? [])])) {
-      const text = this.describeChange(name, this.last?.get(name), all.get(name), now);
-      if (this.last && text) this.events.set(`${now} ${name}`, { at: now, text });
+    const current = new Map([...model.balancers, ...model.nodes].map((node) => [node.name, node]));
+    for (const name of new Set([...current.keys(), ...(this.previous?.keys() ?? [])])) {
+      const text = this.recordChange(name, this.previous?.get(name), current.get(name), now);
+      if (this.previous && text) this.events.set(`${now} ${name}`, { at: now, text });
     }
-    this.last = all;
+    this.previous = current;
     const nodes = model.nodes.map((node) => {
       const find = ({ servers }: Sample) => servers.find(({ name }) => name === node.name);
       const traffic = this.measure((before, after) => countBetween(find(before), find(after)));
@@ -180,7 +181,8 @@ export class Recorder {
     };
   }
 
-  private describeChange(name: string, before?: LabNode, after?: LabNode, now = 0) {
+  /** Tracks how long a node takes to serve, and returns the text of an event if its change is worth one. */
+  private recordChange(name: string, before?: LabNode, after?: LabNode, now = 0) {
     if (after?.state === before?.state) return undefined;
     if (after === undefined) {
       this.waitingSince.delete(name);
@@ -196,7 +198,7 @@ export class Recorder {
     return seconds > 0 ? `${name} serves after ${seconds.toFixed(1)} s.` : `${name} serves.`;
   }
 
-  /** The traffic of the last moments, per second. */
+  /** The current traffic, per second. */
   private measure(compare: (before: Sample, after: Sample) => Traffic): Traffic {
     const samples = this.samples.filter(({ frontend }) => frontend !== undefined);
     const first = samples[0];

@@ -1,30 +1,37 @@
-/** Compares HAProxy's counters at two moments. */
+/** Computes traffic from two samples of HAProxy's counters. */
 import type { Counters, Sample } from "../../lib/haproxy/protocol/watch";
 
-/** What clients have sent between two moments. */
+/** The traffic between two samples. */
 export interface Traffic {
   requests: number;
   errors: number;
-  /** Time in ms within which 95 % of the answers came; absent without answers. */
+  /** 95th percentile of the response time, ms; absent if there were no responses. */
   p95?: number;
 }
 
-/** A new HAProxy process counts from 0. */
-const grow = (before = 0, now: number) => (now < before ? now : now - before);
+/** The increase of a counter, which a new HAProxy process resets to 0. */
+const increase = (before = 0, now: number) => (now < before ? now : now - before);
 
 export const countBetween = (before?: Counters, after?: Counters): Traffic => ({
-  requests: grow(before?.requests, after?.requests ?? 0),
-  errors: grow(before?.errors, after?.errors ?? 0),
+  requests: increase(before?.requests, after?.requests ?? 0),
+  errors: increase(before?.errors, after?.errors ?? 0),
 });
+
+/** @param buckets a histogram of response times in ascending order, in which each bucket covers the next 5 ms */
+function findP95(buckets: { ms: number; count: number }[]): number | undefined {
+  let remaining = 0.95 * buckets.reduce((sum, { count }) => sum + count, 0);
+  for (const { ms, count } of buckets) {
+    remaining -= count;
+    if (remaining <= 0) return ms + 5;
+  }
+  return undefined;
+}
 
 /** The traffic of the whole site. */
 export function compareSamples(before: Sample, after: Sample): Traffic {
-  const counts = Object.entries(after.times)
-    .map(([ms, count]) => ({ ms: Number(ms), count: grow(before.times[ms], count) }))
+  const buckets = Object.entries(after.times)
+    .map(([ms, count]) => ({ ms: Number(ms), count: increase(before.times[ms], count) }))
     .filter(({ count }) => count > 0)
     .sort((a, b) => a.ms - b.ms);
-  let left = 0.95 * counts.reduce((sum, { count }) => sum + count, 0);
-  const found = counts.find(({ count }) => (left -= count) <= 0);
-  // Each entry stands for the next 5 ms.
-  return { ...countBetween(before.frontend, after.frontend), p95: found && found.ms + 5 };
+  return { ...countBetween(before.frontend, after.frontend), p95: findP95(buckets) };
 }

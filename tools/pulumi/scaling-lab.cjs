@@ -1,3 +1,3 @@
 #!/usr/bin/env node
-// After an update of the program, `npx scaling-lab` still starts this file until npm has installed the new packages.
+// After an upgrade, `npx scaling-lab` links to this older path until npm has installed the new packages.
 require("./bin/scaling-lab");

@@ -1,6 +1,6 @@
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 
-/** @param lines content of the file of `--event-log`: a JSON object in each line */
+/** @param lines content of the `--event-log` file: one JSON object per line */
 export const parseEvents = (lines: string): EngineEvent[] =>
   lines
     .split("\n")

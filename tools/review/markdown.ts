@@ -1,4 +1,4 @@
-/** Describes in Markdown what a change does to a deployed lab, for a comment on a pull request. */
+/** Formats what a change does to a deployed site as Markdown, for a comment on a pull request. */
 import type { StepEventMetadata } from "@pulumi/pulumi/automation";
 import { createTwoFilesPatch } from "diff";
 import type { Version } from "./version";
@@ -11,48 +11,49 @@ export interface Findings {
   config: { before: string; after: string };
   /** What the preview changes. */
   steps: Pick<StepEventMetadata, "op" | "urn" | "type" | "keys">[];
-  /** Number of resources that stay. */
+  /** Number of unchanged resources. */
   unchanged: number;
-  /** The warnings of the preview. Pulumi prints them apart from its text. */
+  /** The warnings of the preview, which Pulumi prints separately from its text. */
   warnings: string[];
   /** The whole preview, as Pulumi prints it. */
   text: string;
 }
 
 /** Marks the text, so that a workflow that writes comments can find and edit its last one. */
-const MARK = "<!-- npx scaling-lab review -->";
+const MARKER = "<!-- npx scaling-lab review -->";
 
 /** The operations in the order of the summary. */
 const OPERATIONS = ["create", "update", "replace", "delete"];
 
-/** A comment on GitHub has at most 65,536 characters, and two of its texts can be long. */
-const LONGEST_TEXT = 25_000;
-const LONGEST_WARNINGS = 8000;
+/** GitHub limits a comment to 65,536 characters, which two long texts and the warnings have to share. */
+const MAX_TEXT_LENGTH = 25_000;
+const MAX_WARNINGS_LENGTH = 8000;
 
-/** The comment: a summary, the warnings, the diff of haproxy.cfg, the resources, and the whole preview, folded. */
+/** The comment: a summary, the warnings, the diff of haproxy.cfg, the resources, and the collapsed full preview. */
 export function describeReview(findings: Findings): string {
   const { base, head, config, steps, text, warnings } = findings;
-  const diff = diffOf(config);
+  const diff = formatDiff(config);
   const parts = [
-    `${MARK}\n### ${summarize(findings, diff)}`,
-    `${describeVersion(head)} against ${describeVersion(base)}`,
+    `${MARKER}\n### ${summarize(findings, diff)}`,
+    `${formatVersion(head)} against ${formatVersion(base)}`,
   ];
-  if (warnings.length > 0)
-    parts.push("#### Warnings", fence(warnings.join("\n"), "text", LONGEST_WARNINGS));
+  if (warnings.length > 0) {
+    parts.push("#### Warnings", fence(warnings.join("\n"), "text", MAX_WARNINGS_LENGTH));
+  }
   if (diff) parts.push("#### haproxy.cfg", fence(diff));
   if (steps.length > 0) {
-    parts.push("#### Resources", tableOf(steps));
+    parts.push("#### Resources", formatSteps(steps));
     const preview = text.replace(/^Previewing update.*\n+/, "").trimEnd();
     parts.push("<details><summary>The whole preview</summary>", fence(preview), "</details>");
   }
   return `${parts.join("\n\n")}\n`;
 }
 
-const describeVersion = ({ name, commit }: Version) =>
+const formatVersion = ({ name, commit }: Version) =>
   !commit || commit.startsWith(name) ? `\`${name}\`` : `\`${name}\` (${commit.slice(0, 12)})`;
 
-/** A unified diff without the header that names the files; empty without a difference. */
-function diffOf({ before, after }: Findings["config"]): string {
+/** A unified diff without the file header; empty if nothing differs. */
+function formatDiff({ before, after }: Findings["config"]): string {
   if (before === after) return "";
   const patch = createTwoFilesPatch("", "", before, after);
   return patch.slice(patch.indexOf("@@")).trimEnd();
@@ -70,7 +71,7 @@ function summarize({ steps, unchanged }: Findings, diff: string): string {
   return `${[...parts, `${unchanged} unchanged`].join(", ")}; haproxy.cfg ${lines}`;
 }
 
-function tableOf(steps: Findings["steps"]): string {
+function formatSteps(steps: Findings["steps"]): string {
   const rows = steps.map(({ op, urn, type, keys = [] }) => {
     const reasons = keys.map((key) => `\`${key}\``).join(", ");
     return `| ${op} | \`${urn.split("::").at(-1)}\` | \`${type}\` | ${reasons} |`;
@@ -80,10 +81,10 @@ function tableOf(steps: Findings["steps"]): string {
 }
 
 /** A fenced code block. Its fence is longer than any fence in the text. */
-function fence(text: string, language = "diff", limit = LONGEST_TEXT): string {
+function fence(text: string, language = "diff", limit = MAX_TEXT_LENGTH): string {
   const end = text.lastIndexOf("\n", limit) + 1;
-  const cut = `${text.slice(0, end)}… shortened, because a comment cannot be longer`;
+  const truncated = `${text.slice(0, end)}… shortened, because a comment cannot be longer`;
   const longest = Math.max(2, ...(text.match(/`+/g) ?? []).map(({ length }) => length));
   const ticks = "`".repeat(longest + 1);
-  return `${ticks}${language}\n${text.length > limit ? cut : text}\n${ticks}`;
+  return `${ticks}${language}\n${text.length > limit ? truncated : text}\n${ticks}`;
 }

@@ -1,4 +1,4 @@
-/** Previews one version of the project on another. */
+/** Previews one version of the project on top of another. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,17 +11,17 @@ import { pretendDeployment, type Pulumi } from "./pretend";
 import { findVersion, openVersion, type Version } from "./version";
 
 /**
- * Makes a temporary state in which the base is deployed, and previews the head on it. The plugins only pretend to create the
- * resources, so the names and ports can be those of a site that runs.
+ * Creates a temporary state in which the base is deployed, and previews the head on it. The plugins run in dry-run mode
+ * and create nothing, so a running site may use the same names and ports.
  *
- * @param head a reference; without it, the present files of this project
- * @throws Error if there is no such commit; if the base has resources that cannot be pretended; with Pulumi's
- * output if a version has an error
+ * @param head a git reference; by default the working tree
+ * @throws Error if there is no such commit; if the base has resources without a dry-run mode; with Pulumi's output if a
+ * version has an error
  */
 export async function previewOnBase(
   base: string,
   head: string | undefined,
-  say: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<Findings> {
   const before = findVersion(base);
   const after = findVersion(head);
@@ -31,15 +31,15 @@ export async function previewOnBase(
     ...process.env,
     SCALING_LAB_PRETEND: "true",
     PULUMI_BACKEND_URL: `file://${folder}`,
-    // This needs no secret passphrase, because the state is removed afterwards.
+    // An empty passphrase is enough, because the state is removed afterwards.
     PULUMI_CONFIG_PASSPHRASE: "",
     PULUMI_CONFIG_PASSPHRASE_FILE: undefined,
-    // Without it, the CLI does not have the option `--event-log`.
+    // Enables the CLI's `--event-log` option.
     PULUMI_DEBUG_COMMANDS: "true",
   };
   const open = async (version: Version): Promise<Pulumi> => {
-    say(`reading ${version.name}`);
-    const { cwd, settings } = openVersion(version, folder, say);
+    log(`reading ${version.name}`);
+    const { cwd, settings } = openVersion(version, folder, log);
     const pulumi = async (...words: string[]) => {
       const options = ["--stack", FIRST_STACK, "--non-interactive", "--color", "never"];
       const output = await askPulumi([...words, ...options], { cwd, env });
@@ -59,12 +59,13 @@ export async function previewOnBase(
   }
 }
 
-/** @param lines a JSON object in each line */
+/** @param lines one JSON object per line */
 export function readEvents(lines: string): Omit<Findings, "base" | "head" | "text"> {
   const events = parseEvents(lines);
   const steps = events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata ?? []);
   const config = steps.find(({ type }) => type.endsWith("HaproxyConfig"));
-  const [before, after] = [config?.old, config?.new].map((it) => String(it?.inputs.text ?? ""));
+  const before = String(config?.old?.inputs.text ?? "");
+  const after = String(config?.new?.inputs.text ?? "");
   const warnings = events
     .flatMap(({ diagnosticEvent }) => diagnosticEvent ?? [])
     .filter(({ severity }) => severity === "warning")
@@ -72,7 +73,7 @@ export function readEvents(lines: string): Omit<Findings, "base" | "head" | "tex
   return {
     config: { before, after },
     warnings: [...new Set(warnings)],
-    // Pulumi lists a replacement three times: as a whole and as its two parts. Providers are no part of the site.
+    // Pulumi lists a replacement three times: as a whole and as its two parts. Providers are not part of the site.
     steps: steps
       .filter(({ type }) => !type.startsWith("pulumi:providers:"))
       .filter(({ op }) => !/^(same|create-replacement|delete-replaced)$/.test(op)),

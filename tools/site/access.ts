@@ -1,4 +1,4 @@
-/** How other computers open what a server shows. */
+/** Hints on how to reach a URL of a server from other computers. */
 import { isIPv6 } from "node:net";
 import { networkInterfaces, userInfo } from "node:os";
 import { describeLogin, type Server } from "../../lib/engine/server";
@@ -7,11 +7,11 @@ import { isLoopback } from "../../lib/engine/address";
 import { ALL_IPV4, parsePublishAddress } from "../../lib/settings/publishAddress";
 import { readKernel } from "../../lib/checks/machine";
 
-/** Ports below it need special rights on the user's computer. */
-const FIRST_OPEN_PORT = 1024;
+/** Binding a lower port on the user's computer needs root. */
+const FIRST_UNPRIVILEGED_PORT = 1024;
 
 /**
- * @param url as the server itself knows it
+ * @param url the URL as seen from the server
  * @param publishAddress the address on which the server listens
  * @returns lines for the user; none if everybody can open the URL, or if the user is on the same computer
  */
@@ -20,7 +20,7 @@ export function describeAccess(
   publishAddress: string,
   { host, login }: Partial<Server>,
 ): string[] {
-  const { hostname, port: given } = new URL(url);
+  const { hostname, port: urlPort } = new URL(url);
   if (!isLoopback(hostname)) return [];
   const { ipv4, ipv6 } = parsePublishAddress(publishAddress);
   if (ipv4 === ALL_IPV4) {
@@ -29,16 +29,20 @@ export function describeAccess(
   }
   if (ipv6 && !isLoopback(ipv6)) return ["Other computers can open it only by IPv6."];
   if (!login) return [];
-  const port = Number(given || 80);
-  const near = port < FIRST_OPEN_PORT ? port + 8000 : port;
+  const port = Number(urlPort || 80);
+  const localPort = port < FIRST_UNPRIVILEGED_PORT ? port + 8000 : port;
   return [
     "Only the server itself can open this address. To open it on your computer, run there:",
-    `  ssh -N -L ${near}:${hostname}:${port} ${login}`,
-    `Then its address is http://127.0.0.1:${near}`,
+    `  ssh -N -L ${localPort}:${hostname}:${port} ${login}`,
+    `Then its address is http://127.0.0.1:${localPort}`,
   ];
 }
 
-/** This computer, as others see it. @param connection value of SSH_CONNECTION, if the user has logged in with ssh */
+/**
+ * The address and ssh login under which other computers reach this one.
+ *
+ * @param connection value of SSH_CONNECTION, if the user has logged in with ssh
+ */
 export function describeThisComputer(connection = process.env.SSH_CONNECTION): Partial<Server> {
   const [, , host, port] = connection?.split(" ") ?? [];
   if (host) return { host, login: describeLogin(host, port, userInfo().username) };
@@ -49,7 +53,9 @@ export function describeThisComputer(connection = process.env.SSH_CONNECTION): P
     };
   }
   const { routes = [] } = readKernel();
-  const way = routes.find(({ network }) => network === "0.0.0.0/0")?.interface;
-  const own = routes.find((route) => route.interface === way && route.network.endsWith("/32"));
-  return { host: own?.network.slice(0, -3) };
+  const defaultInterface = routes.find(({ network }) => network === "0.0.0.0/0")?.interface;
+  const localRoute = routes.find(
+    (route) => route.interface === defaultInterface && route.network.endsWith("/32"),
+  );
+  return { host: localRoute?.network.slice(0, -3) };
 }

@@ -1,7 +1,7 @@
 /**
- * What `update` remembers about the newer images of the nodes. A mark is a tag of the site, such as
- * `shop-lab-webapp:dev.refused.3f1c09a2b7d4`. So every checkout sees it, and the engine keeps the image, which saves a download
- * in each run. The end of the tag is a digest of the image's name in the compose file.
+ * What `update` remembers about newer images of the nodes. A mark is an image tag, such as
+ * `shop-lab-webapp:dev.refused.3f1c09a2b7d4`, so every checkout sees it. The tag also makes the engine keep the image,
+ * which saves a download in each run. The tag ends with a digest of the image's name in the compose file.
  */
 import { createHash } from "node:crypto";
 import { listReadyMade, readId } from "../../hosting/compose/outdated";
@@ -11,13 +11,13 @@ import { imageNames } from "../../lib/plan/topology";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { imagesOf } from "../../lib/settings/version";
 
-/** `pending`: its deployment has not finished. `refused`: nodes have tried it, and have failed. */
+/** `pending`: the image's deployment has not finished. `refused`: nodes have failed with the image. */
 export type Mark = "pending" | "refused";
 
 export type Marked = Pick<LabConfig, "namePrefix" | "stack">;
 
 export interface RefusedImage {
-  /** Its name in the compose file. */
+  /** The image's name in the compose file. */
   image: string;
   id: string;
 }
@@ -26,9 +26,9 @@ export interface RefusedImage {
 export interface NodeImage {
   service: string;
   image: string;
-  /** Id of its image after the last successful update. */
+  /** Image id after the last successful update. */
   released?: string;
-  /** Id of its image in the last update, also if that has failed. */
+  /** Image id of the last update, even if that update failed. */
   deployed?: string;
 }
 
@@ -59,7 +59,7 @@ export function listNodeImages({ deployed, release, services }: HostingState): N
     });
 }
 
-/** An image that the owner has deployed since then does not count as refused. */
+/** An image that the owner has successfully deployed since its refusal no longer counts as refused. */
 export async function listRefused(site: Marked, state: HostingState): Promise<RefusedImage[]> {
   const refused = new Map<string, RefusedImage>();
   for (const { image, released } of listNodeImages(state)) {

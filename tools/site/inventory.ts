@@ -1,4 +1,4 @@
-/** The running lab of a stack: what the engine has with the lab's label. */
+/** The running site of a stack: everything on the engine that carries the site's label. */
 import type Docker from "dockerode";
 import { addressOn } from "../../lib/engine/address";
 import { serviceOf } from "../../hosting/compose/containers";
@@ -15,80 +15,80 @@ import type { Role } from "../../lib/engine/containerPlan";
 import type { HostingState } from "../../hosting/state";
 import { listRefused, type RefusedImage } from "./imageMarks";
 
-/** One container of the lab, running or not. */
+/** One container of the site, running or not. */
 export interface LabContainer {
   id: string;
-  /** Name in the lab. */
+  /** Name within the site, such as `s1`. */
   name: string;
   containerName: string;
   role: Role;
   origin: Origin;
-  /** Whether it only runs during an update. */
+  /** Whether the container is a spare node, which runs only during an update. */
   isSpare?: boolean;
   /** State that Docker reports: running, exited, paused, … */
   state: string;
-  /** Docker's description of it, such as `Up 3 seconds`; a Swarm has none. */
+  /** Docker's status text, such as `Up 3 seconds`; absent on a Swarm. */
   status?: string;
   /** Short id of its image. */
   image?: string;
-  /** Address in the lab's network. A stopped container keeps it. */
+  /** Address in the site's network. A stopped container keeps it. */
   address: string;
   /** On a Swarm: id of the task that the container belongs to. */
   task?: string;
   /** On a Swarm: host name of the engine that runs the container. */
   engine?: string;
-  /** Whether that is another engine than the connected one. No command can be run in the container then. */
+  /** Whether the container runs on another engine than the connected one, so no command can be run in it. */
   isElsewhere?: boolean;
 }
 
-/** A container that Docker Compose runs beside the nodes. Its name is that of the service. */
-export type ServiceContainer = ReturnType<typeof describeContainer> & { name: string };
+/** A container that Docker Compose runs next to the nodes. `name` is the name of its service. */
+export type ServiceContainer = ReturnType<typeof summarizeContainer> & { name: string };
 
-/** What the declared nodes run. A node added by hand runs the same. */
+/** What the declared nodes run. A manually added node copies these settings. */
 export interface NodeModel {
-  /** Id; on a Swarm its name in the registry. */
+  /** The image's id; on a Swarm, its name in the registry. */
   image: string;
-  /** Environment variables, with those of the image. */
+  /** Environment variables, including the image's. */
   env: string[];
   /** Memory limit, bytes. */
   memory: number;
 }
 
-/** The lab of a stack, as the engine has it. */
+/** The site of a stack, as the engine reports it. */
 export interface Lab {
-  /** Value of the label on everything that belongs to the lab. */
+  /** Value of the label on everything that belongs to the site. */
   id: string;
   stack: string;
   namePrefix: string;
   network: { name: string; subnet: string };
-  /** The balancer first, then the nodes in the order of their numbers, and those of other services last. */
+  /** The balancer first, then the web nodes by number, then the nodes of other services. */
   containers: LabContainer[];
-  /** The other services of a compose file, and the container that shares the site's ports with others. */
+  /** The other compose services, and the shared proxy. */
   services?: ServiceContainer[];
-  /** The service of this file that visitors open. */
+  /** Name of the web service in the compose file. */
   web?: string;
-  /** Names of those that should run, but do not. */
+  /** Names of the services that should be running, but are not. */
   stopped?: string[];
   /** The newer images that `update` does not deploy, because nodes have failed with them. */
   refused?: RefusedImage[];
-  /** The container that collects the log lines of the others, with `centralLogs`. */
+  /** The log collector, if `centralLogs` is set. */
   collector?: LabContainer;
   /** The containers through which the other services call the nodes. */
   relays: LabContainer[];
 }
 
 /**
- * The lab that Pulumi's state describes, if it is on this engine.
+ * The site that Pulumi's state records, if it exists on this engine.
  *
- * @throws Error with the command that helps, if a version deployed it that gave it no id
+ * @throws Error with the command that helps, if an older version deployed the site without an id
  */
 export async function inspectLab(stack: string, state: HostingState): Promise<Lab | undefined> {
   const { labId: id, services: recorded } = state;
   if (state.network === undefined) return undefined;
   if (id === undefined) {
-    const way = `npx pulumi up --stack ${stack}`;
+    const hint = `npx pulumi up --stack ${stack}`;
     throw new Error(
-      `an older version of this program deployed the site of stack ${stack}; take it over with: ${way}`,
+      `an older version of this program deployed the site of stack ${stack}; take it over with: ${hint}`,
     );
   }
   const docker = connectDocker();
@@ -100,9 +100,9 @@ export async function inspectLab(stack: string, state: HostingState): Promise<La
   const others = recorded ? listServices(containers, recorded) : [];
   const stopped = recorded ? listStopped(recorded, containers) : [];
   for (const name of state.sharedProxies) {
-    const entrance = containers.find((container) => nameOf(container) === name);
-    if (entrance) others.push({ ...describeContainer(entrance), name });
-    if (entrance?.State !== "running") stopped.push(name);
+    const proxy = containers.find((container) => nameOf(container) === name);
+    if (proxy) others.push({ ...summarizeContainer(proxy), name });
+    if (proxy?.State !== "running") stopped.push(name);
   }
   const namePrefix = prefixOf(network.Name);
   const lab = {
@@ -113,17 +113,20 @@ export async function inspectLab(stack: string, state: HostingState): Promise<La
     ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),
   };
   if (network.Driver !== "overlay") return lab;
-  // Without the jobs that only pull images.
+  // Leaves out the jobs that only pull images.
   const mode: ("global" | "replicated")[] = ["global", "replicated"];
   const services = await docker.listServices({
     filters: { label: [`${LAB_LABEL}=${id}`], mode },
   });
   const tasks = await readServices(services.map(({ ID }) => ID));
-  const found = tasks.flatMap((service) => describeTasks(service, lab));
+  const taskContainers = tasks.flatMap((service) => toTaskContainers(service, lab));
   return {
     ...lab,
-    collector: found.find(({ role }) => role === "logs"),
-    containers: sortNodes([...found.filter(({ role }) => role !== "logs"), ...lab.containers]),
+    collector: taskContainers.find(({ role }) => role === "logs"),
+    containers: sortNodes([
+      ...taskContainers.filter(({ role }) => role !== "logs"),
+      ...lab.containers,
+    ]),
   };
 }
 
@@ -135,7 +138,7 @@ export async function readNodeModel({ stack, containers }: Lab): Promise<NodeMod
       `no declared node exists; create them with: npx pulumi up --refresh --stack ${stack}`,
     );
   }
-  // Another engine of a Swarm can have the container.
+  // On a Swarm, the container may be on another engine, so the service is inspected instead.
   if (node.engine !== undefined) {
     const { Spec } = (await connectDocker()
       .getService(node.containerName)
@@ -148,7 +151,7 @@ export async function readNodeModel({ stack, containers }: Lab): Promise<NodeMod
   return { image: Image, env: Config.Env, memory: HostConfig.Memory! };
 }
 
-/** @param containers all that the engine has */
+/** @param containers all containers on the engine */
 export function toLab(
   { id, stack }: Pick<Lab, "id" | "stack">,
   network: Docker.NetworkInspectInfo,
@@ -159,12 +162,12 @@ export function toLab(
     const attachment = container.NetworkSettings.Networks[network.Name];
     return attachment ? [{ container, address: addressOn(attachment) }] : [];
   });
-  const own = attached.filter(({ container: { Labels } }) =>
+  const belonging = attached.filter(({ container: { Labels } }) =>
     LAB_LABEL in Labels ? Labels[LAB_LABEL] === id : isByHand(Labels),
   );
-  const described = own.map(({ container, address }): LabContainer => {
+  const siteContainers = belonging.map(({ container, address }): LabContainer => {
     const { Labels } = container;
-    const common = describeContainer(container);
+    const common = summarizeContainer(container);
     return {
       ...common,
       name: toNodeName(Labels, common.containerName, namePrefix),
@@ -180,10 +183,10 @@ export function toLab(
     namePrefix,
     network: { name: network.Name, subnet: network.IPAM?.Config?.[0]?.Subnet ?? "" },
     containers: sortNodes(
-      described.filter(({ role }) => role === "balancer" || role === "backend"),
+      siteContainers.filter(({ role }) => role === "balancer" || role === "backend"),
     ),
-    collector: described.find(({ role }) => role === "logs"),
-    relays: described.filter(({ role }) => role === "relay"),
+    collector: siteContainers.find(({ role }) => role === "logs"),
+    relays: siteContainers.filter(({ role }) => role === "relay"),
   };
 }
 
@@ -193,13 +196,13 @@ const listServices = (
 ) =>
   containers.flatMap((container): ServiceContainer[] => {
     const name = serviceOf(container, project);
-    // `docker compose up` can have left a container of a service that nodes run.
+    // `docker compose up` may have left a container of a service that now runs as nodes.
     return name && ![web, ...others].includes(name)
-      ? [{ ...describeContainer(container), name }]
+      ? [{ ...summarizeContainer(container), name }]
       : [];
   });
 
-const describeContainer = ({
+const summarizeContainer = ({
   Id,
   ImageID,
   Labels,
@@ -214,23 +217,28 @@ const describeContainer = ({
   image: toShortId(Labels[IMAGE_LABEL] ?? ImageID),
 });
 
-/** A service's tasks as containers of the lab. The name of a balancer ends with the name of its engine. */
-function describeTasks(
+function roleOfService(shortName: string, isGlobal: boolean): Role {
+  if (isGlobal) return "balancer";
+  return shortName === COLLECTOR_NAME ? "logs" : "backend";
+}
+
+/** A service's tasks as containers of the site. The name of a balancer ends with the name of its engine. */
+function toTaskContainers(
   { name, isGlobal, tasks }: ServiceTasks,
   { namePrefix, network }: Pick<Lab, "namePrefix" | "network">,
 ): LabContainer[] {
-  const inTheLab = name.slice(namePrefix.length);
+  const shortName = name.slice(namePrefix.length);
   const isFailing = tasks.some((task) => !task.isWanted && task.isCurrent && task.error !== "");
   return tasks
     .filter(({ isWanted }) => isWanted)
     .map(({ id, container, image, state, addresses, engine, isHere }) => ({
       id: container,
       task: id,
-      name: isGlobal ? `${inTheLab}-${engine}` : inTheLab,
+      name: isGlobal ? `${shortName}-${engine}` : shortName,
       containerName: name,
-      role: isGlobal ? "balancer" : inTheLab === COLLECTOR_NAME ? "logs" : "backend",
+      role: roleOfService(shortName, isGlobal),
       origin: "pulumi",
-      // Swarm restarts a failing task again and again, so the state of the task itself changes all the time.
+      // Swarm keeps restarting a failing task, so the state of the task itself is not stable.
       state: isFailing && !isGlobal && state !== "running" ? "failed" : state,
       image: toShortId(image),
       address: addresses[network.name] ?? "",

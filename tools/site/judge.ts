@@ -1,4 +1,4 @@
-/** Judges one web node or balancer of the running lab. Pure functions. */
+/** Determines the state of one web node or balancer of the running site. Pure functions. */
 import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState";
 import {
   describeCheck,
@@ -9,43 +9,43 @@ import {
 import type { LabContainer } from "./inventory";
 
 export type State =
-  /** It gets requests. */
+  /** The node receives requests. */
   | "serving"
-  /** It was started less than 10 s ago and has not passed a health check yet. */
+  /** The node started less than 10 s ago and has not passed a health check yet. */
   | "starting"
-  /** It runs, but it does not pass the health check. */
+  /** The node runs, but fails its health check. */
   | "failing"
-  /** A person took it out of rotation with HAProxy's admin CLI. */
+  /** Somebody took the node out of rotation with HAProxy's admin CLI. */
   | "maintenance"
-  /** The balancer sends it no new requests and waits for the open ones. */
+  /** The node is draining: the balancer sends no new requests and waits for the open ones. */
   | "leaving"
-  /** It runs, but the balancer does not use it: an update is about to add or to remove it. */
+  /** The node runs, but the balancer does not use it: an update is about to add or remove it. */
   | "idle"
   | "stopped"
   | "paused"
-  /** It is declared, but has no container. */
+  /** The node is declared, but has no container. */
   | "missing"
   | "unknown";
 
 export interface Judgement {
   state: State;
-  /** Why it does not serve. */
+  /** Why the node does not serve. */
   reason?: string;
-  /** The command that fixes it or shows the cause. If there is none, the state is no problem. */
+  /** The command that fixes the problem or shows its cause. A state without a command is not a problem. */
   command?: string;
 }
 
-/** What the parts of the lab know about one node. */
+/** What the parts of the site know about one node. */
 export interface Facts {
   container?: LabContainer;
-  /** In HAProxy. */
+  /** The node's server in HAProxy. */
   server?: ServerStatus;
   isInConfig: boolean;
   isDeclared: boolean;
   isByHand: boolean;
-  /** What gossip says about it, if it has ever joined. */
+  /** The node's gossip status, if it has ever joined. */
   gossip?: string;
-  /** Whether its agent has left the cluster a moment ago, as after `docker stop`. */
+  /** Whether the node's agent has just left the cluster, as after `docker stop`. */
   hasJustLeft?: boolean;
 }
 
@@ -61,11 +61,11 @@ export function judgeBalancer(
 ): Judgement {
   if (container.state !== "running") return judgeStopped(container, stack);
   if (container.isElsewhere || cluster?.servers) return { state: "serving" };
-  const reason = cluster ? "HAProxy does not run" : "it does not answer";
+  const reason = cluster ? "HAProxy does not run" : "it does not respond";
   return { state: "failing", reason, command: commandToExplain(container) };
 }
 
-/** @param container one that does not run */
+/** @param container a container that is not running */
 function judgeStopped(container: LabContainer, stack: string): Judgement {
   const { containerName, state } = container;
   if (STOPPED_STATES.includes(state)) {
@@ -75,7 +75,7 @@ function judgeStopped(container: LabContainer, stack: string): Judgement {
   const reason = `its container is ${state}`;
   const isFailing = ["restarting", "failed", "rejected"].includes(state);
   if (isFailing) return { state: "failing", reason, command: commandToExplain(container) };
-  // A task of a Swarm has other states before `running`.
+  // A Swarm task passes through other states before `running`.
   return { state: "starting", reason };
 }
 
@@ -89,7 +89,7 @@ export function judgeNode(facts: Facts, stack: string, cluster?: ClusterView): J
     const { command, ...judged } = judgeStopped(container, stack);
     return isDeclared ? { ...judged, command } : judged;
   }
-  if (!cluster?.servers) return { state: "unknown", reason: "HAProxy does not answer" };
+  if (!cluster?.servers) return { state: "unknown", reason: "HAProxy does not respond" };
   const status = server?.status.split(" ")[0];
   if (status === "UP") return { state: "serving" };
   const reason = server
@@ -104,13 +104,12 @@ export function judgeNode(facts: Facts, stack: string, cluster?: ClusterView): J
     const command = `npx scaling-lab status --details --stack ${stack}`;
     return { state: "unknown", reason: "it has no container of the site", command };
   }
-  // An update takes a node out of use before it replaces the node.
+  // An update takes a node out of rotation before replacing it.
   if (!server && !isDeclared && (!isByHand || container.isSpare)) {
-    const isOwn = container.origin === "pulumi" || container.isSpare;
-    const help = "its update is not finished";
-    return { state: "idle", reason: isOwn ? help : reason };
+    const isManaged = container.origin === "pulumi" || container.isSpare;
+    return { state: "idle", reason: isManaged ? "its update is not finished" : reason };
   }
-  // Docker's text for less than 10 s.
+  // Matches Docker's status text for an uptime below 10 s.
   const isNew = /^Up (Less than a|\d) second/.test(container.status ?? "");
   if (isNew) return { state: "starting", reason };
   if (facts.hasJustLeft) return { state: "leaving", reason: "it finishes its open requests" };
@@ -118,7 +117,7 @@ export function judgeNode(facts: Facts, stack: string, cluster?: ClusterView): J
     const { containerName, name } = container;
     const command = `docker rm -f ${containerName} && npx scaling-lab node add ${name} --stack ${stack}`;
     const reason = gossip
-      ? "its address is not one for nodes added by hand"
+      ? "its address is outside the range for manually added nodes"
       : "it was started without the site's gossip key";
     return { state: "failing", reason, command };
   }

@@ -1,28 +1,28 @@
-/** Finds the running lab of a stack. */
+/** Finds the running site of a stack. */
 import { describeStopped } from "../../lib/engine/containerState";
 import type { HostingState } from "../../hosting/state";
 import { readState } from "../stack/state";
 import { inspectLab, type Lab, type LabContainer } from "./inventory";
 
-/** The stack has no lab on this engine. */
+/** The stack has no site on this engine. */
 export class NoLab extends Error {}
 
 /**
- * What Pulumi's state had last. The live page looks for its lab several times per second, and reading the state takes
- * longer.
+ * Caches Pulumi's state. The live page looks up its site several times per second, and reading the state takes longer.
  */
-let known: { stack: string; state: HostingState; readAt: number } | undefined;
-/** Another update can change the services of a compose file. */
-const VALID_FOR_MS = 60_000;
+let cached: { stack: string; state: HostingState; readAt: number } | undefined;
+/** The cache expires, because another update can change the compose services. */
+const CACHE_TTL_MS = 60_000;
 
-/** @throws NoLab; Error with the command that helps, if a version deployed the lab that gave it no id */
+/** @throws NoLab; Error with the command that helps, if an older version deployed the site without an id */
 export async function findLab(stack: string): Promise<Lab> {
-  const isValid = known?.stack === stack && Date.now() - known.readAt < VALID_FOR_MS;
-  const found = isValid && (await inspectLab(stack, known!.state));
-  if (found) return found;
+  if (cached?.stack === stack && Date.now() - cached.readAt < CACHE_TTL_MS) {
+    const lab = await inspectLab(stack, cached.state);
+    if (lab) return lab;
+  }
   const readAt = Date.now();
-  known = { stack, state: await readState(stack), readAt };
-  const lab = await inspectLab(stack, known.state);
+  cached = { stack, state: await readState(stack), readAt };
+  const lab = await inspectLab(stack, cached.state);
   if (lab) return lab;
   throw new NoLab(
     `the site of stack ${stack} does not run; start it with: npx pulumi up --stack ${stack}`,
@@ -39,8 +39,8 @@ export function requireBalancer({ stack, containers }: Lab): LabContainer {
   const running = balancers.find(({ state, isElsewhere }) => state === "running" && !isElsewhere);
   if (running) return running;
   if (balancers.length === 0) {
-    const way = `npx pulumi up --refresh --stack ${stack}`;
-    throw new Error(`the balancer of stack ${stack} is gone; make it again with: ${way}`);
+    const hint = `npx pulumi up --refresh --stack ${stack}`;
+    throw new Error(`the balancer of stack ${stack} is gone; recreate it with: ${hint}`);
   }
   const [{ containerName, state }] = balancers;
   throw new Error(`the balancer of stack ${stack} ${describeStopped(containerName, state, stack)}`);

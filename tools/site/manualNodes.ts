@@ -14,16 +14,19 @@ import { suffixOf } from "../../lib/settings/nodeName";
 const commandToScale = (nodes: number, stack: string) =>
   `npx pulumi config set nodeCount ${nodes} --stack ${stack} && npx pulumi up --stack ${stack}`;
 
-/** @throws UsageError if a new node cannot have this name; Error if it is in use, or if nodes cannot be added by hand */
+/**
+ * @throws UsageError if the name is invalid
+ * @throws Error if the name is in use, or if the site does not support manually added nodes
+ */
 export function checkName(name: string, { stack, containers }: Lab, cluster: ClusterView): void {
   if (!NODE_NAME.test(name)) {
     const allowed = "1 to 63 of a-z 0-9 and, inside, -";
     throw new UsageError(`node name: got ${JSON.stringify(name)}, expected ${allowed}`);
   }
   // On a Swarm the balancer does not know which nodes are declared.
-  const own = listDeclared(containers);
-  const all = [...cluster.declared, ...own].map((node) => node.name);
-  const declared = [...new Set(all)].filter((it) => !suffixOf(it));
+  const declaredContainers = listDeclared(containers);
+  const names = [...cluster.declared, ...declaredContainers].map((node) => node.name);
+  const declared = [...new Set(names)].filter((nodeName) => !suffixOf(nodeName));
   if (declared.includes(name)) {
     throw new Error(
       `${name} is a declared node, like all of ${summarize(declared)}. Choose another name, or declare one more node ` +
@@ -32,19 +35,19 @@ export function checkName(name: string, { stack, containers }: Lab, cluster: Clu
   }
   if (name === BALANCER_NAME) throw new Error(`${name} is the name of the balancer`);
   if (name === COLLECTOR_NAME) throw new Error(`${name} is the name of the log collector`);
-  if ([...cluster.declared, ...(cluster.members ?? [])].some((it) => it.hasAgent === false)) {
+  if ([...cluster.declared, ...(cluster.members ?? [])].some((node) => node.hasAgent === false)) {
     throw new Error(
-      "the application's image has no Serf agent, so the balancer cannot find nodes added by hand; " +
-        `for more nodes run: ${commandToScale(own.length + 1, stack)}`,
+      "the application's image has no Serf agent, so the balancer cannot find manually added nodes; " +
+        `for more nodes run: ${commandToScale(declaredContainers.length + 1, stack)}`,
     );
   }
-  const holder = containers.find((container) => container.name === name);
-  if (holder !== undefined) {
-    const { containerName, state } = holder;
-    const isHere = `${name} exists already: its container ${containerName} is ${state}`;
+  const existing = containers.find((container) => container.name === name);
+  if (existing !== undefined) {
+    const { containerName, state } = existing;
+    const problem = `${name} exists already: its container ${containerName} is ${state}`;
     const start = state === "exited" ? `start it with: docker start ${containerName}, or ` : "";
     throw new Error(
-      `${isHere}; ${start}remove it with: npx scaling-lab node remove ${name} --stack ${stack}`,
+      `${problem}; ${start}remove it with: npx scaling-lab node remove ${name} --stack ${stack}`,
     );
   }
 }
@@ -60,8 +63,8 @@ function summarize(names: string[]): string {
 }
 
 /**
- * Chooses the highest free address of Docker's range. Docker begins with the lowest, so a container from `docker run` does
- * not get the address of a node that was just removed, and with it the node's requests.
+ * Chooses the highest free address of Docker's range. Docker allocates from the lowest, so a container from `docker
+ * run` does not inherit the address, and with it the requests, of a node that was just removed.
  */
 export function chooseAddress({ network, containers }: Lab): string {
   const { dockersRange } = planAddresses(network.subnet);
@@ -71,18 +74,23 @@ export function chooseAddress({ network, containers }: Lab): string {
     const address = addressAt(dockersRange, i);
     if (!taken.includes(address)) return address;
   }
-  throw new Error(`all addresses for nodes added by hand are in use: ${dockersRange}`);
+  throw new Error(`all addresses for manually added nodes are in use: ${dockersRange}`);
 }
 
 /** Without an address, Docker chooses one, as on a Swarm. */
-interface Addition {
+interface NewNode {
   name: string;
   address?: string;
 }
 
-/** Describes a node added by hand, as Pulumi describes a declared one. It has no host port. @param key for gossip */
+/**
+ * Builds the container inputs of a manually added node, in the form that Pulumi uses for a declared one. The node has
+ * no host port.
+ *
+ * @param key the gossip key
+ */
 export function describeContainer(
-  { name, address }: Addition,
+  { name, address }: NewNode,
   { id, stack, namePrefix, network }: Pick<Lab, "id" | "stack" | "namePrefix" | "network">,
   { image, env, memory }: NodeModel,
   key: string,
@@ -90,13 +98,16 @@ export function describeContainer(
   // The environment of a declared node decides whether the log lines are forwarded.
   const added = { name, role: "backend", forwardsLogs: false } as const;
   const settings = describeSettings(added, "hand", { env: {}, hasAgent: true });
+  // The last value of a variable wins.
+  const variables = new Map(
+    [...env, ...settings.envs].map((entry) => [entry.split("=")[0], entry]),
+  );
   return {
     ...settings,
     name: namePrefix + name,
     image,
     hostname: name,
-    // The last value of a variable counts.
-    envs: [...new Map([...env, ...settings.envs].map((it) => [it.split("=")[0], it])).values()],
+    envs: [...variables.values()],
     labels: [...labLabels(id, stack), ...settings.labels],
     stopTimeout: STOP_SECONDS,
     memory: memory / MEBIBYTE,
@@ -108,7 +119,7 @@ export function describeContainer(
 }
 
 /**
- * Finds the container of a node that was added by hand.
+ * Finds the container of a manually added node.
  *
  * @throws Error for any other name, with the command to use instead
  */
@@ -123,11 +134,11 @@ export function chooseRemoval(name: string, { stack, containers }: Lab): LabCont
     const help = suffixOf(name)
       ? "for fewer nodes change deploy.replicas in the compose file"
       : `for fewer nodes run: ${commandToScale(fewer, stack)}`;
-    throw new Error(`${name} was not added by hand but is declared; ${help}`);
+    throw new Error(`${name} is a declared node, not a manually added one; ${help}`);
   }
-  const byHand = containers
+  const manualNames = containers
     .filter(({ origin }) => origin === "hand")
     .map((container) => container.name);
-  const there = byHand.join(", ") || "none";
-  throw new UsageError(`there is no node ${name} added by hand; there is: ${there}`);
+  const existing = manualNames.join(", ") || "none";
+  throw new UsageError(`there is no manually added node ${name}; there is: ${existing}`);
 }

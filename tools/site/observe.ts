@@ -1,4 +1,4 @@
-/** Reads the running lab, once or continuously, and describes it with the model. */
+/** Reads the running site, once or continuously, and builds its model. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker } from "../../lib/engine/connect";
 import { readLastWords } from "../../lib/engine/logs";
@@ -11,31 +11,31 @@ import { HISTORY_MS, Recorder, type Picture } from "../live/recorder";
 import { describeLab, type LabModel } from "./siteModel";
 import type { Lab, LabContainer } from "./inventory";
 
-const LOOK_EVERY_MS = 250;
+const POLL_EVERY_MS = 250;
 const RECONNECT_AFTER_MS = 500;
 
-/** @throws if the stack has no lab on this engine, if no balancer runs, or if it does not answer */
+/** @throws if the stack has no site on this engine, if no balancer runs, or if the balancer does not respond */
 export async function readModel(stack: string): Promise<LabModel> {
   const lab = await findLab(stack);
-  return describe(lab, await readCluster(requireBalancer(lab)));
+  return buildModelWithLogs(lab, await readCluster(requireBalancer(lab)));
 }
 
 /**
- * Follows a lab through updates and restarts of the balancer.
+ * Follows a site through updates and restarts of the balancer.
  *
- * @param onPicture gets the current picture several times per second
- * @param signal ends it
- * @throws if the stack has no lab on this engine
+ * @param onSnapshot receives the current snapshot several times per second
+ * @param signal stops following
+ * @throws if the stack has no site on this engine
  */
 export async function followLab(
   stack: string,
-  onPicture: (picture: Picture) => void,
+  onSnapshot: (snapshot: Picture) => void,
   signal: AbortSignal,
 ): Promise<void> {
   let lab = await findLab(stack);
   const recorder = new Recorder();
   const pause = (ms: number) => delay(ms, undefined, { signal }).catch(() => undefined);
-  /** Listens again when the balancer or the engine has restarted. The picture shows what is wrong with them. */
+  /** Reconnects after the balancer or the engine has restarted. Errors are ignored, because the snapshot shows them. */
   const keepListening = async (listen: () => Promise<unknown>) => {
     while (!signal.aborted) {
       await listen().catch(() => undefined);
@@ -58,24 +58,24 @@ export async function followLab(
     const cluster = recorder.readCluster();
     lab = await findLab(stack).catch(() => ({ ...lab, containers: [] }));
     if (!recorder.isConnecting()) {
-      onPicture(recorder.draw(await describe(lab, cluster), findTime));
+      onSnapshot(recorder.draw(await buildModelWithLogs(lab, cluster), findTime));
     }
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_EVERY_MS);
   }
   await listening;
 }
 
-/** Describes the lab, with the last errors in the logs of failing nodes if no other reason is known. */
-async function describe(lab: Lab, cluster?: ClusterView): Promise<LabModel> {
+/** Builds the model, and adds the last logged error of each failing node for which no other reason is known. */
+async function buildModelWithLogs(lab: Lab, cluster?: ClusterView): Promise<LabModel> {
   const { nodes } = describeLab(lab, cluster);
-  const words = nodes.map(async ({ command, details, name }) => {
-    const explains = ({ containerName, isElsewhere }: LabContainer) =>
+  const logErrors = nodes.map(async ({ command, details, name }) => {
+    const isInLogsCommand = ({ containerName, isElsewhere }: LabContainer) =>
       !isElsewhere && command?.endsWith(`logs ${containerName}`);
-    const container = lab.containers.find(explains);
+    const container = lab.containers.find(isInLogsCommand);
     // If a node with a gossip agent is not in haproxy.cfg, the agent is the reason.
     const process = details.cfg === "-" ? "serf" : "app";
     const log = container && connectDocker().getContainer(container.id);
     return [name, log && (await readLastWords(log, process))] as const;
   });
-  return describeLab(lab, cluster, Object.fromEntries(await Promise.all(words)));
+  return describeLab(lab, cluster, Object.fromEntries(await Promise.all(logErrors)));
 }

@@ -1,4 +1,4 @@
-/** The one model of the running lab, which `npx scaling-lab status`, the live page and the report show. Pure functions. */
+/** The model of the running site that `npx scaling-lab status`, the live page and the report share. Pure functions. */
 import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState";
 import { sortNodes } from "../../lib/haproxy/render";
 import { RELAY_NAME, STOP_SECONDS } from "../../lib/plan/topology";
@@ -13,7 +13,7 @@ export interface LabNode extends Judgement {
   /** Short id of its image. */
   version: string;
   address: string;
-  /** What each part of the lab says about a web node, by the part's name. */
+  /** What each part of the site reports about a web node, by the part's name. */
   details: Record<string, string>;
 }
 
@@ -23,41 +23,41 @@ export const NO_GOSSIP = "none";
 export interface Problem {
   /** One sentence. */
   text: string;
-  /** The command that fixes it or shows the cause. */
+  /** The command that fixes the problem or shows its cause. */
   command: string;
 }
 
 export interface LabModel {
   stack: string;
-  /** One; on a Swarm one for each engine. */
+  /** A single balancer; on a Swarm, one per engine. */
   balancers: LabNode[];
   nodes: LabNode[];
-  /** What Docker Compose runs beside the nodes, with Docker's description of the state. */
+  /** The other compose services, with Docker's status text. */
   services?: { name: string; state: string; version: string }[];
   problems: Problem[];
-  /** Since when visitors get a page instead of the application: clock time, ms. */
+  /** When the site was closed for visitors: clock time, ms. */
   closedSince?: number;
 }
 
 /**
- * Describes the lab.
+ * Builds the model from the engine's and the balancer's view of the site.
  *
- * @param cluster what the balancer says; undefined if it does not answer
- * @param lastWords last error in the log of a failing node, by the node's name
+ * @param cluster the balancer's view; undefined if the balancer does not respond
+ * @param lastErrors last error in the log of each failing node, by node name
  */
 export function describeLab(
-  found: Lab,
+  inventory: Lab,
   cluster?: ClusterView,
-  lastWords: Record<string, string | undefined> = {},
+  lastErrors: Record<string, string | undefined> = {},
 ): LabModel {
-  // Without `--name`, an engine before Docker 25 does not tell a container its name. The node then has its id.
-  const containers = found.containers.map((container) => {
+  // Before Docker 25, a container started without `--name` cannot find out its name, so the node joins under its id.
+  const containers = inventory.containers.map((container) => {
     const id = container.id.slice(0, 12);
     return cluster?.members?.some(({ name }) => name === id)
       ? { ...container, name: id }
       : container;
   });
-  const lab = { ...found, containers };
+  const lab = { ...inventory, containers };
   const { stack, services = [] } = lab;
   const balancers = containers
     .filter(({ role }) => role === "balancer")
@@ -69,9 +69,9 @@ export function describeLab(
       ...judgeBalancer(container, stack, cluster),
     }));
   const nodes = listNames(containers, cluster).map((name) => {
-    const node = describeNode(name, lab, cluster);
-    const words = lastWords[name];
-    return words ? { ...node, reason: `${node.reason}; its log says: ${words}` } : node;
+    const node = buildNode(name, lab, cluster);
+    const logError = lastErrors[name];
+    return logError ? { ...node, reason: `${node.reason}; its log says: ${logError}` } : node;
   });
   return {
     stack,
@@ -96,60 +96,70 @@ function listProblems(
   const problems: Problem[] = [];
   const report = (text: string, command = commandToRepair(stack)) =>
     problems.push({ text, command });
-  if (!containers.some(({ role }) => role === "balancer")) report("The balancer is missing.");
-  else {
-    for (const node of shown.filter((it) => it.command)) report(describeState(node), node.command);
+  if (containers.some(({ role }) => role === "balancer")) {
+    for (const node of shown) {
+      if (node.command) report(describeState(node), node.command);
+    }
+  } else {
+    report("The balancer is missing.");
   }
   if (cluster) {
     for (const line of cluster.runtime ?? []) {
-      // A node in maintenance is a problem already.
-      if (!/got (MAINT|DRAIN)/.test(line)) report(`HAProxy was changed by hand: ${line}.`);
+      // A node in maintenance is reported above.
+      if (!/got (MAINT|DRAIN)/.test(line)) report(`HAProxy was changed manually: ${line}.`);
     }
     for (const text of cluster.certificates ?? []) report(`${text}.`);
-    if (cluster.disk)
+    if (cluster.disk) {
       report(cluster.disk, "docker builder prune # all projects share the build cache");
-    for (const { name, containerName } of listSilent(cluster, shown, containers)) {
+    }
+    for (const { name, containerName } of listUnresponsiveAgents(cluster, shown, containers)) {
       const restart = `docker exec ${containerName} s6-svc -ru /etc/s6/serf`;
-      report(`The gossip agent of ${name} does not answer.`, restart);
+      report(`The gossip agent of ${name} does not respond.`, restart);
     }
   }
-  const relays = lab.relays.map((relay) => {
+  const reportIfStopped = (container: LabContainer, title: string, effect: string) => {
+    if (!STOPPED_STATES.includes(container.state)) return;
+    const start = commandToStart(container.containerName, container.state, stack);
+    report(`The ${title} is ${container.state}. ${effect}.`, start);
+  };
+  if (lab.collector) {
+    reportIfStopped(lab.collector, "log collector", "The other containers keep their lines");
+  }
+  for (const relay of lab.relays) {
     const service = relay.name.slice(RELAY_NAME.length + 1);
     const effect = `The other services cannot call ${service || "the application"}`;
-    return [relay, service ? `relay of ${service}` : "relay", effect] as const;
-  });
-  const collectors = [lab.collector ?? []].flat().map((collector) => {
-    return [collector, "log collector", "The other containers keep their lines"] as const;
-  });
-  for (const [part, name, effect] of [...collectors, ...relays]) {
-    if (!STOPPED_STATES.includes(part.state)) continue;
-    const start = commandToStart(part.containerName, part.state, stack);
-    report(`The ${name} is ${part.state}. ${effect}.`, start);
+    reportIfStopped(relay, service ? `relay of ${service}` : "relay", effect);
   }
   for (const name of stopped) {
     if (!services.some((service) => service.name === name)) report(`${name} has no container.`);
   }
   for (const { name, state, status, containerName } of services) {
-    const isWell = state === "running" ? !status.includes("(unhealthy)") : !stopped.includes(name);
-    if (isWell && state !== "paused") continue;
-    const look = `docker logs ${containerName}; ${commandToRepair(stack)}`;
-    const command = state === "paused" ? `docker unpause ${containerName}` : look;
-    report(`${name} is not well: ${status}.`, command);
+    const isHealthy =
+      state === "running" ? !status.includes("(unhealthy)") : !stopped.includes(name);
+    if (isHealthy && state !== "paused") continue;
+    const inspect = `docker logs ${containerName}; ${commandToRepair(stack)}`;
+    const command = state === "paused" ? `docker unpause ${containerName}` : inspect;
+    report(`${name} is unhealthy: ${status}.`, command);
   }
   for (const image of lab.refused ?? []) report(formatRefused(image), commandToRetry(stack));
   return problems;
 }
 
 /**
- * Containers whose gossip agent does not answer. A node serves without it, but then the balancer learns too late that the
- * node leaves.
+ * Containers whose gossip agent does not respond. A node still serves without its agent, but the balancer then learns
+ * too late that the node is leaving.
  */
-function listSilent({ members }: ClusterView, shown: LabNode[], all: LabContainer[]) {
-  if (!members) return all.filter(({ role, isElsewhere }) => role === "balancer" && !isElsewhere);
-  const isSilent = ({ state, details: { gossip } }: LabNode) =>
+function listUnresponsiveAgents(
+  { members }: ClusterView,
+  shown: LabNode[],
+  containers: LabContainer[],
+) {
+  if (!members)
+    return containers.filter(({ role, isElsewhere }) => role === "balancer" && !isElsewhere);
+  const isUnresponsive = ({ state, details: { gossip } }: LabNode) =>
     state === "serving" && gossip !== undefined && !["alive", NO_GOSSIP].includes(gossip);
-  const names = shown.filter(isSilent).map(({ name }) => name);
-  return all.filter(({ name }) => names.includes(name));
+  const names = shown.filter(isUnresponsive).map(({ name }) => name);
+  return containers.filter(({ name }) => names.includes(name));
 }
 
 /** One sentence, such as `s2 is stopped.` */
@@ -158,17 +168,25 @@ export function describeState({ name, state, reason }: LabNode): string {
   return `${name} is ${word}${reason ? `: ${reason}` : ""}.`;
 }
 
-/** The nodes that any part of the lab knows. */
+/** The names of the nodes that any part of the site knows. */
 function listNames(containers: LabContainer[], cluster?: ClusterView): string[] {
   const { declared = [], members = [], nodes = [], file = [], servers = [] } = cluster ?? {};
-  const own = containers.filter(({ role }) => role !== "balancer");
+  const nodeContainers = containers.filter(({ role }) => role !== "balancer");
   const alive = members.filter(({ role, status }) => role !== "balancer" && status === "alive");
-  const names = [own, declared, nodes, file, servers, alive].flat().map(({ name }) => name);
+  const names = [nodeContainers, declared, nodes, file, servers, alive]
+    .flat()
+    .map(({ name }) => name);
   return sortNodes([...new Set(names)].map((name) => ({ name }))).map(({ name }) => name);
 }
 
-function describeNode(name: string, { stack, containers }: Lab, cluster?: ClusterView): LabNode {
-  const find = <T extends { name: string }>(list?: T[]) => list?.find((it) => it.name === name);
+/** The value of `details.declared`. */
+function formatDeclared(isDeclared: boolean, isByHand: boolean): string {
+  if (isByHand) return "by hand";
+  return isDeclared ? "yes" : "-";
+}
+
+function buildNode(name: string, { stack, containers }: Lab, cluster?: ClusterView): LabNode {
+  const find = <T extends { name: string }>(list?: T[]) => list?.find((item) => item.name === name);
   const container = find(containers.filter(({ role }) => role !== "balancer"));
   const declared = find(cluster?.declared);
   const member = find(cluster?.members);
@@ -176,8 +194,8 @@ function describeNode(name: string, { stack, containers }: Lab, cluster?: Cluste
   const line = find(cluster?.file);
   const server = find(cluster?.servers);
   // On a Swarm the balancer does not know which nodes are declared.
-  const isOfSwarm = container?.engine !== undefined && container.origin === "pulumi";
-  const isDeclared = declared !== undefined || isOfSwarm;
+  const isSwarmTask = container?.engine !== undefined && container.origin === "pulumi";
+  const isDeclared = declared !== undefined || isSwarmTask;
   const isByHand = !isDeclared && (container ?? member)?.origin === "hand";
   const isInConfig = line !== undefined;
   const gossip = member?.status;
@@ -191,7 +209,7 @@ function describeNode(name: string, { stack, containers }: Lab, cluster?: Cluste
     version: container?.image || "-",
     address: (declared ?? container ?? member ?? entry ?? line ?? server)!.address,
     details: {
-      declared: isByHand ? "by hand" : isDeclared ? "yes" : "-",
+      declared: formatDeclared(isDeclared, isByHand),
       gossip: (declared ?? member)?.hasAgent === false ? NO_GOSSIP : (member?.status ?? "-"),
       "/nodes": entry ? "yes" : "-",
       cfg: line ? "yes" : "-",
@@ -203,7 +221,7 @@ function describeNode(name: string, { stack, containers }: Lab, cluster?: Cluste
   };
 }
 
-/** Members of the gossip cluster choose their names themselves. A name must not control the terminal. */
+/** Members of the gossip cluster choose their names themselves, so control characters must not reach the terminal. */
 function toPlainName(name: string): string {
   return /^[\w.-]{1,80}$/.test(name)
     ? name

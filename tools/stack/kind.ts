@@ -12,20 +12,26 @@ import { readConfig } from "./stackConfig";
 import { readResources } from "./state";
 
 /** `require("dynamic-scaling-lab").program`, or `program` among the names that a line imports from the package. */
-const HANDS_OVER = /scaling-lab["']\)\.program\b|\bprogram\b.*\}.*scaling-lab["']/;
+const USES_PACKAGE_PROGRAM = /scaling-lab["']\)\.program\b|\bprogram\b.*\}.*scaling-lab["']/;
 
-/** Whether a project with the installed package runs the package's program, as after `init`, and not one of the user. */
+/** Whether a project with the installed package runs the package's program, as after `init`, rather than the user's. */
 export function runsPackageProgram(folder: string): boolean {
   const { main } = readProjectFile(folder);
   if (main?.includes("scaling-lab")) return true;
   const files = (main ? [main] : ["index.ts", "index.js"]).map((file) => join(folder, file));
   return files.some(
     (file) =>
-      existsSync(file) && statSync(file).isFile() && HANDS_OVER.test(readFileSync(file, "utf8")),
+      existsSync(file) &&
+      statSync(file).isFile() &&
+      USES_PACKAGE_PROGRAM.test(readFileSync(file, "utf8")),
   );
 }
 
-/** The kind that a stack has deployed; undefined if it has no site. @param types of its resources */
+/**
+ * The kind that a stack has deployed; undefined if it has no site.
+ *
+ * @param types the types of the stack's resources
+ */
 export function decideDeployedKind(types: string[]): Kind | undefined {
   if (types.some(isSite)) return "program";
   if (types.some((type) => type.startsWith("lab:index:Swarm"))) return "swarm";
@@ -35,7 +41,7 @@ export function decideDeployedKind(types: string[]): Kind | undefined {
 
 const isUserProgram = () => isPackage && !runsPackageProgram(project);
 
-/** The kind that the project's files describe. It needs neither the Pulumi CLI nor access to the state. */
+/** The kind according to the project's files. Needs neither the Pulumi CLI nor access to the state. */
 export function readConfiguredKind(stack = FIRST_STACK): Kind {
   if (isUserProgram()) return "program";
   if (readConfig(stack, "orchestrator") === "swarm") return "swarm";
@@ -45,15 +51,15 @@ export function readConfiguredKind(stack = FIRST_STACK): Kind {
 }
 
 /**
- * The kind of a stack. Commands act on what is deployed, so the state counts before the settings.
+ * The kind of a stack. Commands act on what is deployed, so the state takes precedence over the settings.
  *
- * @param asked name of the stack; without it, the selected one
+ * @param requested name of the stack; by default the selected one
  */
-export async function readKind(asked: string | undefined): Promise<Kind> {
+export async function readKind(requested: string | undefined): Promise<Kind> {
   // The launcher would create a state in the user's project, or install the CLI before `start` can do that in parallel.
-  if (isUserProgram() || !findCli()) return readConfiguredKind(asked);
+  if (isUserProgram() || !findCli()) return readConfiguredKind(requested);
   const stacks = listStacks();
-  const stack = asked ?? stacks.find(({ current }) => current)?.name ?? FIRST_STACK;
+  const stack = requested ?? stacks.find(({ current }) => current)?.name ?? FIRST_STACK;
   const resources = stacks.some(({ name }) => name === stack) ? await readResources(stack) : [];
   return decideDeployedKind(resources.map(({ type }) => type)) ?? readConfiguredKind(stack);
 }

@@ -1,4 +1,4 @@
-/** Updates that run while nobody watches. A preview comes first, and each of its steps has to be the command's own business. */
+/** Unattended updates. A preview runs first, and the update is refused unless the command allows each of its steps. */
 import { existsSync, readFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import type { EngineEvent } from "@pulumi/pulumi/automation";
@@ -12,10 +12,10 @@ import { readEvents } from "./update";
 export interface Step {
   op: "create" | "update" | "replace" | "delete" | "other";
   urn: string;
-  /** The end of its type token, such as `Container`. */
+  /** The last part of the resource's type token, such as `Container`. */
   type: string;
   name: string;
-  /** The paths of the inputs that change, such as `service.image`: also secret ones, but none that begin with two underscores. */
+  /** Paths of the changed inputs, such as `service.image`. Includes secret inputs, but none that begin with `__`. */
   paths: string[];
   /** The balancer's declaration before and after the step, if the resource has one. */
   declarations?: [Declaration, Declaration];
@@ -30,16 +30,17 @@ const OPS: Record<string, Step["op"] | undefined> = {
   "create-replacement": "replace",
   delete: "delete",
 };
-/** A replacement has three events, of which `create-replacement` says why. */
+/** A replacement has three events. Only `create-replacement` is kept, because it carries the reason. */
 const IGNORED_OPS = ["same", "read", "replace", "delete-replaced"];
 
-/** @returns undefined if the event is no change */
+/** @returns undefined if the event is not a change */
 export function parseStep({ resourcePreEvent }: EngineEvent): Step | undefined {
   if (!resourcePreEvent) return undefined;
   const { detailedDiff, diffs, new: next, old, op, type, urn } = resourcePreEvent.metadata;
-  // A component, also the stack, changes nothing itself. Its parts have steps of their own.
+  // Components, including the stack, change nothing themselves. Their children have separate steps.
   if (IGNORED_OPS.includes(op) || !(next ?? old)?.custom) return undefined;
-  const [before, after] = [old, next].map((it) => it?.inputs.__declaration as Declaration);
+  const before = old?.inputs.__declaration as Declaration | undefined;
+  const after = next?.inputs.__declaration as Declaration | undefined;
   return {
     op: OPS[op] ?? "other",
     urn,
@@ -50,29 +51,29 @@ export function parseStep({ resourcePreEvent }: EngineEvent): Step | undefined {
   };
 }
 
-/** Whether a step changes an existing resource, and nothing of it but these inputs. */
+/** Whether a step changes an existing resource, and only these inputs of it. */
 export function changesOnly({ op, paths }: Step, ...inputs: string[]): boolean {
-  const isIn = (path: string, input: string) =>
+  const isWithin = (path: string, input: string) =>
     path === input || path.startsWith(`${input}.`) || path.startsWith(`${input}[`);
   // Pulumi names no path if it replaces a resource because of another one.
   const isExplained = op === "update" || (op === "replace" && paths.length > 0);
-  return isExplained && paths.every((path) => inputs.some((input) => isIn(path, input)));
+  return isExplained && paths.every((path) => inputs.some((input) => isWithin(path, input)));
 }
 
-/** Whether the balancer's declaration stays as it is, apart from its list of nodes. */
+/** Whether the balancer's declaration is unchanged, apart from its list of nodes. */
 export const keepsDeclaration = ({ declarations }: Step): boolean =>
   declarations !== undefined &&
   isDeepStrictEqual(omit(declarations[0], "nodes"), omit(declarations[1], "nodes"));
 
-/** The site writes missing records of its volumes in every update. That changes no container. */
+/** Every update adds missing records of the site's volumes, which changes no container. */
 const isBookkeeping = (step: Step) =>
   step.type === "ComposeProject" && changesOnly(step, "volumeRecords");
 
 /**
  * Previews an update.
  *
- * @returns whether it would make one of the allowed changes
- * @throws UndeployedChanges if it would make another one
+ * @returns whether the update would make an allowed change
+ * @throws UndeployedChanges if the update would make any other change
  */
 export async function previewLimited(
   stack: string,
@@ -84,31 +85,35 @@ export async function previewLimited(
   const readSettings = () => existsSync(file) && readFileSync(file, "utf8");
   const settings = readSettings();
   const steps: Step[] = [];
-  const look = (event: EngineEvent) => {
+  const onEvent = (event: EngineEvent) => {
     const step = parseStep(event);
     if (step && !isBookkeeping(step)) steps.push(step);
   };
-  await readEvents(["preview", "--stack", stack], look, signal, formatUnattended(limit));
-  const others = new Set(steps.filter((step) => !isAllowed(step)).map(({ name }) => name));
-  // The preview has not seen a setting that somebody changed meanwhile, but the update would.
-  if (readSettings() !== settings) others.add("settings that were edited just now");
-  if (others.size === 0) return steps.length > 0;
+  await readEvents(["preview", "--stack", stack], onEvent, signal, formatUnattended(limit));
+  const unexpected = new Set(steps.filter((step) => !isAllowed(step)).map(({ name }) => name));
+  // The update would deploy a setting that was edited during the preview, although the preview has not seen it.
+  if (readSettings() !== settings) unexpected.add("settings that were edited just now");
+  if (unexpected.size === 0) return steps.length > 0;
   throw new UndeployedChanges(
-    `refused, because an update would also change ${[...others].join(", ")}; ` +
+    `refused, because an update would also change ${[...unexpected].join(", ")}; ` +
       `undo that, or deploy it first with: npx pulumi up --stack ${stack}`,
   );
 }
 
-/** Runs the update that {@link previewLimited} has accepted. @throws with the errors of all resources */
+/**
+ * Runs the update that {@link previewLimited} has accepted.
+ *
+ * @throws with the errors of all resources
+ */
 export const applyLimited = (
   stack: string,
   limit: Unattended,
-  look: (event: EngineEvent) => void,
+  onEvent: (event: EngineEvent) => void,
   signal: AbortSignal,
 ) =>
   readEvents(
     ["up", "--yes", "--skip-preview", "--stack", stack],
-    look,
+    onEvent,
     signal,
     formatUnattended(limit),
   );

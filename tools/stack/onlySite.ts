@@ -1,4 +1,4 @@
-/** Keeps `start` from deploying the rest of your Pulumi program, because it shows no preview and asks no question. */
+/** Keeps `start` from deploying the rest of your Pulumi program, because `start` neither previews nor asks. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { listSites } from "../../lib/plan/recorded";
 import { parseStep } from "./limitedUpdate";

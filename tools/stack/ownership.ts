@@ -12,15 +12,15 @@ type Identified = Pick<StoredResource, "urn" | "type" | "custom">;
 /** The packages whose providers a site uses. */
 export const SITE_PACKAGES = ["lab", "docker"];
 
-/** Whether a provider manages the resource that no site uses. Pulumi's own types, such as a provider itself, create nothing. */
+/** Whether the resource belongs to a provider that sites do not use. Pulumi's built-in types create nothing. */
 export const hasOtherProvider = ({ custom, type }: Identified): boolean =>
   custom === true && ![...SITE_PACKAGES, "pulumi"].includes(type.split(":")[0]);
 
-/** Whether the resource shows that the program is the user's: it is a site component, or it has another provider. */
+/** Whether the resource reveals a program of the user: it is a site component, or it has another provider. */
 export const isForeign = (resource: Identified): boolean =>
   isSite(resource.type) || hasOtherProvider(resource);
 
-/** The one volume that the package's program declares has the label of its stack. */
+/** Whether the user declared a volume. The only volume of the package's program carries the stack label. */
 export const isUserVolume = ({ type, outputs }: StoredResource): boolean =>
   type === "docker:index/volume:Volume" &&
   !outputs?.labels?.some(({ label }) => label === STACK_LABEL);
@@ -30,11 +30,11 @@ const PREPARATION = /^(docker(-build)?:.*:(Image|RemoteImage|Tag)|pulumi:provide
 
 /** The resources of your Pulumi program that belong neither to one site nor to the images. */
 export function listOutsideSite(resources: Identified[], site: string | undefined): Identified[] {
-  const own = site === undefined ? [] : chooseSite(resources, site);
+  const parts = site === undefined ? [] : chooseSite(resources, site);
   const isComponent = ({ type, urn }: Identified) => isSite(type) && urn.endsWith(`::${site}`);
   return resources.filter(
     (resource) =>
-      !own.includes(resource) && !isComponent(resource) && !PREPARATION.test(resource.type),
+      !parts.includes(resource) && !isComponent(resource) && !PREPARATION.test(resource.type),
   );
 }
 

@@ -2,22 +2,22 @@ import { chmodSync, chownSync, existsSync, realpathSync, renameSync } from "node
 import { rmSync, statSync, writeFileSync } from "node:fs";
 
 /**
- * Changes a file of the user in one step. If the disk is full, or if this process is killed, the file is as before. Links, mode
- * and owner stay.
+ * Replaces a user's file atomically, so that a full disk or a killed process leaves it intact. Preserves symbolic
+ * links, mode and owner.
  */
 export function replaceFile(path: string, content: string | Buffer): void {
   if (!existsSync(path)) return writeFileSync(path, content);
   const file = realpathSync(path);
   const { gid, mode, uid } = statSync(file);
-  const finished = `${file}.${process.pid}`;
+  const temporary = `${file}.${process.pid}`;
   try {
-    writeFileSync(finished, content, { flush: true, mode });
-    chownSync(finished, uid, gid);
-    chmodSync(finished, mode);
-    renameSync(finished, file);
+    writeFileSync(temporary, content, { flush: true, mode });
+    chownSync(temporary, uid, gid);
+    chmodSync(temporary, mode);
+    renameSync(temporary, file);
   } catch (error) {
-    rmSync(finished, { force: true });
-    // The file or its folder belongs to another user, who lets this one write to the file.
+    rmSync(temporary, { force: true });
+    // Falls back to writing in place if the file is writable, but it or its folder belongs to another user.
     if (!["EACCES", "EPERM"].includes((error as NodeJS.ErrnoException).code!)) throw error;
     writeFileSync(file, content);
   }

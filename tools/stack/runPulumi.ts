@@ -4,15 +4,17 @@ import { Interruption, runAside, type AsideOptions } from "../../lib/engine/spaw
 import { project, launcher } from "../setup/paths";
 
 /**
- * Runs the CLI in this terminal and waits for its end, also after Ctrl-C. The CLI then stops its update in order and
- * unlocks the stack.
+ * Runs the CLI in this terminal and waits for it to exit, even after Ctrl-C, so that it can stop its update cleanly and
+ * unlock the stack.
  *
  * @throws if the CLI fails, after it has printed the reason; after Ctrl-C
  */
 export async function runPulumi(...args: string[]): Promise<void> {
   let isInterrupted = false;
-  const wait = () => void (isInterrupted = true);
-  process.on("SIGINT", wait);
+  const onInterrupt = () => {
+    isInterrupted = true;
+  };
+  process.on("SIGINT", onInterrupt);
   try {
     const child = spawn(launcher, args, { cwd: project, stdio: "inherit" });
     const code = await new Promise((resolve, reject) =>
@@ -23,7 +25,7 @@ export async function runPulumi(...args: string[]): Promise<void> {
       throw new Error(`pulumi ${args[0]} did not succeed; its message above says why`);
     }
   } finally {
-    process.off("SIGINT", wait);
+    process.off("SIGINT", onInterrupt);
   }
 }
 
@@ -34,6 +36,6 @@ export function readPulumi(...args: string[]): unknown {
   );
 }
 
-/** Runs the CLI in the background, also after an interruption until its end. @returns its output */
+/** Runs the CLI in the background and returns its output. Waits for it to exit even after an interruption. */
 export const askPulumi = (args: string[], options: AsideOptions = {}): Promise<string> =>
   runAside([launcher, ...args], { cwd: project, ...options });

@@ -9,7 +9,7 @@ import { askPulumi, readPulumi } from "./runPulumi";
 import { FIRST_STACK, hasPassphrase, settingsOf, STATE } from "../setup/paths";
 
 /**
- * Creates a stack from its file. If the file fits the passphrase, it stays as it is, so git sees no change.
+ * Creates a stack from its file. If the file matches the passphrase, it is left unchanged, so git sees no change.
  *
  * @throws if the file needs a passphrase that is missing here
  */
@@ -20,10 +20,10 @@ export async function createStack(stack: string): Promise<void> {
     if (!error.message.includes("incorrect passphrase")) throw error;
     const document = readDocument(file);
     if (!hasPassphrase() || hasSecrets(document)) {
-      const way = `save a copy of it as ${STATE}/passphrase, then run the same command again`;
-      throw new Error(`${file} needs the passphrase of the person who created it; ${way}`);
+      const hint = `save a copy of it as ${STATE}/passphrase, then run the same command again`;
+      throw new Error(`${file} needs the passphrase of the person who created it; ${hint}`);
     }
-    // The file has no secrets, so Pulumi can write a new salt that fits the passphrase.
+    // The file has no secrets, so Pulumi can write a new salt that matches the passphrase.
     document.delete("encryptionsalt");
     replaceFile(file, formatDocument(document));
     await create();
@@ -34,34 +34,36 @@ export async function createStack(stack: string): Promise<void> {
 /** Pulumi stores an encrypted value as `{ secure: CIPHERTEXT }`, at any depth. */
 function hasSecrets(stackFile: Document): boolean {
   let isFound = false;
-  visit(stackFile, { Map: (_key, map) => void (isFound ||= map.has("secure")) });
+  visit(stackFile, {
+    Map(_key, map) {
+      if (map.has("secure")) isFound = true;
+    },
+  });
   return isFound;
 }
 
 /**
  * Chooses the stack of a command.
  *
- * @param asked name of the stack; without it, the selected stack, or `dev` if none is selected
- * @param canCreate whether the command creates a stack that has only its file
+ * @param requested name of the stack; by default the selected stack, or `dev` if none is selected
+ * @param canCreate whether the command creates a stack for which only the file exists
  * @throws if the stack does not exist; the message lists the existing stacks
  */
 export function chooseFrom(
   stacks: StackSummary[],
-  asked: string | undefined,
+  requested: string | undefined,
   canCreate = false,
 ): string {
-  const stack = asked ?? stacks.find(({ current }) => current)?.name ?? FIRST_STACK;
+  const stack = requested ?? stacks.find(({ current }) => current)?.name ?? FIRST_STACK;
   const hasFile = stack === FIRST_STACK || existsSync(settingsOf(stack));
   if (stacks.some(({ name }) => name === stack) || (canCreate && hasFile)) return stack;
-  const there = stacks.map(({ name }) => name).join(", ") || "none";
-  throw new UsageError(
-    `--stack: got ${stack}, expected one of the stacks that there are: ${there}`,
-  );
+  const existing = stacks.map(({ name }) => name).join(", ") || "none";
+  throw new UsageError(`--stack: got ${stack}, expected one of the existing stacks: ${existing}`);
 }
 
 export const listStacks = () => readPulumi("stack", "ls") as StackSummary[];
 
-export const chooseStack = (asked: string | undefined) => chooseFrom(listStacks(), asked);
+export const chooseStack = (requested: string | undefined) => chooseFrom(listStacks(), requested);
 
-// `npx pulumi` runs this in a new project.
+// `npx pulumi` runs this file as a script in a new project.
 if (require.main === module) runCommand(() => createStack(FIRST_STACK));

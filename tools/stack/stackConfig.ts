@@ -7,12 +7,12 @@ const pathOf = (key: string, folder: string) => [
   `${readProjectFile(folder).name}:${key}`,
 ];
 
-/** Reads a config key that is plain text from the stack's file. */
+/** Reads a plain-text config key from the stack file. */
 export const readConfig = (stack: string, key: string, folder = project) =>
   readDocument(settingsOf(stack, folder)).getIn(pathOf(key, folder));
 
 /**
- * The text of the stack's file with another value for a config key. Comments and the other keys stay.
+ * The text of the stack file with a new value for one config key. Comments and other keys are preserved.
  *
  * @param value plain text, not a secret; undefined removes the key
  */
@@ -29,10 +29,10 @@ export function changeSettings(
 }
 
 /**
- * Changes a config key as `pulumi config set` does. That command needs half a second of processor time.
+ * Changes a config key like `pulumi config set`, which would take half a second of CPU time.
  *
  * @param value as for {@link changeSettings}
- * @returns the value before
+ * @returns the previous value
  */
 export function writeConfig(
   stack: string,

@@ -1,49 +1,49 @@
-/** Runs the CLI, and describes each step in one line. */
+/** Runs the Pulumi CLI, and reports each step in one line. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { Interruption } from "../../lib/engine/spawnAsync";
 import { askPulumi } from "./runPulumi";
 
 /**
- * Runs `pulumi up` without a question.
+ * Runs `pulumi up` without confirmation.
  *
- * @param say gets a line for each step that has ended
- * @param signal interrupts it; without a signal, Ctrl-C does
+ * @param print receives one line for each finished step
+ * @param signal interrupts the update; without a signal, Ctrl-C does
  * @throws with the errors of all resources
  */
-export const update = (stack: string, say: (line: string) => void, signal?: AbortSignal) =>
-  readEvents(["up", "--yes", "--skip-preview", "--stack", stack], describeSteps(say), signal);
+export const update = (stack: string, print: (line: string) => void, signal?: AbortSignal) =>
+  readEvents(["up", "--yes", "--skip-preview", "--stack", stack], describeSteps(print), signal);
 
 /**
- * Runs `pulumi destroy` without a question.
+ * Runs `pulumi destroy` without confirmation.
  *
- * @param say gets a line for each step that has ended
+ * @param print receives one line for each finished step
  * @throws with the errors of all resources
  */
-export const destroy = (stack: string, say: (line: string) => void) =>
-  readEvents(["destroy", "--yes", "--skip-preview", "--stack", stack], describeSteps(say));
+export const destroy = (stack: string, print: (line: string) => void) =>
+  readEvents(["destroy", "--yes", "--skip-preview", "--stack", stack], describeSteps(print));
 
 /**
  * Runs a command of the CLI, and passes on its events.
  *
- * @param variables are added to its environment
+ * @param variables additional environment variables
  * @throws with the errors of all resources
  */
 export async function readEvents(
   command: string[],
-  look: (event: EngineEvent) => void,
+  onEvent: (event: EngineEvent) => void,
   signal?: AbortSignal,
   variables: Record<string, string> = {},
 ): Promise<void> {
   const errors = new Set<string>();
   const take = (line: string) => {
-    // The program can also print something.
+    // Skips other output, such as what the Pulumi program prints.
     if (!line.startsWith("{")) return;
     const event = JSON.parse(line) as EngineEvent;
-    look(event);
+    onEvent(event);
     const { severity, message = "" } = event.diagnosticEvent ?? {};
     if (severity === "error" && !NOISE.test(message)) errors.add(toPlainText(message));
   };
-  // Without this variable, a preview has a summary instead of events.
+  // Without this variable, a preview prints one summary instead of streaming events.
   const env = { ...process.env, ...variables, PULUMI_ENABLE_STREAMING_JSON_PREVIEW: "true" };
   try {
     await askPulumi([...command, "--json"], { env, take, signal });
@@ -57,13 +57,13 @@ export async function readEvents(
 /** Pulumi prints this general error in addition to the errors of the resources. */
 const NOISE = /update failed\s*$/;
 
-/** Pulumi marks colours such as `<{%fg 1%}>`. */
+/** Removes Pulumi's colour markup, such as `<{%fg 1%}>`. */
 export const toPlainText = (message: string) => message.replace(/<\{%.*?%\}>/g, "").trim();
 
-/** Types of resources that users know. Others have no line. */
-const SHOWN = /(Image|Container|Service|ComposeNode|ComposeRelay|HaproxyConfig)$/;
+/** The resource types that users recognize. Steps of other types are not reported. */
+const REPORTED_TYPES = /(Image|Container|Service|ComposeNode|ComposeRelay|HaproxyConfig)$/;
 
-const WORDS: Record<string, string> = {
+const PAST_TENSE: Record<string, string> = {
   create: "created",
   "create-replacement": "replaced",
   update: "updated",
@@ -71,22 +71,22 @@ const WORDS: Record<string, string> = {
 };
 
 /** Turns the events of an update into lines, such as `✓ s1 created (0.9 s)`. */
-export function describeSteps(say: (line: string) => void): (event: EngineEvent) => void {
+export function describeSteps(print: (line: string) => void): (event: EngineEvent) => void {
   const started = new Map<string, number>();
   return ({ resourcePreEvent, resOutputsEvent, diagnosticEvent, stdoutEvent }) => {
-    // After Ctrl-C, Pulumi says what it does, and what a second Ctrl-C does.
-    if (stdoutEvent) say(toPlainText(stdoutEvent.message));
+    // After Ctrl-C, Pulumi explains what it is doing, and what a second Ctrl-C would do.
+    if (stdoutEvent) print(toPlainText(stdoutEvent.message));
     const { ephemeral, message = "", severity, urn: source } = diagnosticEvent ?? {};
-    if (severity === "warning") say(`warning: ${toPlainText(message)}`);
-    // Such as the names of the spare nodes. Docker's plugin reports the steps of a build in the same way.
+    if (severity === "warning") print(`warning: ${toPlainText(message)}`);
+    // Shows progress such as the names of the spare nodes, but not the build output of Docker's plugin.
     if (severity === "info" && !ephemeral && source?.includes("lab:index:")) {
-      say(toPlainText(message));
+      print(toPlainText(message));
     }
     const { op = "", type = "", urn = "" } = (resourcePreEvent ?? resOutputsEvent)?.metadata ?? {};
     if (resourcePreEvent) started.set(op + urn, Date.now());
-    if (!resOutputsEvent || !SHOWN.test(type) || !WORDS[op]) return;
+    if (!resOutputsEvent || !REPORTED_TYPES.test(type) || !PAST_TENSE[op]) return;
     const title = (type.endsWith("Image") ? "image " : "") + urn.split("::").at(-1);
     const seconds = (Date.now() - started.get(op + urn)!) / 1000;
-    say(`✓ ${title} ${WORDS[op]} (${seconds.toFixed(1)} s)`);
+    print(`✓ ${title} ${PAST_TENSE[op]} (${seconds.toFixed(1)} s)`);
   };
 }

@@ -1,11 +1,11 @@
-/** Tags and removes images on the engine. Nothing here uses force, so the engine keeps every image that a container has. */
+/** Tags and removes images on the engine. Nothing is forced, so the engine keeps every image that a container uses. */
 import { readId } from "../../hosting/compose/outdated";
 import { connectDocker, isNotFound, orGone } from "../../lib/engine/connect";
 import { runDocker } from "../../lib/engine/dockerCli";
 
 export const tagImage = (id: string, name: string) => runDocker(["tag", id, name]);
 
-/** Removes a tag, or an image by its id. @returns false if it is in use or already gone */
+/** Removes a tag, or an image by its id. Returns false if the image is in use or already gone. */
 export async function removeImage(reference: string): Promise<boolean> {
   try {
     await connectDocker().getImage(reference).remove();
@@ -17,9 +17,9 @@ export async function removeImage(reference: string): Promise<boolean> {
 }
 
 /**
- * Removes those of the images that have no tag. The versions for a rollback have one, also those of other sites.
+ * Removes the given images unless they have a tag. Versions kept for a rollback, also by other sites, always have one.
  *
- * @param names of the images in the compose file. An image that is named by its digest has no tag
+ * @param names the images in the compose file, which are kept: an image that is pinned by digest has no tag
  * @returns how many were removed
  */
 export async function removeUntagged(ids: Iterable<string>, names: string[]): Promise<number> {
@@ -34,10 +34,10 @@ export async function removeUntagged(ids: Iterable<string>, names: string[]): Pr
 }
 
 /**
- * Released versions gave an image the tag `refused` after any error, so this tag says nothing about the image, and nodes try
- * it. The tag would keep the image on the disk for ever.
+ * Older versions tag an image `refused` after any error, so that tag says nothing about the image, and nodes try it
+ * again. Left in place, the tag would keep the image on the disk forever.
  *
- * @param id of the newest image with this name. On another image, the tag can be somebody else's
+ * @param id the newest image with this name. On any other image, the tag may belong to somebody else
  */
 export async function removeOldRefusal(image: string, id: string, names: string[]): Promise<void> {
   const tag = `${image.replace(/:[^/:]*$/, "")}:refused`;

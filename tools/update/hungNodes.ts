@@ -1,4 +1,4 @@
-/** Restarts the nodes that run, but fail their health check. Pulumi's state stays as it is, because the containers do. */
+/** Restarts running nodes that fail their health check. The containers are kept, so Pulumi's state does not change. */
 import { readCluster } from "../../lib/checks/readCluster";
 import { listNeeded } from "../../hosting/compose/model";
 import type { RecordedServices } from "../../hosting/compose/stopped";
@@ -12,7 +12,7 @@ import type { Lab, LabContainer } from "../site/inventory";
 import { requireBalancer } from "../site/lab";
 import { readConfig } from "../stack/stackConfig";
 
-const LOOK_EVERY_MS = 1000;
+const POLL_EVERY_MS = 1000;
 
 /** The compose file of a site, with the services that its owner has stopped. */
 interface Services {
@@ -20,7 +20,7 @@ interface Services {
   stopped: string[];
 }
 
-/** A node that needs a stopped service does not hang, and a restart would not help it. */
+/** A node that depends on a stopped service does not count as hung, because a restart would not help. */
 export function listHung(
   containers: LabContainer[],
   { declared, servers = [] }: Pick<ClusterView, "declared" | "servers">,
@@ -29,7 +29,8 @@ export function listHung(
   const needsStopped = (node: string) => {
     if (!services) return false;
     const { site, stopped } = services;
-    return listNeeded(site, suffixOf(node).slice(1) || site.web).some((it) => stopped.includes(it));
+    const service = suffixOf(node).slice(1) || site.web;
+    return listNeeded(site, service).some((dependency) => stopped.includes(dependency));
   };
   return containers.filter(
     ({ name, state }) =>
@@ -40,17 +41,17 @@ export function listHung(
   );
 }
 
-/** @throws Error if one of them does not serve again within `readyTimeout` */
+/** @throws Error if a restarted node does not serve within `readyTimeout` */
 export async function restartHung(lab: Lab, services: Services | undefined, signal: AbortSignal) {
   const balancer = requireBalancer(lab);
   const hung = listHung(lab.containers, await readCluster(balancer), services);
   if (hung.length === 0) return;
   const ids = Object.fromEntries(hung.map(({ id, name }) => [name, id]));
-  const over = new AbortController();
+  const finished = new AbortController();
   const log = (_severity: string, message: string) => console.log(message);
-  const restarts = restartFailing(balancer.id, ids, new Set(), over.signal, { log }).catch(
+  const restarts = restartFailing(balancer.id, ids, new Set(), finished.signal, { log }).catch(
     (error: Error) => {
-      if (!over.signal.aborted) console.error(error.message);
+      if (!finished.signal.aborted) console.error(error.message);
     },
   );
   const seconds = Number(readConfig(lab.stack, "readyTimeout") ?? DEFAULTS.readyTimeout);
@@ -61,11 +62,13 @@ export async function restartHung(lab: Lab, services: Services | undefined, sign
         !servers.some((server) => server.name === name && server.status.startsWith("UP")),
     );
   };
-  const options = { everyMs: LOOK_EVERY_MS, withinMs: seconds * 1000, signal };
-  const failing = await poll(listFailing, (left) => left.length === 0, options).finally(() => {
-    over.abort();
-    return restarts;
-  });
+  const options = { everyMs: POLL_EVERY_MS, withinMs: seconds * 1000, signal };
+  const failing = await poll(listFailing, (remaining) => remaining.length === 0, options).finally(
+    () => {
+      finished.abort();
+      return restarts;
+    },
+  );
   if (failing.length === 0) return;
   const names = failing.map(({ name }) => name).join(", ");
   throw new Error(

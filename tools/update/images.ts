@@ -1,4 +1,4 @@
-/** Pulls the images of a compose file, deploys the newer ones, and removes those that they replace. */
+/** Pulls the images of a compose file, deploys the newer ones, and removes the images that they replace. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { serviceOf } from "../../hosting/compose/containers";
 import { listReadyMade, readDigests, readId } from "../../hosting/compose/outdated";
@@ -27,7 +27,7 @@ import { chooseWatched, findSituation, selectServices, type Situation } from "./
 import { isImageStep } from "./steps";
 import { findFailedService } from "./verdict";
 
-/** Another Pulumi command works on the stack. */
+/** Another Pulumi command is working on the stack. */
 export class Busy extends Error {}
 
 /** One run of `update` for a site with a compose file. */
@@ -35,13 +35,13 @@ export class ImageUpdate {
   private readonly site: RecordedServices;
   /** The prebuilt images of the compose file, by service. */
   private readonly prebuilt: Record<string, string>;
-  /** Those of them that this run looks for. */
+  /** The prebuilt images that this run checks for newer versions, by service. */
   private watched: Record<string, string> = {};
-  /** Ids of the images that this run may make superfluous. */
+  /** Ids of the images that this run may make obsolete. */
   private readonly replaced = new Set<string>();
-  /** Names of the images whose newest version is a refused one. */
+  /** Names of the images whose newest version is refused. */
   private readonly refused = new Set<string>();
-  /** Why the command fails in the end. */
+  /** Errors that are collected, and thrown together at the end. */
   private readonly problems: string[] = [];
 
   /** @param stopped the services that the owner has stopped */
@@ -55,7 +55,7 @@ export class ImageUpdate {
     this.prebuilt = listReadyMade({ name: this.site.project, services: this.site.services });
   }
 
-  /** @throws Busy; Error with everything that has failed, after it has done the rest */
+  /** @throws Busy; Error that lists all failures, after the remaining work is done */
   async run(): Promise<void> {
     const { images, notes } = chooseWatched(this.site, this.stopped);
     for (const note of notes) console.log(note);
@@ -86,7 +86,8 @@ export class ImageUpdate {
   }
 
   /**
-   * After a failed deployment or a rollback, the state has images that the nodes do not run, and any update would deploy them.
+   * After a failed deployment or a rollback, the state has images that the nodes do not run, and any update would
+   * deploy them.
    *
    * @throws UndeployedChanges unless such an image comes from this command
    */
@@ -110,16 +111,16 @@ export class ImageUpdate {
   private async collectReplaceable(): Promise<void> {
     const { project, web } = this.site;
     const containers = await listContainers(project);
-    const own = containers.filter(
+    const watchedContainers = containers.filter(
       (container) => (serviceOf(container, project) ?? "") in this.watched,
     );
     const names = [...Object.values(this.watched), ...(await listMarks(this.owner))];
-    // A new version pushes the oldest one out of the list for a rollback.
+    // A new version pushes the oldest one out of the rollback history.
     const earlier = listEarlier(this.state.release ?? {})
       .flatMap((version) => Object.entries(imagesOf(version)))
       .filter(([key]) => (key || web) in this.watched);
     const ids = [
-      ...own.map(({ ImageID }) => ImageID),
+      ...watchedContainers.map(({ ImageID }) => ImageID),
       ...(await Promise.all(names.map(readId))),
       ...earlier.map(([, id]) => id),
     ];
@@ -133,7 +134,7 @@ export class ImageUpdate {
     await pullAgain([image], { platform, signal: this.signal, warn: (text) => (reason = text) });
     if (reason) {
       for (const name of services) delete this.watched[name];
-      // Only the exit code tells the owner of a timer that security updates do not arrive.
+      // With a timer, only the exit code tells the owner that security updates do not arrive.
       this.problems.push(
         `${reason}\ncould not look for a newer ${image}. For an image that you build or import yourself, give its service ` +
           "`pull_policy: never` in the compose file. For one from a registry, try: docker compose pull",
@@ -143,7 +144,7 @@ export class ImageUpdate {
     const id = await readId(image);
     if (!id) return;
     await removeOldRefusal(image, id, Object.values(this.prebuilt));
-    const node = this.listWatchedNodes().find((it) => it.image === image);
+    const node = this.listWatchedNodes().find((candidate) => candidate.image === image);
     if (!node) return;
     if (id !== node.released && id === (await this.readMark("refused", image))) {
       this.refused.add(image);
@@ -153,7 +154,7 @@ export class ImageUpdate {
     await removeImage(nameMark(this.owner, "refused", image));
   }
 
-  /** Gives the name in the compose file back to the image that serves. */
+  /** Points the image name from the compose file back to the image that serves. */
   private async restoreName({ image, released }: NodeImage): Promise<void> {
     if (released && (await readId(released))) await tagImage(released, image);
   }
@@ -170,9 +171,10 @@ export class ImageUpdate {
   }
 
   /**
-   * After a refusal, another update follows. It brings the other images, and puts the image that serves back into the state.
+   * Each refusal is followed by another update, which deploys the other images and restores the serving image in the
+   * state.
    *
-   * @returns the names of the images that are new
+   * @returns the names of the updated images
    */
   private async deployAll(): Promise<string[]> {
     const updated = new Set<string>();
@@ -198,7 +200,10 @@ export class ImageUpdate {
     });
   }
 
-  /** @returns the name of an image that nodes have refused @throws Error after any other failure */
+  /**
+   * @returns the name of the image if nodes have failed with it
+   * @throws Error after any other failure
+   */
   private async deploy(situation: Situation): Promise<string | undefined> {
     const { stack } = this.owner;
     const limit = selectServices(this.site, situation);
@@ -210,12 +215,12 @@ export class ImageUpdate {
     const show = describeSteps((line) => {
       if (/^(restarts|started|warning:) /.test(line)) console.log(line);
     });
-    const look = (event: EngineEvent) => {
+    const onEvent = (event: EngineEvent) => {
       show(event);
       failed ??= findFailedService(event, this.site.web);
     };
     try {
-      await applyLimited(stack, limit, look, this.signal);
+      await applyLimited(stack, limit, onEvent, this.signal);
       return undefined;
     } catch (error) {
       if (isLockError(error as Error)) throw new Busy();
@@ -230,7 +235,7 @@ export class ImageUpdate {
     return node.image;
   }
 
-  /** A mark stays only for an image that the compose file still names, and that is still refused or was left out of this run. */
+  /** Keeps only the marks of images that the compose file still names, and that are refused or skipped in this run. */
   private async removeObsoleteMarks(): Promise<void> {
     const needed = listNodeImages(this.state).flatMap(({ image, service }) => {
       const marks: Mark[] = this.refused.has(image) ? ["refused"] : [];

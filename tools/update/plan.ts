@@ -9,39 +9,43 @@ import type { NodeImage } from "../site/imageMarks";
 
 type Listed = Pick<Docker.ContainerInfo, "Labels" | "State" | "Status">;
 
-/** The services that do not run because of their owner. The engine does not tell a stop from a crash, so both count. */
+/** The services that the owner has stopped. The engine cannot tell a stop from a crash, so both count. */
 export function listStoppedByOwner(site: RecordedServices, containers: Listed[]): string[] {
   const jobs = listJobs(site);
   const stopped = listStopped(site, containers);
   return Object.keys(site.services).filter((name) => {
-    const own = containers.filter((container) => serviceOf(container, site.project) === name);
-    if (own.some(({ State }) => State === "paused")) return true;
+    const serviceContainers = containers.filter(
+      (container) => serviceOf(container, site.project) === name,
+    );
+    if (serviceContainers.some(({ State }) => State === "paused")) return true;
     if (jobs.includes(name) || !stopped.includes(name)) return false;
-    // A container that keeps crashing, or that an update could not start, waits for a repaired image.
+    // A container that keeps crashing, or that an update could not start, may be fixed by a newer image.
     return (
-      own.length === 0 ||
-      own.some(({ State }) => !["restarting", "created", "running"].includes(State))
+      serviceContainers.length === 0 ||
+      serviceContainers.some(({ State }) => !["restarting", "created", "running"].includes(State))
     );
   });
 }
 
-/** Which services follow their registry. */
+/** The services whose registry is checked for newer images. */
 export interface Watched {
   /** The names of the images to pull, by service. */
   images: Record<string, string>;
-  /** A sentence for each service that is left out because of a stopped one. */
+  /** One sentence for each service that is skipped because it or a dependency is stopped. */
   notes: string[];
 }
 
 /** @param stopped see {@link listStoppedByOwner} */
 export function chooseWatched(site: RecordedServices, stopped: string[]): Watched {
-  const all = Object.entries(listReadyMade({ name: site.project, services: site.services })).filter(
-    // A digest names one image for ever.
+  const updatable = Object.entries(
+    listReadyMade({ name: site.project, services: site.services }),
+  ).filter(
+    // An image that is pinned by digest never changes.
     ([name, image]) => site.services[name].pull_policy !== "never" && !/(^|@)sha256:/.test(image),
   );
-  const active = all.filter(([name]) => !stopped.includes(name));
+  const active = updatable.filter(([name]) => !stopped.includes(name));
   const notes = stopped.map((name) => `${name} is stopped, and stays as it is.`);
-  // Without what it needs, a good image would fail. All services with that image wait, so that they run the same version.
+  // A good image would fail without its dependencies. All services with that image wait, to stay on the same version.
   const waiting = new Set<string>();
   for (const [name, image] of active) {
     const missing = listNeeded(site, name).filter((needed) => stopped.includes(needed));
@@ -55,7 +59,7 @@ export function chooseWatched(site: RecordedServices, stopped: string[]): Watche
 export interface Situation {
   /** The services that get a newer image. */
   newer: string[];
-  /** The services whose nodes keep their image, while the state has another one from a failed update. */
+  /** The services whose nodes keep their image, while the state records another image from a failed update. */
   restored: string[];
   /** The services that must not be started or recreated. */
   untouchable: string[];
@@ -77,19 +81,22 @@ export interface Facts {
 export function findSituation(site: RecordedServices, facts: Facts): Situation {
   const { digests, nodes, refused, stopped, watched } = facts;
   const { project, services } = site;
-  const ofNodes = nodes.map(({ service }) => service);
-  // `docker compose up` can have left containers of the services that nodes run.
+  const nodeServices = nodes.map(({ service }) => service);
+  // `docker compose up` may have left containers of the services that now run as nodes.
   const containers = facts.containers.filter(
-    (container) => !ofNodes.includes(serviceOf(container, project)!),
+    (container) => !nodeServices.includes(serviceOf(container, project)!),
   );
   const outdated = listOutdated({ name: project, services }, { containers, nodes: {} }, digests);
   const jobs = listJobs(site);
   const newer = watched.filter((name) => {
-    const own = containers.filter((container) => serviceOf(container, project) === name);
-    // As in a rollback, an earlier migration does not run on data that a later one has changed.
-    if (jobs.includes(name) && own.some(({ ImageID }) => refused.includes(ImageID))) return false;
+    const serviceContainers = containers.filter(
+      (container) => serviceOf(container, project) === name,
+    );
+    // As in a rollback, an older migration must not run on data that a newer one has changed.
+    if (jobs.includes(name) && serviceContainers.some(({ ImageID }) => refused.includes(ImageID)))
+      return false;
     // A failed update leaves containers that it has never started.
-    return outdated.includes(name) || own.some(({ State }) => State === "created");
+    return outdated.includes(name) || serviceContainers.some(({ State }) => State === "created");
   });
   const restored: string[] = [];
   for (const { deployed, image, released, service } of nodes) {
@@ -104,15 +111,17 @@ export function findSituation(site: RecordedServices, facts: Facts): Situation {
 }
 
 /**
- * As with `docker compose up`, what a changed service needs comes first, such as a migration, and what needs it can restart.
- * No other job runs again.
+ * As with `docker compose up`, the dependencies of a changed service run first, such as a migration, and its dependents
+ * may restart. No other job runs again.
  */
 export function selectServices(site: RecordedServices, situation: Situation): Unattended {
   const { newer, restored, untouchable } = situation;
   const jobs = listJobs(site);
   const needed = newer.flatMap((name) => listNeeded(site, name));
   const dependents = Object.keys(site.services).filter(
-    (name) => !jobs.includes(name) && listNeeded(site, name).some((it) => newer.includes(it)),
+    (name) =>
+      !jobs.includes(name) &&
+      listNeeded(site, name).some((dependency) => newer.includes(dependency)),
   );
   const outdated = [...newer, ...restored];
   const related = [...needed, ...dependents].filter((name) => !untouchable.includes(name));

@@ -1,4 +1,4 @@
-/** Decides which steps of an update follow from newer images. */
+/** Decides which steps of an update result from newer images. */
 import { isDeepStrictEqual } from "node:util";
 import { changesOnly, type Step } from "../stack/limitedUpdate";
 
@@ -9,15 +9,15 @@ export function isImageStep(step: Step): boolean {
     case "RollingStep":
       return changesOnly(step, "versions");
     case "ComposeNode":
-      // Nodes also start again after a service that they need with `restart: true`.
+      // Nodes also restart after a dependency with `restart: true`.
       return changesOnly(step, "service.image", "restarts");
     case "ComposeRelay":
-      // The relay passes on the ports that the image exposes.
+      // The relay forwards the ports that the image exposes.
       return changesOnly(step, "configs");
     case "SpareNodes":
       return changesOnly(step, "left");
     case "HaproxyConfig":
-      // After a refresh, the state has the file and the differences that the balancer had then.
+      // After a refresh, the state holds the balancer's file and runtime differences from that time.
       return (
         changesOnly(step, "backends", "text", "runtime") &&
         isDeepStrictEqual(step.declarations?.[0], step.declarations?.[1])

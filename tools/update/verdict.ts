@@ -3,14 +3,14 @@ import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { ROLLOUT_STOPPED } from "../../rollout/run";
 import { toPlainText } from "../stack/update";
 
-/** What the engine and the hooks say about a container that cannot start with its image. */
+/** The errors of the engine and of the hooks for a container that cannot start with its image. */
 const CANNOT_START = /exec: "|exec format error|unable to find (user|group)|(pre|post)_start\b/;
 
 /**
- * Only the first group tries a new version. Its failure counts against the image if the previous version serves afterwards.
- * Otherwise, the reason can be anywhere, such as in a database.
+ * Only the first group tries a new version. Its failure counts against the image if the previous version serves
+ * afterwards. Otherwise, the cause may be elsewhere, such as in a database.
  *
- * @param web name of the service that visitors open
+ * @param web name of the web service
  * @returns the service whose nodes have tried a new version and failed; undefined for every other event
  */
 export function findFailedService({ diagnosticEvent }: EngineEvent, web: string) {
@@ -31,7 +31,7 @@ function isFaultOfImage(phase: string | undefined, cause: string): boolean {
     case "verify":
       return true;
     case "drain":
-      // The spare nodes have all requests in this phase.
+      // In this phase, the spare nodes receive all requests.
       return /\bspare\d/.test(cause);
     default:
       return false;
