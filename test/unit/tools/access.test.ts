@@ -16,13 +16,13 @@ test.each([
 const server = { host: "192.0.2.7", login: "me@server" };
 const local = "http://127.0.0.1:80";
 
-test("a site for everybody also has the address of its machine", () => {
+test("a public site is also shown with the address of its machine", () => {
   expect(describeAccess(local, "0.0.0.0", server)).toEqual([
     "From other computers: http://192.0.2.7:80",
   ]);
 });
 
-test("a site that only the server can open has the command that opens it elsewhere", () => {
+test("a site on the server's loopback address is shown with the command for an ssh tunnel", () => {
   expect(describeAccess(local, "127.0.0.1", server).slice(1)).toEqual([
     "  ssh -N -L 8080:127.0.0.1:80 me@server",
     "Then its address is http://127.0.0.1:8080",
@@ -35,8 +35,8 @@ test("a site that only the server can open has the command that opens it elsewhe
 test.each([
   ["the URL has the name of the server", "http://server:80", "0.0.0.0", server],
   ["the user is on the same computer", local, "127.0.0.1", { host: "192.0.2.7" }],
-])("if %s, nothing more is said", (_, url, publishAddress, place) => {
-  expect(describeAccess(url, publishAddress, place)).toEqual([]);
+])("if %s, there is no hint", (_, url, publishAddress, computer) => {
+  expect(describeAccess(url, publishAddress, computer)).toEqual([]);
 });
 
 test("a user who has logged in with ssh gets the address that ssh has used", () => {

@@ -7,22 +7,23 @@ const rule: Rule = { min: 2, max: 10, target: 0.7, capacity: 10, windowMs: 60_00
 const rules = fc
   .record({
     min: fc.integer({ min: 1, max: 50 }),
-    more: fc.integer({ min: 0, max: 50 }),
+    extra: fc.integer({ min: 0, max: 50 }),
     target: fc.double({ min: 0.05, max: 1, noNaN: true }),
     capacity: fc.integer({ min: 1, max: 1000 }),
   })
-  .map(({ min, more, target, capacity }): Rule => {
-    return { min, max: min + more, target, capacity, windowMs: 60_000 };
+  .map(({ min, extra, target, capacity }): Rule => {
+    return { min, max: min + extra, target, capacity, windowMs: 60_000 };
   });
 const loads = fc.double({ min: 0, max: 1e5, noNaN: true });
 
 /** Decides once per second. Returns the number of nodes after each load. */
 function run(rule: Rule, loads: number[], start: number): number[] {
-  const moments: Moment[] = [];
+  const samples: Moment[] = [];
   let nodes = start;
   return loads.map((load, i) => {
-    moments.push({ at: i * 1000, load, nodes });
-    return (nodes = decide(moments, rule));
+    samples.push({ at: i * 1000, load, nodes });
+    nodes = decide(samples, rule);
+    return nodes;
   });
 }
 
@@ -39,7 +40,7 @@ test.each([
   expect(recommend({ load, nodes }, rule)).toBe(needed),
 );
 
-test("the lab at most doubles at once, and shrinks to the highest need of the last minute", () => {
+test("the site at most doubles at once, and shrinks to the highest recommendation of the last minute", () => {
   expect(decide([{ at: 0, load: 63, nodes: 2 }], rule)).toBe(4);
   expect(decide([{ at: 0, load: 63, nodes: 8 }], rule)).toBe(9);
   const falling = [
@@ -51,12 +52,12 @@ test("the lab at most doubles at once, and shrinks to the highest need of the la
   expect(decide(falling.slice(2), rule)).toBe(9);
 });
 
-test("the time of an update, which has no readings, does not count as a quiet time", () => {
-  const moments = [
+test("the gap in the samples during an update does not count as a quiet period", () => {
+  const samples = [
     { at: 0, load: 21, nodes: 2 },
     { at: 70_000, load: 7, nodes: 3 },
   ];
-  expect(decide(moments, rule)).toBe(3);
+  expect(decide(samples, rule)).toBe(3);
 });
 
 test("no node is removed while the load rises", () => {
@@ -70,8 +71,8 @@ test("no node is removed while the load rises", () => {
       const loads = Array.from({ length: 120 }, (_, second) =>
         Math.max(0, growth * (second + 1 - quietSeconds)),
       );
-      const course = [start, ...run(rule, loads, start)];
-      expect(course).toEqual(course.toSorted((a, b) => a - b));
+      const counts = [start, ...run(rule, loads, start)];
+      expect(counts).toEqual(counts.toSorted((a, b) => a - b));
     }),
   );
 });
@@ -94,15 +95,14 @@ test("with any load, the number of nodes stays between min and max", () => {
 
 test("with a constant load, the number of nodes does not oscillate", () => {
   fc.assert(
-    fc.property(rules, loads, fc.integer({ min: 0, max: 50 }), (rule, load, more) => {
-      const start = Math.min(rule.max, rule.min + more);
-      const course = run(rule, Array<number>(300).fill(load), start);
-      const settled = course.slice(-100);
+    fc.property(rules, loads, fc.integer({ min: 0, max: 50 }), (rule, load, extra) => {
+      const start = Math.min(rule.max, rule.min + extra);
+      const counts = run(rule, Array<number>(300).fill(load), start);
+      const settled = counts.slice(-100);
       expect(new Set(settled).size).toBe(1);
       // The number of nodes only increases or only decreases.
-      const steps = [start, ...course].flatMap((it, i, all) =>
-        i ? [Math.sign(it - all[i - 1])] : [],
-      );
+      const previous = [start, ...counts];
+      const steps = counts.map((count, i) => Math.sign(count - previous[i]));
       expect(steps.includes(1) && steps.includes(-1)).toBe(false);
     }),
   );
@@ -110,8 +110,8 @@ test("with a constant load, the number of nodes does not oscillate", () => {
 
 test("more load never means fewer nodes", () => {
   fc.assert(
-    fc.property(rules, loads, loads, fc.integer({ min: 0, max: 50 }), (rule, a, b, more) => {
-      const nodes = Math.min(rule.max, rule.min + more);
+    fc.property(rules, loads, loads, fc.integer({ min: 0, max: 50 }), (rule, a, b, extra) => {
+      const nodes = Math.min(rule.max, rule.min + extra);
       const less = Math.min(a, b);
       const greater = Math.max(a, b);
       expect(recommend({ load: greater, nodes }, rule)).toBeGreaterThanOrEqual(

@@ -1,4 +1,4 @@
-/** The autoscaler with an engine, a clock and a Pulumi of the test. */
+/** The autoscaler's loop, with a fake engine, clock and Pulumi. */
 import autoscale from "../../../tools/autoscale";
 import { applyLimited, previewLimited } from "../../../tools/stack/limitedUpdate";
 
@@ -42,7 +42,7 @@ jest.mock("../../../tools/stack/limitedUpdate", () => ({
 
 /** The number of nodes for each update. */
 const counts: number[] = [];
-/** What happens in the updates, one after the other. After the last one, the autoscaler ends. */
+/** What happens in each update, in order. The autoscaler is stopped during the last one. */
 let updates: (() => void)[] = [];
 
 beforeEach(() => {
@@ -66,7 +66,7 @@ const fail = () => {
 };
 const run = () => autoscale.run({ max: "8", min: "2", "dry-run": false } as never, []);
 
-test("nodes of a failed update go when the load falls", async () => {
+test("a failed update is retried, and its nodes are removed when the load falls", async () => {
   mockLoad = 28;
   const fall = () => {
     mockLoad = 0;
@@ -80,14 +80,14 @@ test("nodes of a failed update go when the load falls", async () => {
   expect(jest.mocked(applyLimited).mock.lastCall![3]).toMatchObject({ aborted: false });
 });
 
-test("a number that the program does not use is no new number of nodes", async () => {
+test("the setting is restored if the program does not use it", async () => {
   mockLoad = 28;
   jest.mocked(previewLimited).mockResolvedValue(false);
   await run();
   expect([counts, mockSettings.nodeCount]).toEqual([[], "2"]);
 });
 
-test("after a refusal, the setting is as before", async () => {
+test("the setting is restored if the update is refused", async () => {
   mockLoad = 28;
   jest.mocked(previewLimited).mockRejectedValue(new Error("refused"));
   jest.mocked(previewLimited).mockResolvedValueOnce(false);

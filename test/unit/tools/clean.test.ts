@@ -7,12 +7,12 @@ const removed: string[] = [];
 /** Names of images and volumes that a container uses. */
 let used: string[] = [];
 const VERSIONS = ["dev.current", "dev.previous", "dev.previous.api"];
-/** Volumes by the label that a filter can ask for. */
+/** Volume names by label filter. */
 let mockVolumes: Record<string, string[]>;
 let mockPrefix: string;
 let mockResources: StoredResource[];
 let mockMounts: Map<string, { source: string }[]>;
-const part = (name: string) => ({
+const removable = (name: string) => ({
   remove: async () => {
     if (used.includes(name)) throw Object.assign(new Error("in use"), { statusCode: 409 });
     removed.push(name);
@@ -24,17 +24,17 @@ jest.mock("../../../lib/engine/connect", () => ({
     listContainers: async () => [{ Id: "s1", NetworkSettings: { Networks: {} } }],
     listNetworks: async () => [{ Id: "unrecorded" }, { Id: "recorded" }],
     getContainer: (name: string) => ({
-      ...part(name),
+      ...removable(name),
       inspect: async () => ({ Config: { Labels: {} } }),
       stop: async () => undefined,
     }),
-    getNetwork: part,
+    getNetwork: removable,
     listImages: async () => [],
     listVolumes: async ({ filters }: { filters: { label: string[] } }) => ({
       Volumes: (mockVolumes[filters.label[0]] ?? []).map((Name) => ({ Name })),
     }),
-    getImage: part,
-    getVolume: part,
+    getImage: removable,
+    getVolume: removable,
   }),
 }));
 jest.mock("../../../tools/repair", () => ({ repair: async () => undefined }));
@@ -99,27 +99,29 @@ test("after an interruption, what still runs keeps its images and volumes", asyn
   expect(writeConfig).not.toHaveBeenCalled();
 });
 
-test("the next start deploys the present version, because that of a rollback is gone", async () => {
+test("clean unpins a rollback, because its images are removed", async () => {
   await clean({});
   expect(writeConfig).toHaveBeenCalledWith("dev", "rollback", undefined);
 });
 
 test("clean does not say that it keeps what it removes", async () => {
-  const kept = ["logs", "shop-heig-certificates"].map((it) => `kept it: docker volume rm ${it}`);
+  const kept = ["logs", "shop-heig-certificates"].map(
+    (name) => `kept name: docker volume rm ${name}`,
+  );
   jest.mocked(destroy).mockImplementationOnce(async (_, say) => kept.forEach(say));
   await clean({});
-  const said = jest.mocked(console.log).mock.calls.map(([line]) => line as string);
-  expect(said.filter((line) => line.startsWith("kept"))).toEqual([kept[1]]);
+  const printed = jest.mocked(console.log).mock.calls.map(([line]) => line as string);
+  expect(printed.filter((line) => line.startsWith("kept"))).toEqual([kept[1]]);
 });
 
-test("certificates stay, unless the user removes them", async () => {
+test("certificates are removed only with --certificates", async () => {
   await clean({});
   expect(removed).not.toContain("shop-heig-certificates");
   await clean({ certificates: true });
   expect(removed).toContain("shop-heig-certificates");
 });
 
-test("a namePrefix that is not deployed does not lead clean to the images and certificates of another site", async () => {
+test("an undeployed namePrefix does not make clean remove the images and certificates of another site", async () => {
   mockPrefix = "blog-";
   mockMounts.set("shop-ha", [{ source: "shop-heig-closed" }, { source: "shop-heig-certificates" }]);
   mockMounts.set("mail", [{ source: "blog-heig-certificates" }]);
@@ -139,10 +141,10 @@ test.each(["aws:route53/record:Record", "docker:index/volume:Volume"])(
   },
 );
 
-test("an image in use stays, and the others go", async () => {
+test("an image in use is kept, and the others are removed", async () => {
   used = ["shop-lab-webapp:dev.current"];
   await clean({});
-  const others = ["dev", ...VERSIONS.slice(1)].map((it) => `webapp:${it}`);
+  const others = ["dev", ...VERSIONS.slice(1)].map((name) => `webapp:${name}`);
   others.push("ha:dev", "base:dev");
   const expected = [...others.map((name) => `shop-lab-${name}`), "logs"];
   expect(removed).toEqual(expect.arrayContaining(expected));
@@ -155,9 +157,11 @@ test("the base image stays for another checkout whose balancer uses the same ima
   expect(removed).not.toContain("shop-lab-base:dev");
 });
 
-test("what a first update has created but not recorded goes before the rest", async () => {
+test("what a first update has created but not recorded is removed before the rest", async () => {
   mockIds.delete("handMade");
-  jest.mocked(destroy).mockImplementationOnce(async () => void removed.push("all others"));
+  jest.mocked(destroy).mockImplementationOnce(async () => {
+    removed.push("all others");
+  });
   await clean({});
   expect(removed.slice(0, 3)).toEqual(["s1", "unrecorded", "all others"]);
 });

@@ -25,7 +25,7 @@ test.each([
   expect(() => readPage(file)).toThrow(reason);
 });
 
-test("while no node serves, visitors get the owner's page, unless HAProxy has no room for it", async () => {
+test("while no node serves, visitors get the owner's page, unless it is too large for HAProxy", async () => {
   for (const key of ["closed", "master", "page", "plainPage"] as const) {
     Object.assign(paths, { [key]: join(folder, key) });
   }

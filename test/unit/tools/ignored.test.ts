@@ -39,9 +39,9 @@ const mounting = (context: string, ...sources: string[]) => {
 };
 
 const STRAY = STRAY_FILES.map((name) => `**/${name}`);
-const OWN = [".pulumi-state", "Pulumi.*.yaml", "node_modules", ".git", ...STRAY];
+const EXPECTED_LINES = [".pulumi-state", "Pulumi.*.yaml", "node_modules", ".git", ...STRAY];
 
-test("with the lines of init, files of desktops and editors are no new version", () => {
+test("with the lines that init adds, stray files of desktops and editors do not produce a new version", () => {
   write("Dockerfile", "FROM x\nCOPY . .\n");
   write("src/app.py");
   write(".dockerignore", listIgnored({ folder: "." }).get(".dockerignore")!.join("\n"));
@@ -52,8 +52,8 @@ test("with the lines of init, files of desktops and editors are no new version",
 });
 
 test("the lines are in the file that Docker reads", () => {
-  expect(listIgnored({ folder: "." }).get(".dockerignore")).toEqual(OWN);
-  expect(listIgnored(mounting("api")).get(".dockerignore")).toEqual(OWN);
+  expect(listIgnored({ folder: "." }).get(".dockerignore")).toEqual(EXPECTED_LINES);
+  expect(listIgnored(mounting("api")).get(".dockerignore")).toEqual(EXPECTED_LINES);
   write("web.Dockerfile.dockerignore");
   const { compose } = mounting(".");
   compose.model.services.web.build!.dockerfile = "web.Dockerfile";
@@ -84,7 +84,7 @@ test.each<[string, string, Record<string, string>, boolean | undefined]>([
   ["only .gitkeep is in it", "uploads", { "uploads/.gitkeep": "" }, true],
   ["only Windows has written there", "uploads", { "uploads/Thumbs.db": "" }, true],
   ["git ignores it", "uploads", { "uploads/a.jpg": "", ".gitignore": "uploads/*\n" }, true],
-  ["nobody knows what it is", "uploads", { "uploads/a.jpg": "" }, false],
+  ["it has other files that git does not know", "uploads", { "uploads/a.jpg": "" }, false],
   ["Docker ignores it", "uploads", { ".dockerignore": "uploads\n" }, undefined],
   ["the image needs it", "dist", { Dockerfile: "FROM x\nCOPY ./dist /x\n" }, undefined],
   ["the image needs a part", "dist", { Dockerfile: 'COPY --link ["dist/a", "/"]' }, undefined],

@@ -19,7 +19,7 @@ jest.mock("../../../tools/setup/paths", () => ({
 const PORT = { target: 8000, published: "8000" };
 const DEPENDS = { condition: "service_started", required: true };
 
-test("the files hand over to the package, and Pulumi finds its plugins beside them", () => {
+test("the generated program calls the package, and Pulumi finds the plugins next to it", () => {
   const files = describeFiles("lab", { name: "shop", settings: { app: ".", appPort: 80 } });
   const read = (path: string) => files.find((file) => file.path === path)!.text;
   const { main, plugins } = parse(read("Pulumi.yaml")) as {
@@ -37,14 +37,14 @@ test("the files hand over to the package, and Pulumi finds its plugins beside th
   });
 });
 
-test("a compose file with another name is no reason to start from scratch", async () => {
+test("for a compose file with another name, the error says how to select it", async () => {
   const before = process.cwd();
   const folder = mkdtempSync(join(tmpdir(), "named-"));
   writeFileSync(join(folder, "docker-compose.production.yml"), "services: {}");
   writeFileSync(join(folder, "._docker-compose.production.yml"), "");
   process.chdir(folder);
-  const found = Promise.resolve(init.run({ yes: true }, []));
-  await expect(found)
+  const result = Promise.resolve(init.run({ yes: true }, []));
+  await expect(result)
     .rejects.toThrow("COMPOSE_FILE=docker-compose.production.yml")
     .finally(() => process.chdir(before));
   rmSync(folder, { recursive: true });
@@ -168,8 +168,8 @@ test.each<[string, Record<string, Service>, string]>([
   const { candidates, settings } = describeSite({ name: "shop", services });
   const { appPort, appService, httpPort, keepPorts, nodeCount = 2 } = settings;
   const port = appPort ?? findWebPort(services[String(appService)] ?? {});
-  const found = `${appService}:${port} x${nodeCount} at ${httpPort}${keepPorts ? " and others" : ""}`;
-  expect(candidates?.join(" or ") ?? found).toBe(expected);
+  const summary = `${appService}:${port} x${nodeCount} at ${httpPort}${keepPorts ? " and others" : ""}`;
+  expect(candidates?.join(" or ") ?? summary).toBe(expected);
 });
 
 test("a choice between services keeps the address of each", () => {
@@ -181,11 +181,11 @@ test("a choice between services keeps the address of each", () => {
   expect(notes).toContain("  npx pulumi config set httpPort 8080");
 });
 
-const mount = (target: string, more: object = {}) => ({
+const mount = (target: string, overrides: object = {}) => ({
   type: "bind",
   source: "/x",
   target,
-  ...more,
+  ...overrides,
 });
 
 test.each<[string, Service, number | undefined]>([
@@ -193,7 +193,7 @@ test.each<[string, Service, number | undefined]>([
   ["a volume", { volumes: [{ type: "volume", source: "files", target: "/data" }] }, 1],
   ["a folder, and the file asks for several copies", { volumes: [mount("/data")], scale: 3 }, 3],
   ["nothing that others can change", { volumes: [mount("/data", { read_only: true })] }, undefined],
-  ["a volume without a name", { volumes: [{ type: "volume", target: "/data" }] }, 1],
+  ["an anonymous volume", { volumes: [{ type: "volume", target: "/data" }] }, 1],
   ["a volume of its image", { allVolumes: [{ type: "volume", target: "/data" }] }, 1],
   ["a cache", { volumes: [{ type: "volume", target: "/app/node_modules" }] }, undefined],
   ["memory", { volumes: [{ type: "tmpfs", target: "/data" }] }, undefined],
@@ -218,7 +218,7 @@ test.each<[string, string[], Service]>([
   ["an API", ["routes.api /api"], { build: { context: "." } }],
   ["a port that only this host can open", [], { ports: [{ ...PORT, host_ip: "127.0.0.1" }] }],
   ["a database", [], { image: "bitnami/postgresql:16" }],
-  ["a database of one's own", [], { volumes: [mount("/var/lib/mysql")] }],
+  ["a custom database image", [], { volumes: [mount("/var/lib/mysql")] }],
   ["an administrator's tool", [], { image: "adminer" }],
   ["what a proxy finds by its labels", [], { labels: { "traefik.enable": "true" } }],
 ])("init names the commands for routes: %s", (_, expected, api) => {
@@ -247,7 +247,7 @@ test("what init prints fits into a terminal with 80 columns", () => {
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
 });
 
-describe("the lab of a clone", () => {
+describe("the site of a clone", () => {
   let folder: string;
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "init-"));
@@ -281,7 +281,7 @@ describe("the lab of a clone", () => {
     expect(existsSync(join(shop, ".pulumi-state/.pulumi/stacks"))).toBe(true);
   });
 
-  test("is refused while an update runs there, and so is a folder without a lab", () => {
+  test("is refused while an update runs there, and so is a folder without a site", () => {
     const locks = join(folder, "clone/.pulumi-state/.pulumi/locks/dev");
     mkdirSync(locks, { recursive: true });
     writeFileSync(join(locks, "1.json"), "{}");

@@ -9,17 +9,17 @@ jest.mock("../../../tools/stack/state", () => ({
 }));
 
 /** A container as the engine lists it. */
-const info = (name: string, Labels: Record<string, string>, pinned: string, given = "") =>
+const info = (name: string, Labels: Record<string, string>, pinned: string, assigned = "") =>
   ({
     Id: `id-${name}`,
     ImageID: "sha256:0123456789abcdef",
     Names: [`/${name}`],
-    State: given ? "running" : "exited",
+    State: assigned ? "running" : "exited",
     Status: "Up",
     Labels,
     NetworkSettings: {
       Networks: {
-        "x-heig": { IPAddress: given, IPAMConfig: pinned ? { IPv4Address: pinned } : undefined },
+        "x-heig": { IPAddress: assigned, IPAMConfig: pinned ? { IPv4Address: pinned } : undefined },
       },
     },
   }) as unknown as Docker.ContainerInfo;
@@ -36,7 +36,7 @@ test("a lab has the containers with its label", () => {
     info("Happy_Curie", { [STACK_LABEL]: "dev" }, "", "10.20.30.224"),
     info("x-s4", { ...node, [LAB_LABEL]: "another" }, "", "10.20.30.225"),
   ]);
-  const container = (name: string, address: string, more: Partial<LabContainer> = {}) => ({
+  const container = (name: string, address: string, overrides: Partial<LabContainer> = {}) => ({
     id: `id-x-${name}`,
     name,
     containerName: `x-${name}`,
@@ -46,9 +46,9 @@ test("a lab has the containers with its label", () => {
     status: "Up",
     image: "0123456789ab",
     address,
-    ...more,
+    ...overrides,
   });
-  const run = { id: "id-Happy_Curie", origin: "hand" } as const;
+  const fromDockerRun = { id: "id-Happy_Curie", origin: "hand" } as const;
   expect(lab).toEqual({
     id: "1f",
     stack: "dev",
@@ -56,7 +56,7 @@ test("a lab has the containers with its label", () => {
     network: { name: "x-heig", subnet: "10.20.30.0/24" },
     containers: [
       container("ha", "10.20.30.42", { role: "balancer" }),
-      container("happy-curie", "10.20.30.224", { ...run, containerName: "Happy_Curie" }),
+      container("happy-curie", "10.20.30.224", { ...fromDockerRun, containerName: "Happy_Curie" }),
       container("s2", "10.20.30.12", { state: "exited" }),
       container("s10", "10.20.30.20"),
       container("s30", "10.20.30.254", { origin: "hand", state: "exited" }),
@@ -83,7 +83,7 @@ test("if the balancer does not run, the error message shows the command that sta
     "its container x-ha is paused; start it with: docker unpause x-ha",
   );
   expect(() => requireBalancer(labWith())).toThrow(
-    "the balancer of stack dev is gone; make it again with: npx pulumi up --refresh --stack dev",
+    "the balancer of stack dev is gone; recreate it with: npx pulumi up --refresh --stack dev",
   );
 });
 

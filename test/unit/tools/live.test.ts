@@ -5,8 +5,12 @@ import type { State } from "../../../tools/site/judge";
 import type { LabModel, LabNode } from "../../../tools/site/siteModel";
 
 const NOON = 1_800_000_000_000;
-beforeEach(() => void jest.useFakeTimers({ now: NOON }));
-afterEach(() => void jest.useRealTimers());
+beforeEach(() => {
+  jest.useFakeTimers({ now: NOON });
+});
+afterEach(() => {
+  jest.useRealTimers();
+});
 
 const views: Views = { declared: [], nodes: [], file: [] };
 const server = (name: string, requests: number) => ({
@@ -78,7 +82,7 @@ test("a reload of HAProxy is not an outage, but a balancer that is silent for 3 
   expect([recorder.readCluster(), recorder.isConnecting()]).toEqual([undefined, false]);
 });
 
-test("after a restart of the balancer, what it said before does not count", () => {
+test("after a restart of the balancer, its earlier reports are discarded", () => {
   const recorder = new Recorder();
   recorder.take({ views });
   recorder.take(sample(0, 0));
@@ -119,24 +123,24 @@ test("events are listed once, the newest first, even if the balancer repeats the
   ]);
 });
 
-test("a node with the name of a removed one counts its own time until it serves", () => {
+test("the startup time of a node that reuses a removed node's name is measured from its own start", () => {
   const recorder = new Recorder();
-  const look = (ms: number, ...nodes: LabNode[]) => {
+  const drawAt = (ms: number, ...nodes: LabNode[]) => {
     jest.setSystemTime(NOON + ms);
     return recorder.draw(model(...nodes)).events[0]?.text;
   };
-  look(0, node("spare1", "serving"));
-  look(1000, node("spare1", "leaving"));
-  look(2000);
-  look(100_000, node("spare1", "starting"));
-  expect(look(102_000, node("spare1", "serving"))).toBe("spare1 serves after 2.0 s.");
+  drawAt(0, node("spare1", "serving"));
+  drawAt(1000, node("spare1", "leaving"));
+  drawAt(2000);
+  drawAt(100_000, node("spare1", "starting"));
+  expect(drawAt(102_000, node("spare1", "serving"))).toBe("spare1 serves after 2.0 s.");
 });
 
 test("the parts of the site are in the order in which they noticed the last change of a node", () => {
   const recorder = new Recorder();
   const at = (ms: number, status: string) => {
-    const { sample: it } = sample(ms, 0);
-    return { sample: { ...it, servers: [{ ...it.servers[0], status, unchangedFor: 60 }] } };
+    const { sample: base } = sample(ms, 0);
+    return { sample: { ...base, servers: [{ ...base.servers[0], status, unchangedFor: 60 }] } };
   };
   const details = {
     container: "running",
@@ -145,7 +149,7 @@ test("the parts of the site are in the order in which they noticed the last chan
     cfg: "yes",
     HAProxy: "UP",
   };
-  const look = (container: number) =>
+  const listStops = (container: number) =>
     recorder
       .draw(model({ ...node("s1", "serving"), details }), () => NOON + container)
       .nodes[0].journey.map(({ part, says, after }) => `${part} ${says} ${after}`);
@@ -153,18 +157,18 @@ test("the parts of the site are in the order in which they noticed the last chan
   recorder.take({ views: { ...views, changed: { s1: times } } });
   recorder.take(at(200, "DOWN"));
   recorder.take(at(900, "UP"));
-  expect(look(0)).toEqual([
+  expect(listStops(0)).toEqual([
     "container running 0",
     "gossip alive 300",
     "/nodes yes 320",
     "cfg yes 330",
     "HAProxy UP 900",
   ]);
-  // Only a health check has failed later.
+  // A later change that only HAProxy notices: a failed health check.
   recorder.take(at(60_000, "DOWN"));
-  expect(look(0)).toEqual(["HAProxy UP 0"]);
+  expect(listStops(0)).toEqual(["HAProxy UP 0"]);
   jest.advanceTimersByTime(661_000);
-  expect(look(0)).toEqual([]);
+  expect(listStops(0)).toEqual([]);
 });
 
 test("nodes with a problem come first", () => {
@@ -187,7 +191,7 @@ test("the last ten minutes are drawn in steps of 5 s, with a gap while HAProxy d
   expect(steps.map(({ at }) => (at - NOON) / 1000).slice(-4)).toEqual([585, 590, 610, 615]);
 });
 
-test("only updates of the lab are marked, once", () => {
+test("the history marks each update once, and no other change of haproxy.cfg", () => {
   const recorder = new Recorder();
   const reasons = [
     "push 1a2b",
@@ -210,7 +214,7 @@ test.each<[before: Sample["times"], after: Sample["times"], ms: number | undefin
   [{}, { 0: 94, 20: 6 }, 25],
   [{ 0: 1000 }, { 0: 1094, 20: 6 }, 25],
 ])(
-  "between the counters %j and %j, 95 %% of the answers came within %s ms",
+  "between the counters %j and %j, 95 %% of the responses came within %s ms",
   (before, after, ms) => {
     const at = (times: Sample["times"]): Sample => ({ at: NOON, servers: [], times });
     expect(compareSamples(at(before), at(after)).p95).toBe(ms);

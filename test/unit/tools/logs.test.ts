@@ -2,8 +2,12 @@ import { isHealthCheck, parseCentralLines, parseLine, parseSince } from "../../.
 
 test("the time that s6 wrote is removed, because Docker adds the same time", () => {
   const time = "2026-01-02T03:04:05.123456789Z";
-  const own = "2026-01-02 03:04:05.123456  app: s1 listens";
-  expect(parseLine("s1", `${time} ${own}`)).toEqual({ name: "s1", time, text: "app: s1 listens" });
+  const fromS6 = "2026-01-02 03:04:05.123456  app: s1 listens";
+  expect(parseLine("s1", `${time} ${fromS6}`)).toEqual({
+    name: "s1",
+    time,
+    text: "app: s1 listens",
+  });
   const other = "2026-01-02 03:04:05.123 INFO: ready";
   expect(parseLine("s1", `${time} ${other}`).text).toBe(other);
 });

@@ -11,7 +11,7 @@ import {
   describeContainer,
 } from "../../../tools/site/manualNodes";
 
-const container = (name: string, more: Partial<LabContainer> = {}): LabContainer => ({
+const container = (name: string, overrides: Partial<LabContainer> = {}): LabContainer => ({
   id: `id-${name}`,
   name,
   containerName: `x-${name}`,
@@ -19,7 +19,7 @@ const container = (name: string, more: Partial<LabContainer> = {}): LabContainer
   origin: "pulumi",
   state: "running",
   address: "",
-  ...more,
+  ...overrides,
 });
 const lab: Lab = {
   id: "1f",
@@ -70,7 +70,7 @@ test.each([
   expect(() => checkName(name, lab, cluster)).toThrow(new Error(problem));
 });
 
-test("if the image has no gossip agent, nodes cannot be added by hand", () => {
+test("if the image has no gossip agent, nodes cannot be added manually", () => {
   const declared = cluster.declared.map((node) => ({ ...node, hasAgent: false }));
   expect(() => checkName("s11", lab, { ...cluster, declared })).toThrow(
     /has no Serf agent.* npx pulumi config set nodeCount 4 --stack dev && npx pulumi up --stack dev$/,
@@ -85,7 +85,7 @@ test("a new node gets the highest free address of its range", () => {
   expect(() => chooseAddress({ ...lab, containers: taken(31) })).toThrow("10.20.30.224/27");
 });
 
-test("a node added by hand has the settings of a declared node, and its own names", () => {
+test("a manually added node has the settings of a declared node, but its own name and address", () => {
   const addition = { name: "s11", address: "10.20.30.254" };
   const env = ["PATH=/bin", "TAG=s1", "ORIGIN=pulumi", "PORT=8000"];
   const model = { image: "sha256:1", env, memory: 2 ** 28 };
@@ -122,7 +122,7 @@ test.each<[string, ServerStatus | undefined, boolean]>([
   expect(isServing(server)).toBe(expected);
 });
 
-test("only nodes added by hand can be removed; for others, the error message says why", () => {
+test("only manually added nodes can be removed; for others, the error message says why", () => {
   expect(chooseRemoval("s10", lab)).toBe(lab.containers[5]);
   const refused = ["s2", "api.1", "ha", "s77"].map((name) => {
     try {
@@ -132,13 +132,13 @@ test("only nodes added by hand can be removed; for others, the error message say
     }
   });
   expect(refused).toEqual([
-    "s2 was not added by hand but is declared; for fewer nodes run: " +
+    "s2 is a declared node, not a manually added one; for fewer nodes run: " +
       "npx pulumi config set nodeCount 2 --stack dev && npx pulumi up --stack dev",
-    "api.1 was not added by hand but is declared; for fewer nodes change deploy.replicas in the compose file",
+    "api.1 is a declared node, not a manually added one; for fewer nodes change deploy.replicas in the compose file",
     "ha is the balancer",
-    "there is no node s77 added by hand; there is: s9, s10",
+    "there is no manually added node s77; there is: s9, s10",
   ]);
   expect(() => chooseRemoval("s9", { ...lab, containers: [] })).toThrow(
-    "there is no node s9 added by hand; there is: none",
+    "there is no manually added node s9; there is: none",
   );
 });

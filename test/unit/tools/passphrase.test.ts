@@ -24,7 +24,7 @@ beforeAll(() => {
   // In a new project, this creates the stack dev.
   pulumi(["config", "set", "nodeCount", "3"]);
   STACKS.forEach(createStack);
-  // Ends the command with SIGKILL before or after Pulumi changes the second stack.
+  // A wrapper that kills the command with SIGKILL before or after Pulumi changes the second stack.
   renameSync(join(checkout, "tools/pulumi/bin/pulumi"), join(checkout, "tools/pulumi/bin/real"));
   const script = `#!/bin/sh
 stop() { case "$KILL $*" in "$WHEN "*change-secrets-provider*second*) kill -9 $PPID; exit ;; esac; }
@@ -36,7 +36,7 @@ WHEN=after stop "$@"`;
 });
 afterAll(() => rmSync(checkout, { recursive: true }));
 
-/** The empty passphrase is the one of a new checkout. */
+/** Unsets the passphrase, as in a new checkout. */
 const env = { ...process.env, DOCKER_HOST: "unix:///none", PULUMI_CONFIG_PASSPHRASE: undefined };
 
 function pulumi(args: string[], input = ""): string {
@@ -55,7 +55,7 @@ function createStack(stack: string): void {
   pulumi(["stack", "import"], JSON.stringify(state));
 }
 
-test("a value for one service keeps those for the others", () => {
+test("setting a value for one service keeps the values of the others", () => {
   const set = (...words: string[]) => pulumi(["config", "set", "--stack", "dev", ...words]);
   const show = () =>
     JSON.parse(pulumi(["config", "get", "healthPath", "--stack", "dev"])) as object;

@@ -1,4 +1,4 @@
-/** What another program reads has no colours, whatever the environment says about them. */
+/** Output that another program parses has no colours, whatever the environment asks for. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { resolve } from "node:path";
@@ -16,13 +16,13 @@ describe.each(PROGRAMS)("%s", (file) => {
   test.each(COLOURS)("starts without a terminal, and prints its port: %j", async (colours) => {
     const unset = { FORCE_COLOR: undefined, NO_COLOR: undefined };
     const env = { ...process.env, ...unset, ...colours, SCALING_LAB_FOLDER: process.cwd() };
-    // A process group of its own has no terminal at all.
+    // A detached process has no controlling terminal.
     const program = spawn(resolve(file), ["127.0.0.1:1"], { detached: true, env });
-    const ended = once(program, "close");
+    const closed = once(program, "close");
     let line = "";
     for await (line of createInterface(program.stdout)) break;
     program.kill("SIGKILL");
-    await ended;
+    await closed;
     expect(line).toMatch(/^\d+$/);
   });
 });

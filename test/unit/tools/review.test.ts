@@ -28,7 +28,7 @@ const findings: Findings = {
   text: "+ docker:index/container:Container: (create)",
 };
 
-test("a comment has a summary, the diff of haproxy.cfg, the resources and the folded preview", () => {
+test("a comment has a summary, the diff of haproxy.cfg, the resources and the collapsed preview", () => {
   expect(describeReview(findings)).toBe(`<!-- npx scaling-lab review -->
 ### 1 to create, 1 to update, 1 to replace, 1 unchanged; haproxy.cfg +1 −0 lines
 
@@ -83,7 +83,7 @@ test("the warnings of the preview come first, each once, also if nothing changes
   );
 });
 
-test("long texts are cut, so that a comment fits on GitHub, and all blocks are closed", () => {
+test("long texts are truncated, so that a comment fits on GitHub, and all blocks are closed", () => {
   const text = describeReview({
     ...findings,
     config: { before: "", after: "a server line\n".repeat(20_000) },
@@ -124,7 +124,7 @@ test("a version's settings keep their values, and each secret becomes a digest o
       secret: true,
     },
   });
-  // Pulumi could not read the file with the present passphrase.
+  // The stack file is deleted, because Pulumi could not read it with the empty passphrase.
   expect(existsSync(join(folder, "Pulumi.dev.yaml"))).toBe(false);
   expect(take("v1:a:b")).toEqual(first);
   expect(take("v1:a:c")).not.toEqual(first);

@@ -34,14 +34,14 @@ jest.mock("../../../tools/stack/state", () => ({
       ),
     ),
 }));
-const describeRelease = (outputs: object) => ({ type: "lab:index:Release", outputs });
+const releaseResource = (outputs: object) => ({ type: "lab:index:Release", outputs });
 
 const readSettings = () => readFileSync(file, "utf8");
 
 beforeEach(() => {
   mockResources = [
     { urn: "Image::webapp", outputs: { repoDigest: "sha256:new" } },
-    describeRelease({ image: "sha256:new", __previous: { image: "sha256:old" } }),
+    releaseResource({ image: "sha256:new", __previous: { image: "sha256:old" } }),
   ];
   writeFileSync(join(mockProject, "Pulumi.yaml"), "name: shop\n");
   writeFileSync(file, SETTINGS);
@@ -49,7 +49,7 @@ beforeEach(() => {
 });
 afterAll(() => rmSync(mockProject, { recursive: true }));
 
-test("the settings change only after the answer, so an end at the question leaves nothing", async () => {
+test("the settings change only after the confirmation, so aborting at the prompt leaves nothing", async () => {
   const seen: Record<string, string[]> = {};
   jest.mocked(runPulumi).mockImplementation(async (command, ...args) => {
     const other = args[args.indexOf("--config-file") + 1];
@@ -64,22 +64,22 @@ test("the settings change only after the answer, so an end at the question leave
   expect(seen).toEqual({ preview: [SETTINGS, pinned], question: [SETTINGS], up: [pinned, ""] });
 });
 
-test("after the answer no, the settings are the same", async () => {
+test("if the user declines, the settings are unchanged", async () => {
   jest.mocked(confirm).mockResolvedValue(false);
   expect(await rollback.run({ yes: false }, [])).toBe(1);
   expect(readSettings()).toBe(SETTINGS);
 });
 
-test("after a return that has failed, the next one goes further back", async () => {
+test("after a failed rollback, the next one goes further back", async () => {
   const __previous = { image: "sha256:old" };
   const older = { image: "sha256:older" };
-  mockResources = [describeRelease({ image: "sha256:new", __previous, __older: [older] })];
+  mockResources = [releaseResource({ image: "sha256:new", __previous, __older: [older] })];
   await rollback.run({ yes: true }, []);
   await rollback.run({ yes: true }, []);
   expect(readSettings()).toContain('{"image":"sha256:older"}');
 });
 
-test("after a failed update of one service, that one returns, and one without a record keeps its image", async () => {
+test("after a failed update of one service, that service is rolled back, and one without a record keeps its image", async () => {
   const id = (name: string) => `sha256:${name.repeat(12)}`;
   const versionOf = (web: string, api?: string) => ({
     image: id(web),
@@ -99,12 +99,12 @@ test("after a failed update of one service, that one returns, and one without a 
       } as object,
     },
     { outputs: { imageName: "shop-api", repoDigest: id("d") } },
-    describeRelease({ image, __settings: { services }, __previous }),
+    releaseResource({ image, __settings: { services }, __previous }),
   ];
   jest.mocked(confirm).mockResolvedValue(true);
   await rollback.run({ yes: false }, []);
   const [c, d] = ["c", "d"].map((name) => name.repeat(12));
-  expect(confirm).toHaveBeenLastCalledWith(`Return api from version ${d} to ${c}?`);
+  expect(confirm).toHaveBeenLastCalledWith(`Roll back api from version ${d} to ${c}?`);
   expect(readSettings()).toContain(JSON.stringify({ services, image }));
 
   // The next time, only the version without a record of `api` is left.

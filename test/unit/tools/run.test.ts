@@ -19,7 +19,7 @@ test("an unknown option before the command is refused", () => {
   expect(() => readArguments(run, ["--stak", "dev", "sh"])).toThrow("--stak");
 });
 
-test("a service is that of the nodes or the web service, and others are refused", () => {
+test("--service accepts the web service and services that run as nodes, and refuses others", () => {
   const containers = ["ha", "s1", "api.1"].map((name) => ({ name }) as LabContainer);
   const find = (service?: string) => findSuffix({ containers, web: "web" }, service);
   expect([undefined, "web", "api"].map(find)).toEqual(["", "", ".api"]);

@@ -80,14 +80,14 @@ test.each([
   expect(isForeign({ urn: "", type, custom })).toBe(expected);
 });
 
-test("the label decides whose a volume is, and not its name", () => {
+test("a volume's label decides whether it is the user's, not its name", () => {
   const volume = { urn: "::closed", type: "docker:index/volume:Volume" };
   const labels = [{ label: "dynamic-scaling-lab.stack", value: "dev" }];
   expect(isUserVolume({ ...volume, outputs: { name: "heig-closed" } })).toBe(true);
   expect(isUserVolume({ ...volume, outputs: { name: "heig-closed", labels } })).toBe(false);
 });
 
-test("of a program, a site has its component and its parts, and needs the images", () => {
+test("in a program, everything but a site's component, its children and the images is outside the site", () => {
   const resources = [
     ["", "lab:index:Lab", "shop"],
     ["lab:index:Lab$", "docker:index/container:Container", "shop-s1"],

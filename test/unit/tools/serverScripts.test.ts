@@ -1,4 +1,4 @@
-/** The scripts that `init` writes for a server, with programs in place of npm and of this program. */
+/** The scripts that `init` writes for a server, with stubs for npm and for this program. */
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -23,17 +23,21 @@ const onLinux = process.platform === "linux" ? test : test.skip;
 
 let folder: string;
 const at = (...path: string[]) => join(folder, ...path);
-const git = (place: string, ...args: string[]) =>
-  execFileSync("git", ["-C", at(place), "-c", "user.name=a", "-c", "user.email=a@b", ...args], {
-    encoding: "utf8",
-    stdio: "pipe",
-  }).trim();
+const git = (repository: string, ...args: string[]) =>
+  execFileSync(
+    "git",
+    ["-C", at(repository), "-c", "user.name=a", "-c", "user.email=a@b", ...args],
+    {
+      encoding: "utf8",
+      stdio: "pipe",
+    },
+  ).trim();
 const commit = (message: string) => {
   git("shop", "add", "--all");
   git("shop", "commit", "--quiet", "--message", message);
 };
 
-/** Writes a program that the scripts find before that of this host. */
+/** Writes a stub that precedes the host's program on the PATH. */
 function install(name: string, script: string) {
   writeFileSync(at("bin", name), `#!/bin/sh\n${script}\n`);
   chmodSync(at("bin", name), 0o755);
@@ -49,7 +53,7 @@ rm -rf node_modules; mkdir -p node_modules/dynamic-scaling-lab/tools
 cp -R "${resolve("tools/server")}" node_modules/dynamic-scaling-lab/tools
 touch node_modules/.package-lock.json; echo installed`,
   );
-  // The start lasts until the file `end` is there, or the test has ended.
+  // The stubbed `start` runs until the file `end` exists or the test has finished.
   const wait = `while [ -e "${at("bin")}" ] && [ ! -e "${at("end")}" ]; do sleep 0.1; done`;
   install("npx", `echo "started $*"; ${wait}; echo ended >>"${at("ended")}"`);
   for (const name of ["deploy", "preview"]) {
@@ -64,19 +68,21 @@ touch node_modules/.package-lock.json; echo installed`,
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-function start(client: string, script: string, args: string[], given: NodeJS.ProcessEnv = {}) {
+function start(client: string, script: string, args: string[], variables: NodeJS.ProcessEnv = {}) {
   const PATH = [at("bin"), process.env.PATH].join(delimiter);
-  const env = { ...process.env, PATH, HOME: at(), SSH_CLIENT: `${client} 50000 22`, ...given };
+  const env = { ...process.env, PATH, HOME: at(), SSH_CLIENT: `${client} 50000 22`, ...variables };
   const child = spawn(at("server/.scaling-lab", script), args, { cwd: "/", env, detached: true });
   const printed = { stdout: "", stderr: "" };
   for (const name of ["stdout", "stderr"] as const) {
-    child[name].setEncoding("utf8").on("data", (part: string) => (printed[name] += part));
+    child[name].setEncoding("utf8").on("data", (part: string) => {
+      printed[name] += part;
+    });
   }
-  return { child, printed, ended: once(child, "close") };
+  return { child, printed, exited: once(child, "close") };
 }
 async function run(...command: Parameters<typeof start>) {
-  const { printed, ended } = start(...command);
-  await ended;
+  const { printed, exited } = start(...command);
+  await exited;
   return [printed.stdout, printed.stderr];
 }
 const deploy = (client: string, ...args: string[]) =>
@@ -89,12 +95,12 @@ const until = async (isTrue: () => boolean) =>
   expect(await poll(async () => isTrue(), Boolean, { everyMs: 50, withinMs: 20_000 })).toBe(true);
 const deployed = () => git("server", "log", "-1", "--format=%s");
 
-onLinux("waits for another person, then brings the newest commit", async () => {
+onLinux("waits for another deployment, then deploys the newest commit", async () => {
   push("second");
   const first = deploy("192.0.2.1");
   await until(() => deployed() === "second");
   push("third");
-  const { printed, ended } = start("192.0.2.2", "deploy", ["--stack", "server"]);
+  const { printed, exited } = start("192.0.2.2", "deploy", ["--stack", "server"]);
   await until(() => printed.stdout.includes("since"));
   expect(printed.stdout).toMatch(
     /^Waiting for another update:\n {2}\S+ updates this site from 192.0.2.1 since .*\d\n$/,
@@ -105,24 +111,24 @@ onLinux("waits for another person, then brings the newest commit", async () => {
   expect((await first)[0]).toMatch(
     /^Deploying \w+, "second"\nstarted --no scaling-lab start --stack server\n$/,
   );
-  await ended;
+  await exited;
   expect(printed.stdout).toMatch(/\nDeploying \w+, "fourth"\nstarted .*\n$/);
 });
 
-onLinux("installs changed packages, and ends as the start does", async () => {
+onLinux("installs changed packages, and exits with the code of start", async () => {
   install("npx", "echo failed >&2; exit 3");
   writeFileSync(at("shop/package-lock.json"), "{ }");
   push("second");
-  const { printed, ended } = start("192.0.2.1", "deploy", []);
-  expect(await ended).toEqual([3, null]);
+  const { printed, exited } = start("192.0.2.1", "deploy", []);
+  expect(await exited).toEqual([3, null]);
   expect(printed.stdout).toMatch(/"second"\ninstalled\nfailed\n$/);
 });
 
-onLinux("finishes although the connection ends", async () => {
+onLinux("finishes even if the connection drops", async () => {
   push("second");
   const { child } = start("192.0.2.1", "deploy", []);
   await until(() => deployed() === "second");
-  // With a terminal, its processes also get this signal.
+  // With a terminal, a dropped connection also sends SIGHUP.
   child.stdout.destroy();
   child.stderr.destroy();
   process.kill(-child.pid!, "SIGHUP");
@@ -131,7 +137,7 @@ onLinux("finishes although the connection ends", async () => {
   expect(readFileSync(at("server/.git/deploy.log"), "utf8")).toMatch(/"second"\nstarted .*\n$/);
 });
 
-onLinux("an older commit does not bring the site back", async () => {
+onLinux("an older commit does not downgrade the site", async () => {
   writeFileSync(at("end"), "");
   const first = git("shop", "rev-parse", "HEAD");
   push("second");
@@ -153,14 +159,14 @@ onLinux("waits while somebody runs Pulumi on the server", async () => {
   const holder = { pid: pulumi.pid, username: "alice", hostname: "server" };
   writeFileSync(join(locks, "1.json"), JSON.stringify(holder));
   push("second");
-  const { printed, ended } = start("192.0.2.1", "deploy", []);
+  const { printed, exited } = start("192.0.2.1", "deploy", []);
   await until(() => printed.stdout.includes("alice"));
   expect(printed.stdout).toBe(
-    `Waiting for the end of process ${pulumi.pid}:\n  alice runs Pulumi here\n`,
+    `Waiting for process ${pulumi.pid} to exit:\n  alice runs Pulumi here\n`,
   );
   expect(deployed()).toBe("first");
   pulumi.kill();
-  await ended;
+  await exited;
   expect(deployed()).toBe("second");
 });
 
@@ -177,7 +183,7 @@ onLinux("installs the packages in a new clone, with the Node.js of nvm", async (
   const [, error] = await run("192.0.2.1", "deploy", [], env);
   expect(error).toMatch(/^Node\.js was not found\./);
   mkdirSync(at(".nvm"));
-  // As the real one, it contains commands that fail.
+  // Like the real nvm.sh, the stub contains commands that fail.
   writeFileSync(at(".nvm/nvm.sh"), `false\nPATH=${at("bin")}:$PATH:/bin`);
   const [output, installed] = await run("192.0.2.1", "deploy", [], env);
   expect(installed).toBe("installed\n");
@@ -204,9 +210,11 @@ onLinux.each([
   writeFileSync(at("end"), "");
   git("shop", "branch", "topic");
   const [output, error] = await run("192.0.2.1", "deploy", [], { SSH_ORIGINAL_COMMAND });
-  if (started === undefined)
+  if (started === undefined) {
     expect([output, error]).toEqual(["", expect.stringMatching(/^This key allows only/)]);
-  else expect(output).toMatch(new RegExp(`^started --no (scaling-lab|pulumi) ${started}$`, "m"));
+  } else {
+    expect(output).toMatch(new RegExp(`^started --no (scaling-lab|pulumi) ${started}$`, "m"));
+  }
 });
 
 onLinux(
@@ -220,8 +228,8 @@ onLinux(
     writeFileSync(at("shop/page"), "new\n");
     commit("second");
     const [output, error] = await run("192.0.2.1", "preview", ["branch", "--stack", "server"]);
-    const [place, ...lines] = output.trim().split("\n");
-    expect([basename(place), ...lines, error]).toEqual([
+    const [cwd, ...lines] = output.trim().split("\n");
+    expect([basename(cwd), ...lines, error]).toEqual([
       "server",
       "new",
       "PASSWORD=a",
@@ -229,7 +237,7 @@ onLinux(
       "--no pulumi preview --diff --non-interactive --stack server",
       "",
     ]);
-    expect(existsSync(place)).toBe(false);
+    expect(existsSync(cwd)).toBe(false);
     expect(git("server", "status", "--short")).toBe("?? .env");
   },
 );
@@ -246,7 +254,7 @@ onLinux("deploys and previews the commit of a submodule", async () => {
   git("shop", ...allow, "submodule", "--quiet", "add", at("theme"), "theme");
   commit("second");
   install("npx", "cat theme/page");
-  // Without it, git takes no submodule from a folder of this host.
+  // By default, git refuses submodules from local folders.
   const env = {
     GIT_CONFIG_COUNT: "1",
     GIT_CONFIG_KEY_0: "protocol.file.allow",
@@ -260,7 +268,7 @@ onLinux("deploys and previews the commit of a submodule", async () => {
   expect((await run("192.0.2.1", "deploy", [], env))[0]).toMatch(/"third"\nnew$/);
 });
 
-onLinux("previews with files of visitors, also if the branch removes their folder", async () => {
+onLinux("previews with uploaded files, even if the branch removes their folder", async () => {
   writeFileSync(at("bin/npx"), "#!/bin/sh\ncat uploads/*\n");
   mkdirSync(at("shop/uploads"));
   writeFileSync(at("shop/uploads/.gitkeep"), "");
@@ -274,15 +282,15 @@ onLinux("previews with files of visitors, also if the branch removes their folde
   expect([output, error]).toEqual(["Müller.pdf\n", ""]);
 });
 
-onLinux("previews after a deployment that runs", async () => {
+onLinux("a preview waits for a running deployment", async () => {
   push("second");
   const first = deploy("192.0.2.1");
   await until(() => deployed() === "second");
-  const { printed, ended } = start("192.0.2.2", "preview", ["HEAD"]);
+  const { printed, exited } = start("192.0.2.2", "preview", ["HEAD"]);
   await until(() => printed.stderr.includes("since"));
   writeFileSync(at("end"), "");
   await first;
-  await ended;
+  await exited;
   expect(printed.stdout).toContain("started --no pulumi preview");
 });
 
@@ -294,21 +302,21 @@ onLinux("two previews at the same time show their own branches", async () => {
     writeFileSync(at("shop/page"), name);
     commit(name);
   }
-  // Between the download and the copy, another preview downloads its branch.
+  // Each preview fetches its branch while the others are between their fetch and their checkout.
   const outputs = await Promise.all(branches.map((name) => run("192.0.2.1", "preview", [name])));
   expect(outputs).toEqual(branches.map((name) => [name, ""]));
 });
 
-onLinux("the workflow of the document deploys a merge, and previews a pull request", async () => {
+onLinux("the documented workflow deploys a merge, and previews a pull request", async () => {
   writeFileSync(at("end"), "");
-  // Runs the command on this host, in the folder with the copy of the server.
+  // The ssh stub runs the command locally, in the folder that contains the server's copy.
   writeFileSync(at("bin/ssh"), `#!/bin/sh\nshift; cd "${at()}" && eval "$*"\n`);
   chmodSync(at("bin/ssh"), 0o755);
   writeFileSync(at("shop/page"), "new");
   commit("second");
   git("shop", "update-ref", "refs/pull/1/merge", "HEAD");
   const runJob = (event: "pull_request" | "push") => {
-    const given = {
+    const variables = {
       HOME: at(),
       PROJECT: "server",
       GITHUB_REF: "refs/pull/1/merge",
@@ -317,7 +325,7 @@ onLinux("the workflow of the document deploys a merge, and previews a pull reque
     };
     for (const { run, env } of listSteps("docs/server.md", event, (name) => `the ${name}`)) {
       const PATH = [at("bin"), process.env.PATH].join(delimiter);
-      const options = { cwd: at(), env: { ...process.env, ...env, ...given, PATH } };
+      const options = { cwd: at(), env: { ...process.env, ...env, ...variables, PATH } };
       execFileSync("bash", ["-e", "-c", run], { ...options, stdio: "pipe" });
     }
   };
@@ -336,7 +344,7 @@ test.each([
   ["a pull request of the repository", "me/shop", "me", true],
   ["one from a fork, which gets no secrets", "you/shop", "you", false],
   ["one of Dependabot, which gets none either", "me/shop", "dependabot[bot]", false],
-])("the workflow of the document previews %s: %s %s", (_, full_name, login, runs) => {
+])("the documented workflow previews %s: %s %s", (_, full_name, login, runs) => {
   const event = { pull_request: { head: { repo: { full_name } }, user: { login } } };
   const github = { event, event_name: "pull_request", repository: "me/shop" };
   expect(runsJob("docs/server.md", github)).toBe(runs);

@@ -5,23 +5,23 @@ import type { Lab, LabContainer } from "../../../tools/site/inventory";
 
 const addresses: Record<string, string> = { ha: "10.0.0.42", s1: "10.0.0.1", s9: "10.0.0.254" };
 const node = (name: string): ProxyNode => ({ name, address: addresses[name], port: 3000 });
-const member = (name: string, more: Partial<Member> = {}) =>
+const member = (name: string, overrides: Partial<Member> = {}) =>
   ({
     ...node(name),
     status: "alive",
     role: name === "ha" ? "balancer" : "backend",
     origin: name === "s9" ? "hand" : "pulumi",
-    ...more,
+    ...overrides,
   }) as Member;
-const server = (name: string, more: Partial<ServerStatus> = {}): ServerStatus => ({
+const server = (name: string, overrides: Partial<ServerStatus> = {}): ServerStatus => ({
   ...node(name),
   status: "UP",
   check: "L7OK",
   checking: false,
   unchangedFor: 0,
-  ...more,
+  ...overrides,
 });
-const container = (name: string, more: Partial<LabContainer> = {}): LabContainer => ({
+const container = (name: string, overrides: Partial<LabContainer> = {}): LabContainer => ({
   id: name,
   name,
   containerName: `x-${name}`,
@@ -31,7 +31,7 @@ const container = (name: string, more: Partial<LabContainer> = {}): LabContainer
   origin: name === "s9" ? "hand" : "pulumi",
   state: "running",
   status: "Up 5 minutes",
-  ...more,
+  ...overrides,
 });
 const names = ["s1", "s9"];
 const cluster: ClusterView = {
@@ -42,14 +42,17 @@ const cluster: ClusterView = {
   servers: names.map((name) => server(name)),
 };
 const containers = ["ha", ...names].map((name) => container(name));
-const describe = (there = containers, view?: ClusterView): LabModel =>
-  describeLab({ stack: "dev", containers: there, relays: [] as LabContainer[] } as Lab, view);
+const buildModel = (siteContainers = containers, view?: ClusterView): LabModel =>
+  describeLab(
+    { stack: "dev", containers: siteContainers, relays: [] as LabContainer[] } as Lab,
+    view,
+  );
 
 test("a lab without problems", () => {
   const parts = { gossip: "alive", "/nodes": "yes", cfg: "yes", HAProxy: "UP", check: "L7OK" };
   const details = { ...parts, container: "running" };
   const common = { state: "serving", version: "abc" };
-  expect(describe(containers, cluster)).toEqual({
+  expect(buildModel(containers, cluster)).toEqual({
     stack: "dev",
     balancers: [{ ...common, name: "ha", address: "10.0.0.42", details: {} }],
     nodes: [
@@ -81,7 +84,7 @@ test.each<[string, Partial<LabContainer> | undefined, Partial<ClusterView>, stri
     ["s1 is failing: its container is restarting.", "docker logs x-s1"],
   ],
   [
-    "not answering",
+    "not responding",
     {},
     { servers: [server("s1", down), server("s9")] },
     "failing",
@@ -127,42 +130,42 @@ test.each<[string, Partial<LabContainer> | undefined, Partial<ClusterView>, stri
     {},
     { members: [member("ha"), member("s1", { status: "failed" }), member("s9")] },
     "serving",
-    ["The gossip agent of s1 does not answer.", "docker exec x-s1 s6-svc -ru /etc/s6/serf"],
+    ["The gossip agent of s1 does not respond.", "docker exec x-s1 s6-svc -ru /etc/s6/serf"],
   ],
   [
     "changed by the admin CLI",
     {},
     { runtime: ["server nodes/s1: got weight 0, expected 1"] },
     "serving",
-    ["HAProxy was changed by hand: server nodes/s1: got weight 0, expected 1.", repair],
+    ["HAProxy was changed manually: server nodes/s1: got weight 0, expected 1.", repair],
   ],
 ])("a node that is %s", (_, change, view, state, problem) => {
   const [ha, , s9] = containers;
-  const there = change ? [ha, container("s1", change), s9] : [ha, s9];
-  const { nodes, problems } = describe(there, { ...cluster, ...view });
+  const siteContainers = change ? [ha, container("s1", change), s9] : [ha, s9];
+  const { nodes, problems } = buildModel(siteContainers, { ...cluster, ...view });
   expect(nodes[0]).toMatchObject({ name: "s1", state });
   expect(problems.flatMap(({ text, command }) => [text, command])).toEqual(problem);
 });
 
-test("a node that `docker stop` has just told to end is leaving, and failing if it does not end", () => {
+test("a node is leaving right after `docker stop`, and failing if it does not exit", () => {
   const status = (after: number) => {
     const changed = { s1: { gossip: Date.now() - after } };
     const members = [member("ha"), member("s1", { status: "left" }), member("s9")];
     const others = { nodes: [node("s9")], file: [node("s9")], servers: [server("s9")] };
-    return describe(containers, { ...cluster, changed, members, ...others }).nodes[0].state;
+    return buildModel(containers, { ...cluster, changed, members, ...others }).nodes[0].state;
   };
   expect([status(1000), status(11_000)]).toEqual(["leaving", "failing"]);
 });
 
-test("a container without a name of its own is the node that has its id as name", () => {
+test("a container without --name is matched to the member that is named after its id", () => {
   const id = "04e33141d542";
   const [ha, s1, s9] = containers;
-  const there = [ha, s1, { ...s9, id: `${id}e9ad24`, name: "romantic-curie" }];
+  const siteContainers = [ha, s1, { ...s9, id: `${id}e9ad24`, name: "romantic-curie" }];
   const rename = <T extends { name: string }>(list: T[] = []) =>
-    list.map((it) => (it.name === "s9" ? { ...it, name: id } : it));
+    list.map((item) => (item.name === "s9" ? { ...item, name: id } : item));
   const { members, nodes, file, servers } = cluster;
   const others = { nodes: rename(nodes), file: rename(file), servers: rename(servers) };
-  const model = describe(there, { ...cluster, ...others, members: rename(members) });
+  const model = buildModel(siteContainers, { ...cluster, ...others, members: rename(members) });
   expect(model.nodes.map(({ name, state }) => `${name} ${state}`)).toEqual([
     `${id} serving`,
     "s1 serving",
@@ -170,9 +173,9 @@ test("a container without a name of its own is the node that has its id as name"
   expect(model.problems).toEqual([]);
 });
 
-test("a stopped node added by hand is not a problem", () => {
+test("a manually added node that is stopped is not a problem", () => {
   const [ha, s1] = containers;
-  const { nodes, problems } = describe([ha, s1, container("s9", { state: "exited" })], {
+  const { nodes, problems } = buildModel([ha, s1, container("s9", { state: "exited" })], {
     ...cluster,
     nodes: [node("s1")],
     file: [node("s1")],
@@ -183,7 +186,7 @@ test("a stopped node added by hand is not a problem", () => {
 
 test.each<[string, LabContainer[], ClusterView | undefined, string]>([
   ["is missing", containers.slice(1), undefined, "The balancer is missing."],
-  ["does not answer", containers, undefined, "ha is failing: it does not answer."],
+  ["does not respond", containers, undefined, "ha is failing: it does not respond."],
   [
     "has no HAProxy",
     containers,
@@ -194,24 +197,24 @@ test.each<[string, LabContainer[], ClusterView | undefined, string]>([
     "has no gossip agent",
     containers,
     { ...cluster, members: undefined },
-    "The gossip agent of ha does not answer.",
+    "The gossip agent of ha does not respond.",
   ],
-])("a balancer that %s is a problem", (_, there, view, text) => {
-  expect(describe(there, view).problems.map((problem) => problem.text)).toEqual([text]);
+])("a balancer that %s is a problem", (_, siteContainers, view, text) => {
+  expect(buildModel(siteContainers, view).problems.map((problem) => problem.text)).toEqual([text]);
 });
 
 test("on a Swarm, each balancer that does not run is a problem", () => {
   const onSwarm = (name: string, engine: string, state = "running") =>
     container("ha", { name, engine, state, isElsewhere: engine !== "m1" });
   const s1 = container("s1", { engine: "m2", isElsewhere: true });
-  const there = [
+  const siteContainers = [
     onSwarm("ha-m1", "m1"),
     onSwarm("ha-m2", "m2"),
     onSwarm("ha-m3", "m3", "failed"),
     s1,
   ];
   const view = { ...cluster, declared: [], file: [{ ...node("s1"), address: "s1" }] };
-  const { nodes, problems } = describe(there, {
+  const { nodes, problems } = buildModel(siteContainers, {
     ...view,
     nodes: [node("s1")],
     servers: [server("s1")],
@@ -237,11 +240,11 @@ test("each service of a compose file shows its version, as the nodes do", () => 
 });
 
 test("an unknown member is listed, and control characters in its name are escaped", () => {
-  const { nodes: ofApi } = describe([container("ha"), container("api.1")]);
-  expect(ofApi).toMatchObject([{ name: "api.1" }]);
+  const { nodes: apiNodes } = buildModel([container("ha"), container("api.1")]);
+  expect(apiNodes).toMatchObject([{ name: "api.1" }]);
   const name = "s3\n\x1b[2J\x9b2J";
   const rogue = member("s1", { name, address: "10.0.0.77" });
-  const { nodes, problems } = describe(containers, {
+  const { nodes, problems } = buildModel(containers, {
     ...cluster,
     members: [...cluster.members!, rogue],
   });
@@ -275,10 +278,10 @@ test("a node from docker run is a problem if it gets no requests, with the reaso
   const origin = "hand";
   const others = [container("s7", { origin }), container("s8", { origin })];
   const members = [...cluster.members!, member("s7")];
-  const { problems } = describe([...containers, ...others], { ...cluster, members });
+  const { problems } = buildModel([...containers, ...others], { ...cluster, members });
   expect(problems.map(({ text, command }) => [text, command])).toEqual([
     [
-      "s7 is failing: its address is not one for nodes added by hand.",
+      "s7 is failing: its address is outside the range for manually added nodes.",
       "docker rm -f x-s7 && npx scaling-lab node add s7 --stack dev",
     ],
     [

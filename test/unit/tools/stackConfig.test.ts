@@ -52,14 +52,14 @@ test("a full disk leaves the settings as they were", () => {
   expect(readFileSync(file, "utf8")).toBe("# Ours\n");
 });
 
-test("a link and the mode of the settings stay", () => {
-  const place = join(folder, "place");
-  writeFileSync(place, "# Ours\n");
-  chmodSync(place, 0o660);
-  symlinkSync(place, file);
+test("a symbolic link and the mode of the stack file are preserved", () => {
+  const target = join(folder, "target");
+  writeFileSync(target, "# Ours\n");
+  chmodSync(target, 0o660);
+  symlinkSync(target, file);
   writeConfig("dev", "nodeCount", "3", folder);
   expect(lstatSync(file).isSymbolicLink()).toBe(true);
-  expect(statSync(place).mode & 0o777).toBe(0o660);
-  expect(readFileSync(place, "utf8")).toContain("nodeCount");
-  expect(readdirSync(folder).sort()).toEqual(["Pulumi.dev.yaml", "Pulumi.yaml", "place"]);
+  expect(statSync(target).mode & 0o777).toBe(0o660);
+  expect(readFileSync(target, "utf8")).toContain("nodeCount");
+  expect(readdirSync(folder).sort()).toEqual(["Pulumi.dev.yaml", "Pulumi.yaml", "target"]);
 });

@@ -34,19 +34,18 @@ test("npm start ends with the URL, the state of the lab and the next commands", 
 
 test("an update prints one line for each changed container and image, and names its spare nodes", () => {
   const lines: string[] = [];
-  const describe = describeSteps((line) => lines.push(line));
+  const onEvent = describeSteps((line) => lines.push(line));
   const run = (type: string, op: string, name: string) => {
     const event = { metadata: { type, op, urn: `urn:pulumi:dev::lab::${type}::${name}` } };
-    for (const kind of ["resourcePreEvent", "resOutputsEvent"])
-      describe({ [kind]: event } as never);
+    for (const kind of ["resourcePreEvent", "resOutputsEvent"]) onEvent({ [kind]: event } as never);
   };
-  const tell = (type: string, message: string, ephemeral = false) => {
+  const sendInfo = (type: string, message: string, ephemeral = false) => {
     const event = { severity: "info", urn: `urn:${type}::x`, message, ephemeral };
-    describe({ diagnosticEvent: event } as never);
+    onEvent({ diagnosticEvent: event } as never);
   };
-  tell("lab:index:RollingStep", "<{%reset%}>spare1: starts first<{%reset%}>\n");
-  tell("lab:index:RollingStep", "waiting for spare1", true);
-  tell("docker:index/image:Image", "#1 DONE");
+  sendInfo("lab:index:RollingStep", "<{%reset%}>spare1: starts first<{%reset%}>\n");
+  sendInfo("lab:index:RollingStep", "waiting for spare1", true);
+  sendInfo("docker:index/image:Image", "#1 DONE");
   run("docker:index/container:Container", "create", "s1");
   run("docker:index/image:Image", "update", "ha");
   run("docker:index/container:Container", "same", "s2");
@@ -66,22 +65,22 @@ test.each([
   ["the stack of --stack", stacks, "third", "third"],
   ["the selected stack, without --stack", stacks, undefined, "second"],
   ["the stack dev, if there are no stacks", [], undefined, "dev"],
-])("npm start uses %s", (_, there, asked, stack) => {
-  expect(chooseFrom(there, asked, true)).toBe(stack);
+])("npm start uses %s", (_, existing, requested, stack) => {
+  expect(chooseFrom(existing, requested, true)).toBe(stack);
 });
 
 test("an unknown stack is refused", () => {
   expect(() => chooseFrom(stacks, "fourth", true)).toThrow(
-    "--stack: got fourth, expected one of the stacks that there are: second, third",
+    "--stack: got fourth, expected one of the existing stacks: second, third",
   );
 });
 
 test.each([
   [["--help"], /^usage: npx scaling-lab start \[OPTIONS\]\n[^]*--verbose [^]*--stack NAME /],
   [["--nosuch"], /Unknown option '--nosuch'/],
-])("npm start -- %s deploys nothing", (args, said) => {
+])("npm start -- %s deploys nothing", (args, output) => {
   const script = ["tools/pulumi/bin/scaling-lab", "start", ...args];
   const { stdout, stderr, status } = spawnSync(process.execPath, script, { encoding: "utf8" });
-  expect(stdout + stderr).toMatch(said);
+  expect(stdout + stderr).toMatch(output);
   expect(status).toBe(args[0] === "--help" ? 0 : 2);
 });

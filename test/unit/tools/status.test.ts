@@ -9,8 +9,8 @@ test.each([
   ["none", true],
   ["alive", false],
 ])(
-  "with a spare node and a node whose gossip is %s, status misses the agent: %s",
-  async (gossip, isMissed) => {
+  "with a spare node and a node whose gossip is %s, status reports a missing agent: %s",
+  async (gossip, isReported) => {
     const nodes = [gossip, "none"].map((gossip, i): LabNode => {
       return {
         name: `s${i}`,
@@ -23,6 +23,6 @@ test.each([
     jest.mocked(readModel).mockResolvedValue({ stack: "dev", balancers: [], nodes, problems: [] });
     const print = jest.spyOn(console, "log").mockImplementation();
     await status.run({ details: false, watch: false, json: false }, []);
-    expect(String(print.mock.lastCall).includes("no gossip agent")).toBe(isMissed);
+    expect(String(print.mock.lastCall).includes("no gossip agent")).toBe(isReported);
   },
 );

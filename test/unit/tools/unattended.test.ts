@@ -1,4 +1,4 @@
-/** Which steps of a preview `update` and the autoscaler take for their own. */
+/** Which steps of a preview `update` and the autoscaler are allowed to apply. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { isScalingStep } from "../../../tools/autoscale/steps";
 import { parseStep } from "../../../tools/stack/limitedUpdate";
@@ -70,7 +70,7 @@ test.each<[Owner, ...Parameters<typeof toStep>]>([
   ["update", "update", "lab:index:Release::release", ["image"], {}],
   ["nobody", "create", "lab:index:Release::release", [], {}],
   ["nobody", "delete", "aws:s3/bucket:Bucket::s1", [], {}],
-])("the step of %s: %s %s %j %j", (owner, ...change) => {
+])("a step that is allowed for %s: %s %s %j %j", (owner, ...change) => {
   const step = toStep(...change);
   expect({
     autoscale: isScalingStep(step, { present: ["s1", "s2"] }),
@@ -85,12 +85,12 @@ test.each([
   ["shop-s3", true],
   ["blog-s3", false],
   ["shop-api-s3", false],
-])("in a program with several sites, the autoscaler of shop may add %s: %s", (name, isOwn) => {
+])("in a program with several sites, the autoscaler of shop may add %s: %s", (name, isAllowed) => {
   const step = toStep("create", `lab:index:LoadBalancedSite$${COMPOSE_NODE}::${name}`);
-  expect(isScalingStep(step, { site: "shop", present: [] })).toBe(isOwn);
+  expect(isScalingStep(step, { site: "shop", present: [] })).toBe(isAllowed);
 });
 
-test("a component whose arguments change is no step, because its parts have their own", () => {
+test("a component whose arguments change is not a step, because its children have separate steps", () => {
   const type = "lab:index:Lab";
   const component = { inputs: {} };
   const metadata = { op: "update", type, urn: `${type}::shop`, old: component, new: component };

@@ -19,7 +19,7 @@ import type { Facts } from "../../../tools/update/plan";
 import { findFailedService } from "../../../tools/update/verdict";
 import { FakeSite, toNode } from "../../support/fakeSite";
 
-jest.mock("../../../lib/engine/poll", () => ({ poll: (look: () => unknown) => look() }));
+jest.mock("../../../lib/engine/poll", () => ({ poll: (read: () => unknown) => read() }));
 afterEach(() => jest.restoreAllMocks());
 
 const STARTED = { condition: "service_started", required: true };
@@ -74,15 +74,18 @@ test.each([
   [["worker"], ["web", "api", "migrate", "seed", "db"]],
   // The worker needs no database, but it has the image of services that do.
   [["db"], ["api"]],
-])("with the stopped services %j, these follow their registry: %j", (stopped, watched) => {
+])("with the stopped services %j, these are checked for newer images: %j", (stopped, watched) => {
   const { images, notes } = chooseWatched(SITE, stopped);
   expect(Object.keys(images)).toEqual(watched);
   for (const name of stopped) expect(notes).toContain(`${name} is stopped, and stays as it is.`);
 });
 
 describe("after the pulls,", () => {
-  /** @param running the image of each container @param web the images of its nodes: released, and in the state */
-  function find(running: Record<string, string>, web: string[], more: Partial<Facts> = {}) {
+  /**
+   * @param running the image id of each service's container
+   * @param web the released and the deployed image id of the web nodes
+   */
+  function find(running: Record<string, string>, web: string[], overrides: Partial<Facts> = {}) {
     const containers = Object.entries(running).map(([service, ImageID]) => ({
       Labels: { "com.docker.compose.project": "shop", "com.docker.compose.service": service },
       State: "running",
@@ -95,7 +98,7 @@ describe("after the pulls,", () => {
       refused: [],
       stopped: [],
       watched: ["web", "migrate", "worker", "db"],
-      ...more,
+      ...overrides,
     });
   }
 
@@ -109,16 +112,16 @@ describe("after the pulls,", () => {
     expect(find({}, ["web1", "web2"]).newer).toEqual(["web"]);
   });
 
-  test("a worker leaves a refused image, and a migration does not run again", () => {
-    const found = find({ migrate: "web3", worker: "web3" }, ["web2", "web3"], {
+  test("a worker is moved off a refused image, and a migration does not run again", () => {
+    const situation = find({ migrate: "web3", worker: "web3" }, ["web2", "web3"], {
       refused: ["web3"],
     });
-    expect(found).toMatchObject({ newer: ["worker"], restored: ["web"] });
+    expect(situation).toMatchObject({ newer: ["worker"], restored: ["web"] });
   });
 
   test("an image that this run has not pulled is not deployed", () => {
-    const found = find({ db: "db1", imported: "imported1" }, ["web1", "web1"], { watched: [] });
-    expect(found).toEqual({ newer: [], restored: [], untouchable: ["db", "imported"] });
+    const situation = find({ db: "db1", imported: "imported1" }, ["web1", "web1"], { watched: [] });
+    expect(situation).toEqual({ newer: [], restored: [], untouchable: ["db", "imported"] });
   });
 });
 
@@ -126,14 +129,18 @@ test.each([
   ["a new worker starts nothing else", { newer: ["worker"] }, ["worker"]],
   ["a migration precedes new nodes", { newer: ["web"] }, ["web", "migrate", "db"]],
   ["a new database runs no job again", { newer: ["db"] }, ["db", "web"]],
-  ["the return to the serving image migrates nothing", { restored: ["web"] }, ["web"]],
-  ["what must stay is left out", { newer: ["web"], untouchable: ["db"] }, ["web", "migrate"]],
+  ["restoring the serving image runs no migration", { restored: ["web"] }, ["web"]],
+  [
+    "untouchable services are left out",
+    { newer: ["web"], untouchable: ["db"] },
+    ["web", "migrate"],
+  ],
 ])("%s", (_, situation, selected) => {
   const limit = selectServices(SITE, { newer: [], restored: [], untouchable: [], ...situation });
   expect(limit.selected).toEqual(selected);
 });
 
-test("each image name has a mark of its own, which is a valid tag", () => {
+test("each image name has a distinct mark, which is a valid tag", () => {
   const images = ["shop:web", "shop:api", "127.0.0.1:5000/shop", SITE.services.pinned.image!];
   const marks = images.map((image) =>
     nameMark({ namePrefix: "x-", stack: "dev" }, "refused", image),
@@ -178,7 +185,7 @@ describe("an image is refused", () => {
     ["start-first", "drain", "ha was removed", false],
     ["stop-first", "drain", "ha was removed", false],
     ["stop-first", "park", "the engine is busy", false],
-    ["stop-first", "canary", "s1 keeps ending: exitcode 1", true],
+    ["stop-first", "canary", "s1 keeps crashing: exitcode 1", true],
     ["stop-first", "verify", "not serving after 60 s", true],
   ])("%s, %s, %s: %s", async (stage, phase, cause, isRefused) => {
     const event = toEvent(await fail(stage, phase, cause));
