@@ -17,12 +17,12 @@ beforeAll(async () => {
 afterAll(() => lab.remove());
 
 async function observe() {
-  const all = await engine.listContainers({
+  const listed = await engine.listContainers({
     all: true,
     filters: { label: [`${STACK_LABEL}=${lab.stack}`] },
   });
   return {
-    names: all.flatMap(({ Names }) => Names).sort(),
+    names: listed.flatMap(({ Names }) => Names).sort(),
     containers: await Promise.all(MEMBERS.map((name) => identity(lab, name))),
     config: await configOnDisk(lab),
     state: await readState(),
@@ -38,7 +38,7 @@ async function readState(): Promise<unknown> {
   return { ...deployment, manifest: undefined };
 }
 
-/** Runs an update that has to be refused. Returns the lines of its error message. */
+/** Runs an update that must be refused. Returns the lines of its error message. */
 async function refusedUpdate(dockerHost?: string): Promise<string[]> {
   const refused = Object.create(lab, { host: { value: { engine, dockerHost } } }) as LabCheckout;
   const args = ["up", "--yes", "--skip-preview", "--stack", lab.stack];
@@ -60,18 +60,18 @@ async function expectUntouched(): Promise<void> {
 
 test("one error message lists all invalid values", async () => {
   const settings = join(lab.folder, `Pulumi.${lab.stack}.yaml`);
-  const own = readFileSync(settings);
+  const original = readFileSync(settings);
   await lab.configure("nodeCount", 0);
   await lab.configure("httpPort", 65536);
   expect(await refusedUpdate()).toEqual([
     `nodeCount: got 0, expected a number of nodes that ${lab.config.subnet} holds, from 1 to 212`,
     "httpPort: got 65536, expected a port from 1 to 65535",
   ]);
-  writeFileSync(settings, own);
+  writeFileSync(settings, original);
   await expectUntouched();
 });
 
-test("up fails if the Docker engine does not answer", async () => {
+test("up fails if the Docker engine is unreachable", async () => {
   expect(await refusedUpdate("unix:///nonexistent/docker.sock")).toEqual([
     "the Docker engine at unix:///nonexistent/docker.sock (DOCKER_HOST): connect ENOENT /nonexistent/docker.sock",
   ]);
@@ -80,9 +80,10 @@ test("up fails if the Docker engine does not answer", async () => {
 
 test("a template that renders an invalid haproxy.cfg is refused", async () => {
   const template = "lib/haproxy/haproxy.cfg.hbs";
-  const [line, place] = [previewed(lab, 2), readFileSync(template, "utf8")].map(
-    (text) => text.slice(0, text.indexOf("balance roundrobin")).split("\n").length,
-  );
+  const findBalanceLine = (text: string) =>
+    text.slice(0, text.indexOf("balance roundrobin")).split("\n").length;
+  const line = findBalanceLine(previewed(lab, 2));
+  const place = findBalanceLine(readFileSync(template, "utf8"));
   const undo = lab.edit(template, "balance roundrobin", "balanc roundrobin");
   const problems = await refusedUpdate();
   undo();
@@ -101,7 +102,7 @@ test.each([
     "stringify(node.adress)",
     "images/ha/src/nodesFolder.ts(LINE,76): error TS2551: Property 'adress' does not exist on type 'ProxyNode'",
   ],
-])("the message about a mistake in %s has its line", async (file, from, to, expected) => {
+])("the error for a mistake in %s names the line", async (file, from, to, expected) => {
   const undo = lab.edit(file, from, to);
   const [before] = readFileSync(join(lab.folder, file), "utf8").split(/void site.a.b|node.adress/);
   const { code, output } = await lab.pulumi("up", "--yes", "--stack", lab.stack);

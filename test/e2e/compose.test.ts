@@ -32,7 +32,7 @@ const listServices = async () => {
     .sort();
 };
 
-test("a compose file's services run beside the nodes, which have the settings of the web service", async () => {
+test("a compose file's services run next to the nodes, which inherit the web service's settings", async () => {
   const output = await lab.up();
   expect(output).not.toContain("pass$word");
   expect(await listServices()).toEqual(["migration exited", "store running", "worker running"]);
@@ -47,11 +47,11 @@ test("a compose file's services run beside the nodes, which have the settings of
     RELEASE: "1",
   });
 
-  const show =
+  const script =
     "id -u; hostname; pwd; ulimit -Hn; cat /run/secrets/key; " +
     "grep -c partner.example /etc/hosts; df -m /dev/shm | awk 'END { print $2 }'; touch /new 2>&1 | grep -o Read-only; " +
     "touch /uploads/file && grep CapBnd /proc/self/status";
-  expect((await inContainer(lab, "s1", "sh", "-c", show)).split(/\s+/).filter(Boolean)).toEqual(
+  expect((await inContainer(lab, "s1", "sh", "-c", script)).split(/\s+/).filter(Boolean)).toEqual(
     `1234 notes /tmp 4096 a key that nobody guesses 1 32 Read-only CapBnd: ${"0".repeat(16)}`.split(
       " ",
     ),
@@ -74,7 +74,7 @@ test("the site moves to another subnet, also if an earlier attempt has removed t
   }
 });
 
-test("another appProject leaves no container and no network of the old one", async () => {
+test("changing appProject removes all containers and networks of the old project", async () => {
   await lab.configure("appProject", NEXT_PROJECT);
   await lab.up();
   const filters = { label: [`com.docker.compose.project=${PROJECT}`] };
@@ -82,7 +82,7 @@ test("another appProject leaves no container and no network of the old one", asy
   expect(await engine.listNetworks({ filters })).toEqual([]);
 });
 
-test("with the state of a lost server, start builds and creates what is missing", async () => {
+test("if only the state is left, as after losing a server, start rebuilds and recreates the site", async () => {
   const filters = { label: [`com.docker.compose.project=${NEXT_PROJECT}`] };
   const containers = await engine.listContainers({ all: true, filters });
   await Promise.all(containers.map(({ Id }) => removeContainer(engine.getContainer(Id))));
@@ -110,7 +110,7 @@ test("a changed network keeps all containers, and their names still resolve", as
 
 test("`docker compose up` finds no difference in a service that the update has started", async () => {
   const folder = join(lab.folder, "test/support/notes");
-  // Pulumi carries the definition, and could lose its empty values.
+  // The definition passes through Pulumi, which could drop its empty values.
   const archive = {
     image: "debian:trixie-slim",
     entrypoint: [],
@@ -130,10 +130,10 @@ test("`docker compose up` finds no difference in a service that the update has s
   expect(`archive ${Config.Labels["com.docker.compose.config-hash"]}`).toBe(expected.trim());
 });
 
-test("files mean the same in the forms in which editors save them", () => {
+test("compose and .env files may have a byte order mark, CRLF or UTF-16; tabs are an error", () => {
   const folder = mkdtempSync(join(tmpdir(), "forms-"));
-  const read = (form: (text: string) => string | Buffer) => {
-    writeFileSync(join(folder, "compose.yaml"), form("services:\n  web:\n    image: ${IMAGE}\n"));
+  const read = (encode: (text: string) => string | Buffer) => {
+    writeFileSync(join(folder, "compose.yaml"), encode("services:\n  web:\n    image: ${IMAGE}\n"));
     writeFileSync(join(folder, ".env"), "\uFEFFIMAGE=shop # ours\r\n");
     return readCompose({ folder }).model.services.web.image;
   };
@@ -144,7 +144,7 @@ test("files mean the same in the forms in which editors save them", () => {
   rmSync(folder, { recursive: true });
 });
 
-test("files and variables are those that docker compose has in the folder", () => {
+test("COMPOSE_FILE and PWD come from the project's folder, not from the user's shell", () => {
   const folder = mkdtempSync(join(tmpdir(), "choice-"));
   const write = (name: string, text: string) => writeFileSync(join(folder, name), text);
   write("compose.yaml", 'services: { web: { image: shop, volumes: ["${PWD}/data:/data"] } }');

@@ -52,8 +52,8 @@ afterEach(async () => {
 });
 afterAll(() => engine.getNetwork(SITE).remove());
 
-/** The inputs of s1. Each of its files contains the version. */
-function describeVersion(version: string, keys: Service = {}): ComposeNode {
+/** The inputs of s1. Each of its secrets and configs contains the version. */
+function buildNodeInputs(version: string, keys: Service = {}): ComposeNode {
   const web = { ...IDLE, secrets: [{ source: "token" }], configs: [{ source: "page" }], ...keys };
   const model: ComposeModel = {
     name: SITE,
@@ -75,7 +75,7 @@ async function create(node: ComposeNode): Promise<string> {
 }
 
 /** Parks s1 and starts the next version in its place, as stop-first does. */
-async function tryInPlace(container: ComposeNode, version: string) {
+async function replaceInPlace(container: ComposeNode, version: string) {
   const nodes = [{ name: "s1", address, hasAgent: false, container }];
   const containers = connectContainers(STEP, context, {
     nodes,
@@ -93,26 +93,26 @@ async function readFiles(): Promise<string> {
   return stdout + stderr;
 }
 
-test("a node that is replaced in place has its secrets and configs, and so has the one that returns", async () => {
-  await create(describeVersion("1"));
+test("a node that is replaced in place has its secrets and configs, and so does a restored node", async () => {
+  await create(buildNodeInputs("1"));
   for (const version of ["2", "3"]) {
-    const containers = await tryInPlace(describeVersion(version), version);
+    const containers = await replaceInPlace(buildNodeInputs(version), version);
     expect(await readFiles()).toBe(version.repeat(3));
     expect((await listContainers()).map(({ State }) => State)).toEqual(["running", "exited"]);
     await containers.discardParked(["s1"]);
-    const [found] = await findBoth(SITE, "web", "s1");
-    expect(found?.Names).toEqual([`/${s1.id}`]);
+    const [container] = await findBoth(SITE, "web", "s1");
+    expect(container?.Names).toEqual([`/${s1.id}`]);
   }
-  const containers = await tryInPlace(describeVersion("4"), "4");
+  const containers = await replaceInPlace(buildNodeInputs("4"), "4");
   await containers.unpark(["s1"]);
   expect(await readFiles()).toBe("333");
 });
 
 test("a node replaces the container that an interrupted update has started in its place", async () => {
-  await create(describeVersion("1"));
-  const containers = await tryInPlace(describeVersion("2"), "2");
+  await create(buildNodeInputs("1"));
+  const containers = await replaceInPlace(buildNodeInputs("2"), "2");
   await containers.discardParked(["s1"]);
-  await create(describeVersion("3"));
+  await create(buildNodeInputs("3"));
   expect(await readFiles()).toBe("333");
   expect(await listContainers()).toHaveLength(1);
 });
@@ -124,19 +124,19 @@ test("a container that Compose has never started does not start without its secr
   await expect(connectContainers(STEP, context).start("s1")).rejects.toThrow("has never run");
 });
 
-// Docker Desktop gives 1 s to a container without a setting.
+// Without an explicit value, Docker Desktop gives a container only 1 s to stop.
 test.each<[Service, number]>([
   [{}, 10],
   [{ stop_grace_period: "1s" }, 1],
-])("a node with %j has a grace period of its own", async (keys, seconds) => {
-  await create(describeVersion("1", keys));
+])("a node with %j has an explicit stop timeout", async (keys, seconds) => {
+  await create(buildNodeInputs("1", keys));
   expect((await s1.inspect()).Config).toHaveProperty("StopTimeout", seconds);
 });
 
 describe("hooks", () => {
   const FAILING = { command: ["sh", "-c", "echo no registry >&2; exit 3"] };
 
-  /** Hooks that write a line to a file of the test, with a word, the version and their user. */
+  /** Hooks that append a line to the file `calls`: "start" or "stop", the version, and the user that they run as. */
   function recordHooks(): Service {
     chmodSync(folder, 0o777);
     const record = (word: string) => ({
@@ -154,13 +154,13 @@ describe("hooks", () => {
     expect(lines).toEqual(calls.map((call) => `${call} nobody`));
   }
 
-  test("run once at each start and stop of a node, also when the previous version returns", async () => {
-    const id = await create(describeVersion("1", recordHooks()));
-    const containers = await tryInPlace(describeVersion("2", recordHooks()), "2");
+  test("run once at each start and stop of a node, also when the previous version is restored", async () => {
+    const id = await create(buildNodeInputs("1", recordHooks()));
+    const containers = await replaceInPlace(buildNodeInputs("2", recordHooks()), "2");
     await containers.unpark(["s1"]);
     await s1.stop();
     await startStopped({ s1: id }, context);
-    await composeNode.delete!(describeVersion("1"), { ...context, id });
+    await composeNode.delete!(buildNodeInputs("1"), { ...context, id });
     expectCalls("start 1", "stop 1", "start 2", "stop 2", "start 1", "start 1", "stop 1");
   });
 
@@ -181,32 +181,35 @@ describe("hooks", () => {
     expectCalls("stop 0", "start 0");
   });
 
-  test("a new node fails with its post_start", async () => {
-    await expect(create(describeVersion("1", { post_start: [FAILING] }))).rejects.toThrow(
+  test("creating a node fails if its post_start hook fails", async () => {
+    await expect(create(buildNodeInputs("1", { post_start: [FAILING] }))).rejects.toThrow(
       `the post_start hook of ${s1.id} failed: exit code 3: no registry`,
     );
   });
 
-  test("a node stops although its pre_stop fails, with a warning", async () => {
-    const id = await create(describeVersion("1", { pre_stop: [FAILING] }));
-    await composeNode.delete!(describeVersion("1"), { ...context, id });
+  test("a node stops with a warning if its pre_stop hook fails", async () => {
+    const id = await create(buildNodeInputs("1", { pre_stop: [FAILING] }));
+    await composeNode.delete!(buildNodeInputs("1"), { ...context, id });
     const warning = `the pre_stop hook of ${s1.id} failed: exit code 3: no registry`;
     expect(log).toHaveBeenCalledWith("warning", warning);
     expect(await listContainers()).toEqual([]);
   });
 });
 
-/** Whether the installed Docker Compose runs `pre_start`. An older one refuses a file with this key. */
-function knowsPreStart(): boolean {
+/** Whether the installed Docker Compose supports `pre_start`. Older versions reject a file with this key. */
+function supportsPreStart(): boolean {
   const input = JSON.stringify({
     services: { web: { ...IDLE, pre_start: [{ command: ["true"] }] } },
   });
   return spawnSync("docker", ["compose", "-p", SITE, "-f", "-", "config"], { input }).status === 0;
 }
 
-(knowsPreStart() ? test : test.skip)("a failed pre_start leaves no container behind", async () => {
-  const node = describeVersion("1", { pre_start: [{ command: ["false"] }] });
-  await expect(create(node)).rejects.toThrow("pre_start");
-  await connectContainers(STEP, context).remove(["s1"]);
-  expect(await listContainers()).toEqual([]);
-});
+(supportsPreStart() ? test : test.skip)(
+  "a failed pre_start leaves no container behind",
+  async () => {
+    const node = buildNodeInputs("1", { pre_start: [{ command: ["false"] }] });
+    await expect(create(node)).rejects.toThrow("pre_start");
+    await connectContainers(STEP, context).remove(["s1"]);
+    expect(await listContainers()).toEqual([]);
+  },
+);

@@ -37,23 +37,23 @@ const inspect = (name: string) => connectDocker().getContainer(name).inspect();
 const inspectNetwork = () => connectDocker().getNetwork(NETWORK).inspect();
 
 /** Writes a file with a database in the default network, and a cache in another one. */
-function write(network: object, more: object = {}): void {
+function write(network: object, overrides: object = {}): void {
   const services = {
     web: { ...IDLE, depends_on: ["db"] },
     db: { ...IDLE, volumes: ["/data"], networks: { default: { aliases: ["database"] } } },
     cache: { ...IDLE, networks: ["other"] },
-    ...more,
+    ...overrides,
   };
   const file = { name: PROJECT, services, networks: { default: network, other: {} } };
   writeFileSync(join(folder, "compose.yaml"), JSON.stringify(file));
 }
 
 /**
- * Applies the file as Pulumi does: the state changes only after a success.
+ * Applies the file as Pulumi does: the state changes only if the update succeeds.
  *
- * @param cancelAt line of Compose at which the user presses Ctrl-C
+ * @param cancelAt the line of Compose's output at which the user presses Ctrl-C
  */
-async function update(more: { stopped?: string[] } = {}, cancelAt?: RegExp) {
+async function update(extraInputs: { stopped?: string[] } = {}, cancelAt?: RegExp) {
   const { model } = readCompose({ folder });
   const { networks, services, volumes } = model;
   const inputs = {
@@ -65,7 +65,7 @@ async function update(more: { stopped?: string[] } = {}, cancelAt?: RegExp) {
     __folder: folder,
     __web: "web",
     __all: Object.keys(services),
-    ...more,
+    ...extraInputs,
   };
   const cancellation = new AbortController();
   const log: Context["log"] = (severity, message) => {
@@ -77,7 +77,7 @@ async function update(more: { stopped?: string[] } = {}, cancelAt?: RegExp) {
   state = { ...inputs, ...outputs! };
 }
 
-/** The database runs with its data, and it and the node find each other by their names. */
+/** Expects that the database runs with its data, and that the database and the node resolve each other's names. */
 function expectConnected(): void {
   expect(docker("exec", DB, "cat", "/data/rows")).toBe("kept");
   docker("exec", NODE, "getent", "hosts", "db", "database");
@@ -109,8 +109,8 @@ beforeEach(async () => {
   await update();
   data = (await inspect(DB)).Mounts[0].Name;
   docker("exec", DB, "sh", "-c", "echo kept > /data/rows");
-  const place = [`--name=${NODE}`, `--network=${NETWORK}`, "--network-alias=web"];
-  docker("run", "--detach", ...place, IMAGE, ...IDLE.command);
+  const options = [`--name=${NODE}`, `--network=${NETWORK}`, "--network-alias=web"];
+  docker("run", "--detach", ...options, IMAGE, ...IDLE.command);
 });
 afterEach(() => {
   jest.restoreAllMocks();
@@ -118,7 +118,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-test("a changed network restarts only its own services, and recreates no container", async () => {
+test("a changed network restarts only the services in it, and recreates no container", async () => {
   const [db, cache, node] = await Promise.all([DB, CACHE, NODE].map(inspect));
   const engine = connectDocker();
   const subnet = await findFreeSubnet(engine, "e2e-services");
@@ -167,7 +167,7 @@ test("the database runs after an update that fails or is cancelled", async () =>
 test("the next update connects the containers that a killed update has disconnected", async () => {
   const engine = connectDocker();
   const getNetwork = engine.getNetwork.bind(engine);
-  // This update never continues after it has removed the network, not even to clean up.
+  // Simulates a kill: this update hangs forever after it has removed the network, so it never cleans up.
   await new Promise<void>((killed, failed) => {
     jest.spyOn(engine, "getNetwork").mockImplementation((name) => {
       const remove = async () => {
@@ -189,14 +189,14 @@ test("the next update connects the containers that a killed update has disconnec
 test("an update repairs what `docker compose up` leaves after a change of the network", async () => {
   const { Id } = await inspect(CACHE);
   write(CHANGED);
-  // Since 2.31, this stops and disconnects the database, and then fails.
+  // Since Compose 2.31, this command stops and disconnects the database, and then fails.
   spawnSync("docker", ["compose", "up", "--detach", "db"], { cwd: folder });
   await update();
   expectConnected();
   expect((await inspect(CACHE)).Id).toBe(Id);
 });
 
-test("the database follows a network that gets a new name, with its aliases and its data", async () => {
+test("the database moves to a renamed network with its aliases and its data", async () => {
   const { Id } = await inspect(CACHE);
   write({ name: RENAMED });
   await update();

@@ -43,10 +43,10 @@ const expectNothingToDo = () =>
 test("a refresh shows all drift, and up --refresh repairs it", async () => {
   await lab.container("s1").remove({ force: true });
   await lab.container("s2").stop({ t: 5 });
-  // Wait for the removal of the stopped nodes, because it would overwrite the manual change.
+  // Wait until the balancer has removed the stopped nodes, because that would overwrite the manual change.
   await eventually(async () => expect(Object.keys(await runningServers(lab))).toEqual(["s3"]));
   const script = `sed -i 's/retries 1/retries 7/' ${CONFIG_PATH}`;
-  // Only the owner, haproxy, can write the file. Root in the container has no such right.
+  // Only the owner, haproxy, can write the file. Root in the container lacks the capability.
   await inContainer(lab, "ha", "s6-setuidgid", "haproxy", "sh", "-c", script);
   await askHaproxy(lab, "set weight nodes/s3 0; shutdown frontend localnodes");
 
@@ -67,7 +67,7 @@ test("a refresh shows all drift, and up --refresh repairs it", async () => {
   await expectNothingToDo();
 });
 
-async function exists(name: string): Promise<boolean> {
+async function isRunning(name: string): Promise<boolean> {
   return lab
     .container(name)
     .inspect()
@@ -101,14 +101,14 @@ test("a failed update names the cause, and the next update completes the change"
   await lab.container("ha").stop({ t: 5 });
   await lab.succeed(...args);
   await expectServing(2);
-  expect(await exists(removed)).toBe(false);
+  expect(await isRunning(removed)).toBe(false);
 });
 
 (LONG ? test : test.skip)("an update succeeds if the balancer restarts in the middle", async () => {
   await lab.configure("nodeCount", 3);
   const up = lab.up();
-  // When the new container exists, Pulumi is about to send the configuration to the balancer.
-  while (!(await exists("s3"))) continue;
+  // When the new container runs, Pulumi is about to send the configuration to the balancer.
+  while (!(await isRunning("s3"))) continue;
   const restarts = [0, 1].map(async (turn) => {
     await new Promise((resolve) => setTimeout(resolve, 300 * turn));
     await lab.container("ha").restart({ t: 5 });
@@ -119,7 +119,7 @@ test("a failed update names the cause, and the next update completes the change"
 });
 
 (LONG ? test : test.skip)(
-  "if a new version starts slowly, up ends when every node serves",
+  "if a new version starts slowly, up waits until every node serves",
   async () => {
     const slow =
       'const until = Date.now() + (tag === "s2" ? 4000 : 0);\nwhile (Date.now() < until);\n';
@@ -133,7 +133,7 @@ test("a failed update names the cause, and the next update completes the change"
 );
 
 test("for a container in a restart loop, the error message has its last log lines", async () => {
-  const end = new AbortController();
+  const watching = new AbortController();
   const looping = await engine.createContainer({
     name: "e2e-conv-loop",
     Image: "debian:trixie-slim",
@@ -145,14 +145,14 @@ test("for a container in a restart loop, the error message has its last log line
     await looping.start();
     const awaited = { names: { [looping.id]: "s1" }, appPort: 3000, waitingFor: ["s1"] };
     const watch = new Watch(awaited, { urn: "", log: () => undefined });
-    watch.follow(end.signal).catch(() => undefined);
+    watch.follow(watching.signal).catch(() => undefined);
     await eventually(async () =>
       expect(watch.explain()).toMatch(
         /^s1 keeps ending: exitcode 4; see: docker logs e2e-conv-loop(\n {2}no such thing)+$/,
       ),
     );
   } finally {
-    end.abort();
+    watching.abort();
     await looping.remove({ force: true });
   }
 });

@@ -21,9 +21,9 @@ import { eventually, get } from "../support/observe";
 
 const NAME = "e2e-haproxy-rules";
 /** Docker publishes ports through the network whose name comes first. */
-const FURTHER_NETWORK = `0-${NAME}`;
+const SECOND_NETWORK = `0-${NAME}`;
 const FILES = ["-f", "/users.cfg", "-f", "/haproxy.cfg"];
-/** HAProxy itself stands in for the nodes, and for the configurator with the page of a closed site. */
+/** HAProxy itself stands in for the nodes, and for the configurator, which serves the page of a closed site. */
 const NODE = { address: "127.0.0.1", port: 3000 };
 const CLOSED = 503;
 const APP = splitOwnLines(`frontend app
@@ -39,8 +39,8 @@ let subnet: string;
 async function removeAll(): Promise<void> {
   await removeContainer(balancer);
   const networks = await engine.listNetworks();
-  const own = networks.filter(({ Name }) => [NAME, FURTHER_NETWORK].includes(Name));
-  for (const { Id } of own) await engine.getNetwork(Id).remove();
+  const testNetworks = networks.filter(({ Name }) => [NAME, SECOND_NETWORK].includes(Name));
+  for (const { Id } of testNetworks) await engine.getNetwork(Id).remove();
 }
 
 beforeAll(async () => {
@@ -75,7 +75,9 @@ async function configure(change: Partial<LabConfig>): Promise<void> {
 }
 
 async function create(Cmd: string[]): Promise<void> {
-  const ports = [PROXY_PORTS.http, PROXY_PORTS.stats, PROXY_PORTS.admin].map((it) => `${it}/tcp`);
+  const ports = [PROXY_PORTS.http, PROXY_PORTS.stats, PROXY_PORTS.admin].map(
+    (port) => `${port}/tcp`,
+  );
   const PortBindings = Object.fromEntries(ports.map((port) => [port, [{ HostIp: "127.0.0.1" }]]));
   await engine.createContainer({
     name: NAME,
@@ -94,18 +96,18 @@ async function start(change: Partial<LabConfig>): Promise<void> {
 }
 
 const awaitStart = () =>
-  eventually(async () => expect(await askMaster("@1 show info")).toContain("Name: HAProxy"));
+  eventually(async () => expect(await queryMaster("@1 show info")).toContain("Name: HAProxy"));
 
 /** Sends its first argument to the master CLI, and prints the response. */
-const ASK_MASTER = `my $cli = IO::Socket::UNIX->new("/run/haproxy/master.sock") or die;
+const QUERY_MASTER = `my $cli = IO::Socket::UNIX->new("/run/haproxy/master.sock") or die;
   print $cli "$ARGV[0]; quit\\n"; print <$cli>`;
 
-async function askMaster(command: string): Promise<string> {
-  const words = ["perl", "-MIO::Socket::UNIX", "-e", ASK_MASTER, command];
+async function queryMaster(command: string): Promise<string> {
+  const words = ["perl", "-MIO::Socket::UNIX", "-e", QUERY_MASTER, command];
   return (await runInContainer(balancer, words)).stdout;
 }
 
-async function findPublished(port: number): Promise<number> {
+async function findPublishedPort(port: number): Promise<number> {
   const { NetworkSettings } = await balancer.inspect();
   return Number(NetworkSettings.Ports[`${port}/tcp`][0].HostPort);
 }
@@ -114,51 +116,51 @@ describe.each([
   ["the admin CLI", PROXY_PORTS.admin, "show info\n", "Name: HAProxy"],
   ["the statistics", PROXY_PORTS.stats, "GET /metrics HTTP/1.0\r\n\r\n", "haproxy_process"],
 ])("%s", (_, port, request, response) => {
-  const CONVERSE = `my ($from, $to, $request) = @ARGV; $SIG{PIPE} = "IGNORE";
+  const CLIENT_SCRIPT = `my ($from, $to, $request) = @ARGV; $SIG{PIPE} = "IGNORE";
     my $socket = IO::Socket::INET->new(LocalAddr => $from, PeerAddr => $to);
     if ($socket) { print $socket $request; print <$socket> } elsif (!$!{ECONNRESET}) { die $! }`;
-  const perl = ["perl", "-MIO::Socket::INET", "-e", CONVERSE];
-  const converse = (from: string, to: string) => [...perl, from, to, request];
+  const perl = ["perl", "-MIO::Socket::INET", "-e", CLIENT_SCRIPT];
+  const buildClientCommand = (from: string, to: string) => [...perl, from, to, request];
 
   /** Connects to the published port on the engine's own machine. */
-  async function askFromHost(): Promise<string> {
-    const command = converse("0.0.0.0", `127.0.0.1:${await findPublished(port)}`);
+  async function sendFromHost(): Promise<string> {
+    const command = buildClientCommand("0.0.0.0", `127.0.0.1:${await findPublishedPort(port)}`);
     return runAside(["docker", "run", "--rm", "--network=host", NAME, ...command]);
   }
 
-  /** Docker keeps the address of another computer. So HAProxy sees what it sees here: a client in none of its networks. */
-  async function askFromOutside(network: string): Promise<string> {
+  /** Simulates another computer. Docker preserves its address, so HAProxy sees a client outside all its networks. */
+  async function sendFromOutside(network: string): Promise<string> {
     const { NetworkSettings } = await balancer.inspect();
     const to = `${NetworkSettings.Networks[network].IPAddress}:${port}`;
-    const { stderr, stdout } = await runInContainer(balancer, converse("127.9.9.9", to));
+    const { stderr, stdout } = await runInContainer(balancer, buildClientCommand("127.9.9.9", to));
     return stdout + stderr;
   }
 
   test("with a loopback adminAddress: open to the host, but not to the local network", async () => {
     await start({ adminAddress: "127.0.0.1" });
-    expect(await askFromHost()).toContain(response);
-    expect(await askFromOutside(NAME)).toBe("");
+    expect(await sendFromHost()).toContain(response);
+    expect(await sendFromOutside(NAME)).toBe("");
 
-    // A user connects the balancer to the network of a monitoring system. The host then has that gateway's address.
-    const Config = [{ Subnet: await findFreeSubnet(engine, FURTHER_NETWORK) }];
+    // A user connects the balancer to a monitoring network. The host's requests then come from that network's gateway.
+    const Config = [{ Subnet: await findFreeSubnet(engine, SECOND_NETWORK) }];
     const IPAM = { Driver: "default", Config };
-    const network = await engine.createNetwork({ Name: FURTHER_NETWORK, IPAM });
+    const network = await engine.createNetwork({ Name: SECOND_NETWORK, IPAM });
     await network.connect({ Container: NAME });
     await balancer.restart({ t: 0 });
     await awaitStart();
-    expect(await askFromHost()).toContain(response);
-    expect(await askFromOutside(FURTHER_NETWORK)).toBe("");
+    expect(await sendFromHost()).toContain(response);
+    expect(await sendFromOutside(SECOND_NETWORK)).toBe("");
     await removeContainer(balancer);
     await network.remove();
   });
 
   test("with another adminAddress: open to the local network", async () => {
     await start({ adminAddress: "0.0.0.0" });
-    expect(await askFromOutside(NAME)).toContain(response);
+    expect(await sendFromOutside(NAME)).toContain(response);
   });
 });
 
-test("HAProxy accepts lists with more items than a line can have words", async () => {
+test("HAProxy accepts lists that exceed its limit of words per line", async () => {
   const numbers = Array.from({ length: 70 }, (_, i) => i + 1);
   await create(["sleep", "infinity"]);
   await configure({
@@ -174,40 +176,45 @@ test("HAProxy accepts lists with more items than a line can have words", async (
   expect(exitCode).toBe(0);
 });
 
-describe("a host name of routes, to which browsers send no cookie,", () => {
+describe("a route's host name, to which browsers send no cookie,", () => {
   const routes = { api: "api.test" };
   const BROWSER = { "user-agent": "a browser" };
 
   async function visit(host: string, headers = {}): Promise<number> {
-    const port = await findPublished(PROXY_PORTS.http);
+    const port = await findPublishedPort(PROXY_PORTS.http);
     return (await get(port, "/", { ...BROWSER, host, ...headers })).status;
   }
 
-  /** Waits until the old worker has exited, so that only the new one can know a client. */
+  /** Reloads, and waits until the old worker has exited, so that only the new worker can recognize a client. */
   async function reload(): Promise<void> {
-    expect(await askMaster("reload")).toMatch(/^Success=1/);
+    expect(await queryMaster("reload")).toMatch(/^Success=1/);
     await eventually(async () => {
-      expect((await askMaster("show proc")).match(/^\d+ +worker/gm)).toHaveLength(1);
+      expect((await queryMaster("show proc")).match(/^\d+ +worker/gm)).toHaveLength(1);
     });
   }
 
-  /** Reloads twice while a client sends requests without a pause. @returns the statuses that it got */
+  /** Reloads twice while a client sends requests continuously. @returns the distinct statuses of the responses */
   async function reloadDuringVisits(): Promise<number[]> {
-    const port = await findPublished(PROXY_PORTS.http);
+    const port = await findPublishedPort(PROXY_PORTS.http);
     const statuses = new Set<number>();
     let isReloading = true;
     const keepVisiting = async () => {
       while (isReloading)
         statuses.add((await get(port, "/", { ...BROWSER, host: "api.test" })).status);
     };
-    const reloads = reload()
-      .then(reload)
-      .finally(() => (isReloading = false));
-    await Promise.all([reloads, keepVisiting(), keepVisiting(), keepVisiting()]);
+    const reloadTwice = async () => {
+      try {
+        await reload();
+        await reload();
+      } finally {
+        isReloading = false;
+      }
+    };
+    await Promise.all([reloadTwice(), keepVisiting(), keepVisiting(), keepVisiting()]);
     return [...statuses];
   }
 
-  test("knows a visitor for a day, also after a reload, until the password changes", async () => {
+  test("remembers a visitor's login for a day, also after a reload, until the password changes", async () => {
     await start({ routes, sitePassword: "correct horse" });
     expect(await visit("api.test")).toBe(401);
     const authorization = `Basic ${btoa("visitor:correct horse")}`;
@@ -218,7 +225,7 @@ describe("a host name of routes, to which browsers send no cookie,", () => {
     expect(await visit("api.test", { "user-agent": "another" })).toBe(401);
     expect(await visit("shop.test")).toBe(401);
 
-    const table = await askMaster("@1 show table known/clients");
+    const table = await queryMaster("@1 show table known/clients");
     const hours = [...table.matchAll(/ exp=(\d+)/g)].map(([, ms]) => Number(ms) / 3_600_000);
     expect(hours.map(Math.round)).toEqual([24]);
 
@@ -227,7 +234,7 @@ describe("a host name of routes, to which browsers send no cookie,", () => {
     expect(await visit("api.test")).toBe(401);
   });
 
-  test("knows the owner of a closed site, also after a reload, until the key changes", async () => {
+  test("remembers the owner of a closed site, also after a reload, until the key changes", async () => {
     const close = async (key: string) => {
       await copy("var/lib/closed/key", `key ${key}\n`);
       await reload();

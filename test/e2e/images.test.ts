@@ -1,6 +1,6 @@
 /**
- * The resource types for images, on the real engine and without a site. Only the containerd image store deletes an image whose
- * name a build takes, and gives images that were built a digest.
+ * The resource types for images, on the real engine and without a site. Only the containerd image store deletes an
+ * image when a build takes over its tag, and only that store gives locally built images a digest.
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -52,13 +52,13 @@ async function buildManually(name: string, ...options: string[]): Promise<string
   return (await readId(name))!;
 }
 
-/** Gives the name to another image. The classic store keeps the previous one until `docker image prune`. */
+/** Moves the tag to another image and deletes the previous one, which the classic store would keep until a prune. */
 async function loseImage(name: string, id: string): Promise<void> {
   await buildManually(name, "--label=manual=true");
   if (await readId(id)) docker("rmi", id);
 }
 
-test("the image with the gossip key takes the name, and the image of the nodes stays", async () => {
+test("the image with the gossip key takes over the tag, and the nodes' image is kept", async () => {
   const name = `${NAME}:dev`;
   const image = await buildManually(name);
   const dockerfile = join(folder, "Dockerfile");
@@ -86,7 +86,7 @@ describe("an image that Compose builds", () => {
     return { inputs, outputs: (await composeImage.apply!(inputs, context))! };
   }
 
-  test("is a new version only after a change of a file that it contains", async () => {
+  test("changes only if a file that it contains changes", async () => {
     const first = await deploy();
     write("README.md", "hello");
     expect((await deploy()).outputs).toEqual(first.outputs);
@@ -116,7 +116,7 @@ describe("an image that Compose builds", () => {
     }
   });
 
-  test("is built again, with the same id, after a manual build has taken its name", async () => {
+  test("is rebuilt with the same id after a manual build has taken over its tag", async () => {
     const { inputs, outputs } = await deploy();
     const diff = () => composeImage.diff!(inputs, inputs, "web", outputs);
     expect(await diff()).toEqual({});
@@ -127,7 +127,7 @@ describe("an image that Compose builds", () => {
   });
 });
 
-describe("after a manual build has taken the name of a recorded image", () => {
+describe("after a manual build has taken over the tag of an image in the state", () => {
   const topology = planTopology({ ...LAB, stack: NAME });
   const name = topology.images.ha;
   const urn = "urn:pulumi:dev::shop::docker:index/image:Image::database";
@@ -140,13 +140,13 @@ describe("after a manual build has taken the name of a recorded image", () => {
     id = await buildManually(name);
   });
 
-  test("the site builds its own image again", async () => {
+  test("the site rebuilds its image", async () => {
     expect(await planImageGenerations(topology, readState())).toEqual({});
     await loseImage(name, id);
     expect(await planImageGenerations(topology, readState())).toEqual({ [name]: 1 });
   });
 
-  test("a site names the command that builds an image of your Pulumi program again", async () => {
+  test("the error names the command that rebuilds an image of your Pulumi program", async () => {
     expect(await listLostImages(readState("shop"))).toEqual([]);
     await loseImage(name, id);
     expect(await listLostImages(readState("shop"))).toEqual([
@@ -155,7 +155,7 @@ describe("after a manual build has taken the name of a recorded image", () => {
     await expect(siteImage.check!({ name: id }, undefined)).rejects.toThrow(`image: got ${id}`);
   });
 
-  test("the anonymous volumes of a node still return to Docker Compose", async () => {
+  test("a node's anonymous volumes are still handed back to Docker Compose", async () => {
     const labels = [
       `--label=${PROJECT_LABEL}=${NAME}`,
       `--label=com.docker.compose.project=${nodesOf(NAME)}`,
@@ -174,7 +174,7 @@ describe("after a manual build has taken the name of a recorded image", () => {
     }
   });
 
-  test.each([{ inPlace: true }, {}])("a rollout with %j does not begin", async (order) => {
+  test.each([{ inPlace: true }, {}])("a rollout with %j does not start", async (order) => {
     await loseImage(name, id);
     const container = { name: `${NAME}-s1`, image: id };
     const step = {
@@ -203,7 +203,7 @@ describe("with a registry", () => {
   });
   afterAll(() => registry.end());
 
-  test("a push returns the name by which other engines pull this version", async () => {
+  test("a push returns the digest reference with which other engines pull this version", async () => {
     const imageName = `${registry.address}/pushed:dev`;
     const login = { server: registry.address, username: "user", password: "password" };
     const dockerfile = join(folder, "Dockerfile");
@@ -214,7 +214,7 @@ describe("with a registry", () => {
     expect(await readId(repoDigest)).toBe(await readId(imageName));
   });
 
-  test("an image that was pulled gets each newer version", async () => {
+  test("a pulled image is updated to each newer version", async () => {
     const name = `${registry.address}/pulled`;
     registry.push("pulled", versionOf(1));
     docker("pull", name);
@@ -228,7 +228,7 @@ describe("with a registry", () => {
   });
 
   test.each(["built", "imported"])(
-    "an image that was %s stays, although the registry has its name",
+    "an image that was %s locally is kept, even if the registry has one with the same name",
     async (origin) => {
       const name = `${registry.address}/${origin}`;
       registry.push(origin, versionOf(1));

@@ -10,21 +10,21 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-/** Starts an update and kills Pulumi when the condition is true. */
-async function killUpdate(isTime: () => Promise<boolean>, before: () => Promise<unknown>) {
+/** Starts an update, pauses Pulumi once `isTime` returns true, runs `whilePaused`, and then kills Pulumi. */
+async function killUpdate(isTime: () => Promise<boolean>, whilePaused: () => Promise<unknown>) {
   const update = lab.startUpdate();
   const signal = (name: NodeJS.Signals) => process.kill(-update.pid!, name);
-  const end = new Promise((resolve) => update.on("exit", (_code, signal) => resolve(signal)));
+  const exited = new Promise((resolve) => update.on("exit", (_code, signal) => resolve(signal)));
   try {
     const options = { everyMs: 5, withinMs: 60_000 };
     expect(await poll(isTime, Boolean, options)).toBe(true);
     // While Pulumi is stopped, it keeps its lock and does not write its state.
     signal("SIGSTOP");
-    await before();
+    await whilePaused();
   } finally {
     signal("SIGKILL");
   }
-  expect(await end).toBe("SIGKILL");
+  expect(await exited).toBe("SIGKILL");
 }
 
 const exists = (name: string) =>
@@ -36,12 +36,12 @@ const exists = (name: string) =>
       () => false,
     );
 
-/** Expects that only the declared containers exist, that the state has them, and that every node answers. */
+/** Expects that only the declared containers exist, that they are in the state, and that every node responds. */
 async function expectNodes(count: number): Promise<void> {
   const filters = { label: [`${STACK_LABEL}=${lab.stack}`] };
-  const found = await engine.listContainers({ all: true, filters });
+  const containers = await engine.listContainers({ all: true, filters });
   const expected = ["ha", ...names(count)].map((name) => `/${lab.config.namePrefix}${name}`);
-  expect(found.flatMap(({ Names }) => Names).sort()).toEqual(expected.sort());
+  expect(containers.flatMap(({ Names }) => Names).sort()).toEqual(expected.sort());
   expect(await listAnswering(lab, count)).toEqual(names(count));
   await lab.succeed("preview", "--refresh", "--expect-no-changes", "--stack", lab.stack);
 }

@@ -28,7 +28,7 @@ afterAll(() => lab.remove());
 
 const port = (key: string) => portOf(lab, key);
 
-test("the images that the first start builds before the Pulumi CLI is there are those of the site", async () => {
+test("the images that the first start builds early, before the Pulumi CLI is installed, match the site's", async () => {
   const list = async () => {
     const images = await engine.listImages({ filters: { reference: [`*lab-*:${lab.stack}`] } });
     return images.map(({ Id, RepoTags }) => [RepoTags, Id]).sort();
@@ -74,9 +74,10 @@ const SERVICES: [container: string, user: string, command: RegExp][] = [
 test.each(SERVICES)("in %s, user %s: process %s restarts after kill -9", async (...service) => {
   const [container, user, command] = service;
   const find = async () => {
-    const all = await listProcesses(container);
+    const processes = await listProcesses(container);
+    const matches = processes.filter((candidate) => command.test(candidate.command));
     // HAProxy's master and worker have the same command line. The master has the lower process id.
-    return all.filter((found) => command.test(found.command)).sort((a, b) => a.pid - b.pid)[0];
+    return matches.sort((a, b) => a.pid - b.pid)[0];
   };
   const before = { process: await find(), container: await identity(lab, container) };
   expect(before.process.user).toBe(user);
@@ -98,25 +99,25 @@ test("after these kills, the lab serves as before", async () => {
 const TIMES =
   /\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+|\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d|\d\d\/[A-Z]\w\w\/\d{4}(:\d\d){3}/g;
 
-test("docker logs has every line once, with the name of its process and one time", async () => {
+test("docker logs shows every line once, with the name of its process and one timestamp", async () => {
   // HAProxy logs a request that it refuses.
-  await converse(port("httpPort"), "nonsense\r\n\r\n");
+  await sendRaw(port("httpPort"), "nonsense\r\n\r\n");
   const logs = async (name: string) => {
     const lines = (await readLogs(lab.container(name))).trimEnd().split("\n");
     expect(lines.filter((line) => line.match(TIMES)?.length !== 1)).toEqual([]);
     return lines.map((line) => line.replace(/^[-\d]+ [:.\d]+ +/, ""));
   };
-  const marks = (lines: string[]) => new Set(lines.map((line) => line.split(": ")[0]));
-  expect(marks(await logs("s1"))).toEqual(new Set(["app", "serf"]));
-  // HAProxy writes this line after its answer.
+  const prefixesOf = (lines: string[]) => new Set(lines.map((line) => line.split(": ")[0]));
+  expect(prefixesOf(await logs("s1"))).toEqual(new Set(["app", "serf"]));
+  // HAProxy logs this line only after it has responded.
   const balancer = await eventually(async () => {
     const lines = await logs("ha");
     expect(lines.filter((line) => line.includes('"<BADREQ>"'))).toHaveLength(1);
     return lines;
   });
-  expect(marks(balancer)).toEqual(new Set(["haproxy", "configurator", "serf"]));
-  const ofServers = balancer.filter((line) => line.includes("Server nodes/"));
-  expect(new Set(ofServers.map((line) => line.split("nodes/")[0]))).toEqual(
+  expect(prefixesOf(balancer)).toEqual(new Set(["haproxy", "configurator", "serf"]));
+  const serverLines = balancer.filter((line) => line.includes("Server nodes/"));
+  expect(new Set(serverLines.map((line) => line.split("nodes/")[0]))).toEqual(
     new Set(["haproxy: Server "]),
   );
 });
@@ -124,35 +125,35 @@ test("docker logs has every line once, with the name of its process and one time
 test.each([
   ["the admin CLI", "adminPort", 9999, "show info\n", "Name: HAProxy"],
   ["the statistics", "statsPort", 1936, "GET /metrics HTTP/1.0\r\n\r\n", "haproxy_process"],
-])("the host can use %s, but nodes cannot", async (_what, key, internal, bytes, answer) => {
-  expect(await converse(port(key), bytes)).toContain(answer);
-  const ask = `
+])("the host can use %s, but nodes cannot", async (_what, key, internal, bytes, response) => {
+  expect(await sendRaw(port(key), bytes)).toContain(response);
+  const script = `
     const socket = require("net").connect(${internal}, "ha").on("error", () => console.log("refused"));
     socket.end(${JSON.stringify(bytes)});
     let answer = "";
     socket.on("data", (chunk) => (answer += chunk));
     socket.on("close", () => console.log("answer: " + answer));`;
-  expect(await inContainer(lab, "s1", "node", "-e", ask)).toMatch(/^(refused\n)?answer: \n$/);
+  expect(await inContainer(lab, "s1", "node", "-e", script)).toMatch(/^(refused\n)?answer: \n$/);
 });
 
 /** How long an attack waits for data. The admin CLI would keep some of these connections open for 10 minutes. */
-const ATTACK_PATIENCE_MS = 1000;
+const ATTACK_TIMEOUT_MS = 1000;
 
-/** Sends bytes after `silenceMs`. Returns all that it receives until the connection is closed. */
-function converse(
-  to: number,
+/** Connects, sends bytes after `silenceMs`, and returns everything received until the connection closes. */
+function sendRaw(
+  targetPort: number,
   bytes: string,
   silenceMs = 0,
-  patienceMs = PATIENCE_MS,
+  timeoutMs = PATIENCE_MS,
 ): Promise<string> {
   return new Promise((resolve) => {
-    let answer = "";
-    const socket = connect(to, "127.0.0.1");
-    socket.setEncoding("latin1").on("data", (chunk: string) => (answer += chunk));
+    let response = "";
+    const socket = connect(targetPort, "127.0.0.1");
+    socket.setEncoding("latin1").on("data", (chunk: string) => (response += chunk));
     // The server may also close the connection with a reset.
-    socket.on("error", () => undefined).on("close", () => resolve(answer));
+    socket.on("error", () => undefined).on("close", () => resolve(response));
     socket.on("timeout", () => socket.destroy());
-    setTimeout(() => socket.setTimeout(patienceMs).write(bytes), silenceMs);
+    setTimeout(() => socket.setTimeout(timeoutMs).write(bytes), silenceMs);
   });
 }
 
@@ -161,7 +162,7 @@ const withCommands = (line: string, header = "") =>
   `${line} HTTP/1.1\r\nHost: x\r\n${header}Content-Length: 30\r\n\r\n\ndisable server nodes/s2\n\n`;
 const HUGE = "a".repeat(40_000);
 
-test("the admin CLI accepts commands, but no HTTP requests, such as those of a web page", async () => {
+test("the admin CLI accepts commands, but rejects HTTP requests, which a web page could send", async () => {
   const attacks: [bytes: string, silenceMs?: number][] = [
     [withCommands("POST /;prompt;")],
     [withCommands("GET /;prompt;")],
@@ -177,12 +178,12 @@ test("the admin CLI accepts commands, but no HTTP requests, such as those of a w
     ["PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\ndisable server nodes/s2\n\n"],
     ["\ndisable server nodes/s2\n\n"],
   ];
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     attacks.map(([bytes, silenceMs]) =>
-      converse(port("adminPort"), bytes, silenceMs, ATTACK_PATIENCE_MS),
+      sendRaw(port("adminPort"), bytes, silenceMs, ATTACK_TIMEOUT_MS),
     ),
   );
-  expect(answers).toEqual(attacks.map(() => ""));
+  expect(responses).toEqual(attacks.map(() => ""));
   await eventually(async () =>
     expect(await runningServers(lab)).toEqual(
       Object.fromEntries(names(3).map((name) => [name, "UP L7OK"])),
@@ -190,7 +191,7 @@ test("the admin CLI accepts commands, but no HTTP requests, such as those of a w
   );
 
   const interactive = "prompt\nshow version\nquit\n";
-  expect(await converse(port("adminPort"), interactive)).toMatch(/^\n> \d+\.\d+\.\d+.*\n\n> /);
+  expect(await sendRaw(port("adminPort"), interactive)).toMatch(/^\n> \d+\.\d+\.\d+.*\n\n> /);
 });
 
 test("through the balancer, POST /delay is refused, because it would affect all clients", async () => {
@@ -203,7 +204,7 @@ test("through the balancer, POST /delay is refused, because it would affect all 
   expect(await post(port("nodePorts"))).toBe(200);
 });
 
-test("a closed site stays closed with its page, also after an update and a restart, but not for its owner", async () => {
+test("a closed site shows its page to everyone but its owner, also after an update and a restart", async () => {
   const page = `<!doctype html>\n<p title='"'>100 %[src] {{back}} \\n soon 🚧</p>\r\n`;
   writeFileSync(join(lab.folder, "page.html"), page);
   const visit = () => get(port("httpPort"));
@@ -224,17 +225,20 @@ test("a closed site stays closed with its page, also after an update and a resta
   expect((await visit()).status).toBe(200);
 });
 
-test("the stats page requires the password, which is in no output, log or state", async () => {
+test("the stats page requires the password, which appears in no output, log or state", async () => {
   const first = "correct horse: 1";
   const second = "battery staple~2";
-  const answers = (...passwords: string[]) =>
+  const readStatuses = (...passwords: string[]) =>
     Promise.all(
       ["", ...passwords].flatMap((password) => {
         const credentials = Buffer.from(`admin:${password}`).toString("base64");
         const header = password && `Authorization: Basic ${credentials}\r\n`;
         return ["/", "/metrics"].map(async (path) => {
-          const answer = await converse(port("statsPort"), `GET ${path} HTTP/1.0\r\n${header}\r\n`);
-          return Number(answer.split(" ")[1]);
+          const response = await sendRaw(
+            port("statsPort"),
+            `GET ${path} HTTP/1.0\r\n${header}\r\n`,
+          );
+          return Number(response.split(" ")[1]);
         });
       }),
     );
@@ -256,7 +260,7 @@ test("the stats page requires the password, which is in no output, log or state"
     "+   http-request auth realm statistics unless { http_auth(statistics) }",
   );
   expect(shown[0]).toMatch(/Resources:\n {4}~ 1 updated\n/);
-  expect(await answers(first, second)).toEqual([401, 401, 200, 200, 401, 401]);
+  expect(await readStatuses(first, second)).toEqual([401, 401, 200, 200, 401, 401]);
   expect(await inContainer(lab, "ha", "stat", "-c", "%a %U", ...secretFiles)).toBe(
     "600 haproxy\n600 haproxy\n",
   );
@@ -265,7 +269,7 @@ test("the stats page requires the password, which is in no output, log or state"
   // The refresh finds no other change.
   await apply("--refresh");
   expect(shown[1]).toMatch(/Resources:\n {4}~ 1 updated\n/);
-  expect(await answers(first, second)).toEqual([401, 401, 401, 401, 200, 200]);
+  expect(await readStatuses(first, second)).toEqual([401, 401, 401, 401, 200, 200]);
 
   shown.push(
     await configOnDisk(lab),

@@ -41,11 +41,11 @@ afterAll(async () => {
 });
 
 /**
- * Waits until a part of the page has a text.
+ * Waits until the element with the selector `part` shows a text.
  *
- * @returns the whole text of the part
+ * @returns the whole text of the element
  */
-const shows = (part: string, text: string | RegExp): Promise<string> =>
+const awaitText = (part: string, text: string | RegExp): Promise<string> =>
   eventually(async () => {
     const shown = await page.locator(part).innerText();
     expect(shown).toMatch(text);
@@ -53,7 +53,7 @@ const shows = (part: string, text: string | RegExp): Promise<string> =>
   });
 
 /** Reads the current data of the page. */
-async function readPicture(): Promise<Picture> {
+async function readSnapshot(): Promise<Picture> {
   const { body } = await fetch(`${url}events`);
   let text = "";
   for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
@@ -64,7 +64,7 @@ async function readPicture(): Promise<Picture> {
 }
 
 test("the page shows the nodes and the traffic", async () => {
-  await shows("#headline", "2 of 2 nodes serve");
+  await awaitText("#headline", "2 of 2 nodes serve");
   // The page shows the requests of the last 1.5 s.
   await eventually(async () => {
     await Promise.all(Array.from({ length: 40 }, () => get(portOf(lab, "httpPort"))));
@@ -75,20 +75,20 @@ test("the page shows the nodes and the traffic", async () => {
   });
 });
 
-test("the page draws the traffic and the updates also if it is opened later", async () => {
+test("a page that is opened later also shows the earlier traffic and updates", async () => {
   const later = await browser.newPage();
   await later.goto(url);
   await later.getByText(/^Requests: peak of [1-9]\d*\/s$/).waitFor();
   await later.getByText("Errors: 0").waitFor();
-  expect((await readPicture()).history.updates).not.toEqual([]);
+  expect((await readSnapshot()).history.updates).not.toEqual([]);
   await later.close();
 });
 
 test("a new node appears on the page when the balancer has added it", async () => {
   await addByHand(lab, "s9");
-  await shows("#nodes", "s9");
-  await shows("#events", /The balancer added s9 \(Runtime API, \d+ ms\)\.\n\+ server s9 /);
-  await shows("#headline", "3 of 3 nodes serve");
+  await awaitText("#nodes", "s9");
+  await awaitText("#events", /The balancer added s9 \(Runtime API, \d+ ms\)\.\n\+ server s9 /);
+  await awaitText("#headline", "3 of 3 nodes serve");
   const parts = [
     "container: running",
     "gossip: alive",
@@ -96,44 +96,44 @@ test("a new node appears on the page when the balancer has added it", async () =
     "haproxy.cfg: yes",
     "HAProxy: UP",
   ];
-  const journey = parts.map((part) => `${part}\\s+\\+\\d\\.\\d\\d s`).join("\\s+");
-  await shows("#nodes", new RegExp(`s9\\s[^]*${journey}`));
+  const timeline = parts.map((part) => `${part}\\s+\\+\\d\\.\\d\\d s`).join("\\s+");
+  await awaitText("#nodes", new RegExp(`s9\\s[^]*${timeline}`));
 });
 
 test("a stopped node is listed first, with the command that starts it", async () => {
   await lab.container("s2").stop({ t: 10 });
-  await shows("#nodes", /^s2\s+stopped/);
-  await shows("#headline", "2 of 3 nodes serve");
-  await shows("#events", /^[\d:]+ s2 is stopped\.\s+[\d:]+ The balancer removed s2/);
-  await shows("#problems", `s2 is stopped.\nnpx pulumi up --refresh --stack ${lab.stack}`);
+  await awaitText("#nodes", /^s2\s+stopped/);
+  await awaitText("#headline", "2 of 3 nodes serve");
+  await awaitText("#events", /^[\d:]+ s2 is stopped\.\s+[\d:]+ The balancer removed s2/);
+  await awaitText("#problems", `s2 is stopped.\nnpx pulumi up --refresh --stack ${lab.stack}`);
   await lab.container("s2").start();
-  await shows("#headline", "3 of 3 nodes serve");
-  await shows("#events", /s2 serves after \d+\.\d s\./);
+  await awaitText("#headline", "3 of 3 nodes serve");
+  await awaitText("#events", /s2 serves after \d+\.\d s\./);
 });
 
-test("the page continues after a restart of the balancer", async () => {
+test("the page keeps updating after a restart of the balancer", async () => {
   const restartedAt = Date.now();
   await lab.container("ha").restart();
   const { text } = await eventually(async () => {
-    const { events } = await readPicture();
-    const found = events.find(
+    const { events } = await readSnapshot();
+    const event = events.find(
       ({ at, text }) => at > restartedAt && text.includes("ha serves after"),
     );
-    return found ?? Promise.reject(new Error("the page does not say that ha serves again"));
+    return event ?? Promise.reject(new Error("the page does not say that ha serves again"));
   });
-  await shows("#events", text);
-  // The page must not say so before it is true.
+  await awaitText("#events", text);
+  // The page must not report this before the balancer really serves.
   expect((await get(portOf(lab, "httpPort"))).status).toBe(200);
-  await shows("#headline", "3 of 3 nodes serve");
+  await awaitText("#headline", "3 of 3 nodes serve");
 });
 
 test("a button sends requests, and the page says how many are lost", async () => {
-  // A form on another page.
+  // Simulates a form on another website.
   const foreign = { method: "POST", headers: { origin: "http://localhost:1" } };
   expect((await fetch(`${url}visits`, foreign)).status).toBe(403);
   expect(await page.locator("#visits").innerText()).toBe("");
   await page.getByRole("button").click();
-  await shows("#visits", /^\d{2,} requests sent, 0 lost$/);
+  await awaitText("#visits", /^\d{2,} requests sent, 0 lost$/);
   expect(await page.getByRole("button").isDisabled()).toBe(true);
 });
 
@@ -146,9 +146,9 @@ test("another website cannot read the data by DNS rebinding", async () => {
 });
 
 test("HTML in the name of a node is escaped", async () => {
-  const picture = await readPicture();
+  const snapshot = await readSnapshot();
   const name = `<img src=x onerror="document.title='owned'">`;
-  const data = JSON.stringify({ ...picture, nodes: [{ ...picture.nodes[0], name }] });
+  const data = JSON.stringify({ ...snapshot, nodes: [{ ...snapshot.nodes[0], name }] });
   const other = await browser.newPage();
   await other.route("**/events", (route) =>
     route.fulfill({ contentType: "text/event-stream", body: `data: ${data}\n\n` }),
@@ -174,16 +174,16 @@ test("the web application's page counts the views of a session and fits on a pho
 });
 
 test("a button on the web application's page shows how the balancer distributes requests", async () => {
-  await shows("#headline", "3 of 3 nodes serve");
+  await awaitText("#headline", "3 of 3 nodes serve");
   const visit = await browser.newPage();
   await visit.goto(`http://127.0.0.1:${portOf(lab, "httpPort")}/`);
   await visit.getByRole("button").click();
-  const answers = visit.getByRole("status").locator("span");
-  await answers.nth(19).waitFor();
-  expect(new Set(await answers.allInnerTexts())).toEqual(new Set(["s1", "s2", "s9"]));
+  const responses = visit.getByRole("status").locator("span");
+  await responses.nth(19).waitFor();
+  expect(new Set(await responses.allInnerTexts())).toEqual(new Set(["s1", "s2", "s9"]));
 });
 
-test("Ctrl-C ends the command", async () => {
+test("the command exits with 0 on Ctrl-C", async () => {
   live.kill("SIGINT");
   expect(await once(live, "exit")).toEqual([0, null]);
 });

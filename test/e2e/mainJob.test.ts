@@ -24,17 +24,17 @@ afterAll(() => lab.remove());
 
 const port = (key: string) => portOf(lab, key);
 
-/** Expects that all nodes answer equally often, soon after the last change of the servers. */
-const expectEvenAnswers = (nodeCount: number) =>
+/** Expects that all nodes get an equal share of the requests, soon after the last change of the servers. */
+const expectEvenDistribution = (nodeCount: number) =>
   eventually(async () => {
-    const answers = await countAnswers(lab, 10 * nodeCount);
-    expect(Object.keys(answers).sort()).toEqual(names(nodeCount));
-    for (const count of Object.values(answers)) expect(Math.abs(count - 10)).toBeLessThanOrEqual(1);
+    const counts = await countAnswers(lab, 10 * nodeCount);
+    expect(Object.keys(counts).sort()).toEqual(names(nodeCount));
+    for (const count of Object.values(counts)) expect(Math.abs(count - 10)).toBeLessThanOrEqual(1);
   });
 
 test("after up, both nodes share the requests, have their own ports and are on the stats page", async () => {
   await expectConfig(lab, 2);
-  await expectEvenAnswers(2);
+  await expectEvenDistribution(2);
   for (const [i, name] of names(2).entries()) {
     const { body } = await get(port("nodePorts") + i);
     expect(JSON.parse(body)).toMatchObject({ tag: name, host: name });
@@ -49,7 +49,7 @@ test("after up, both nodes share the requests, have their own ports and are on t
 test("the preview from 2 to 3 nodes shows only one container and one line of haproxy.cfg", async () => {
   // The preview must not show changed file modes.
   execFileSync("chmod", ["-R", "g+w", "images"], { cwd: lab.folder });
-  // The first refresh of the official provider adds outputs, such as empty options of a volume.
+  // With the official provider, the first refresh adds outputs, such as a volume's empty options.
   await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
   await lab.configure("nodeCount", 3);
   const diff = await lab.succeed("preview", "--refresh", "--diff", "--stack", lab.stack);
@@ -83,8 +83,8 @@ test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers h
   console.log(`2 → 5 → 3: ${sent} requests sent, ${lost.length} lost`);
   expect(lost).toEqual([]);
   expect({ ha: await identity(lab, "ha"), s1: await identity(lab, "s1") }).toEqual(before);
-  await expectEvenAnswers(3);
-  // HAProxy got s3 at run time. The sixth column is the time after which it closes idle connections, ms.
+  await expectEvenDistribution(3);
+  // s3 was added through the Runtime API. The sixth column is the timeout for idle connections, in ms.
   const [, ...servers] = (await askHaproxy(lab, "show servers conn nodes")).trim().split("\n");
   expect(servers.map((row) => row.split(" ")[5])).toEqual(["200", "200", "200"]);
 });
@@ -92,7 +92,9 @@ test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers h
 test("a new version replaces all nodes, and no request is lost", async () => {
   const ha = await identity(lab, "ha");
   lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "again"');
-  const { sent, lost } = await underLoad(lab, async () => void (await lab.up()));
+  const { sent, lost } = await underLoad(lab, async () => {
+    await lab.up();
+  });
   console.log(`new version: ${sent} requests sent, ${lost.length} lost`);
   expect(lost).toEqual([]);
   await expectConfig(lab, 3);

@@ -33,24 +33,24 @@ async function createContainer(name: string, labels: Record<string, string>): Pr
   });
 }
 
-test("when `node add` ends, the new node serves and has the same rights as a declared node", async () => {
+test("when `node add` returns, the new node serves and has the same privileges as a declared node", async () => {
   expect(await lab.run("node", "add", "s9")).toMatchObject({ code: 0 });
   expect(await listAnswering(lab, 3)).toEqual(["s1", "s2", "s9"]);
   await expectServing("s1", "s2", "s9");
 
-  const describe = async (name: string) => {
+  const readPrivileges = async (name: string) => {
     const { HostConfig } = await lab.container(name).inspect();
     const { CapAdd, CapDrop, LogConfig, Memory, MemorySwap, RestartPolicy, SecurityOpt } =
       HostConfig as Record<string, unknown>;
     const key = await inContainer(lab, name, "stat", "-c", "%a %U %s", "/etc/serf/key");
     return { CapAdd, CapDrop, LogConfig, Memory, MemorySwap, RestartPolicy, SecurityOpt, key };
   };
-  expect(await describe("s9")).toEqual(await describe("s1"));
+  expect(await readPrivileges("s9")).toEqual(await readPrivileges("s1"));
 });
 
-test("up and repair keep nodes added by hand, even if they create the balancer again", async () => {
+test("up and repair keep manually added nodes, even if they recreate the balancer", async () => {
   const before = await identity(lab, "s9");
-  // A node can have the name of a proxy in haproxy.cfg.
+  // A node may have the same name as a backend in haproxy.cfg.
   expect(await lab.run("node", "add", "nodes")).toMatchObject({ code: 0 });
   await lab.scale(3);
   await lab.container("ha").remove({ force: true });
@@ -65,7 +65,7 @@ test("up and repair keep nodes added by hand, even if they create the balancer a
 });
 
 test("a container from a plain docker run is a node, until it stops", async () => {
-  // Docker's own names have this form.
+  // The names that Docker generates have this form.
   const node = await addByHand(lab, "Happy_Curie");
   try {
     await expectServing("happy-curie", "s1", "s2", "s3", "s9");
@@ -82,7 +82,7 @@ test("a container from a plain docker run is a node, until it stops", async () =
   }
 });
 
-test("a container without the site's gossip key gets no requests, and its log says what helps", async () => {
+test("a container without the site's gossip key gets no requests, and its log names the fix", async () => {
   const stranger = await addByHand(lab, "s7", "base");
   try {
     await eventually(async () =>
@@ -94,7 +94,7 @@ test("a container without the site's gossip key gets no requests, and its log sa
   }
 });
 
-test("an update that needs the name of a node added by hand is refused", async () => {
+test("an update that needs the name of a manually added node is refused", async () => {
   await lab.configure("nodeCount", 9);
   const { code, output } = await lab.pulumi("preview", "--stack", lab.stack);
   await lab.configure("nodeCount", 3);
@@ -103,7 +103,7 @@ test("an update that needs the name of a node added by hand is refused", async (
   expect(output).toContain(`npx scaling-lab node remove s9 --stack ${lab.stack}`);
 });
 
-test("a node added by hand leaves when it stops, returns when it starts, and can be removed", async () => {
+test("a manually added node leaves when it stops, rejoins when it starts, and can be removed", async () => {
   await lab.container("s9").stop({ t: 10 });
   await expectServing("s1", "s2", "s3");
   await lab.container("s9").start();
@@ -112,7 +112,7 @@ test("a node added by hand leaves when it stops, returns when it starts, and can
   await expectServing("s1", "s2", "s3");
 });
 
-test("clean removes the lab and all nodes added by hand, even if they never started", async () => {
+test("clean removes the lab and all manually added nodes, even if they never started", async () => {
   expect(await lab.run("node", "add", "s9")).toMatchObject({ code: 0 });
   await createContainer("s10", { [ROLE_LABEL]: "backend", [HAND_LABEL]: "s10" });
   expect(await lab.run("clean", "--yes")).toMatchObject({ code: 0 });

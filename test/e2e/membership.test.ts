@@ -24,7 +24,7 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-const agentAnswers = (name: string) =>
+const awaitAgent = (name: string) =>
   eventually(async () => expect(await inContainer(lab, name, "serf", "members")).not.toBe(""));
 
 /** Kills process 1 of a container, as a crash does, and waits until Docker has restarted the container. */
@@ -42,7 +42,7 @@ const kill = (name: string) => lab.container(name).kill();
 const start = (name: string) => lab.container(name).start();
 const restart = (name: string) => lab.container(name).restart({ t: 10 });
 
-const applies = async () =>
+const listApplies = async () =>
   (await configuratorLog(lab)).filter((line) => line.startsWith("applied"));
 
 /** Expects only the declared nodes in all parts of the lab, and the haproxy.cfg of the preview. */
@@ -64,7 +64,7 @@ describe("any start order ends in the same membership", () => {
     await Promise.all(order.map(kill));
     for (const name of order) {
       await start(name);
-      await agentAnswers(name);
+      await awaitAgent(name);
     }
     await expectDeclared(2);
   });
@@ -73,14 +73,14 @@ describe("any start order ends in the same membership", () => {
     await lab.scale(5);
     await lab.container("ha").stop({ t: 10 });
     await Promise.all(names(5).map(restart));
-    await Promise.all(names(5).map(agentAnswers));
+    await Promise.all(names(5).map(awaitAgent));
     await start("ha");
     await expectDeclared(5);
     await lab.scale(2);
   });
 });
 
-describe("any restart ends in the same membership, also for a node added by hand", () => {
+describe("any restart ends in the same membership, also for a manually added node", () => {
   beforeAll(() => addByHand(lab, "s9"));
   afterAll(() => lab.container("s9").remove({ force: true }));
 
@@ -153,7 +153,7 @@ describe("a false alarm of gossip removes no node and loses no request", () => {
       .sort();
   }
 
-  const becomes = (wanted: string[]) =>
+  const awaitStatuses = (wanted: string[]) =>
     eventually(async () => expect(await statuses()).toEqual(wanted));
   const healed = ["ha alive", "s1 alive", "s2 alive"];
 
@@ -176,30 +176,30 @@ describe("a false alarm of gossip removes no node and loses no request", () => {
     }
   }
 
-  const alarms: [what: string, alarm: () => Promise<void>][] = [
-    ["serf killed in one node", async () => void (await signal("s1", "-k"))],
-    ["serf killed in ha", async () => void (await signal("ha", "-k"))],
+  const alarms: [what: string, alarm: () => Promise<unknown>][] = [
+    ["serf killed in one node", () => signal("s1", "-k")],
+    ["serf killed in ha", () => signal("ha", "-k")],
     [
-      "serf killed in all",
-      async () => void (await Promise.all(["ha", "s1", "s2"].map((name) => signal(name, "-k")))),
+      "serf killed in all containers",
+      () => Promise.all(["ha", "s1", "s2"].map((name) => signal(name, "-k"))),
     ],
     [
-      "serf of one node silent",
+      "serf paused in one node",
       async () => {
         await signal("s1", "-p");
-        await becomes(["ha alive", "s1 failed", "s2 alive"]);
+        await awaitStatuses(["ha alive", "s1 failed", "s2 alive"]);
         await signal("s1", "-c");
       },
     ],
     [
-      "gossip cut between ha and a node",
+      "gossip blocked between ha and a node",
       () => withoutGossip("ha", addressOf("s1"), () => delay(8000)),
     ],
     [
-      "ha's agent says that a living node is leaving",
+      "ha's agent reports a healthy node as leaving",
       async () => {
-        // While the agent of s1 is paused, it cannot correct the wrong status. While the agent of s2 is paused, it cannot
-        // confirm that s1 does not answer. After 18 s, ha would no longer wait for this.
+        // While s1's agent is paused, it cannot correct the wrong status. While s2's agent is paused, it cannot confirm
+        // that s1 is unresponsive. After 18 s, ha would stop waiting for that confirmation.
         await Promise.all(["s1", "s2"].map((name) => signal(name, "-p")));
         try {
           const members = await inContainer(
@@ -213,7 +213,7 @@ describe("a false alarm of gossip removes no node and loses no request", () => {
           // In this time, the configurator reads the status five times.
           await delay(1000);
         } finally {
-          // s1 first: s2 would report that s1 has not answered, and then the status becomes "left".
+          // Resume s1 first. Otherwise s2 would report s1 as unresponsive, and the status would become "left".
           await signal("s1", "-c");
           await eventually(async () => expect(await statuses()).toContain("s1 alive")).finally(() =>
             signal("s2", "-c"),
@@ -223,27 +223,33 @@ describe("a false alarm of gossip removes no node and loses no request", () => {
     ],
     [
       "all gossip lost",
-      () => withoutGossip("ha", "0.0.0.0/0", () => becomes(["ha alive", "s1 failed", "s2 failed"])),
+      () =>
+        withoutGossip("ha", "0.0.0.0/0", () =>
+          awaitStatuses(["ha alive", "s1 failed", "s2 failed"]),
+        ),
     ],
   ];
 
   // The last two cases are the hardest.
   test.each(LONG ? alarms : alarms.slice(-2))("%s", async (what, alarm) => {
     await expectDeclared(2);
-    const before = await applies();
+    const before = await listApplies();
     const { sent, lost } = await underLoad(lab, async () => {
       await alarm();
-      await becomes(healed);
+      await awaitStatuses(healed);
     });
     console.log(`${what}: ${sent} requests sent, ${lost.length} lost`);
     expect(lost).toEqual([]);
-    expect(await applies()).toEqual(before);
+    expect(await listApplies()).toEqual(before);
     await expectDeclared(2);
   });
 });
 
-const addressOf = (name: string) =>
-  `${String(lab.config.subnet).replace("0/24", "")}${name === "ha" ? 42 : 10 + Number(name.slice(1))}`;
+function addressOf(name: string): string {
+  const prefix = String(lab.config.subnet).replace("0/24", "");
+  const host = name === "ha" ? 42 : 10 + Number(name.slice(1));
+  return `${prefix}${host}`;
+}
 
 test("after docker stop, the node leaves the cluster, and no request is lost", async () => {
   await expectDeclared(2);
@@ -256,24 +262,24 @@ test("after docker stop, the node leaves the cluster, and no request is lost", a
   console.log(`docker stop and start: ${sent} requests sent, ${lost.length} lost`);
   expect(lost).toEqual([]);
   const log = await inContainer(lab, "ha", "cat", "/var/log/serf.log");
-  const ends = log.split("\n").filter((line) => /\tmember-(leave|failed)\ts2\t/.test(line));
-  expect(ends.at(-1)).toContain("member-leave");
+  const departures = log.split("\n").filter((line) => /\tmember-(leave|failed)\ts2\t/.test(line));
+  expect(departures.at(-1)).toContain("member-leave");
 });
 
-test("every container ends before the time limit of docker stop", async () => {
-  const all = ["s1", "s2", "ha"];
-  for (const name of all) {
+test("every container exits with 0 before docker stop times out", async () => {
+  const containers = ["s1", "s2", "ha"];
+  for (const name of containers) {
     await lab.container(name).stop({ t: 10 });
     expect((await lab.container(name).inspect()).State.ExitCode).toBe(0);
   }
-  await Promise.all(all.map(start));
+  await Promise.all(containers.map(start));
   await expectDeclared(2);
 });
 
 test("Docker restarts a node that died, and the node serves again", async () => {
   const { Id } = await identity(lab, "s2");
   await crash("s2");
-  // Until then, HAProxy can still show the state from before the end.
+  // Until the node responds again, HAProxy can still show its state from before the crash.
   await eventually(async () => expect((await get(portOf(lab, "nodePorts") + 1)).status).toBe(200));
   await expectDeclared(2);
   expect((await identity(lab, "s2")).Id).toBe(Id);

@@ -1,4 +1,4 @@
-/** The program as a package in a project of the user. Runs the commands of the manual as they are written there. */
+/** The package, installed in a user's project. Runs the commands of the manual exactly as they are written there. */
 import { execFile, execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { writeFileSync } from "node:fs";
@@ -20,8 +20,8 @@ const [first, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
 const [install, init] = first.split(" && ");
 
 /**
- * Perl is a part of the base image of Debian. The page comes from the database, all other files from the project's folder.
- * The program needs a second for its end.
+ * The server is in Perl, which Debian's base image includes. `/` comes from the database, all other files from the
+ * project's folder. The server takes a second to exit.
  */
 const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { sleep 1; exit }; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
 while (my $client = $server->accept) {
@@ -55,12 +55,12 @@ async function run(command: string, cwd = folder): Promise<string> {
   running.child.stdin?.end("a secret");
   return (await running).stdout;
 }
-/** Replaces what a user replaces, and answers the question of `rollback`. */
+/** Fills in the manual's placeholder, and skips the confirmation of `rollback`. */
 const fill = (command: string) =>
   command.replace("git+URL", `"${archive}"`).replace("scaling-lab rollback", "$& --yes");
 const list = async (name = "") => {
-  const found = await engine.listContainers({ filters: { name: [`^/e2e-shop-${name}`] } });
-  return found.map(({ Id }) => Id);
+  const containers = await engine.listContainers({ filters: { name: [`^/e2e-shop-${name}`] } });
+  return containers.map(({ Id }) => Id);
 };
 const output = async (name: string) => (await run(`npx pulumi stack output ${name}`)).trim();
 
@@ -105,7 +105,7 @@ test.each(others)("%s", async (command) => {
   await run(fill(command));
 });
 
-test("the application serves with its database and HTTPS, but not the state", async () => {
+test("the application serves with its database and HTTPS, and cannot read the Pulumi state", async () => {
   const url = await output("url");
   expect(await (await fetch(url)).text()).toBe("data");
   expect((await fetch(`${url}/compose.yaml`)).status).toBe(200);
@@ -116,9 +116,9 @@ test("the application serves with its database and HTTPS, but not the state", as
   }
   const address = await output("httpsUrl");
   const status = await new Promise((resolve, reject) =>
-    get(address, { rejectUnauthorized: false }, (answer) => {
-      answer.resume();
-      resolve(answer.statusCode);
+    get(address, { rejectUnauthorized: false }, (response) => {
+      response.resume();
+      resolve(response.statusCode);
     }).on("error", reject),
   );
   expect(status).toBe(200);
@@ -130,7 +130,7 @@ test("clean stops all nodes at the same time, also from a subfolder", async () =
   const since = Date.now() / 1000;
   await run("npx scaling-lab clean --yes", join(folder, "docs"));
   expect(await list()).toEqual([]);
-  // Each node gets SIGTERM before the first one ends.
+  // Each node gets SIGTERM before the first one exits.
   const filters = { event: ["kill", "die"], container: nodes };
   const events = await engine.getEvents({ since, until: Date.now() / 1000, filters });
   const actions = (await text(events))

@@ -1,4 +1,4 @@
-/** The lab with plain `pulumi`, on the Docker provider that this machine has. Nothing here may depend on the launcher. */
+/** The lab with plain `pulumi`, on the Docker provider that this machine has. No test may depend on the launcher. */
 import { readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { findStateWriter } from "../../lib/plan/dockerProvider";
@@ -14,15 +14,15 @@ let lab: LabCheckout;
 let firstOutput: string;
 
 /** @returns the output @throws if the command fails */
-async function type(command: string): Promise<string> {
+async function run(command: string): Promise<string> {
   const { code, output } = await attempt(command);
   if (code !== 0) throw new Error(`${command} exited with ${code}:\n${output}`);
   return output;
 }
 const attempt = (command: string) =>
   lab.shell(`export PULUMI_SKIP_CONFIRMATIONS=true PULUMI_CONFIG_PASSPHRASE=\n${command}`);
-const up = (options = "") => type(`pulumi up --skip-preview ${options}`);
-const expectNoChanges = () => type("pulumi preview --expect-no-changes");
+const up = (options = "") => run(`pulumi up --skip-preview ${options}`);
+const expectNoChanges = () => run("pulumi preview --expect-no-changes");
 const imageName = (image: string) => `${lab.config.namePrefix}lab-${image}:${lab.stack}`;
 
 beforeAll(async () => {
@@ -32,7 +32,7 @@ beforeAll(async () => {
   rmSync(join(lab.folder, ".pulumi-state"), { recursive: true });
   await lab.shell("mkdir -m 755 .pulumi-state");
   const readme = commandsIn("README.md");
-  // The copy has the packages of this checkout.
+  // Skips `npm install`, because the copy uses the packages of this checkout.
   const lines = readme.slice(readme.indexOf("npm install") + 1, readme.indexOf("pulumi up") + 1);
   expect(lines).toHaveLength(3);
   const script = lines.join("\n").replace(/ dev$/m, ` ${lab.stack}`);
@@ -42,13 +42,13 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-test("the README's lines deploy the lab, and only the owner can read the state", async () => {
+test("the README's commands deploy the lab, and only the owner can read the state", async () => {
   expect(await listAnswering(lab, 2)).toEqual(names(2));
   expect(statSync(join(lab.folder, ".pulumi-state")).mode & 0o777).toBe(0o700);
 });
 
-test("the official provider manages the stack if the machine has it, and the fallback says once that it does", async () => {
-  const { deployment } = JSON.parse(await type("pulumi stack export")) as {
+test("the official provider manages the stack if it is installed; otherwise the fallback prints one notice", async () => {
+  const { deployment } = JSON.parse(await run("pulumi stack export")) as {
     deployment: { resources: RecordedResource[] };
   };
   const isOfficial = findOfficial() !== undefined;
@@ -59,7 +59,7 @@ test("the official provider manages the stack if the machine has it, and the fal
   expect(countNotes(await up())).toBe(0);
 });
 
-test("a resource at the top level of index.ts exists with either command, and has the provider's outputs", async () => {
+test("a resource at the top level of index.ts survives both `pulumi` and `npx pulumi`, and has its outputs", async () => {
   const name = `${lab.stack}-mine`;
   const restore = lab.edit(
     "index.ts",
@@ -80,7 +80,7 @@ $&`,
       expect(output).toMatch(line);
     }
     const { Id } = await engine.getNetwork(name).inspect();
-    await type("pulumi up");
+    await run("pulumi up");
     await lab.succeed("up", "--yes", "--stack", lab.stack);
     expect((await engine.getNetwork(name).inspect()).Id).toBe(Id);
   } finally {
@@ -101,12 +101,12 @@ test("an error names the TypeScript file and its line", async () => {
   expect(output).toMatch(new RegExp(`broken\n.*components/network\\.ts:${line}:`));
 });
 
-test("removed containers and images come back, as the preview shows, and then stay", async () => {
+test("removed containers and images are recreated as previewed, and the next preview is empty", async () => {
   const kept = await identity(lab, "s1");
   for (let round = 0; round < 2; round++) {
     await lab.container("s2").remove({ force: true });
     await engine.getImage(imageName("webapp")).remove();
-    expect(await type("pulumi preview")).toMatch(/Container +s2 +replace/);
+    expect(await run("pulumi preview")).toMatch(/Container +s2 +replace/);
     await up();
     expect(await listAnswering(lab, 2)).toEqual(names(2));
     await expectNoChanges();
@@ -115,10 +115,10 @@ test("removed containers and images come back, as the preview shows, and then st
 });
 
 test("the image for `docker run` has the gossip key, but not in its history", async () => {
-  const key = await type(`docker exec ${lab.config.namePrefix}s1 cat /etc/serf/key`);
+  const key = await run(`docker exec ${lab.config.namePrefix}s1 cat /etc/serf/key`);
   const image = imageName("webapp");
-  expect(await type(`docker run --rm --entrypoint cat ${image} /etc/serf/key`)).toBe(key);
-  expect(await type(`docker history --no-trunc ${image}`)).not.toContain(key);
+  expect(await run(`docker run --rm --entrypoint cat ${image} /etc/serf/key`)).toBe(key);
+  expect(await run(`docker history --no-trunc ${image}`)).not.toContain(key);
 });
 
 test("stop-first restores the nodes after a broken version, and replaces them with a good one", async () => {
@@ -155,14 +155,14 @@ test("`--replace` builds the images without the cache, for security updates", as
   await expectNoChanges();
 });
 
-test("a secret under the empty passphrase is refused, and the message's commands help", async () => {
-  await type("pulumi config set --secret statsPassword 'of a test'");
+test("a secret under the empty passphrase is refused, and the commands in the message fix it", async () => {
+  await run("pulumi config set --secret statsPassword 'of a test'");
   const { code, output } = await attempt("pulumi up --skip-preview");
   expect(code).not.toBe(0);
   expect(output).toContain("statsPassword: got a secret under the empty passphrase");
   expect(output).not.toContain("of a test");
   const [, commands] = /with one: (npx .*\)")\./.exec(output)!;
-  await type(`${commands.replace("npx ", "tools/pulumi/bin/")}\npulumi up --skip-preview`);
+  await run(`${commands.replace("npx ", "tools/pulumi/bin/")}\npulumi up --skip-preview`);
 });
 
 test("destroy also removes a container that the program declares in the lab's network", async () => {
@@ -173,7 +173,7 @@ test("destroy also removes a container that the program declares in the lab's ne
     `new Container("database", { image: "debian:trixie-slim", command: ["sleep", "600"], networksAdvanced: [{ name: site.network.name }] });\n$&`,
   );
   const passphrase = 'export PULUMI_CONFIG_PASSPHRASE="$(cat .pulumi-state/passphrase || true)"';
-  await type(`${passphrase}\npulumi up --skip-preview\npulumi destroy --skip-preview`);
+  await run(`${passphrase}\npulumi up --skip-preview\npulumi destroy --skip-preview`);
   // The collected logs stay.
   expect(await lab.leftovers()).toEqual([expect.stringContaining("heig-logs")]);
 });

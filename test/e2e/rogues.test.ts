@@ -1,4 +1,4 @@
-/** Attacks by a false member, with and without the gossip key, and by a compromised application. */
+/** Attacks by a rogue member, with and without the gossip key, and by a compromised application. */
 import { exec } from "node:child_process";
 import { promisify } from "node:util";
 import type Docker from "dockerode";
@@ -97,10 +97,10 @@ const at = (host: number) => addressIn(lab, host);
 /** Members that have the gossip key, but must not become nodes. */
 const listRogues = (): [why: string, rogue: Rogue][] => [
   ...["s1\n server evil", "a b;c", "../x", 'a"},{"host":"x', "x".repeat(300)].map(
-    (node_name): [string, Rogue] => ["no host name", { node_name, tags: asBackend }],
+    (node_name): [string, Rogue] => ["an invalid host name", { node_name, tags: asBackend }],
   ),
   [
-    "a tag that the decoder of the members refuses",
+    "a tag that the decoder of the member list rejects",
     {
       node_name: "a b",
       tags: JSON.parse('{"__proto__":"x","role":"backend"}') as Rogue["tags"],
@@ -127,13 +127,13 @@ test("members with the gossip key and invalid data do not become nodes", async (
     await eventually(async () => {
       const outcome = await askConfigurator(balancerName(lab), { do: "cluster" });
       const members = "done" in outcome ? (outcome.cluster?.members ?? []) : [];
-      const found = members.map(({ name }) => name);
-      expect(found).toEqual(expect.arrayContaining(rogues.map(({ node_name }) => node_name)));
+      const memberNames = members.map(({ name }) => name);
+      expect(memberNames).toEqual(expect.arrayContaining(rogues.map(({ node_name }) => node_name)));
     });
     await awaitReconciliation();
     await expectUntouched();
   } finally {
-    // After SIGINT, an agent says that it leaves. The others would need half a minute to notice its end.
+    // On SIGINT, an agent announces that it leaves. Otherwise the others would need 30 s to notice that it is gone.
     const leave = (container: Docker.Container) => container.kill({ signal: "SIGINT" });
     await Promise.all(containers.map((container) => leave(container).catch(() => undefined)));
     await Promise.all(containers.map((container) => container.wait()));
@@ -178,11 +178,11 @@ test("serf.log has one line for each event, even if the name of a member has a l
 const asWebapp = (...command: string[]) =>
   runInContainer(lab.container("s1"), command, { user: "webapp" });
 
-describe("an application's user", () => {
+describe("the application's user", () => {
   const NO_TOKEN = /Authentication required/;
   const NO_FILE = /Permission denied/;
 
-  test.each<[wasAble: string, command: string[], answer: RegExp]>([
+  test.each<[action: string, command: string[], error: RegExp]>([
     ["list the members", ["serf", "members"], NO_TOKEN],
     ["read the gossip key from the agent", ["serf", "keys", "-list"], NO_TOKEN],
     ["install another gossip key", ["serf", "keys", "-install", "A".repeat(43) + "="], NO_TOKEN],
@@ -196,26 +196,24 @@ describe("an application's user", () => {
     ["read the gossip key", ["cat", "/etc/serf/key"], NO_FILE],
     ["read the agent's secrets", ["cat", "/run/serf-secrets.json"], NO_FILE],
     ["read the agent's environment", ["sh", "-c", "cat /proc/[0-9]*/environ >/dev/null"], NO_FILE],
-  ])("can't %s", async (_wasAble, command, answer) => {
+  ])("can't %s", async (_action, command, error) => {
     const { exitCode, stdout, stderr } = await asWebapp(...command);
-    expect(stdout + stderr).toMatch(answer);
+    expect(stdout + stderr).toMatch(error);
     expect(exitCode).not.toBe(0);
   });
 });
 
-test("the gossip key and the agents' tokens are in no command line, log, image, preview or state", async () => {
+test("the gossip key and the agents' tokens appear in no command line, log, image, preview or state", async () => {
   const { engine } = lab.host;
-  const [containers, images] = [
-    ["ha", "s1"],
-    ["base", "ha", "webapp"],
-  ] as const;
+  const containers = ["ha", "s1"];
+  const images = ["base", "ha", "webapp"];
   const tokens = containers.map(async (name) => {
     const secrets = await inContainer(lab, name, "cat", "/run/serf-secrets.json");
     return (JSON.parse(secrets) as { rpc_auth: string }).rpc_auth;
   });
   const secrets = await Promise.all([key(), ...tokens]);
   expect(new Set(secrets.map((secret) => secret.length))).toEqual(new Set([44, 32]));
-  const places = await Promise.all([
+  const sources = await Promise.all([
     // The host also sees the processes of the containers.
     promisify(exec)("cat /proc/[0-9]*/cmdline 2>/dev/null; true", { maxBuffer: 2 ** 26 }),
     ...images
@@ -227,7 +225,7 @@ test("the gossip key and the agents' tokens are in no command line, log, image, 
     lab.succeed("preview", "--diff", "--refresh", "--stack", lab.stack),
     lab.succeed("stack", "export", "--stack", lab.stack),
   ]);
-  const texts = places.map((place) => JSON.stringify(place));
+  const texts = sources.map((source) => JSON.stringify(source));
   for (const secret of secrets) expect(texts.filter((text) => text.includes(secret))).toEqual([]);
 });
 
@@ -236,26 +234,26 @@ test("if another member forces a node to leave, the node returns by itself", asy
   expect(await expectAgreement(lab)).toEqual(["s1", "s2"]);
 });
 
-test("if a process uses too much memory, only this process ends, and the node still serves", async () => {
+test("if a process uses too much memory, only that process is killed, and the node still serves", async () => {
   const takeMebibytes =
     "for (const all = []; all.length < 650;) all.push(Buffer.alloc(2 ** 20, 1))";
   const startedAt = async () => (await lab.container("s1").inspect()).State.StartedAt;
   const before = await startedAt();
-  const ended = await asWebapp("node", "-e", takeMebibytes);
-  expect(ended).toEqual({ exitCode: 137, stdout: "", stderr: "" });
+  const result = await asWebapp("node", "-e", takeMebibytes);
+  expect(result).toEqual({ exitCode: 137, stdout: "", stderr: "" });
   expect(await expectAgreement(lab)).toEqual(["s1", "s2"]);
   expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
   expect(await startedAt()).toBe(before);
 });
 
-test("a setuid program does not give an application root rights", async () => {
+test("a setuid program does not give an application root privileges", async () => {
   await inContainer(lab, "s1", "install", "-m", "4755", "/usr/bin/id", "/tmp/setuid-id");
-  const own = await asWebapp("id", "-u");
+  const plain = await asWebapp("id", "-u");
   const setuid = await asWebapp("/tmp/setuid-id", "-u");
   await inContainer(lab, "s1", "rm", "/tmp/setuid-id");
-  expect(own.exitCode).toBe(0);
-  expect(own.stdout).not.toBe("0\n");
-  expect(setuid).toEqual(own);
+  expect(plain.exitCode).toBe(0);
+  expect(plain.stdout).not.toBe("0\n");
+  expect(setuid).toEqual(plain);
 });
 
 (LONG ? test : test.skip)("a node can restart while all other nodes are paused", async () => {

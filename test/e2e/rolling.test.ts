@@ -19,26 +19,29 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-const greeting = (hello: string) => lab.edit(APP, /hello: "\w+"/, `hello: "${hello}"`);
+const setGreeting = (hello: string) => lab.edit(APP, /hello: "\w+"/, `hello: "${hello}"`);
 const upArgs = () => ["up", "--yes", "--skip-preview", "--stack", lab.stack];
 
 /** The greeting of each node, read from the node's own port. */
-async function greetings(nodes: string[]): Promise<string[]> {
+async function readGreetings(nodes: string[]): Promise<string[]> {
   const ports = nodes.map((name) => portOf(lab, "nodePorts") + Number(name.slice(1)) - 1);
-  const answers = await Promise.all(ports.map((port) => get(port)));
-  return answers.map(({ body }) => (JSON.parse(body) as { hello: string }).hello);
+  const responses = await Promise.all(ports.map((port) => get(port)));
+  return responses.map(({ body }) => (JSON.parse(body) as { hello: string }).hello);
 }
 
-/** Visits the site as a browser does, with its cookie. Returns the nodes that have answered, one after the other. */
+/** Visits the site with a cookie, as a browser does. Returns the nodes that served it, in order. */
 async function browse(isOver: () => boolean): Promise<string[]> {
   const seen: string[] = [];
-  for (let cookie = ""; !isOver(); await delay(300)) {
-    const answer = await fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}`, {
+  let cookie = "";
+  while (!isOver()) {
+    const response = await fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}`, {
       headers: { cookie },
     });
-    cookie = answer.headers.getSetCookie().find((it) => it.startsWith("SERVERID=")) ?? cookie;
-    const { tag } = (await answer.json()) as { tag: string };
+    cookie =
+      response.headers.getSetCookie().find((header) => header.startsWith("SERVERID=")) ?? cookie;
+    const { tag } = (await response.json()) as { tag: string };
     if (tag !== seen.at(-1)) seen.push(tag);
+    await delay(300);
   }
   return seen;
 }
@@ -56,10 +59,10 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
   const before = { layers: await readLayers(), ha: await identity(lab, "ha") };
   const identities = () => Promise.all(names(4).map((name) => identity(lab, name)));
   const untouched = await identities();
-  // It ends at once, so that its restarts need little of the processor.
+  // The broken version exits immediately, so that its restarts use little CPU time.
   const broken = "echo 'Error: never starts'; exit 1\n";
   lab.edit(RUN, "exec at-once", `${broken}exec at-once`);
-  // A broken version is reported at the end of this time.
+  // A broken version is reported only when this timeout expires.
   await lab.configure("readyTimeout", 15);
   const first = await underLoad(lab, async () => {
     for (const attempt of LONG ? [1, 2] : [1]) {
@@ -76,18 +79,20 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
 
   lab.edit(RUN, broken, "");
   await lab.configure("readyTimeout", 60);
-  greeting("healed");
+  setGreeting("healed");
   let isOver = false;
   const visitors = Array.from({ length: 20 }, () => browse(() => isOver));
-  const second = await underLoad(lab, async () => void (await lab.up()));
+  const second = await underLoad(lab, async () => {
+    await lab.up();
+  });
   isOver = true;
-  // From a node to a spare one, and from there to a node with the new version.
+  // A visitor moves at most twice: to a spare node, and from there to a node with the new version.
   const changes = (await Promise.all(visitors)).map(({ length }) => length - 1);
   expect(Math.max(...changes)).toBeLessThanOrEqual(2);
   expect(second.lost).toEqual([]);
   console.log(`4 nodes in 3 steps: ${second.sent} requests sent, ${second.lost.length} lost`);
   expect(await expectAgreement(lab)).toEqual(names(4));
-  expect(await greetings(names(4))).toEqual(Array(4).fill("healed"));
+  expect(await readGreetings(names(4))).toEqual(Array(4).fill("healed"));
 
   // A changed line of the application changes only the last layer of its image.
   const { webapp, ...shared } = await readLayers();
@@ -101,13 +106,16 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
 
 test("a new health path works, also if the nodes join the gossip cluster late", async () => {
   lab.edit("images/webapp/Dockerfile", /$/, "RUN sed -i '2i sleep 3' /etc/s6/serf/run\n");
-  await lab.configure("healthPath", (lab.config.healthPath = "/"));
-  const { lost } = await underLoad(lab, async () => void (await lab.scale(2)));
+  lab.config.healthPath = "/";
+  await lab.configure("healthPath", "/");
+  const { lost } = await underLoad(lab, async () => {
+    await lab.scale(2);
+  });
   expect(lost).toEqual([]);
   expect(await expectAgreement(lab)).toEqual(names(2));
 });
 
-test("the only node gets no version that visitors refuse, a good one, and no request is lost", async () => {
+test("with one node, the canary check rejects a bad version, and a good one loses no request", async () => {
   await lab.scale(1);
   const untouched = await identity(lab, "s1");
   // Every fifth request fails.
@@ -127,18 +135,20 @@ test("the only node gets no version that visitors refuse, a good one, and no req
   expect(await expectAgreement(lab)).toEqual(names(1));
 
   repair();
-  greeting("alone");
-  const { lost } = await underLoad(lab, async () => void (await lab.up()));
+  setGreeting("alone");
+  const { lost } = await underLoad(lab, async () => {
+    await lab.up();
+  });
   expect(lost).toEqual([]);
   expect(await expectAgreement(lab)).toEqual(names(1));
-  expect(await greetings(names(1))).toEqual(["alone"]);
+  expect(await readGreetings(names(1))).toEqual(["alone"]);
 });
 
 test("after an older state is restored, start loses no request and leaves nothing behind", async () => {
   const stack = ["--stack", lab.stack];
   const file = join(lab.folder, "older.json");
   writeFileSync(file, await lab.succeed("stack", "export", "--show-secrets", ...stack));
-  greeting("newer");
+  setGreeting("newer");
   await lab.scale(2);
   await lab.succeed("stack", "import", "--file", file, ...stack);
   await lab.configure("nodeCount", 1);
@@ -147,7 +157,7 @@ test("after an older state is restored, start loses no request and leaves nothin
   });
   expect(lost).toEqual([]);
   expect(await expectAgreement(lab)).toEqual(names(1));
-  expect(await greetings(names(1))).toEqual(["newer"]);
+  expect(await readGreetings(names(1))).toEqual(["newer"]);
   await lab.succeed("preview", "--expect-no-changes", ...stack);
   expect(await lab.leftovers()).toHaveLength(3 + names(1).length);
 });
@@ -155,7 +165,7 @@ test("after an older state is restored, start loses no request and leaves nothin
 (LONG ? test : test.skip)(
   "after a killed update, repair and the next update lose no request and leave nothing behind",
   async () => {
-    greeting("repaired");
+    setGreeting("repaired");
     const { lost } = await underLoad(lab, async () => {
       const update = lab.startUpdate("pipe");
       let printed = "";
@@ -170,7 +180,7 @@ test("after an older state is restored, start loses no request and leaves nothin
       await lab.up();
     });
     expect(lost).toEqual([]);
-    expect(await greetings(names(1))).toEqual(["repaired"]);
+    expect(await readGreetings(names(1))).toEqual(["repaired"]);
     expect(await lab.leftovers()).toHaveLength(3 + names(1).length);
   },
 );

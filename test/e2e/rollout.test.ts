@@ -1,4 +1,4 @@
-/** What docs/updates.md guarantees. test/e2e/slow/rolloutFaults.test.ts disturbs each phase. */
+/** The guarantees of docs/updates.md. test/e2e/slow/rolloutFaults.test.ts injects faults into each phase. */
 import { connect } from "node:http2";
 import { once } from "node:events";
 import { engine, LabCheckout } from "../support/checkout";
@@ -60,10 +60,10 @@ test("if the nodes fail after the original container has stopped, it gets its po
 });
 
 test("long requests, uploads and downloads survive an update, and streams do not delay it", async () => {
-  const over = new AbortController();
+  const streaming = new AbortController();
   const streams = Promise.all([
-    keepStream(site.port, "events", over.signal),
-    keepStream(site.port, "websocket", over.signal),
+    keepStream(site.port, "events", streaming.signal),
+    keepStream(site.port, "websocket", streaming.signal),
   ]);
   const kinds: LongRequest[] = ["slow POST", "upload", "download", "streamed POST"];
   site.change();
@@ -71,13 +71,13 @@ test("long requests, uploads and downloads survive an update, and streams do not
     (turn) => sendLong(site.port, kinds[turn % kinds.length], 12),
     300,
     () => site.updateUnderLoad(),
-  ).finally(() => over.abort());
+  ).finally(() => streaming.abort());
   expect({ code, output }).toEqual({
     code: 0,
     output: expect.not.stringContaining("cut requests") as string,
   });
   expect([...load.lost, ...visits.filter(Boolean)]).toEqual([]);
-  // A drain that waited for a stream would have needed `drainTimeout`.
+  // A drain that waited for a stream would have lasted until `drainTimeout`.
   expect(output).not.toMatch(/\((6\d|1\d\d)(\.\d+)?s\)/);
   expect(output).toMatch(/ended WebSockets and event streams: \d on s\d.*stopAfter/);
   for (const connections of await streams) expect(connections).toBeGreaterThan(1);
@@ -91,11 +91,8 @@ test("if drainTimeout cuts requests, the update says how many", async () => {
   const { code, output } = await site.update();
   const [, list] =
     /warning: cut requests that were still open after 1 s: (.*); .*drainTimeout/.exec(output) ?? [];
-  expect({
-    code,
-    output,
-    cut: list?.split(", ").reduce((sum, it) => sum + parseInt(it), 0),
-  }).toMatchObject({ code: 0, cut: 3 });
+  const cut = list?.split(", ").reduce((sum, entry) => sum + parseInt(entry), 0);
+  expect({ code, output, cut }).toMatchObject({ code: 0, cut: 3 });
   expect((await Promise.all(requests)).filter(Boolean)).toHaveLength(3);
   await site.lab.configure("drainTimeout", 60);
 });
@@ -115,8 +112,8 @@ test("if the spare nodes die while the old nodes drain, the old nodes serve agai
 });
 
 describe("the canary check", () => {
-  /** Ten visits per second to the checkout. */
-  const shop = <T>(work: () => Promise<T>) =>
+  /** Runs `work` while visitors open the checkout page ten times per second. */
+  const whileShopping = <T>(work: () => Promise<T>) =>
     whileVisiting(() => openPage(site.port, "/checkout"), 100, work);
 
   test.each<[Fault, RegExp]>([
@@ -127,7 +124,7 @@ describe("the canary check", () => {
   ])("fails for the fault %s", async (fault, line) => {
     const before = await site.readVersions();
     site.change(fault);
-    const { code, output } = await shop(() => site.update());
+    const { code, output } = await whileShopping(() => site.update());
     expect(output).toMatch(line);
     expect(output).toContain("Serving now: s1, s2 (previous version).");
     expect(code).toBe(1);
@@ -143,7 +140,7 @@ describe("the canary check", () => {
     site.change();
     const outage = { after: COMPARING, act: () => site.setOutage(true) };
     const { code, output } = await whileVisiting(disturb, 100, () =>
-      shop(() => site.update(outage)),
+      whileShopping(() => site.update(outage)),
     );
     site.setOutage(false);
     expect({ code, output }).toMatchObject({ code: 0 });

@@ -1,6 +1,6 @@
 /**
- * Projects of people go through sequences of changes, faults and updates. After each update, the right version serves on
- * every node, only the previewed containers have changed, and the data is there.
+ * Typical projects go through sequences of changes, faults and updates. After each update, the right version serves on
+ * every node, only the previewed containers have changed, and the data is intact.
  */
 import { runSequence } from "../support/shopSequences";
 import type { Sequence } from "../support/shopSite";
@@ -15,12 +15,12 @@ const SEQUENCES: Sequence[] = [
     steps: ["up", "change web ends", "up", "change web", "SIGINT 8", "up"],
   },
   {
-    // As nginx, the nodes know only the first address of the store.
+    // Like nginx, the nodes resolve the store's address only once.
     shop: { nodeCount: 2, data: "volume", store: "started", keepsAddress: true },
     steps: ["up", "change store", "up", "nodeCount 1", "change web", "up"],
   },
   {
-    // It moves in, and back to Docker Compose. Only the containers know the volumes.
+    // Migrates from Docker Compose and back. The volumes are anonymous, so only the containers refer to them.
     shop: { nodeCount: 1, data: "unnamed", store: "started" },
     steps: [
       "docker compose up --detach",
@@ -35,7 +35,7 @@ const SEQUENCES: Sequence[] = [
   },
 ];
 
-// The name of a test can be pasted into the list.
+// Each test's title is its sequence as JSON, which can be pasted into the list above.
 test.each(SEQUENCES.map((sequence) => [JSON.stringify(sequence), sequence] as const))(
   "%s",
   (_name, sequence) => runSequence("e2e-seq", sequence),

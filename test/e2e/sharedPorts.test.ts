@@ -1,4 +1,4 @@
-/** Two public sites on one server share its ports for visitors. */
+/** Two public sites on one server share its HTTP and HTTPS ports. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
@@ -21,7 +21,7 @@ import { configOf, configOnDisk, eventually, inContainer, portOf } from "../supp
 import { expectOneInterruption } from "../support/release";
 
 const PROJECT = "e2e-sharing-notes";
-/** Answers with its name, and with all that the request says about the visitor's address and password. */
+/** Responds with its name, and with the request's X-Forwarded-For and Authorization headers. */
 const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit };
 my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1) or die;
 while (1) { my $client = $server->accept or next; my $text = $ENV{NAME};
@@ -31,9 +31,9 @@ print $client "HTTP/1.1 200 OK\\r\\ncontent-length: " . length($text) . "\\r\\nc
 
 let shop: LabCheckout;
 let blog: LabCheckout;
-/** Containers reach the ports there, and keep their address. */
+/** The address of Docker's bridge. Containers can reach published ports there, and keep their source address. */
 let host: string;
-let entrance: string;
+let sharedProxy: string;
 const folder = mkdtempSync(join(tmpdir(), "sharing-"));
 
 beforeAll(async () => {
@@ -41,7 +41,7 @@ beforeAll(async () => {
     IPAM: { Config: { Subnet: string; Gateway?: string }[] };
   };
   const [{ Gateway, Subnet }] = IPAM.Config;
-  // An engine names the gateway of its own network only when it starts for the second time.
+  // An engine reports the gateway of its default network only after its first restart.
   host = Gateway ?? new Netmask(Subnet).first;
   shop = await LabCheckout.create("e2e-sharing-shop");
   blog = await LabCheckout.create("e2e-sharing-blog");
@@ -55,50 +55,50 @@ beforeAll(async () => {
     Object.assign(lab.config, settings);
     await lab.configureSecret("tlsCertificate", makeCertificate(domain));
   }
-  entrance = entranceOf(configOf(shop, 1));
-  await removeEntrance();
+  sharedProxy = entranceOf(configOf(shop, 1));
+  await removeSharedProxy();
   writeBlog("blog");
   await blog.configure("app", join(folder, "compose.yaml"));
   await blog.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", blog.stack);
   await shop.up();
 });
 afterAll(async () => {
-  await removeEntrance();
+  await removeSharedProxy();
   await blog.remove(PROJECT);
   await shop.remove();
   rmSync(folder, { recursive: true });
 });
 
-/** A failed test can leave it. */
-async function removeEntrance(): Promise<void> {
-  await removeContainer(engine.getContainer(entrance));
+/** Removes the shared proxy, which a failed test can leave behind. */
+async function removeSharedProxy(): Promise<void> {
+  await removeContainer(engine.getContainer(sharedProxy));
   const ignore = () => undefined;
-  await engine.getVolume(entrance).remove().catch(ignore);
-  await engine.getNetwork(networkOf(entrance)).remove().catch(ignore);
+  await engine.getVolume(sharedProxy).remove().catch(ignore);
+  await engine.getNetwork(networkOf(sharedProxy)).remove().catch(ignore);
 }
 
 /** Writes the compose file of a version. */
 function writeBlog(version: string): void {
-  const describe = (NAME: string) => ({
+  const buildService = (NAME: string) => ({
     image: "debian:trixie-slim",
     // Compose reads each $ as the start of a variable.
     command: ["perl", "-e", SERVER.replaceAll("$", "$$$$")],
     environment: { NAME },
     expose: [8000],
   });
-  const services = { web: describe(version), api: describe("api") };
+  const services = { web: buildService(version), api: buildService("api") };
   writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ name: PROJECT, services }));
 }
 
-/** Opens a site by HTTPS. @returns its answer with the cookies, and the name in its certificate */
+/** Opens a site over HTTPS. @returns the body, the cookies, and the name in the certificate */
 const visit = (name: string, headers = {}, localAddress?: string) =>
   new Promise<{ body: string; certificate: string; cookies: string[] }>((resolve, reject) => {
-    const place = { host, port: portOf(shop, "httpsPort"), servername: name, agent: false };
-    const request = { ...place, headers: { ...headers, host: name }, localAddress };
-    get({ ...request, rejectUnauthorized: false }, (answer) => {
-      const certificate = (answer.socket as TLSSocket).getPeerCertificate().subject.CN as string;
-      const { "set-cookie": cookies = [] } = answer.headers;
-      text(answer).then((body) => resolve({ body, certificate, cookies }), reject);
+    const target = { host, port: portOf(shop, "httpsPort"), servername: name, agent: false };
+    const request = { ...target, headers: { ...headers, host: name }, localAddress };
+    get({ ...request, rejectUnauthorized: false }, (response) => {
+      const certificate = (response.socket as TLSSocket).getPeerCertificate().subject.CN as string;
+      const { "set-cookie": cookies = [] } = response.headers;
+      text(response).then((body) => resolve({ body, certificate, cookies }), reject);
     }).on("error", reject);
   });
 
@@ -115,23 +115,27 @@ async function expectBoth(version: string): Promise<void> {
   expect(api.body.split(" ")[0]).toBe("api");
 }
 
-/** Sends GETs and POSTs to the shop: a half by HTTP, which leads to HTTPS, and a half by HTTPS. */
-async function underBoth(work: () => Promise<unknown>): Promise<LoadResult[]> {
+/** Sends GETs and POSTs to the shop during `work`: half over HTTP, which redirects, and half over HTTPS. */
+async function underHttpAndHttpsLoad(work: () => Promise<unknown>): Promise<LoadResult[]> {
   const options = { rate: 10, postRate: 1, place: { host, headers: { host: "shop.test" } } };
   const plain = { ...options, answers: { GET: 308, POST: 308 } };
-  let end = () => {};
-  const finished = new Promise<void>((resolve) => (end = resolve));
-  const workThenEnd = async () => void (await work().finally(end));
+  let finish = () => {};
+  const finished = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  const workThenFinish = async () => {
+    await work().finally(finish);
+  };
   const results = await Promise.all([
     underLoads([portOf(shop, "httpPort")], () => finished, plain),
-    underLoads([portOf(shop, "httpsPort")], workThenEnd, { ...options, isSecure: true }),
+    underLoads([portOf(shop, "httpsPort")], workThenFinish, { ...options, isSecure: true }),
   ]);
   const loads = results.flat();
   console.log(loads.map(({ lost, sent }) => `${sent} sent, ${lost.length} lost`).join("; "));
   return loads;
 }
 
-test("a second site changes nothing, and names the command with which the first one shares its ports", async () => {
+test("a second site on the same ports is refused, and the error names the command that shares them", async () => {
   const { code, output } = await blog.pulumi(
     "up",
     "--yes",
@@ -144,12 +148,12 @@ test("a second site changes nothing, and names the command with which the first 
   expect(await blog.leftovers()).toEqual([]);
 });
 
-test("the first site is away for a moment when it begins to share its ports", async () => {
+test("the first site has one short interruption when it starts sharing its ports", async () => {
   await shop.configure("sharePorts", "true");
-  for (const load of await underBoth(() => shop.up())) expectOneInterruption(load);
+  for (const load of await underHttpAndHttpsLoad(() => shop.up())) expectOneInterruption(load);
 });
 
-test("a name that leads to another site is refused", async () => {
+test("a domain that another site uses is refused", async () => {
   await blog.configure("sharePorts", "true");
   await blog.configure("domain", "blog.test,shop.test");
   const { code, output } = await blog.pulumi("preview", "--stack", blog.stack);
@@ -158,8 +162,8 @@ test("a name that leads to another site is refused", async () => {
   await blog.configure("domain", "blog.test");
 });
 
-test("the first site loses no request while another one arrives and gets a new version", async () => {
-  const loads = await underBoth(async () => {
+test("the first site loses no request while a second site is deployed and updated", async () => {
+  const loads = await underHttpAndHttpsLoad(async () => {
     await blog.up();
     await expectBoth("blog");
     writeBlog("new");
@@ -173,27 +177,31 @@ test("the first site loses no request while another one arrives and gets a new v
 const engineHost = execFileSync("docker", ["info", "--format", "{{.Name}}"], { encoding: "utf8" });
 const ifLocalEngine = engineHost.trim() === hostname() ? test : test.skip;
 
-ifLocalEngine("the application sees the visitor's address, whatever the visitor says", async () => {
-  // Docker replaces the addresses of its own networks.
-  const own = Object.entries(networkInterfaces()).find(
-    ([name]) => !/^(lo|docker|br-|veth)/.test(name),
-  )!;
-  const { address } = own[1]!.find(({ family }) => family === "IPv4")!;
-  const forged = { "x-forwarded-for": "203.0.113.9" };
-  expect((await visit("blog.test", forged, address)).body).toBe(`new ${address}`);
-  // Without sharing, these visitors have the same address.
-  expect((await visit("blog.test", forged)).body).toBe(`new ${addressIn(blog, 1)}`);
-});
+ifLocalEngine(
+  "the application sees the visitor's real address, despite a forged header",
+  async () => {
+    // Docker replaces the addresses of its own networks.
+    const hostInterface = Object.entries(networkInterfaces()).find(
+      ([name]) => !/^(lo|docker|br-|veth)/.test(name),
+    )!;
+    const { address } = hostInterface[1]!.find(({ family }) => family === "IPv4")!;
+    const forged = { "x-forwarded-for": "203.0.113.9" };
+    expect((await visit("blog.test", forged, address)).body).toBe(`new ${address}`);
+    // Without sharing, these visitors have the same address.
+    expect((await visit("blog.test", forged)).body).toBe(`new ${addressIn(blog, 1)}`);
+  },
+);
 
 test("the owner of a closed site can also use a service that has its own host name", async () => {
   const { output } = await blog.run("close");
   const cookie = `open-site=${/open=(\w+)/.exec(output)![1]}`;
-  const ask = async (name: string, headers = {}) => (await visit(name, headers)).body.split(" ")[0];
-  expect(await ask("api.test")).not.toBe("api");
-  expect(await ask("blog.test", { cookie })).toBe("new");
-  // The browser sends no cookie there.
-  expect(await ask("api.test")).toBe("api");
-  expect(await ask("api.test", { "user-agent": "another" })).not.toBe("api");
+  const readName = async (name: string, headers = {}) =>
+    (await visit(name, headers)).body.split(" ")[0];
+  expect(await readName("api.test")).not.toBe("api");
+  expect(await readName("blog.test", { cookie })).toBe("new");
+  // The browser sends no cookie to this host name.
+  expect(await readName("api.test")).toBe("api");
+  expect(await readName("api.test", { "user-agent": "another" })).not.toBe("api");
   await blog.run("open");
   await expectBoth("new");
 });
@@ -205,26 +213,26 @@ test("with sitePassword, visitors need a password that the application does not 
   const basic = (user: string, text = password) => ({
     authorization: `Basic ${Buffer.from(`${user}:${text}`).toString("base64")}`,
   });
-  const ask = async (name: string, headers = {}) => {
+  const request = async (name: string, headers = {}) => {
     const { body, cookies } = await visit(name, headers);
     return { body: body.replace(/ [\d.]+$/, ""), cookies };
   };
   const refused = { body: expect.stringContaining("401") as string, cookies: [] };
   for (const name of ["blog.test", "api.test"]) {
     for (const headers of [{}, basic("visitor", "wrong horse"), basic("admin")]) {
-      expect(await ask(name, headers)).toEqual(refused);
+      expect(await request(name, headers)).toEqual(refused);
     }
   }
-  const { body, cookies } = await ask("blog.test", basic("visitor"));
+  const { body, cookies } = await request("blog.test", basic("visitor"));
   expect(body).toBe("new");
-  const [cookie] = cookies.find((cooky) => cooky.startsWith("site-pass"))!.split(";");
-  // The application has users of its own.
-  const own = basic("admin", "of the blog");
-  const answer = await ask("blog.test", { ...own, cookie });
-  expect(answer.body).toBe(`new ${own.authorization}`);
+  const [cookie] = cookies.find((header) => header.startsWith("site-pass"))!.split(";");
+  // The application has its own logins.
+  const appLogin = basic("admin", "of the blog");
+  const response = await request("blog.test", { ...appLogin, cookie });
+  expect(response.body).toBe(`new ${appLogin.authorization}`);
   // A page calls the service that has its own host name. The browser sends no cookie there.
-  expect((await ask("api.test")).body).toBe("api");
-  expect(await ask("api.test", { "user-agent": "another" })).toEqual(refused);
+  expect((await request("api.test")).body).toBe("api");
+  expect(await request("api.test", { "user-agent": "another" })).toEqual(refused);
   const call = `use IO::Socket::INET; my $web = IO::Socket::INET->new("web:8000") or die;
     print $web "GET / HTTP/1.0\r\n\r\n"; print <$web>`;
   expect(await inContainer(blog, "api.1", "perl", "-e", call)).toContain("\r\n\r\nnew");
@@ -245,12 +253,12 @@ test("with sitePassword, visitors need a password that the application does not 
   await expectBoth("new");
 });
 
-test("if the shared container's process is killed, the sites are back at once, in the same container", async () => {
+test("if HAProxy in the shared proxy is killed, the sites are back at once, in the same container", async () => {
   const kill = ["s6-svc", "-k", "/etc/entrance/haproxy"];
-  const readStart = async () => (await engine.getContainer(entrance).inspect()).State.StartedAt;
+  const readStart = async () => (await engine.getContainer(sharedProxy).inspect()).State.StartedAt;
   const started = await readStart();
-  const loads = await underBoth(async () => {
-    await runInContainer(engine.getContainer(entrance), kill);
+  const loads = await underHttpAndHttpsLoad(async () => {
+    await runInContainer(engine.getContainer(sharedProxy), kill);
     await eventually(() => expectBoth("new"));
   });
   expect(await readStart()).toBe(started);
@@ -258,36 +266,38 @@ test("if the shared container's process is killed, the sites are back at once, i
   for (const load of loads) expect(longestGap(load) - load.stalled).toBeLessThan(1000);
 });
 
-test("status says what helps if the shared container is stopped or removed", async () => {
+test("status names the fix if the shared proxy is stopped or removed", async () => {
   const repair = ["up", "--refresh", "--stack", blog.stack];
-  const container = engine.getContainer(entrance);
+  const container = engine.getContainer(sharedProxy);
   await container.stop();
   const { code, output } = await blog.run("status");
   expect(code).toBe(1);
-  expect(output).toContain(entrance);
+  expect(output).toContain(sharedProxy);
   expect(output).toContain(`npx pulumi ${repair.join(" ")}`);
-  for (const end of [() => undefined, () => removeContainer(container)]) {
-    await end();
+  for (const prepare of [() => undefined, () => removeContainer(container)]) {
+    await prepare();
     await blog.succeed(...repair, "--yes", "--skip-preview");
     await expectBoth("new");
   }
 });
 
 test("a site leaves without interrupting the other one, and the last one gets its ports back", async () => {
-  const loads = await underBoth(() =>
+  const loads = await underHttpAndHttpsLoad(() =>
     blog.succeed("destroy", "--yes", "--skip-preview", "--stack", blog.stack),
   );
   expect(loads.flatMap(({ lost }) => lost)).toEqual([]);
-  // A newer image has taken the name. The balancer still runs on this one.
+  // Simulates a newer image taking over the tag, while the balancer still runs on the old image.
   await engine.getImage(`${shop.config.namePrefix}lab-ha:${shop.stack}`).remove({ force: true });
   await shop.configure("sharePorts", "false");
   await shop.up();
   expect((await visit("shop.test")).certificate).toBe("shop.test");
   const left = [
-    engine.getContainer(entrance),
-    engine.getImage(entrance),
-    engine.getVolume(entrance),
-    engine.getNetwork(networkOf(entrance)),
-  ].map((it) => (it.inspect() as Promise<unknown>).catch(({ statusCode }) => statusCode as number));
+    engine.getContainer(sharedProxy),
+    engine.getImage(sharedProxy),
+    engine.getVolume(sharedProxy),
+    engine.getNetwork(networkOf(sharedProxy)),
+  ].map((object) =>
+    (object.inspect() as Promise<unknown>).catch(({ statusCode }) => statusCode as number),
+  );
   expect(await Promise.all(left)).toEqual([404, 404, 404, 404]);
 });

@@ -59,16 +59,16 @@ describe("a request that reached a node", () => {
     fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}${path}`, { method });
 
   test.each([
-    ["a GET that crashes the application is repeated once", "GET", "/crash?key=a", 502, 2],
-    ["a POST that crashes the application is not repeated", "POST", "/crash?key=b", 502, 1],
-    ["a slow GET is not repeated", "GET", "/slow?ms=5000&key=c", 200, 1],
+    ["a GET that crashes the application is retried once", "GET", "/crash?key=a", 502, 2],
+    ["a POST that crashes the application is not retried", "POST", "/crash?key=b", 502, 1],
+    ["a slow GET is not retried", "GET", "/slow?ms=5000&key=c", 200, 1],
   ])("%s", async (_what, method, path, status, received) => {
     expect((await send(method, path)).status).toBe(status);
     await eventually(async () => expect(sum(await countReceived(path.slice(-1)))).toBe(received));
   });
 });
 
-// This comes after the crashes: on a connection that had a request before, HAProxy answers a crash by closing it.
+// This test must follow the crash tests: on a reused connection, HAProxy reacts to a crash by closing the connection.
 test("a client that keeps the balancer's cookie stays on one node", async () => {
   const visit = async (key: string, cookie = "") => {
     const url = `http://127.0.0.1:${portOf(lab, "httpPort")}/?key=${key}`;
@@ -87,11 +87,11 @@ test("while no node can serve, a request waits", async () => {
     for (const name of names(3)) await askHaproxy(lab, `set server nodes/${name} state ${state}`);
   };
   await setAll("maint");
-  const answer = get(portOf(lab, "httpPort"), "/health");
-  // If the request did not wait, it would get its answer within this time.
+  const response = get(portOf(lab, "httpPort"), "/health");
+  // A request that did not wait would get its error within this time.
   await delay(500);
   await setAll("ready");
-  expect(await answer).toEqual({ status: 200, body: "ok" });
+  expect(await response).toEqual({ status: 200, body: "ok" });
 });
 
 /** Starts or stops the application of each node. */
@@ -107,7 +107,7 @@ async function stopAll(): Promise<void> {
 }
 
 test("while no application runs, small uploads wait", async () => {
-  /** Sends a body. Returns the status of the answer. */
+  /** Posts a body of this size. Returns the status of the response. */
   const upload = async (bytes: number) => {
     const body = Buffer.alloc(bytes);
     return (await fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}/`, { method: "POST", body }))
@@ -121,7 +121,7 @@ test("while no application runs, small uploads wait", async () => {
   expect(await uploads).toEqual(usual);
 });
 
-test("while no application runs, visitors get a plain page, or that of the owner, and the site stays open", async () => {
+test("while no application runs, visitors get the default or a custom outage page, and the site stays open", async () => {
   await stopAll();
   const visit = () => get(portOf(lab, "httpPort"));
   const plain = { status: 503, body: expect.stringContaining("<h1>Back soon</h1>") as string };
@@ -144,9 +144,9 @@ test("while no application runs, visitors get a plain page, or that of the owner
 test("a burst of requests loses none", async () => {
   const burst = () =>
     get(portOf(lab, "httpPort")).catch((error: Error) => ({ status: error.message }));
-  // Beside other tests, a larger burst can overload the machine for longer than HAProxy's limit for a connection.
-  const answers = await Promise.all(Array.from({ length: LONG ? 1500 : 300 }, burst));
-  expect(answers.filter(({ status }) => status !== 200)).toEqual([]);
+  // While other tests run, a larger burst can overload the machine for longer than HAProxy's connect timeout.
+  const responses = await Promise.all(Array.from({ length: LONG ? 1500 : 300 }, burst));
+  expect(responses.filter(({ status }) => status !== 200)).toEqual([]);
 });
 
 test("every exchange has the same result, directly and through the balancer", async () => {
@@ -185,7 +185,7 @@ test("every exchange has the same result, directly and through the balancer", as
       let sent = 0;
       for (; !isOver; sent++) {
         const result = await call(port, "/", { agent, method });
-        if (!isAnswered(result)) lost.push(`${method}: ${JSON.stringify(result)}`);
+        if (!isSuccess(result)) lost.push(`${method}: ${JSON.stringify(result)}`);
         await delay(4000);
       }
       agent.destroy();
@@ -200,12 +200,10 @@ test("every exchange has the same result, directly and through the balancer", as
     await delay(5000);
     isOver = true;
     const sent = (await Promise.all(clients)).reduce((sum, count) => sum + count);
-    expect({ lost, slow: (await Promise.all(slow)).filter((it) => !isAnswered(it)) }).toEqual({
-      lost: [],
-      slow: [],
-    });
+    const slowLost = (await Promise.all(slow)).filter((result) => !isSuccess(result));
+    expect({ lost, slowLost }).toEqual({ lost: [], slowLost: [] });
     expect(sent).toBeGreaterThan(500);
   },
 );
 
-const isAnswered = (result: unknown) => (result as { status?: number }).status === 200;
+const isSuccess = (result: unknown) => (result as { status?: number }).status === 200;

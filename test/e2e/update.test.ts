@@ -1,4 +1,4 @@
-/** An update of the program itself. test/e2e/slow/releases.test.ts has the long form. */
+/** Upgrades a site from the last release to this version. test/e2e/slow/releases.test.ts covers all releases. */
 import { makeCertificate } from "../support/certificate";
 import { LabCheckout } from "../support/checkout";
 import { compareInterface, listPaths } from "../support/interface";
@@ -15,28 +15,28 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-test("this version takes over the lab of the last release, whose balancer serves the rollout", async () => {
+test("this version takes over a site of the last release, and rolls out a new version through its balancer", async () => {
   lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "updated"');
   await expectShortInterruption(lab, () => lab.up());
   expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
   expect((await get(portOf(lab, "httpPort"))).body).toContain("updated");
 });
 
-test("visitors who use HTTP are redirected if the user wants it", async () => {
+test("with httpsRedirect, HTTP requests are redirected, also with a long URL", async () => {
   await lab.configure("httpsRedirect", "true");
   await lab.up();
-  // As long as that of a login with OpenID Connect or SAML.
+  // OpenID Connect and SAML logins have URLs of this length.
   const path = `/a?b=${"c".repeat(3000)}`;
-  const answer = await fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}${path}`, {
+  const response = await fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}${path}`, {
     redirect: "manual",
   });
-  expect(answer.status).toBe(308);
-  const place = `https://127.0.0.1:${portOf(lab, "nodePorts") + 19}${path}`;
-  expect(answer.headers.get("location")).toBe(place);
+  expect(response.status).toBe(308);
+  const location = `https://127.0.0.1:${portOf(lab, "nodePorts") + 19}${path}`;
+  expect(response.headers.get("location")).toBe(location);
 });
 
-test("programs that read the outputs and the JSON of status find what they expect", async () => {
-  // The entries about problems need one.
+test("the stack outputs and `status --json` keep their released fields", async () => {
+  // The fields that describe a problem appear only if there is one.
   await lab.container("s2").remove({ force: true });
   const outputs = await lab.succeed("stack", "output", "--json", "--stack", lab.stack);
   const { code, output } = await lab.run("status", "--json");

@@ -1,4 +1,4 @@
-/** Runs programs from package registries, without changes, as the application of the user. */
+/** Runs unmodified programs from package registries as your application. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +14,7 @@ interface Program {
   port: number;
   env: Record<string, string>;
   dockerfile: string;
-  /** Status of its answers to `/`. */
+  /** The status that the program returns for `/`. */
   answers: { GET: number; POST: number };
   /** Installed from npm into the folder of the Dockerfile. */
   packages?: string[];
@@ -71,7 +71,7 @@ function writeProgram(name: string, { dockerfile, packages }: Program): string {
   return context;
 }
 
-/** Opens WebSockets one after the other. Each result is empty if a message came, else the error. */
+/** Opens WebSockets one after the other. Each result is "" if a message arrived, and the error otherwise. */
 async function openSockets(port: number, signal: AbortSignal): Promise<string[]> {
   const results: string[] = [];
   while (!signal.aborted) {
@@ -93,7 +93,7 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
 
   const version = () => inContainer(lab, "s1", "printenv", "VERSION");
 
-  test("runs on two nodes without root rights, and its secret is in no output or state", async () => {
+  test("runs on two nodes as a non-root user, and its secret appears in no output or state", async () => {
     const secret = "a secret that nobody guesses";
     context = writeProgram(name, program);
     await lab.configure("app", context);
@@ -146,10 +146,10 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
   ];
 
   test.each(faults)(
-    "%s loses no request, except POSTs and begun responses on a node that Docker ends",
+    "%s loses no request, except POSTs and partly sent responses on a node that Docker stops",
     async (what, cause) => {
-      const over = new AbortController();
-      const sockets = program.packages ? openSockets(portOf(lab, "httpPort"), over.signal) : [];
+      const opening = new AbortController();
+      const sockets = program.packages ? openSockets(portOf(lab, "httpPort"), opening.signal) : [];
       const { answers } = program;
       const result = await underLoad(
         lab,
@@ -162,14 +162,14 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
         },
         { answers },
       );
-      over.abort();
+      opening.abort();
       const opened = await sockets;
       const broken = opened.filter(Boolean);
       console.log(
         `${name}, ${what}: ${result.sent} requests, ${result.lost.length} lost; ` +
           `${opened.length} WebSockets, ${broken.length} failed`,
       );
-      // Without an agent, `docker stop` also ends the application before the balancer knows.
+      // Without a Serf agent, even `docker stop` stops the application before the balancer knows.
       const lost = what.startsWith("docker") ? result.lostRetryable : result.lost;
       expect({ lost, broken }).toEqual({ lost: [], broken: [] });
     },
@@ -202,24 +202,27 @@ describe("after a mistake, up fails with an explanation, and the nodes continue 
     ],
   ];
 
-  test.each(LONG ? mistakes : mistakes.slice(0, 1))("%s", async (_what, make, repair, message) => {
-    await make();
-    await lab.configure("readyTimeout", "10");
-    const { answers } = PROGRAMS["httpbin with gunicorn"];
-    const { lost } = await underLoad(
-      lab,
-      async () => {
-        const options = ["--yes", "--skip-preview", "--stack", lab.stack];
-        const { code, output } = await lab.pulumi("up", ...options);
-        expect(code).not.toBe(0);
-        expect(output).toMatch(message);
-      },
-      { answers },
-    );
-    expect(lost).toEqual([]);
-    await repair();
-    await lab.configure("readyTimeout", "60");
-  });
+  test.each(LONG ? mistakes : mistakes.slice(0, 1))(
+    "%s",
+    async (_what, breakApp, repair, message) => {
+      await breakApp();
+      await lab.configure("readyTimeout", "10");
+      const { answers } = PROGRAMS["httpbin with gunicorn"];
+      const { lost } = await underLoad(
+        lab,
+        async () => {
+          const options = ["--yes", "--skip-preview", "--stack", lab.stack];
+          const { code, output } = await lab.pulumi("up", ...options);
+          expect(code).not.toBe(0);
+          expect(output).toMatch(message);
+        },
+        { answers },
+      );
+      expect(lost).toEqual([]);
+      await repair();
+      await lab.configure("readyTimeout", "60");
+    },
+  );
 });
 
 test("npx scaling-lab rollback restores the previous version, and the next up keeps it", async () => {
@@ -229,7 +232,7 @@ test("npx scaling-lab rollback restores the previous version, and the next up ke
   expect(preview).toContain("npx pulumi config rm rollback");
 });
 
-test("an application may end and open another port before it serves", async () => {
+test("an application may crash and open another port before it serves", async () => {
   const start = `test -e /tmp/tried || { touch /tmp/tried; sleep 3; exit 1; }
     python3 -m http.server 9404 & sleep 12; exec gunicorn --bind 0.0.0.0:8080 httpbin:app`;
   const dockerfile = PROGRAMS["httpbin with gunicorn"].dockerfile.replace(/CMD .*/, "");

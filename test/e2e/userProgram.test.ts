@@ -1,4 +1,4 @@
-/** The program of docs/your-program.md, with its files and commands as they are written there, from the installed package. */
+/** The program of docs/your-program.md with the installed package. Its files and commands are taken from that page. */
 import { readFileSync } from "node:fs";
 import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePorts";
 import { commandsIn } from "../support/commandsIn";
@@ -8,22 +8,22 @@ import { filesIn, UserProject } from "../support/userProject";
 
 const PAGE = "docs/your-program.md";
 let port: number;
-/** Other sites of this machine can have the names and ports of the page. */
-const ours = (text: string) => text.replaceAll("shop", "e2e-own").replace("8080", String(port));
+/** Replaces the page's names and port, which other sites on this machine may use. */
+const adapt = (text: string) => text.replaceAll("shop", "e2e-own").replace("8080", String(port));
 
 const user = new UserProject();
 const run = (command: string) => user.run(command);
 const listNodes = async () =>
   (await engine.listContainers({ filters: { name: ["^/e2e-own-s[0-9]+$"] } })).map(({ Id }) => Id);
 const visit = async () => {
-  const answer = await fetch(`http://127.0.0.1:${port}/`);
-  return Number(/^visit (\d+)$/m.exec(await answer.text())?.[1]);
+  const response = await fetch(`http://127.0.0.1:${port}/`);
+  return Number(/^visit (\d+)$/m.exec(await response.text())?.[1]);
 };
 
 beforeAll(async () => {
   port = (await findFreePorts("e2e-own")).httpPort;
   user.installPulumi();
-  user.write(filesIn(ours(readFileSync(PAGE, "utf8"))));
+  user.write(filesIn(adapt(readFileSync(PAGE, "utf8"))));
   for (const command of commandsIn(PAGE)) {
     await run(command.replace("git+URL", () => `"${user.pack()}"`));
   }
@@ -33,11 +33,11 @@ afterAll(async () => {
   user.remove();
 });
 
-test("the commands of the package find the site", async () => {
+test("the package's commands find the site", async () => {
   expect(await run("npx scaling-lab status")).toMatch(/s2 +serving/);
 });
 
-test("the site has the data of its database, and its secret is in no container's settings", async () => {
+test("the site serves data from its database, and the secret is not in a node's settings", async () => {
   const before = await visit();
   expect(await visit()).toBe(before + 1);
   const [node] = await listNodes();
@@ -46,7 +46,7 @@ test("the site has the data of its database, and its secret is in no container's
   expect(JSON.stringify(await engine.getContainer(node).inspect())).not.toContain(secret);
 });
 
-test("one number scales it, and a new version loses no request", async () => {
+test("`replicas` scales the site, and a new version loses no request", async () => {
   const before = await listNodes();
   expect(before).toHaveLength(2);
   const visits = await visit();
@@ -66,11 +66,11 @@ test("one number scales it, and a new version loses no request", async () => {
   expect(lost).toEqual([]);
   const after = await listNodes();
   expect(after).toHaveLength(3);
-  expect(after.filter((it) => before.includes(it))).toEqual([]);
+  expect(after.filter((id) => before.includes(id))).toEqual([]);
   expect(await visit()).toBeGreaterThan(visits);
 });
 
-test("after a manual build with the name of its image, the database is replaced with its data", async () => {
+test("after a manual build has taken over its image's tag, the database is replaced and keeps its data", async () => {
   const visits = await visit();
   await run("docker build --label manual=true --tag e2e-own-database database");
   await run("pulumi config set --secret password another-password && pulumi up");
@@ -90,7 +90,7 @@ test("a broken version replaces nothing, and the message names the argument", as
   expect(await visit()).toBeGreaterThan(0);
 });
 
-test("another subnet replaces the network with its nodes, and not the database", async () => {
+test("changing the subnet replaces the network and the nodes, but not the database", async () => {
   const database = await engine.getContainer("e2e-own-database").inspect();
   const visits = await visit();
   const subnet = await findFreeSubnet(engine, "e2e-own");

@@ -1,4 +1,4 @@
-/** The checks of a real engine that has another host name than this computer, as that of Docker Desktop has. */
+/** The checks on a real engine whose host name differs from this computer's, as with Docker Desktop. */
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { findFreeRun } from "../../lib/checks/freePorts";
@@ -13,7 +13,7 @@ jest.mock("node:os", () => ({
   hostname: () => "laptop",
 }));
 
-test("the ports of other programs are refused before the update", async () => {
+test("ports that other programs use are refused before the update", async () => {
   const httpPort = await findFreeRun("e2e-virtual-machine", 5);
   const ports = {
     httpPort,

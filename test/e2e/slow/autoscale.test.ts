@@ -19,7 +19,7 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-/** 80 requests per second, 100 ms each. Two nodes can handle them, but with a load of more than 70 %. */
+/** 80 requests per second, 100 ms each. Two nodes can handle them, but at a utilization above 70 %. */
 const LOAD = { rate: 40 };
 const OPTIONS = ["--min", "2", "--max", "4", "--window", "5"];
 
@@ -41,75 +41,75 @@ const countNodes = async () => Object.keys(await runningServers(lab)).length;
 
 test("the autoscaler adds nodes under load and removes them afterwards; no request is lost", async () => {
   const { child, lines } = start();
-  const ended = new Promise((resolve) => child.on("close", resolve));
+  const exited = new Promise((resolve) => child.on("close", resolve));
   try {
-    const grows = () =>
+    const awaitScaleUp = () =>
       eventually(async () => expect(await countNodes()).toBeGreaterThanOrEqual(3));
-    const { lost } = await underLoad(lab, grows, LOAD);
+    const { lost } = await underLoad(lab, awaitScaleUp, LOAD);
     expect(lost).toEqual([]);
     await eventually(async () => expect(await countNodes()).toBe(2));
     const change = /load \d+: 2 → [34] nodes; done in [\d.]+ s/;
     expect(lines.join("\n")).toMatch(change);
-    expect(await readNotes(change)).toMatch(change);
+    expect(await readNote(change)).toMatch(change);
   } finally {
     child.kill("SIGINT");
-    await ended;
+    await exited;
   }
   const args = ["preview", "--refresh", "--expect-no-changes", "--stack", lab.stack];
   expect(await lab.pulumi(...args)).toMatchObject({ code: 0 });
 });
 
-/** The first matching note that the live page gets. */
-async function readNotes(wanted: RegExp): Promise<string> {
-  const end = new AbortController();
-  let found = "";
-  const take = (reply: WatchReply) => {
+/** Returns the first matching note that the balancer sends to the live page. */
+async function readNote(wanted: RegExp): Promise<string> {
+  const watching = new AbortController();
+  let note = "";
+  const onReply = (reply: WatchReply) => {
     const event = "event" in reply ? reply.event : undefined;
     if (event?.what !== "note" || !wanted.test(event.text)) return;
-    found = event.text;
-    end.abort();
+    note = event.text;
+    watching.abort();
   };
-  const signal = AbortSignal.any([end.signal, AbortSignal.timeout(5000)]);
+  const signal = AbortSignal.any([watching.signal, AbortSignal.timeout(5000)]);
   const { Id } = await lab.container("ha").inspect();
-  await watchConfigurator(Id, take, signal).catch(() => undefined);
-  return found;
+  await watchConfigurator(Id, onReply, signal).catch(() => undefined);
+  return note;
 }
 
-test("the autoscaler waits for a balancer that does not answer for a while", async () => {
+test("the autoscaler survives a balancer that is unresponsive for a while", async () => {
   const { child, lines } = start();
-  const ended = new Promise((resolve) => child.on("close", resolve));
+  const exited = new Promise((resolve) => child.on("close", resolve));
   try {
     await eventually(() => Promise.resolve(expect(lines).toHaveLength(1)));
     await lab.container("ha").pause();
-    // Longer than the time after which it looks whether the lab still exists.
+    // Longer than the time after which the autoscaler checks whether the site still exists.
     await delay(13_000);
     await lab.container("ha").unpause();
-    const grows = () =>
+    const awaitScaleUp = () =>
       eventually(async () => expect(await countNodes()).toBeGreaterThanOrEqual(3));
-    await underLoad(lab, grows, LOAD);
+    await underLoad(lab, awaitScaleUp, LOAD);
     await eventually(async () => expect(await countNodes()).toBe(2));
   } finally {
     child.kill("SIGINT");
-    await ended;
+    await exited;
   }
 });
 
 test("the autoscaler refuses an update that would change more than the number of nodes", async () => {
   const { child, lines } = start();
-  const ended = new Promise((resolve) => child.on("close", resolve));
+  const exited = new Promise((resolve) => child.on("close", resolve));
   try {
     await eventually(() => Promise.resolve(expect(lines).toHaveLength(1)));
     await lab.configure("serverTimeout", 5000);
-    const sayNo = () =>
+    const awaitRefusal = () =>
       eventually(() => {
         expect(lines.join("\n")).toMatch(/refused, because an update would also change/);
         return Promise.resolve();
       });
-    await underLoad(lab, sayNo, LOAD);
+    await underLoad(lab, awaitRefusal, LOAD);
     expect(Object.keys(await runningServers(lab))).toEqual(names(2));
   } finally {
     child.kill("SIGINT");
-    await ended;
+    await exited;
     await lab.succeed("config", "rm", "serverTimeout", "--stack", lab.stack);
   }
 });
@@ -128,12 +128,12 @@ test.each([
   expect(Object.keys(await runningServers(lab))).toEqual(names(2));
 });
 
-test("if too many requests wait, the balancer answers 503 with the header retry-after", async () => {
+test("if too many requests are queued, the balancer returns 503 with Retry-After", async () => {
   const port = portOf(lab, "httpPort");
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: 200 }, () => fetch(`http://127.0.0.1:${port}/`)),
   );
-  const refused = answers.filter(({ status }) => status === 503);
+  const refused = responses.filter(({ status }) => status === 503);
   expect(refused.length).toBeGreaterThan(0);
   expect(refused.length).toBeLessThan(150);
   expect(refused.every(({ headers }) => headers.get("retry-after") === "1")).toBe(true);

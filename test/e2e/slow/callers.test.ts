@@ -8,7 +8,7 @@ import { underLoad } from "../../support/load";
 import { eventually, get, identity, portOf } from "../../support/observe";
 
 const PROJECT = "e2e-callers-shop";
-/** Answers on port 8000 with its version, and on port 9000 with `metrics`. It starts slowly and ignores SIGTERM. */
+/** Responds on port 8000 with its version, and on port 9000 with `metrics`. Starts slowly and ignores SIGTERM. */
 const SERVER = `use IO::Socket::INET; $| = 1; sleep 2;
 my ($port, $text) = fork ? (8000, $ENV{VERSION}) : (9000, "metrics");
 my $server = IO::Socket::INET->new(LocalPort => $port, Listen => 99, ReuseAddr => 1) or die;
@@ -16,7 +16,7 @@ while (1) { my $client = $server->accept or next; my $length = 0;
 while (<$client>) { $length = $1 if /^content-length: (\\d+)/i; last if /^\\r?$/ } read $client, my $body, $length;
 print $client "HTTP/1.1 200 OK\\r\\ncontent-length: " . length($text) . "\\r\\nconnection: close\\r\\n\\r\\n$text"; close $client }
 `;
-/** Prints a line for each request: the answer, or when and why there is none. Every second request reuses its connection. */
+/** Prints a line per request: the response, or when and why it failed. Every second request reuses its connection. */
 const CALLER = `use IO::Socket::INET; $| = 1; my $kept;
 sub ask { my ($socket) = @_; my $lost = "lost at " . time; $socket or return "$lost: $@";
 print $socket "GET / HTTP/1.1\\r\\nhost: web\\r\\n\\r\\n"; my $length = 0; my $status = <$socket> or return $lost;
@@ -73,23 +73,26 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-/** A port of the host that no node has. */
+/** A host port that no node uses. */
 const apiPort = () => portOf(lab, "nodePorts") + 19;
-const readAnswers = async (service: Name) =>
+const readResponses = async (service: Name) =>
   (await readLogs(engine.getContainer(`${PROJECT}-${service}-caller-1`))).trim().split("\n");
-const awaitAnswer = (service: Name, version: string) =>
-  eventually(async () => expect((await readAnswers(service)).at(-1)).toBe(version));
+const awaitResponse = (service: Name, version: string) =>
+  eventually(async () => expect((await readResponses(service)).at(-1)).toBe(version));
 
-/** Deploys a good and a broken version, and restarts the balancer. Other containers notice nothing, and visitors only the restart. */
+/**
+ * Deploys a good and a broken version, and restarts the balancer. Other containers must notice nothing, and visitors
+ * only the restart.
+ */
 async function changeAll(service: Name, version: string): Promise<void> {
-  const { length: before } = await readAnswers(service);
+  const { length: before } = await readResponses(service);
   const node = service === "web" ? "s1" : "api.1";
   const { exchanges } = await underLoad(
     lab,
     async () => {
       write(service, version);
       await lab.up();
-      await awaitAnswer(service, version);
+      await awaitResponse(service, version);
       const good = await identity(lab, node);
       write(service, "broken", "exit 1");
       const broken = await lab.pulumi("up", "--yes", "--skip-preview", "--stack", lab.stack);
@@ -106,12 +109,12 @@ async function changeAll(service: Name, version: string): Promise<void> {
   expect(exchanges.filter(({ lost }) => lost)).toEqual([]);
 
   await lab.container("ha").restart();
-  const { length } = await readAnswers(service);
+  const { length } = await readResponses(service);
   await eventually(async () =>
-    expect((await readAnswers(service)).length).toBeGreaterThan(length + 20),
+    expect((await readResponses(service)).length).toBeGreaterThan(length + 20),
   );
-  const answers = (await readAnswers(service)).slice(before);
-  expect(answers.filter((line) => !/^v\d+$/.test(line))).toEqual([]);
+  const responses = (await readResponses(service)).slice(before);
+  expect(responses.filter((line) => !/^v\d+$/.test(line))).toEqual([]);
 }
 
 test.each([1, 2])("no request is lost with %i nodes", async (nodeCount) => {
@@ -119,21 +122,21 @@ test.each([1, 2])("no request is lost with %i nodes", async (nodeCount) => {
   await changeAll("web", `v${nodeCount}`);
 });
 
-test("a route interrupts calls to the API for a moment, and then its updates lose no request", async () => {
-  await awaitAnswer("api", "v0");
-  const { length } = await readAnswers("api");
+test("adding a route interrupts calls to the API briefly, and later updates of the API lose no request", async () => {
+  await awaitResponse("api", "v0");
+  const { length } = await readResponses("api");
   const exported = await lab.succeed("stack", "export", "--show-secrets", "--stack", lab.stack);
   writeFileSync(join(folder, "older.json"), exported);
   await lab.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", lab.stack);
   await lab.up();
-  await awaitAnswer("api", "v0");
-  const lines = (await readAnswers("api")).slice(length).join("\n");
+  await awaitResponse("api", "v0");
+  const lines = (await readResponses("api")).slice(length).join("\n");
   const lost = [...lines.matchAll(/^lost at (\d+)/gm)].map(([, time]) => Number(time));
   expect(Math.max(...lost) - Math.min(...lost)).toBeLessThanOrEqual(3);
   await changeAll("api", "v1");
 });
 
-test("after a state from before the route is restored, start loses no visitor of the API", async () => {
+test("after a state from before the route is restored, start loses no request to the API", async () => {
   const file = join(folder, "older.json");
   await lab.succeed("stack", "import", "--file", file, "--stack", lab.stack);
   const start = async () => expect(await lab.run("start")).toMatchObject({ code: 0 });
@@ -146,13 +149,13 @@ test("after a state from before the route is restored, start loses no visitor of
 test("after its route is removed, the API runs as before", async () => {
   await lab.succeed("config", "rm", "--path", "routes.api", "--stack", lab.stack);
   await lab.up();
-  await awaitAnswer("api", "v1");
+  await awaitResponse("api", "v1");
   expect(await get(apiPort())).toEqual({ status: 200, body: "v1" });
   // The worker runs too.
   expect(await lab.run("status")).toMatchObject({ code: 0 });
 });
 
-test("a preview without a change is quiet, also with a refresh", async () => {
+test("without a change, the preview is empty, also with --refresh", async () => {
   await lab.up();
   await lab.succeed("preview", "--refresh", "--expect-no-changes", "--stack", lab.stack);
 });

@@ -6,7 +6,7 @@ import { underLoad } from "../../support/load";
 import { eventually, inContainer, names } from "../../support/observe";
 
 /** How long the collector is unavailable, ms. */
-const AWAY_MS = 8000;
+const OUTAGE_MS = 8000;
 const NODES = names(2);
 
 let lab: LabCheckout;
@@ -48,7 +48,7 @@ const FAULTS: [string, () => Promise<unknown>][] = [
     "killed and missing",
     async () => {
       await collector().kill();
-      await delay(AWAY_MS);
+      await delay(OUTAGE_MS);
       await collector().start();
     },
   ],
@@ -56,7 +56,7 @@ const FAULTS: [string, () => Promise<unknown>][] = [
     "too slow",
     async () => {
       await collector().pause();
-      await delay(AWAY_MS);
+      await delay(OUTAGE_MS);
       await collector().unpause();
     },
   ],
@@ -72,7 +72,7 @@ const FAULTS: [string, () => Promise<unknown>][] = [
     async () => {
       const disk = "/var/log/central";
       await inContainer(lab, "logs", "sh", "-c", `head -c 100M /dev/zero >${disk}/filler || true`);
-      await delay(AWAY_MS);
+      await delay(OUTAGE_MS);
       await inContainer(lab, "logs", "rm", `${disk}/filler`);
     },
   ],
@@ -99,20 +99,20 @@ test.each(FAULTS)("collector %s: no request and no log line is lost", async (wha
   );
   expect(lost).toEqual([]);
   let lines = 0;
-  let late = 0;
+  let duringFault = 0;
   for (const node of NODES) {
     const isNew = ({ time }: { time: string }) => time >= began;
     const written = linesOf(await readLogs(lab.container(node))).filter(isNew);
-    const texts = (all: typeof written) => all.map(({ text }) => text).sort();
+    const texts = (entries: typeof written) => entries.map(({ text }) => text).sort();
     await eventually(async () =>
       expect(texts((await readCollected(node)).filter(isNew))).toEqual(texts(written)),
     );
     lines += written.length;
-    late += written.filter(({ time }) => time >= from && time <= to).length;
+    duringFault += written.filter(({ time }) => time >= from && time <= to).length;
   }
   console.log(
     `collector ${what}: ${sent} GETs, ${lost.length} lost; ${lines} lines written, all arrived, ` +
-      `${late} of them written during the fault`,
+      `${duringFault} of them written during the fault`,
   );
   expect(lines).toBeGreaterThan(sent / 2);
 });

@@ -1,4 +1,4 @@
-/** A public site: the balancer gets certificates from an authority, and renews them. */
+/** A public site: the balancer gets certificates from a certificate authority, and renews them. */
 import { get, type RequestOptions } from "node:https";
 import { request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
@@ -8,7 +8,7 @@ import { underLoad } from "../../support/load";
 import { eventually, inContainer, portOf } from "../../support/observe";
 import { Pebble } from "../../support/pebble";
 
-/** Of a certificate, s. It is renewed after two thirds of this time. */
+/** Lifetime of a certificate in seconds. The balancer renews it after two thirds of this time. */
 const LIFETIME = 90;
 
 let lab: LabCheckout;
@@ -32,29 +32,29 @@ afterAll(async () => {
   await lab.remove();
 });
 
-/** Opens the site by HTTPS. @returns the serial number of its certificate */
+/** Opens the site over HTTPS. @returns the serial number of its certificate */
 function visit(name: string, options: RequestOptions = {}): Promise<string> {
-  const place = { port: httpsPort(), servername: name, headers: { host: name }, agent: false };
+  const target = { port: httpsPort(), servername: name, headers: { host: name }, agent: false };
   return new Promise((resolve, reject) => {
-    get({ ...place, rejectUnauthorized: false, ...options }, (answer) => {
-      const certificate = (answer.socket as TLSSocket).getPeerCertificate();
-      expect(answer.statusCode).toBe(200);
+    get({ ...target, rejectUnauthorized: false, ...options }, (response) => {
+      const certificate = (response.socket as TLSSocket).getPeerCertificate();
+      expect(response.statusCode).toBe(200);
       expect(certificate.subjectaltname).toBe(`DNS:${name}`);
-      answer.resume().on("end", () => resolve(certificate.serialNumber));
+      response.resume().on("end", () => resolve(certificate.serialNumber));
     }).on("error", reject);
   });
 }
 
-/** Opens the site by HTTP. @returns the status, or where it leads */
+/** Opens the site over HTTP. @returns the target of the redirect, or else the status */
 const visitByHttp = (host: string) =>
   new Promise<number | string | undefined>((resolve, reject) => {
-    const place = { port: portOf(lab, "httpPort"), headers: { host }, agent: false };
-    request(place, ({ headers, statusCode }) => resolve(headers.location ?? statusCode))
+    const target = { port: portOf(lab, "httpPort"), headers: { host }, agent: false };
+    request(target, ({ headers, statusCode }) => resolve(headers.location ?? statusCode))
       .on("error", reject)
       .end();
   });
 
-test("domain and up are enough, and a wrong name breaks nothing", async () => {
+test("setting domain is enough for HTTPS, and a name that points elsewhere breaks nothing", async () => {
   await lab.configure("domain", "shop.test,old.test,www.shop.test");
   const output = await lab.up();
   await Promise.all(["shop.test", "www.shop.test"].map((name) => visit(name)));
@@ -65,14 +65,14 @@ test("domain and up are enough, and a wrong name breaks nothing", async () => {
   expect(status.output).toMatch(/old.test has no .*\n +npx pulumi up --refresh --stack /);
 });
 
-test("the command from status gets the certificate when the name leads here", async () => {
+test("the command that status suggests gets the certificate once the name points to the site", async () => {
   await pebble.resolve(balancer, "old.test");
   await lab.succeed("up", "--refresh", "--yes", "--skip-preview", "--stack", lab.stack);
   await visit("old.test");
   expect((await lab.run("status")).output).not.toContain("old.test");
 });
 
-test("a renewal comes by date and loses no request", async () => {
+test("a certificate is renewed when it is due, and no request is lost", async () => {
   await lab.configure("domain", "shop.test");
   await lab.up();
   const before = await visit("shop.test");
@@ -87,7 +87,7 @@ test("a renewal comes by date and loses no request", async () => {
   expect(load.lost).toEqual([]);
 });
 
-test("while the authority is away, destroy and up keep the certificate; the renewal follows", async () => {
+test("while the certificate authority is down, destroy and up keep the certificate; it is renewed later", async () => {
   await pebble.leave();
   const before = await visit("shop.test");
   const removal = await lab.succeed("destroy", "--yes", "--skip-preview", "--stack", lab.stack);
@@ -101,7 +101,7 @@ test("while the authority is away, destroy and up keep the certificate; the rene
   await eventually(async () => expect(await visit("shop.test")).not.toBe(before));
 });
 
-test("nobody outside the balancer sees a private key, and clean removes them if asked", async () => {
+test("private keys never leave the balancer, and `clean --certificates` removes them", async () => {
   const { Config, HostConfig } = await lab.container("ha").inspect();
   const state = await lab.succeed("stack", "export", "--show-secrets", "--stack", lab.stack);
   const logs = await inContainer(lab, "ha", "sh", "-c", "cat /proc/[0-9]*/cmdline");

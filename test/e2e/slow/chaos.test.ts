@@ -1,4 +1,4 @@
-/** `npm run chaos`: no fault may lose a request, except the POSTs on a killed node, or send a POST to two nodes. */
+/** `npm run chaos`: no fault may send a POST to two nodes, or lose a request other than the POSTs on a killed node. */
 import { STACK_LABEL } from "../../../lib/engine/labels";
 import { LabCheckout } from "../../support/checkout";
 import { FAULTS, settle, slowDown, type Fault } from "../../support/faults";
@@ -15,7 +15,7 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-/** Repairs what a failed test left, and declares the nodes that the fault needs. */
+/** Repairs what a failed test left behind, and declares the nodes that the fault needs. */
 async function prepare(fault: Fault): Promise<void> {
   const label = [`${STACK_LABEL}=${lab.stack}`];
   const filters = { label, status: ["paused"] };
@@ -28,7 +28,7 @@ async function prepare(fault: Fault): Promise<void> {
   await fault.prepare?.(lab);
 }
 
-describe.each([1, 100])("answers after %i ms", (delayMs) => {
+describe.each([1, 100])("response time %i ms", (delayMs) => {
   test.each(FAULTS)("$name", async (fault) => {
     await prepare(fault);
     await slowDown(lab, names(fault.nodes), delayMs);
@@ -46,12 +46,14 @@ describe.each([1, 100])("answers after %i ms", (delayMs) => {
       const repeated = await witness.findRepeated(load.exchanges);
       const gap = longestGap(load);
       console.log(
-        `${fault.name}\n${describeLoad(load)}\nlongest time without an answer: ${gap.toFixed(0)} ms`,
+        `${fault.name}\n${describeLoad(load)}\nlongest time without a response: ${gap.toFixed(0)} ms`,
       );
       expect(repeated).toEqual([]);
-      if (fault.outageMs === undefined)
+      if (fault.outageMs === undefined) {
         expect(fault.killsNode ? load.lostRetryable : load.lost).toEqual([]);
-      else expect(gap).toBeLessThan(fault.outageMs);
+      } else {
+        expect(gap).toBeLessThan(fault.outageMs);
+      }
     } finally {
       witness.stop();
     }

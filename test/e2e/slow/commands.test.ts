@@ -1,5 +1,5 @@
 /**
- * Every command with every kind of project. After each call, only what the command declares has changed, and nothing of the
+ * Runs every command in every kind of project. A call may change only what the command declares, and none of the
  * bystanders: another site, containers, volumes, an image tag, and a resource of another provider.
  * `--testNamePattern "^compose"` runs one kind.
  */
@@ -36,7 +36,7 @@ afterAll(() => otherSite.remove());
 describe.each(ALL_KINDS)("%s", (kind) => {
   let project: Project;
   let removeBystanders: () => Promise<void>;
-  /** Their keys in an inventory. */
+  /** The inventory keys of the bystanders. */
   let bystanders: string[];
 
   const readEngines = async () => ({
@@ -61,25 +61,25 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     }
   });
 
-  /** Everything that a command could change, each part under the name with which a command declares it. */
+  /** Everything that a command could change, keyed by the names that commands use in `touches`. */
   async function observe() {
-    const all = Object.entries(await readEngines());
-    const own = all.filter(([key]) => !bystanders.includes(key));
+    const objects = Object.entries(await readEngines());
+    const siteObjects = objects.filter(([key]) => !bystanders.includes(key));
     const isNode = (key: string) => new RegExp(`^container ${NAME}-s\\d`).test(key);
     const isVolume = (key: string) => key.startsWith("volume ");
     const pick = (test: (key: string) => boolean): Inventory =>
-      Object.fromEntries(own.filter(([key]) => test(key)));
+      Object.fromEntries(siteObjects.filter(([key]) => test(key)));
     const settings = `Pulumi.${NAME}.yaml`;
     const otherFiles = ["--", ".", `:!${settings}`];
     return {
-      bystanders: Object.fromEntries(all.filter(([key]) => bystanders.includes(key))),
+      bystanders: Object.fromEntries(objects.filter(([key]) => bystanders.includes(key))),
       otherSite: (await get(portOf(otherSite, "httpPort"))).status,
-      otherProvider: readIfThere(project.otherLog),
+      otherProvider: readIfExists(project.otherLog),
       balancer: (await get(project.port).catch(() => undefined))?.status,
       nodes: pick(isNode),
       site: pick((key) => !isNode(key) && !isVolume(key)),
       volumes: pick(isVolume),
-      settings: readIfThere(join(project.folder, settings)),
+      settings: readIfExists(join(project.folder, settings)),
       state: readStateFile(project.folder),
       files: [["status", "--short"], ["diff"]].map((args) =>
         git(project.folder, ...args, ...otherFiles),
@@ -87,7 +87,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     };
   }
 
-  /** Runs a command, and expects that all else stays as it is. */
+  /** Runs a command, and expects that nothing but `targets` changes. */
   async function expectOnly(targets: Target[], name: string, call: Call, env = {}): Promise<void> {
     const before = await observe();
     const site = kind === "program" && "site" in loadCommand(name).options ? ["--site", NAME] : [];
@@ -97,7 +97,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     const parts: string[] = targets.includes("site") ? [...targets, "nodes", "balancer"] : targets;
     const allowed = Object.entries(after).filter(([part]) => parts.includes(part));
     const expected = { ...before, ...Object.fromEntries(allowed) };
-    // Containers bring their volumes, and the first update creates the whole program.
+    // New containers create their volumes, and the first update creates all resources of the program.
     if (targets.includes("site")) expected.volumes = { ...after.volumes, ...expected.volumes };
     if (name === "start") expected.otherProvider = "created record\n";
     expect({ ...after, ...outcome }).toEqual({
@@ -162,7 +162,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     const mayStay = (key: string) =>
       // Docker lists a destroyed network of a Swarm until its last task has ended.
       (kind === "swarm" && key.startsWith("network ")) ||
-      // After a rollback, the state does not have the name that Compose gives the service's image.
+      // After a rollback, the state lacks the tag that Compose gives the service's image.
       key === `image ${NAME}-shop-web:latest`;
     expect(left.filter((key) => !mayStay(key))).toEqual([]);
   });
@@ -170,7 +170,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
 
 const escape = (text: string) => text.replace(/\W/g, "\\$&");
 
-const readIfThere = (file: string) => (existsSync(file) ? readFileSync(file, "utf8") : "");
+const readIfExists = (file: string) => (existsSync(file) ? readFileSync(file, "utf8") : "");
 
 function readStateFile(folder: string): string {
   const stacks = join(folder, ".pulumi-state/.pulumi/stacks");
@@ -180,10 +180,10 @@ function readStateFile(folder: string): string {
 async function run({ env, folder, program }: Project, args: string[], call: Call) {
   const child = spawn(program, args, { cwd: folder, env, stdio: ["ignore", "pipe", "pipe"] });
   let output = "";
-  let ending: Promise<unknown> | undefined;
-  const end = async (said: string) => {
+  let interrupted: Promise<unknown> | undefined;
+  const interrupt = async (match: string) => {
     try {
-      await call.use?.(said);
+      await call.use?.(match);
     } finally {
       child.kill("SIGINT");
     }
@@ -192,11 +192,11 @@ async function run({ env, folder, program }: Project, args: string[], call: Call
     stream.setEncoding("utf8").on("data", (text: string) => {
       output += text;
       // The autoscaler reports a failed update, and continues.
-      const [said] = call.says.exec(output) ?? /nodes; .*\n/.exec(output) ?? [];
-      if (call.isEndless && said) ending ??= end(said);
+      const [match] = call.says.exec(output) ?? /nodes; .*\n/.exec(output) ?? [];
+      if (call.isEndless && match) interrupted ??= interrupt(match);
     });
   }
   const [code] = (await once(child, "close")) as [number | null];
-  await ending;
+  await interrupted;
   return { code, output };
 }

@@ -1,4 +1,4 @@
-/** A site that runs with `docker compose up` takes the way of docs/your-app.md to HTTPS, and back. Its data stays. */
+/** Follows docs/your-app.md: migrates from Docker Compose, adds HTTPS, and migrates back. The data must survive. */
 import { execFile } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,7 +10,7 @@ import { commandsIn } from "../../support/commandsIn";
 import { eventually } from "../../support/observe";
 import { Pebble } from "../../support/pebble";
 
-/** The name of the folder. Docker Compose and `init` take it for their names. */
+/** The name of the project's folder, from which Docker Compose and `init` derive their names. */
 const NAME = "e2e-site-shop";
 const checkout = resolve(__dirname, "../../..");
 const page = join(checkout, "docs/your-app.md");
@@ -18,7 +18,7 @@ const SERVER = `use IO::Socket::INET; my $server = IO::Socket::INET->new(LocalPo
 while (my $client = $server->accept) { while (<$client>) { last if /^\\r?$/ }
 print $client "HTTP/1.0 200 OK\\r\\n\\r\\n$ENV{GREETING}, ", \`cat /data/name\`; close $client }
 `;
-/** Ends with 0 when it is stopped, as databases do. */
+/** Exits with 0 when it is stopped, as databases do. */
 const STORE = "$$SIG{TERM} = sub { exit 0 }; sleep 1 while 1";
 
 let home: string;
@@ -28,8 +28,8 @@ let pebble: Pebble | undefined;
 const inspect = (name: string) => engine.getContainer(`${NAME}-${name}`).inspect();
 const read = async () => (await fetch(`http://127.0.0.1:${httpPort}`)).text();
 
-/** Runs a command in the folder of the site. The name of the document leads to this machine. */
-async function type(command: string): Promise<string> {
+/** Runs a command in the site's folder. The domain of the manual is redirected to this machine. */
+async function run(command: string): Promise<string> {
   const adapted = command
     .replace("git+URL", join(home, "package.tgz"))
     .replace("shop.example.com", "shop.test")
@@ -46,17 +46,18 @@ async function type(command: string): Promise<string> {
   return (await promisify(execFile)("bash", ["-c", adapted], options)).stdout;
 }
 
-/** Types the commands below a heading of the page. @returns what the last one prints */
-async function typeSection(heading: string): Promise<string> {
+/** Runs the commands below a heading of the page. @returns the output of the last one */
+async function runSection(heading: string): Promise<string> {
   let output = "";
-  for (const command of commandsIn(page, heading)) output = await type(command);
+  for (const command of commandsIn(page, heading)) output = await run(command);
   return output;
 }
 
 beforeAll(async () => {
   home = mkdtempSync(join(tmpdir(), "site-"));
-  const { nodePorts, ...ports } = await findFreePorts(NAME);
-  [httpPort, httpsPort] = [ports.httpPort, nodePorts + 19];
+  const ports = await findFreePorts(NAME);
+  httpPort = ports.httpPort;
+  httpsPort = ports.nodePorts + 19;
   const image = "debian:trixie-slim";
   const services = {
     web: {
@@ -78,57 +79,57 @@ beforeAll(async () => {
   })) {
     writeFileSync(join(home, NAME, file), text);
   }
-  await type(`cd "${checkout}" && npm pack --silent --pack-destination "${home}"`);
+  await run(`cd "${checkout}" && npm pack --silent --pack-destination "${home}"`);
   const archive = readdirSync(home).find((name) => name.endsWith(".tgz"))!;
-  await type(`mv ../${archive} ../package.tgz && docker compose up --detach --build`);
-  await type("docker compose exec -T store sh -c 'echo Alice >/data/name'");
+  await run(`mv ../${archive} ../package.tgz && docker compose up --detach --build`);
+  await run("docker compose exec -T store sh -c 'echo Alice >/data/name'");
 });
 afterAll(async () => {
-  await type("npx scaling-lab clean").catch(() => undefined);
-  await type("docker compose down --volumes --rmi local");
+  await run("npx scaling-lab clean").catch(() => undefined);
+  await run("docker compose down --volumes --rmi local");
   // `clean` keeps the certificates.
-  await type(`docker volume rm --force ${NAME}-heig-certificates`);
+  await run(`docker volume rm --force ${NAME}-heig-certificates`);
   rmSync(home, { recursive: true });
 });
 
-test("the site stays until the nodes run, and its data stays in use", async () => {
+test("the original container serves until the nodes run, and the store is not restarted", async () => {
   expect(await read()).toBe("Hello, Alice\n");
   const store = await inspect("store-1");
-  expect(await typeSection("Start")).toBe("Hello, Alice\n");
-  const former = await inspect("web-1");
+  expect(await runSection("Start")).toBe("Hello, Alice\n");
+  const original = await inspect("web-1");
   const node = await inspect("s1");
-  expect(former.State.Running).toBe(false);
-  expect(former.State.FinishedAt > node.State.StartedAt).toBe(true);
+  expect(original.State.Running).toBe(false);
+  expect(original.State.FinishedAt > node.State.StartedAt).toBe(true);
   expect(await inspect("store-1")).toMatchObject({
     Id: store.Id,
     State: { StartedAt: store.State.StartedAt },
   });
 });
 
-test("it gets HTTPS", async () => {
+test("the manual's commands enable HTTPS", async () => {
   const container = (name: string) => engine.getContainer(`${NAME}-${name}`);
   pebble = await Pebble.start({ container, config: { namePrefix: `${NAME}-` }, host: { engine } });
-  await pebble.resolve((await type("npx pulumi stack output balancerAddress")).trim(), "shop.test");
-  await type(`npx pulumi config set acmeServer ${pebble.server}`);
-  await type(`npx pulumi config set acmeRoot <<<"${pebble.root}"`);
-  await type(`npx pulumi config set httpsPort ${httpsPort}`);
-  expect(await typeSection("HTTPS")).toMatch(/^HTTP\S+ 200/);
+  await pebble.resolve((await run("npx pulumi stack output balancerAddress")).trim(), "shop.test");
+  await run(`npx pulumi config set acmeServer ${pebble.server}`);
+  await run(`npx pulumi config set acmeRoot <<<"${pebble.root}"`);
+  await run(`npx pulumi config set httpsPort ${httpsPort}`);
+  expect(await runSection("HTTPS")).toMatch(/^HTTP\S+ 200/);
 });
 
-test("a stopped store is a problem, and the next update starts it without a new migration", async () => {
+test("status reports a stopped store, and the next update starts it without rerunning the migration", async () => {
   const before = await inspect("migration-1");
-  await type("npx scaling-lab status");
-  await type("docker compose stop store");
-  await expect(type("npx scaling-lab status")).rejects.toMatchObject({
+  await run("npx scaling-lab status");
+  await run("docker compose stop store");
+  await expect(run("npx scaling-lab status")).rejects.toMatchObject({
     stdout: expect.stringContaining("store is not well: Exited (0)") as string,
   });
-  await type("npx pulumi up");
+  await run("npx pulumi up");
   expect((await inspect("store-1")).State.Running).toBe(true);
   expect((await inspect("migration-1")).State.StartedAt).toBe(before.State.StartedAt);
 });
 
-test("two commands lead back to Docker Compose", async () => {
+test("the manual's commands migrate back to Docker Compose", async () => {
   await pebble?.stop();
-  await typeSection("Back to Docker Compose");
+  await runSection("Back to Docker Compose");
   await eventually(async () => expect(await read()).toBe("Hello, Alice\n"));
 });

@@ -1,4 +1,4 @@
-/** A student's way from workshop/start to the report: each step with a typical mistake, and with its stored solution. */
+/** A student's path from workshop/start to the report: each step with a typical mistake and with its solution. */
 import { execFile } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ import { eventually, get } from "../../support/observe";
 const NAME = "e2e-course";
 const FOLDER = "workshop/start";
 
-/** A change of the stored solution, and what the check says about it. */
+/** A mistake that is added to the stored solution, and the message that the check must print for it. */
 interface Mistake {
   file: string;
   from: string | RegExp;
@@ -74,7 +74,7 @@ const MISTAKES: Record<string, Mistake> = {
   },
 };
 
-/** The two failures of the original lab: the previous step's solution does not solve these steps. */
+/** The two failures that the original lab demonstrates: what the previous step's solution gets wrong in these steps. */
 const FAILURES: Record<string, RegExp> = {
   rejoin: /after the nodes started first, ha does not know s1, s2, s3/,
   files: /after docker start s2, \S+ has the servers [\d.:]+; expected: \S+ \(s1\), \S+ \(s2\)/,
@@ -122,7 +122,7 @@ function expectOutcome({ code, output }: Outcome, expectedCode: number, says: Re
   });
 }
 
-test("the start balances its first requests, and a killed node costs errors", async () => {
+test("the starter project balances requests, and a killed node causes errors", async () => {
   await compose("up --detach --wait");
   expect(await listResponders()).toEqual(["s1", "s2"]);
   await compose("kill s1");
@@ -183,7 +183,7 @@ test("Ctrl-C during the measurement removes its nodes from the finished lab", as
   expect((await lab.leftovers()).join()).not.toContain("measure");
 });
 
-/** Asks Serf for the state instead of following the events, and signals HAProxy without s6. */
+/** Queries Serf for the members instead of following the events, and signals HAProxy without s6. */
 const OTHER_HANDLER = `#!/bin/sh
 awk -v event="$SERF_EVENT" '$3 == "backend" { print $1 ": " event }' >>/var/log/serf.log
 rm -f /nodes/*
@@ -194,7 +194,7 @@ find /nodes -type f -exec cat {} + | render /lab/haproxy.cfg.hbs >/etc/haproxy/h
 pkill -USR2 --oldest -x haproxy
 `;
 
-test("another correct solution passes all steps, and a second student notices nothing", async () => {
+test("another correct solution passes all steps, and a second student's cluster is unaffected", async () => {
   writeFileSync(join(lab.folder, FOLDER, "ha/handler.sh"), OTHER_HANDLER);
   await compose("up --detach --wait", neighbour);
   const containers = await compose("ps --quiet", neighbour);
@@ -207,7 +207,7 @@ test("another correct solution passes all steps, and a second student notices no
   expect(await listResponders(port + 1)).toEqual(["s1", "s2", "s3"]);
 });
 
-/** What the original lab asks for: the least number of files of each kind, for each task. */
+/** The deliverables of the original lab: for each task, the minimum number of files of each kind. */
 const DELIVERABLES: Record<string, number>[] = [
   { "stats.png": 1 },
   { "stats.png": 1 },
@@ -225,8 +225,8 @@ test("a second report keeps the answers, and has the student's evidence with bot
   expect(read("report/report.md")).toBe(answers);
   for (const [task, kinds] of DELIVERABLES.entries()) {
     const files = readdirSync(join(lab.folder, `logs/task ${task}`));
-    const isMissing = ([kind, least]: [string, number]) =>
-      files.filter((name) => name.endsWith(`.${kind}`)).length < least;
+    const isMissing = ([kind, minimum]: [string, number]) =>
+      files.filter((name) => name.endsWith(`.${kind}`)).length < minimum;
     expect({ task, missing: Object.entries(kinds).filter(isMissing) }).toEqual({
       task,
       missing: [],
@@ -246,7 +246,7 @@ test("--out and --task write one task's evidence into another folder", async () 
   await expectGoodPage(out, ["an extra node has joined"]);
 });
 
-/** Opens the report on the screen of a phone. */
+/** Opens the report at the size of a phone screen, and checks its texts, images, links and width. */
 async function expectGoodPage(folder: string, texts: string[]): Promise<void> {
   const browser = await openBrowser();
   try {

@@ -66,13 +66,13 @@ afterAll(async () => {
   for (const name of ["rec/child:dev", "rec/base:dev"]) await docker.getImage(name).remove();
 });
 
-test("containers have the properties that the program declares, and the program knows their name and port", async () => {
+test("containers have the declared properties, and their generated name and port are outputs", async () => {
   const container = docker.getContainer("rec-s1");
   const { HostConfig, NetworkSettings } = await container.inspect();
   expect(HostConfig).toMatchObject({ CapAdd: ["CAP_KILL"], CapDrop: ["ALL"], Memory: 2 ** 27 });
   expect(NetworkSettings.Networks["rec-heig"].IPAddress).toBe("192.168.46.11");
-  const look = "cat /etc/lab/key; stat -c %a /etc/lab/key; getent hosts node2";
-  const { stdout } = await runInContainer(container, ["sh", "-c", look]);
+  const script = "cat /etc/lab/key; stat -c %a /etc/lab/key; getent hosts node2";
+  const { stdout } = await runInContainer(container, ["sh", "-c", script]);
   expect(stdout).toMatch(/^k3y600\n192\.168\.46\.12 /);
 
   const outputs = await program.run("stack output --json");
@@ -141,7 +141,7 @@ test("a container that cannot start leaves nothing behind", async () => {
   expect(await program.run("stack export")).not.toMatch(/"pending_operations": \[/);
 });
 
-test("the plugin ends when Pulumi is killed", async () => {
+test("the plugin exits when Pulumi is killed", async () => {
   const folder = join(__dirname, "..", "..", "..", "plugins", "docker");
   const plugin = spawn(join(folder, "pulumi-resource-docker"), ["127.0.0.1:1"]);
   await once(plugin.stdout, "data");

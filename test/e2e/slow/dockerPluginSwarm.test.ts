@@ -1,4 +1,4 @@
-/** Like dockerPlugin.test.ts, for the resources of a Swarm of one nested engine with a registry, and its services. */
+/** Like dockerPlugin.test.ts, for Swarm resources and services. The Swarm is one nested engine with a registry. */
 import { REGISTRY, NestedEngine } from "../../support/nestedEngine";
 import { listChanges, SmallProgram } from "../../support/smallProgram";
 

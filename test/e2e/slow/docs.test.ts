@@ -1,6 +1,6 @@
 /**
- * Runs the commands of the README, the reference and the course's page in the same order, in a copy of this checkout. Names
- * and ports are replaced with those of the copy. test/e2e/package.test.ts runs those of docs/your-app.md.
+ * Runs the commands of the README, the reference and docs/lab.md in order, in a copy of this checkout and with the
+ * copy's names and ports. test/e2e/package.test.ts runs the commands of docs/your-app.md.
  */
 import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { solveStep } from "../../support/course";
 import { LONG } from "../../support/long";
 
 /** Commands that other files test, and commands that start the tests. */
-const ELSEWHERE = [
+const SKIPPED = [
   "npx scaling-lab autoscale",
   "npx scaling-lab blackfriday",
   "npx scaling-lab machines",
@@ -24,14 +24,14 @@ const ELSEWHERE = [
   "npm run test:",
   "npm test",
   "git pull",
-  // The packages of a copy are a link to those of this checkout, which an installation would remove.
+  // The copy's node_modules is a link to this checkout's, whose packages an installation would remove.
   "npm install",
   "npx dynamic-scaling-lab",
   "npx scaling-lab init",
 ];
 
-/** Allowed exit codes, if not only 0. Just after a change, `npx scaling-lab status` can still report a problem. */
-const ANSWERS: Record<string, number[]> = { "npx scaling-lab status": [0, 1] };
+/** Allowed exit codes other than just 0. Right after a change, `npx scaling-lab status` can still report a problem. */
+const EXIT_CODES: Record<string, number[]> = { "npx scaling-lab status": [0, 1] };
 
 /** Dockerfile of the user's application in the examples. */
 const SHOP = `ARG BASE
@@ -43,7 +43,7 @@ RUN mkdir /etc/s6/app && printf '#!/bin/sh\\nexec node -e "%s"' 'require(\\"http
 let lab: LabCheckout;
 /** Settings of the student's cluster. */
 let start: Record<string, string>;
-/** Where the last `cd` has led. */
+/** The working directory, which each `cd` in a document changes. */
 let directory: string;
 let second: Record<string, string | number>;
 beforeAll(async () => {
@@ -62,15 +62,15 @@ beforeEach(() => {
 });
 afterAll(async () => {
   directory = lab.folder;
-  await type("cd workshop/start && docker compose down --rmi local");
-  await type("npx scaling-lab clean --yes --stack second");
+  await run("cd workshop/start && docker compose down --rmi local");
+  await run("npx scaling-lab clean --yes --stack second");
   await lab.remove();
 });
 
 /** Adapts a command to the copy. Pulumi must not ask questions, and `npx` would use the original checkout. */
 function adapt(line: string): string {
   const { namePrefix, httpPort, statsPort, nodePorts } = lab.config;
-  const names = (text: string) =>
+  const prefixNames = (text: string) =>
     text.replace(/(?<![-\w])(ha|heig|s\d+|(?<!docker )logs)(?![-\w])/g, `${namePrefix}$1`);
   return line
     .replaceAll(/npx pulumi (up|destroy)/g, "npx pulumi $1 --yes --skip-preview")
@@ -81,8 +81,8 @@ function adapt(line: string): string {
       key in second ? `config set ${key} ${second[key]}` : command,
     )
     .replace("../shop", "shop")
-    .replace(/docker (kill|stop|start|restart|logs|inspect|run|rm|top) .*?(?=$| \|)/, names)
-    .replace(/docker exec (-u \w+ )?\S+/, names)
+    .replace(/docker (kill|stop|start|restart|logs|inspect|run|rm|top) .*?(?=$| \|)/, prefixNames)
+    .replace(/docker exec (-u \w+ )?\S+/, prefixNames)
     .replace(/( stack .*)dev$/, `$1${lab.stack}`)
     .replace(/lab-(ha|webapp):dev/, `${namePrefix}lab-$1:${lab.stack}`)
     .replace("127.0.0.1:1936", `127.0.0.1:${statsPort}`)
@@ -91,7 +91,7 @@ function adapt(line: string): string {
     .replace("http://127.0.0.1/", `http://127.0.0.1:${httpPort}/`);
 }
 
-function type(line: string): Promise<{ code: number; output: string }> {
+function run(line: string): Promise<{ code: number; output: string }> {
   return new Promise((resolve) => {
     const options = { cwd: directory, maxBuffer: 2 ** 26, env: { ...process.env, ...start } };
     execFile(
@@ -107,9 +107,9 @@ function type(line: string): Promise<{ code: number; output: string }> {
 }
 
 /** Runs all commands of a document. @throws with the output of the first unexpected exit code */
-async function typeAll(file: string): Promise<void> {
+async function runDocument(file: string): Promise<void> {
   const commands = commandsIn(join(lab.folder, file)).filter(
-    (line) => !ELSEWHERE.some((command) => line.startsWith(command)),
+    (line) => !SKIPPED.some((command) => line.startsWith(command)),
   );
   expect(commands.length).toBeGreaterThan(4);
   for (const line of commands) {
@@ -123,15 +123,17 @@ async function typeAll(file: string): Promise<void> {
       if (/\d/.test(exercise)) continue;
       if (exercise !== "measure") solveStep(lab.folder, exercise);
     }
-    const { code, output } = await type(line);
-    const isExpected = (ANSWERS[line] ?? [0]).includes(code);
+    const { code, output } = await run(line);
+    const isExpected = (EXIT_CODES[line] ?? [0]).includes(code);
     expect({ line, code, output: isExpected ? "" : output }).toEqual({ line, code, output: "" });
   }
 }
 
-(LONG ? test : test.skip)("docs/lab.md", async () => {
-  expect(await type("npm start")).toMatchObject({ code: 0 });
-  await typeAll("docs/lab.md");
+(LONG ? test : test.skip)("the commands of docs/lab.md work", async () => {
+  expect(await run("npm start")).toMatchObject({ code: 0 });
+  await runDocument("docs/lab.md");
 });
 
-test.each(["README.md", "docs/reference.md"])("%s", (file) => typeAll(file));
+test.each(["README.md", "docs/reference.md"])("the commands of %s work", (file) =>
+  runDocument(file),
+);

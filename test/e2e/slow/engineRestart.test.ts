@@ -32,7 +32,7 @@ afterAll(async () => {
   }
 });
 
-/** Waits until exactly these nodes are in haproxy.cfg, are UP and answer through the balancer. */
+/** Waits until exactly these nodes are in haproxy.cfg, are UP and respond through the balancer. */
 async function expectServing(nodes: string[]): Promise<void> {
   await eventually(async () => {
     const servers = Object.entries(await runningServers(lab));
@@ -48,9 +48,9 @@ const identify = () => Promise.all(MEMBERS.map((name) => identity(lab, name)));
 
 test.each<Ending>(["graceful", "reboot", "power"])(
   "engine restarted, %s: the same containers serve again without an update",
-  async (ending) => {
+  async (shutdown) => {
     const before = await identify();
-    await nested!.restart(ending);
+    await nested!.restart(shutdown);
     await expectServing(NODES);
     for (const [i, name] of NODES.entries()) {
       const { body } = await get(portOf(lab, "nodePorts") + i);
@@ -64,10 +64,10 @@ test.each<Ending>(["graceful", "reboot", "power"])(
 );
 
 test.each<Ending>(["graceful", "power"])(
-  "engine restarted, %s: a node that was stopped by hand stays stopped",
-  async (ending) => {
+  "engine restarted, %s: a manually stopped node stays stopped",
+  async (shutdown) => {
     await lab.container("s2").stop();
-    await nested!.restart(ending);
+    await nested!.restart(shutdown);
     await expectServing(["s1"]);
     expect((await lab.container("s2").inspect()).State.Running).toBe(false);
     await lab.container("s2").start();
@@ -75,7 +75,7 @@ test.each<Ending>(["graceful", "power"])(
   },
 );
 
-test("engine restarted: a node added by hand also serves again", async () => {
+test("engine restarted: a manually added node also serves again", async () => {
   expect(await lab.run("node", "add", "s9")).toMatchObject({ code: 0 });
   expect(await expectAgreement(lab)).toEqual([...NODES, "s9"]);
   await nested!.restart("graceful");

@@ -1,6 +1,6 @@
 /**
- * The numbered exercises of docs/lab.md: an untouched clone, a typical mistake in each, and the solution that the course shows.
- * Then the repairs, each with an update and a restart, which do not help.
+ * The numbered exercises of docs/lab.md, each with an untouched clone, a typical mistake, and the course's solution.
+ * Then the repair exercises, which neither an update nor a restart may solve.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ const NAME = "e2e-exercises";
 
 interface Mistake {
   file: string;
-  /** What the mistake replaces; a new file has nothing. */
+  /** The text that the mistake replaces; empty for a new file. */
   from: string;
   to: string;
   /** What the command says about the mistake. */
@@ -23,7 +23,7 @@ interface Mistake {
 
 const TEMPLATE = "lib/haproxy/haproxy.cfg.hbs";
 
-/** By exercise. */
+/** The index is the number of the exercise. */
 const MISTAKES: Mistake[] = [
   {
     file: "index.ts",
@@ -69,9 +69,9 @@ const MISTAKES: Mistake[] = [
   },
 ];
 /** This exercise changes the image of the balancer. */
-const OF_BALANCER = 5;
+const BALANCER_EXERCISE = 5;
 
-/** What the command says about a site with the fault of a repair. */
+/** For each repair exercise, what the command reports while the fault is there. */
 const REPAIRS: [number: number, complaint: string][] = [
   [7, "of 40 requests, none reaches s2"],
   [8, "app does not run in s2"],
@@ -83,7 +83,7 @@ const git = (...words: string[]) =>
   execFileSync("git", words, { cwd: lab.folder, encoding: "utf8" });
 
 beforeAll(async () => {
-  // A run that was killed has left its database in the network.
+  // A killed test run leaves its database in the network.
   const filters = { network: [`${NAME}-heig`] };
   for (const { Id } of await engine.listContainers({ all: true, filters })) {
     await engine.getContainer(Id).remove({ force: true });
@@ -99,20 +99,20 @@ afterAll(async () => {
   await lab.remove();
 });
 
-/** Changes the files of the clone by the diff of an exercise. */
+/** Applies the diff of an exercise to the clone. */
 function patch(number: number, ...options: string[]): void {
   const input = findExercise(String(number))!.diff;
   execFileSync("git", ["apply", ...options], { cwd: lab.folder, input });
 }
 
-/** Runs `exercise` in a terminal, and answers its questions. An answer can be a function that first does something else. */
+/** Runs `exercise` in a terminal and answers its questions. An answer can be a function that does other work first. */
 function inTerminal(words: string, ...answers: (string | (() => Promise<string>))[]) {
   const command = `tools/pulumi/bin/scaling-lab exercise ${words} --stack ${lab.stack}`;
   const child = spawn("script", ["-qec", command, "/dev/null"], { cwd: lab.folder });
   let output = "";
   // eslint-disable-next-line no-control-regex
   const read = () => output.replace(/\x1b\[[\d;?]*[A-Za-z]|\r/g, "");
-  // The codes that move the cursor can follow a question later.
+  // Escape codes for the cursor can arrive after a question, and must not trigger a second answer.
   let seen = 0;
   child.stdout.on("data", (text: Buffer) => {
     output += text.toString();
@@ -127,7 +127,7 @@ function inTerminal(words: string, ...answers: (string | (() => Promise<string>)
 
 const complaintsOf = (output: string) => output.match(/(?<=Not yet: ).+(?=\.$)/gm) ?? [];
 
-/** Checks each change of the lab. */
+/** Runs the check of each exercise that asks for a change of the lab. */
 async function checkChanges(): Promise<Outcome[]> {
   const outcomes = [];
   for (const number of MISTAKES.keys()) outcomes.push(await lab.run("exercise", String(number)));
@@ -144,7 +144,7 @@ test("an untouched clone solves no exercise, and each says what to change", asyn
   }
 });
 
-test("a prediction takes only names of containers, and can be given again", async () => {
+test("a prediction accepts only container names, and can be repeated", async () => {
   const output = await inTerminal("3", "npx scaling-lab exercise 4", "", "s1", "none");
   expect(output.match(/Answer with names of containers \(ha, s1, s2\)/g)).toHaveLength(3);
   expect(await inTerminal("3")).not.toContain("Which containers");
@@ -158,7 +158,7 @@ test("a question that waits in one terminal does not undo the progress of anothe
   expect(readProgress()).toMatchObject({ 0: { predicted: ["none"] }, 1: { predicted: ["s1"] } });
 });
 
-/** The files with mistakes, and their text before; a new file had none. */
+/** The original text of each file with a mistake; undefined for a new file. */
 const untouched = new Map<string, string | undefined>();
 
 /** Removes the mistake of an exercise. */
@@ -169,7 +169,7 @@ function restore(number: number): void {
   else writeFileSync(path, text);
 }
 
-test("each typical mistake is named", async () => {
+test("the check explains each typical mistake", async () => {
   for (const { file, from, to } of MISTAKES) {
     const path = join(lab.folder, file);
     const text = existsSync(path) ? readFileSync(path, "utf8") : undefined;
@@ -192,24 +192,30 @@ test("each typical mistake is named", async () => {
 test("the solutions are accepted, lose no request, and are compared with the prediction", async () => {
   // The last check before the solution decides which update counts.
   await inTerminal("3");
-  const numbers = [...MISTAKES.keys()].filter((number) => number !== OF_BALANCER);
+  const numbers = [...MISTAKES.keys()].filter((number) => number !== BALANCER_EXERCISE);
   numbers.forEach(restore);
   for (const number of numbers) patch(number);
-  expect((await underLoad(lab, async () => void (await lab.up()))).lost).toEqual([]);
+  expect(
+    (
+      await underLoad(lab, async () => {
+        await lab.up();
+      })
+    ).lost,
+  ).toEqual([]);
   const output = await inTerminal("3");
   expect(output).toContain("You predicted: ha s1 s2. It was: s1 s2.");
   expect(output).toContain("You predicted: none. It was: s1 s2");
   expect(output).toContain(findExercise("3")!.diff);
 });
 
-test("a prediction is not called wrong because of other updates", async () => {
+test("a prediction is not judged if several updates have run since", async () => {
   expect(await inTerminal("0")).toContain("You predicted: none. Several updates have run");
 });
 
-test("a new image of the balancer interrupts the lab only shortly", async () => {
+test("a new image of the balancer interrupts the lab only briefly", async () => {
   await inTerminal("5", "ha");
-  restore(OF_BALANCER);
-  patch(OF_BALANCER);
+  restore(BALANCER_EXERCISE);
+  patch(BALANCER_EXERCISE);
   await expectShortInterruption(lab, () => lab.up());
   expect(await inTerminal("5")).toContain("You predicted: ha. Right.");
   for (const outcome of await checkChanges()) expect(outcome).toMatchObject({ code: 0 });

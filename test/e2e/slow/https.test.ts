@@ -1,4 +1,4 @@
-/** Sites with a valid certificate move from Docker Compose to `init` and `start`. Their visitors keep HTTPS. */
+/** Sites with a valid certificate migrate from Docker Compose with `init` and `start`. Their visitors keep HTTPS. */
 import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
@@ -11,7 +11,7 @@ import { eventually } from "../../support/observe";
 import { userEnvironment } from "../../support/userEnvironment";
 
 const checkout = resolve(__dirname, "../../..");
-/** The program reads the name of the proxy from that of the image. */
+/** scaling-lab recognizes a proxy by the name of its image. */
 const imageOf = (proxy: string) => `e2e-https.test/${proxy}`;
 const SHOP = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; $| = 1;
 my $server = IO::Socket::INET->new(LocalPort => 3000, Listen => 99, ReuseAddr => 1) or die;
@@ -26,14 +26,14 @@ const certificate = "./certs:/certs:ro";
 
 const tls = { certificates: [{ certFile: "/certs/site.pem", keyFile: "/certs/key.pem" }] };
 const entryPoints = { all: { address: ":443" } };
-/** Debian has no package of Traefik, and not every machine has a program that installs it from conda-forge. */
+/** Debian has no Traefik package, and not every machine has micromamba to install it from conda-forge. */
 const hasTraefik = spawnSync("micromamba", ["--version"]).status === 0;
 
 interface Site {
   services: object;
   files: Record<string, string>;
 }
-/** @param ports that visitors use */
+/** @param ports the published ports that visitors use */
 const SITES: Record<string, (ports: string[]) => Site> = {
   caddy: (ports) => ({
     services: {
@@ -65,7 +65,8 @@ const SITES: Record<string, (ports: string[]) => Site> = {
   "traefik-file": (ports) => ({
     services: {
       shop,
-      // With `depends_on`, Compose before 2.30 replaces the proxy once, and Traefik begins with a certificate of its own.
+      // No `depends_on`: with it, Compose before 2.30 recreates the proxy once, and Traefik starts with its default
+      // certificate.
       proxy: { build: "proxy", ports, volumes: [certificate] },
     },
     files: {
@@ -118,41 +119,47 @@ async function run(command: string, folder = home): Promise<string> {
   return (await promisify(execFile)("bash", ["-c", command], options)).stdout;
 }
 
-/** @returns the answer, whose certificate is valid, or the error */
+/** Sends a request that verifies the certificate. @returns the status and the body, or the error */
 const read = (port: number) =>
   new Promise<string>((done) => {
     const ca = readFileSync(join(home, "certs/root.pem"));
-    const place = {
+    const target = {
       host: "127.0.0.1",
       port,
       servername: "shop.test",
       headers: { host: "shop.test" },
     };
-    get({ ...place, ca, agent: false, timeout: 10_000 }, (answer) => {
-      let text = `${answer.statusCode} `;
-      answer.on("data", (part: Buffer) => (text += part.toString()));
-      answer.on("end", () => done(text));
+    get({ ...target, ca, agent: false, timeout: 10_000 }, (response) => {
+      let text = `${response.statusCode} `;
+      response.on("data", (part: Buffer) => (text += part.toString()));
+      response.on("end", () => done(text));
     }).on("error", (error: NodeJS.ErrnoException) => done(error.code ?? error.message));
   });
 
-/** @returns the answers that visitors get while a command runs */
+/** @returns the responses that visitors get while a command runs */
 async function watch(port: number, command: string, folder: string): Promise<string[]> {
-  const answers: string[] = [];
+  const responses: string[] = [];
   const running = run(command, folder);
   let isOver = false;
-  void running.catch(() => undefined).then(() => (isOver = true));
-  for (; !isOver; await delay(100)) answers.push(await read(port));
+  const stopWatching = () => {
+    isOver = true;
+  };
+  running.then(stopWatching, stopWatching);
+  while (!isOver) {
+    responses.push(await read(port));
+    await delay(100);
+  }
   await running;
-  return answers;
+  return responses;
 }
 
 beforeAll(async () => {
   home = mkdtempSync(join(tmpdir(), "https-"));
   mkdirSync(join(home, "certs"));
-  const make = (...args: string[]) =>
+  const openssl = (...args: string[]) =>
     execFileSync("openssl", args, { cwd: join(home, "certs"), stdio: "ignore" });
   const key = ["-newkey", "rsa:2048", "-nodes", "-days", "2"];
-  make("req", "-x509", ...key, "-subj", "/CN=test", "-keyout", "root.key", "-out", "root.pem");
+  openssl("req", "-x509", ...key, "-subj", "/CN=test", "-keyout", "root.key", "-out", "root.pem");
   const signed = [
     "-CA",
     "root.pem",
@@ -161,7 +168,7 @@ beforeAll(async () => {
     "-addext",
     "subjectAltName=DNS:shop.test",
   ];
-  make(
+  openssl(
     "req",
     "-x509",
     ...key,
@@ -201,14 +208,14 @@ test.each(names)("visitors keep HTTPS: %s", async (name) => {
   const first = await findFreeRun(folder, 2);
   const port = first + 1;
   const { files, services } = SITES[name]([`127.0.0.1:${first}:80`, `127.0.0.1:${port}:443`]);
-  const all = {
+  const allFiles = {
     "shop.pl": SHOP,
     Dockerfile:
       'FROM debian:trixie-slim\nCOPY shop.pl /\nENV VERSION=1\nCMD ["perl", "/shop.pl"]\n',
     ...files,
     "compose.yaml": JSON.stringify({ services }),
   };
-  for (const [file, text] of Object.entries(all)) {
+  for (const [file, text] of Object.entries(allFiles)) {
     mkdirSync(dirname(join(folder, file)), { recursive: true });
     writeFileSync(join(folder, file), text);
   }
@@ -217,19 +224,19 @@ test.each(names)("visitors keep HTTPS: %s", async (name) => {
     await eventually(async () => expect(await read(port)).toMatch(/^200 1 for/));
     const before = await read(port);
     const moved = await watch(port, "npx scaling-lab init --yes && npx scaling-lab start", folder);
-    // For some seconds, nobody can answer. But all answers come with the certificate.
-    expect(moved.filter((it) => !/^(200 1|50\d|ECONNRE)/.test(it))).toEqual([]);
-    // Until its first health check, the relay comes to the balancer as a visitor.
+    // Requests may fail for a few seconds, but never because of the certificate.
+    expect(moved.filter((response) => !/^(200 1|50\d|ECONNRE)/.test(response))).toEqual([]);
+    // Until its first health check, the balancer treats the relay as a visitor.
     await eventually(async () => expect(await read(port)).toBe(before));
 
     if (name === "own") return;
     const dockerfile = join(folder, "Dockerfile");
     writeFileSync(dockerfile, readFileSync(dockerfile, "utf8").replace("VERSION=1", "VERSION=2"));
     const updated = await watch(port, "npx pulumi up", folder);
-    expect(updated.filter((it) => !/^200 [12]/.test(it))).toEqual([]);
+    expect(updated.filter((response) => !/^200 [12]/.test(response))).toEqual([]);
     expect(await read(port)).toBe(before.replace("1", "2"));
   } finally {
-    const end = "docker compose down --volumes --rmi local";
-    await run(`npx scaling-lab clean --yes --volumes; ${end}`, folder);
+    const down = "docker compose down --volumes --rmi local";
+    await run(`npx scaling-lab clean --yes --volumes; ${down}`, folder);
   }
 });

@@ -1,7 +1,7 @@
 /**
  * After any sequence of updates, Docker commands and faults, haproxy.cfg has exactly the running nodes. The
- * sequences are random, but the same in every run. The variable SEED selects others. {@link KEPT} has
- * sequences that failed earlier.
+ * sequences are random, but the same in every run. The variable SEED selects others. {@link REGRESSIONS} has
+ * sequences that have found a bug.
  */
 import { LabCheckout } from "../../support/checkout";
 import { addByHand, expectAgreement, pauseNode } from "../../support/cluster";
@@ -14,14 +14,14 @@ const STEPS = { minLength: 8, maxLength: 10 };
 /** Number of labs that run sequences in parallel. Most of the time, a lab only waits. */
 const LANES = 3;
 const DECLARED = 2;
-const BY_HAND = ["s8", "s9"];
+const MANUAL_NODES = ["s8", "s9"];
 
 type Action =
   | { do: "up"; nodeCount: number }
   | { do: "add"; name: string }
   | { do: "remove" | "stop" | "start" | "kill" | "restart" | "pause" | "unpause"; name: string };
 
-const node = fc.constantFrom(...names(4), ...BY_HAND);
+const node = fc.constantFrom(...names(4), ...MANUAL_NODES);
 const step: fc.Arbitrary<Action> = fc.oneof(
   {
     weight: 1,
@@ -29,11 +29,11 @@ const step: fc.Arbitrary<Action> = fc.oneof(
   },
   {
     weight: 2,
-    arbitrary: fc.record({ do: fc.constant("add"), name: fc.constantFrom(...BY_HAND) }),
+    arbitrary: fc.record({ do: fc.constant("add"), name: fc.constantFrom(...MANUAL_NODES) }),
   },
   {
     weight: 1,
-    arbitrary: fc.record({ do: fc.constant("remove"), name: fc.constantFrom(...BY_HAND) }),
+    arbitrary: fc.record({ do: fc.constant("remove"), name: fc.constantFrom(...MANUAL_NODES) }),
   },
   {
     weight: 8,
@@ -44,9 +44,9 @@ const step: fc.Arbitrary<Action> = fc.oneof(
   },
 );
 
-/** Sequences that failed earlier. */
-const KEPT: Action[][] = [
-  // The balancer looked for changes every 2 s. The restart of s2 was shorter, and its leave arrived late.
+/** Sequences that have found a bug. */
+const REGRESSIONS: Action[][] = [
+  // s2 restarts faster than a poll every 2 s would notice, and its leave event arrives late.
   [
     { do: "pause", name: "s8" },
     { do: "pause", name: "s3" },
@@ -68,7 +68,7 @@ class Lane {
   constructor(readonly lab: LabCheckout) {}
 
   /** Runs a step. Skips it if the state of the container does not allow it. */
-  async take(step: Action): Promise<void> {
+  async runStep(step: Action): Promise<void> {
     if (step.do === "up") return this.up(step.nodeCount);
     const state = await this.stateOf(step.name);
     if (step.do === "add") {
@@ -90,23 +90,23 @@ class Lane {
     if (isPossible) await work();
   }
 
-  /** Removes the nodes added by hand and starts all declared nodes. */
+  /** Removes the manually added nodes and starts all declared nodes. */
   async reset(): Promise<void> {
-    for (const name of BY_HAND) await this.take({ do: "remove", name });
+    for (const name of MANUAL_NODES) await this.runStep({ do: "remove", name });
     await this.up(DECLARED);
   }
 
   /** Compares haproxy.cfg with the running nodes, and with the preview if only the declared nodes run. */
   async expectInvariant(): Promise<void> {
-    const present = await expectAgreement(this.lab);
-    if (present.join() === names(this.nodeCount).join()) {
+    const running = await expectAgreement(this.lab);
+    if (running.join() === names(this.nodeCount).join()) {
       expect(await configOnDisk(this.lab)).toBe(previewed(this.lab, this.nodeCount));
     }
   }
 
   /** Unpauses all nodes first, because the update waits for them. `--refresh` also starts stopped nodes. */
   private async up(nodeCount: number): Promise<void> {
-    for (const name of names(4)) await this.take({ do: "unpause", name });
+    for (const name of names(4)) await this.runStep({ do: "unpause", name });
     await this.lab.configure("nodeCount", nodeCount);
     this.nodeCount = nodeCount;
     const args = ["--refresh", "--yes", "--skip-preview", "--stack", this.lab.stack];
@@ -134,14 +134,14 @@ afterAll(() => Promise.all(lanes.map(({ lab }) => lab.remove())));
 
 test(`after each of ${SEQUENCES} random sequences, haproxy.cfg has exactly the running nodes`, async () => {
   const random = fc.sample(fc.array(step, STEPS), SEQUENCES);
-  const queue = [...KEPT, ...random];
+  const queue = [...REGRESSIONS, ...random];
   console.log(`${queue.length} sequences, SEED=${SEED}`);
   const failures: string[] = [];
   await Promise.all(
     lanes.map(async (lane) => {
       for (let steps = queue.shift(); steps; steps = queue.shift()) {
         try {
-          for (const step of steps) await lane.take(step);
+          for (const step of steps) await lane.runStep(step);
           await lane.expectInvariant();
         } catch (error) {
           failures.push(`${JSON.stringify(steps)}\n${(error as Error).message}`);

@@ -1,4 +1,4 @@
-/** A site that Docker Compose publishes on IPv6 stays there, and its IPv6 visitors never pass for the host. */
+/** A site that Docker Compose publishes on IPv6 stays on IPv6, and its visitors are never mistaken for the host. */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { get as getHttp, type IncomingMessage } from "node:http";
@@ -22,7 +22,7 @@ import { configOf, eventually, portOf } from "../../support/observe";
 const PROJECT = "e2e-ipv6-store";
 const PASSWORD = "sesame-for-all";
 const LOGIN = { authorization: `Basic ${btoa(`visitor:${PASSWORD}`)}` };
-/** Responds with its name, and with the addresses that the request has for the visitor. */
+/** Responds with its name and with the request's X-Forwarded-For headers. */
 const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; $SIG{PIPE} = "IGNORE";
 my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1) or die;
 while (1) { my $client = $server->accept or next; my $text = $ENV{NAME};
@@ -34,7 +34,7 @@ const IPV6 = "::1";
 
 const hasIpv6 = Object.values(networkInterfaces())
   .flat()
-  .some((it) => it?.address === IPV6);
+  .some((entry) => entry?.address === IPV6);
 if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not tested.");
 
 (hasIpv6 ? describe : describe.skip)("on a machine with the IPv6 address ::1", () => {
@@ -50,7 +50,7 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
     Object.assign(lab.config, settings);
   }
 
-  /** Opens the shop's ports: by HTTPS if there is a host name, and otherwise by HTTP. */
+  /** Sends a request to the shop: over HTTPS if a host name is given, and over HTTP otherwise. */
   async function visit(host: string, name?: string, headers: Record<string, string> = {}) {
     const request = name
       ? getHttps({
@@ -100,7 +100,7 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
     expect(await shop.leftovers()).toEqual([]);
   });
 
-  test("a port without an address stays on IPv6, where nobody passes for a trusted proxy", async () => {
+  test("a port without an address stays on IPv6, where no visitor counts as a trusted proxy", async () => {
     await compose("up", "--detach");
     await eventually(async () => expect((await visit(IPV6)).body).toBe("web"));
     const { model } = readCompose(findComposeFile(join(folder, "compose.yaml"))!);
@@ -119,7 +119,7 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
     await shop.succeed("preview", "--expect-no-changes", "--stack", shop.stack);
   });
 
-  /** The password holds for the web service and for a route, whose calls have no cookie. */
+  /** Expects that the password protects the web service and a route, whose requests have no cookie. */
   async function expectPublicSite(): Promise<void> {
     const redirected = await visit(IPV6, undefined, { host: "shop.test" });
     expect(redirected.status).toBe(308);
@@ -127,12 +127,12 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
     expect((await visit(IPV6, "shop.test", LOGIN)).body).toBe(`web ${IPV6_CLIENT}`);
     expect((await visit(IPV4, "shop.test", LOGIN)).body).toBe(`web ${addressIn(shop, 1)}`);
     expect((await visit(IPV4, "api.test")).status).toBe(200);
-    // This can be anybody else with the same browser.
+    // All IPv6 visitors have one address, so this request could come from anyone else with the same browser.
     expect((await visit(IPV6, "api.test")).status).toBe(401);
     expect((await visit(IPV6, "api.test", LOGIN)).body).toBe(`api ${IPV6_CLIENT}`);
   }
 
-  test("with domain, both ports are on IPv6, and one visitor's password lets in no other", async () => {
+  test("with domain, both ports are on IPv6, and one visitor's login admits no other visitor", async () => {
     await configure(shop, { domain: "shop.test" });
     await shop.configureSecret("tlsCertificate", makeCertificate("shop.test"));
     await shop.configure("sitePassword", PASSWORD);
@@ -147,13 +147,13 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
       .inspect()
       .catch(orGone);
 
-  test("with shared ports too", async () => {
+  test("the same holds with sharePorts", async () => {
     await configure(shop, { sharePorts: true });
     await shop.up();
     await expectPublicSite();
   });
 
-  test("a site without IPv6 shares these ports, and stays closed on IPv6", async () => {
+  test("a site without IPv6 shares these ports, and is unreachable over IPv6", async () => {
     const { Id } = (await inspectProxy("0.0.0.0"))!;
     blog = await LabCheckout.create("e2e-ipv6-blog");
     const { httpPort, httpsPort } = shop.config;
@@ -173,14 +173,14 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
     await blog.succeed("destroy", "--yes", "--skip-preview", "--stack", blog.stack);
   });
 
-  test("the last site gets the ports of both families back", async () => {
+  test("the last site gets its IPv4 and IPv6 ports back from the shared proxy", async () => {
     await configure(shop, { sharePorts: false });
     await shop.up();
     await expectPublicSite();
     expect(await Promise.all(["0.0.0.0", "::"].map(inspectProxy))).toEqual([undefined, undefined]);
   });
 
-  test("a site only on ::1 has a URL that opens it, and its visitors are the host", async () => {
+  test("a site only on ::1 has a working URL, and its visitors count as the host", async () => {
     await configure(shop, { publishAddress: IPV6 });
     await shop.succeed("config", "rm", "domain", "--stack", shop.stack);
     await shop.up();

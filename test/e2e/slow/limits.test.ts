@@ -1,4 +1,4 @@
-/** The limits of a public site. People never reach them, and nobody gets over them. */
+/** The connection and request limits of a public site. Normal use stays below them, and no client can exceed them. */
 import { once } from "node:events";
 import { connect as connectHttp2, type ClientHttp2Session } from "node:http2";
 import { connect as connectPlain, type Socket } from "node:net";
@@ -10,7 +10,7 @@ import { engine, LabCheckout } from "../../support/checkout";
 import { eventually, portOf } from "../../support/observe";
 
 const NETWORK = "e2e-limits-visitors";
-/** For this test. The default is a minute. */
+/** The longest allowed pause in an upload. Shorter than the default of a minute, to keep the test fast. */
 const UPLOAD_PAUSE_MS = 10_000;
 
 let lab: LabCheckout;
@@ -43,7 +43,7 @@ const removeNetwork = () =>
 
 interface Visit {
   socket: TLSSocket;
-  /** The answer, or the error. */
+  /** The response, or the error. */
   result: string;
 }
 
@@ -65,19 +65,19 @@ async function send(parts: string[], pauseMs = 0): Promise<Visit> {
 
 const visit = (headers = "") => send([`GET / HTTP/1.1\r\nhost: shop.test\r\n${headers}\r\n`]);
 
-/** Opens the site by HTTP, which is redirected, and leaves the connection open. */
+/** Opens the site over HTTP, which redirects, and leaves the connection open. */
 const connectTo = (host: string) =>
   new Promise<{ socket: Socket; result: string }>((resolve) => {
     const socket = connectPlain(80, host);
-    const end = (result: string) => resolve({ socket, result });
+    const finish = (result: string) => resolve({ socket, result });
     socket.write("GET / HTTP/1.1\r\nhost: shop.test\r\n\r\n");
-    socket.once("data", (data) => end(data.toString().split(" ")[1]));
-    socket.on("error", ({ message }) => end(message)).once("close", () => end("closed"));
+    socket.once("data", (data) => finish(data.toString().split(" ")[1]));
+    socket.on("error", ({ message }) => finish(message)).once("close", () => finish("closed"));
   });
 
 test.each([
   ["another network", () => address, /ECONNRESET|closed/],
-  // Docker's port proxy connects from there for all visitors.
+  // Docker's port proxy connects from the gateway for all visitors, so the limit must not apply to it.
   ["the gateway", () => lab.output<string>("balancerAddress"), /308/],
 ])("visitors from %s can have 1000 connections", async (_, find, oneMore) => {
   const host = await find();
@@ -99,7 +99,7 @@ test("one address can have 1000 open requests", async () => {
     }
     const headers = { "content-length": 9, "content-type": "application/json" };
     const request = sessions.at(-1)!.request({ ":method": "POST", ...headers });
-    request.on("response", (answer) => statuses.push(answer[":status"])).on("error", () => 0);
+    request.on("response", (response) => statuses.push(response[":status"])).on("error", () => 0);
     request.write("{");
   }
   await eventually(async () => expect(statuses.length).toBeGreaterThanOrEqual(10));
@@ -113,13 +113,13 @@ test("an upload can pause, but not for longer than the limit", async () => {
     '{"a',
     "}",
   ];
-  // The application answers when the upload is complete. Otherwise HAProxy answers.
+  // The application responds if the upload completes. Otherwise HAProxy responds.
   const [short, long] = await Promise.all([send(parts, 500), send(parts, 2 * UPLOAD_PAUSE_MS)]);
   expect(short.result).toContain("x-backend-ip");
   expect(long.result).toMatch(/^HTTP\/1.1 400 Bad request\r\ncontent-length: 90\r\n/);
 });
 
-test("clients cannot deceive the application, and the cookie is secure", async () => {
+test("clients cannot forge X-Forwarded-For, and the cookie has the Secure flag", async () => {
   const { result } = await visit("x-forwarded-for: 6.6.6.6\r\n");
   expect(result).toMatch(/^set-cookie: SERVERID=.*; Secure\r$/im);
   expect(result).not.toContain("6.6.6.6");

@@ -76,18 +76,21 @@ test("the same command changes nothing the second time", async () => {
 
 test("a machine cannot reach the Docker API of another machine", async () => {
   const script = `exec 3<>/dev/tcp/${machines[0].address}/2375`;
-  const look = await runInContainer(engine.getContainer("machine2"), ["bash", "-c", script]);
-  expect(look).toMatchObject({ exitCode: 1, stderr: expect.stringContaining("refused") as string });
+  const result = await runInContainer(engine.getContainer("machine2"), ["bash", "-c", script]);
+  expect(result).toMatchObject({
+    exitCode: 1,
+    stderr: expect.stringContaining("refused") as string,
+  });
 });
 
-test("a global service with an image from the registry answers at port 80 of each machine", async () => {
+test("a global service with an image from the registry responds on port 80 of each machine", async () => {
   const manager = connectMachine(machines[0]);
   const image = await push(manager);
   await createService(manager, image);
-  await eventually(async () => expect(await askAll()).toEqual(everywhere(true)));
+  await eventually(async () => expect(await probeAll()).toEqual(everywhere(true)));
 });
 
-/** A server that answers with its machine's name. */
+/** A server that responds with its machine's name. */
 const SERVER = `
   $server = IO::Socket::INET->new(LocalPort => 80, Listen => 5, ReuseAddr => 1) or die;
   while ($client = $server->accept) {
@@ -131,13 +134,13 @@ async function createService(manager: Docker, image: string): Promise<void> {
   });
 }
 
-/** Whether the server on each machine answers at the host port of this machine. */
-async function askAll(): Promise<Record<string, boolean>> {
-  const answers = machines.map(async ({ name, url }) => {
+/** For each machine, whether its own server responds on the machine's host port. */
+async function probeAll(): Promise<Record<string, boolean>> {
+  const results = machines.map(async ({ name, url }) => {
     const { body } = await get(portOf(url));
     return [name, body === name] as const;
   });
-  return Object.fromEntries(await Promise.all(answers));
+  return Object.fromEntries(await Promise.all(results));
 }
 
 test("a killed machine is down in the Swarm, and serves again after its start", async () => {
@@ -148,7 +151,7 @@ test("a killed machine is down in the Swarm, and serves again after its start", 
   expect(await run()).toMatch(/^machine2 +exited +worker +down /m);
   expect(await run("start", "2")).toMatch(/^machine2 +running +worker +ready /m);
   expect(await readStates()).toEqual(everywhere("ready"));
-  await eventually(async () => expect(await askAll()).toEqual(everywhere(true)));
+  await eventually(async () => expect(await probeAll()).toEqual(everywhere(true)));
 });
 
 test("a machine whose container was removed is created again", async () => {

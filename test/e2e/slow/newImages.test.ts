@@ -1,4 +1,4 @@
-/** New versions of images that a registry has. */
+/** Updates to newer images from a registry. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -52,7 +52,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("`docker compose pull` and `up` bring a new version with the same tag", async () => {
+test("`docker compose pull` and `up` deploy a new image with the same tag", async () => {
   const store = await idOf("store");
   const api = await idOf("api");
   expect(await preview()).not.toContain("outdated");

@@ -1,6 +1,6 @@
 /**
- * The set-up of the end-to-end tests works on a machine whose Docker was just installed, for a user without settings. Docker's
- * own network has no `Gateway` there, for example, and no Pulumi stack is selected.
+ * The setup of the end-to-end tests works on a fresh Docker installation, for a user without settings. There, for
+ * example, Docker's default network has no `Gateway`, and no Pulumi stack is selected.
  */
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
@@ -14,7 +14,7 @@ const home = mkdtempSync(join(tmpdir(), "new-home-"));
 beforeAll(async () => {
   machine = await NestedEngine.start("new", [BASE_IMAGE], true);
   // `npm run setup` has installed these programs.
-  for (const path of INSTALLED.filter((it) => existsSync(join(homedir(), it)))) {
+  for (const path of INSTALLED.filter((entry) => existsSync(join(homedir(), entry)))) {
     mkdirSync(dirname(join(home, path)), { recursive: true });
     symlinkSync(join(homedir(), path), join(home, path));
   }
@@ -24,7 +24,7 @@ afterAll(async () => {
   rmSync(home, { recursive: true });
 });
 
-test("on a new machine, the set-up of each test works", async () => {
+test("on a new machine, the setup of each test works", async () => {
   const jest = ["node_modules/.bin/jest", "--selectProjects=e2e", "--maxWorkers=3"];
   const options = ["--setupFilesAfterEnv=./test/support/onlySetUp.ts"];
   const certificates = Object.entries(process.env).filter(([name]) => /_CERTS?$/.test(name));

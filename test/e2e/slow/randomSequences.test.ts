@@ -1,18 +1,18 @@
 /**
- * Random sequences of what people do with their projects. Each seed has one, whose test has both in its name.
+ * Random sequences of what people do with their projects, one per seed. A test's title has the seed and the sequence.
  *
  * - `SEED=100 SEEDS=50` runs the seeds 100 to 149, and `SEED=117 SEEDS=1` replays one of them.
  * - `ROUNDS=8` lets the owner make 8 changes in each sequence.
- * - `SEQUENCE='{"shop":…}'` runs a sequence from the name of a test, for example without some of its steps.
+ * - `SEQUENCE='{"shop":…}'` runs a sequence from the title of a test, for example without some of its steps.
  *
- * A sequence that has found a fault belongs in sequences.test.ts.
+ * A sequence that has found a bug belongs in sequences.test.ts.
  */
 import { SEED } from "../../support/random";
 import { runSequence, sampleSequence } from "../../support/shopSequences";
 import type { Sequence } from "../../support/shopSite";
 
 const { ROUNDS = "4", SEEDS = "12", SEQUENCE } = process.env;
-/** Only ends a sequence that hangs. */
+/** Generous, so that only a sequence that hangs times out. */
 const TIMEOUT_MS = 3_600_000;
 
 const seeds = Array.from({ length: SEQUENCE ? 1 : Number(SEEDS) }, (_, i) => SEED + i);

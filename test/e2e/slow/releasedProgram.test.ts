@@ -1,7 +1,7 @@
 /**
- * The program of docs/your-program.md as it was released: without plugins in Pulumi.yaml, and without `typescript`. No step from
- * there to plain `pulumi` and the official provider may replace its database, or anything else. Only a newer version of the
- * package replaces the balancer, whose image it changes.
+ * The program of docs/your-program.md as it was released: without plugins in Pulumi.yaml, and without `typescript`. No
+ * step from there to plain `pulumi` and the official provider may replace its database, or anything else. Only the
+ * package upgrade replaces the balancer, because it changes the balancer's image.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -19,7 +19,7 @@ const user = new UserProject();
 let port: number;
 let before: string[];
 
-const ours = (text: string) => text.replaceAll("shop", NAME).replace("8080", String(port));
+const adapt = (text: string) => text.replaceAll("shop", NAME).replace("8080", String(port));
 const visit = async () =>
   Number((await (await fetch(`http://127.0.0.1:${port}/`)).text()).slice(6));
 
@@ -54,8 +54,8 @@ async function expectKept(pulumi: string, replaced?: string): Promise<void> {
 beforeAll(async () => {
   port = await findFreeRun(NAME, 1);
   const page = execFileSync("git", ["show", `${RELEASE}:${PAGE}`], { encoding: "utf8" });
-  user.write(filesIn(ours(page)));
-  // The release checked no types, and compiled syntax that the TypeScript in Pulumi's SDK does not know.
+  user.write(filesIn(adapt(page)));
+  // The release does not check types, and compiles syntax that the TypeScript in Pulumi's SDK does not support.
   const program = user
     .read("index.ts")
     .replace("  port: 8000,", "$&\n  settings: { centralLogs: true },");
@@ -72,14 +72,14 @@ afterAll(async () => {
   user.remove();
 });
 
-test("this version continues it with `npx pulumi`, without a change of its files", async () => {
+test("this version takes over the stack with `npx pulumi`, without a change to the project's files", async () => {
   expect(before.filter((name) => name.includes("database"))).toHaveLength(2);
   await user.run(`npm install "${user.pack()}"`);
   await expectKept("npx pulumi", `${NAME}-ha`);
 });
 
-test("plain `pulumi` continues it with the Pulumi.yaml of the manual", async () => {
-  const file = filesIn(ours(readFileSync(PAGE, "utf8")))["Pulumi.yaml"];
+test("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async () => {
+  const file = filesIn(adapt(readFileSync(PAGE, "utf8")))["Pulumi.yaml"];
   user.write({
     "Pulumi.yaml": file.replace("file://.", "file://./.pulumi-state"),
     "index.ts": user.read("index.ts").replace(": number", ""),
@@ -110,7 +110,7 @@ test("plain `pulumi` continues it with the Pulumi.yaml of the manual", async () 
     await expectKept("pulumi");
     expect(await user.run("pulumi stack export")).toContain("__pulumi_raw_state_delta");
 
-    // The way back, on a machine that has lost the official provider.
+    // Back to the fallback, as on a machine that has lost the official provider.
     user.write({ "Pulumi.yaml": withAuto.replace("docker-auto", "docker") });
     await expectKept("pulumi");
   },

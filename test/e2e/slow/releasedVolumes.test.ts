@@ -1,4 +1,4 @@
-/** A released version has not recorded the anonymous volumes of its sites. */
+/** Upgrades from a release that does not record the anonymous volumes of its sites. */
 import { execFileSync } from "node:child_process";
 import { LabCheckout } from "../../support/checkout";
 import { get, identity, portOf } from "../../support/observe";
@@ -7,14 +7,14 @@ import { Shop } from "../../support/shop";
 
 let lab: LabCheckout;
 let shop: Shop;
-/** The version, and the mark in the volume of the web service. */
+/** The site's response: the version, and the marker in the web service's volume. */
 let data: string;
 
 const docker = (...words: string[]) =>
   execFileSync("docker", words, { cwd: shop.folder, stdio: "pipe" });
 const readData = async () => (await get(portOf(lab, "httpPort"))).body;
 
-// The nodes take over the VOLUME of the original container. With the default of `nodeCount`, both have it.
+// The nodes take over the VOLUME of the original container. With the default `nodeCount`, two nodes mount it.
 beforeEach(async () => {
   lab = await LabCheckout.create("e2e-release-volumes");
   shop = new Shop(`${lab.stack}-shop`, { data: "image", isBuilt: true });
@@ -41,7 +41,7 @@ test("an upgrade keeps the nodes, and their data then survives `docker rm`", asy
   expect(await readData()).toBe(data);
 });
 
-test("the data survives `destroy` without an update before it", async () => {
+test("the data survives `destroy` as the first command after an upgrade", async () => {
   await lab.succeed("destroy", "--yes", "--stack", lab.stack);
   const { output } = await lab.run("clean", "--yes", "--volumes");
   expect(output).toMatch(

@@ -1,4 +1,4 @@
-/** Each released version deploys what it can run, and this version takes it over, with all that a user has added. */
+/** Each release deploys the sites that it supports, and this version takes them over with all that a user has added. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -28,7 +28,7 @@ import { Shop } from "../../support/shop";
 import { SwarmLab } from "../../support/swarmLab";
 
 const driver = execFileSync("docker", ["info", "--format={{.DriverStatus}}"], { encoding: "utf8" });
-/** The first release cannot build images on an engine with the containerd store, so no such engine has its site. */
+/** The first release cannot build images with the containerd store, so its sites never run on such an engine. */
 const ON_THIS_ENGINE = driver.includes("io.containerd.snapshotter") ? RELEASES.slice(1) : RELEASES;
 
 /** This version takes over a site under load, and replaces only what the last release would replace too. */
@@ -38,7 +38,7 @@ async function takeOver(lab: LabCheckout, load?: LoadOptions & { relays?: number
   await expectKept();
 }
 
-describe.each(ON_THIS_ENGINE)("a lab of %s", (version) => {
+describe.each(ON_THIS_ENGINE)("a lab deployed by %s", (version) => {
   let lab: LabCheckout;
   let released: LabCheckout;
   const deploy = async () => {
@@ -62,7 +62,7 @@ describe.each(ON_THIS_ENGINE)("a lab of %s", (version) => {
     expect(await engine.listContainers({ all: true, filters })).toEqual([]);
   });
 
-  test("this version takes it over, with the node added by hand", async () => {
+  test("this version takes it over, including the manually added node", async () => {
     await deploy();
     const url = await lab.output("url");
     await takeOver(lab);
@@ -71,7 +71,7 @@ describe.each(ON_THIS_ENGINE)("a lab of %s", (version) => {
 
   // The first release refuses resources that it does not know.
   const isLast = version === RELEASES.at(-1);
-  (isLast ? test : test.skip)("the release takes it back, and this version again", async () => {
+  (isLast ? test : test.skip)("a downgrade and another upgrade both work", async () => {
     const url = await lab.output("url");
     for (const next of [released, lab]) {
       await expectShortInterruption(lab, () => next.up());
@@ -86,64 +86,67 @@ async function expectSame(lab: LabCheckout, url: unknown): Promise<void> {
   expect((await get(portOf(lab, "statsPort"))).status).toBe(401);
 }
 
-/** What the sites have, by the first release that could run it. Each site also has what those before it have. */
+/** Features, and the first release that supports each. Each site also has the features of the sites before it. */
 const SITES = [
   ["a compose file", "4f30ce2"],
   ["a domain", "605d0f1"],
   ["routes", "7727e8d"],
 ];
 
-test.each(SITES)("a site with %s, of %s", async (last, version) => {
-  const lab = await LabCheckout.create("e2e-release-site");
-  const released = asReleased(lab, version);
-  const traits = { nodeCount: 2, store: "started", worker: "after" } as const;
-  const shop = new Shop(`${lab.stack}-shop`, { ...traits, data: "volume", isBuilt: true });
-  const httpsPort = portOf(lab, "nodePorts") + 19;
-  let pebble: Pebble | undefined;
-  try {
-    await lab.configure("app", shop.compose);
-    await released.up();
-    const load: LoadOptions = { answers: { GET: 200, POST: 200 } };
-    let look = async () => (await get(portOf(lab, "httpPort"))).body;
-    if (last !== "a compose file") {
-      pebble = await Pebble.start(lab);
-      await pebble.resolve(await lab.output<string>("balancerAddress"), "shop.test");
-      const { root, server } = pebble;
-      const settings = { acmeRoot: root, acmeServer: server, domain: "shop.test", httpsPort };
-      for (const [key, value] of Object.entries(settings)) await lab.configure(key, value);
-      if (last === "routes") {
-        await lab.succeed(
-          "config",
-          "set",
-          "--path",
-          "routes.store",
-          "/store",
-          "--stack",
-          lab.stack,
-        );
-      }
+test.each(SITES)(
+  "this version takes over a site with %s, deployed by %s",
+  async (feature, version) => {
+    const lab = await LabCheckout.create("e2e-release-site");
+    const released = asReleased(lab, version);
+    const traits = { nodeCount: 2, store: "started", worker: "after" } as const;
+    const shop = new Shop(`${lab.stack}-shop`, { ...traits, data: "volume", isBuilt: true });
+    const httpsPort = portOf(lab, "nodePorts") + 19;
+    let pebble: Pebble | undefined;
+    try {
+      await lab.configure("app", shop.compose);
       await released.up();
-      const place = { host: "127.0.0.1", headers: { host: "shop.test" } };
-      Object.assign(load, { place, port: httpsPort, isSecure: true });
-      look = async () => {
-        const pages = ["/", "/store"].map((path) => visit(httpsPort, "shop.test", path));
-        return JSON.stringify(await Promise.all(pages));
-      };
+      const load: LoadOptions = { answers: { GET: 200, POST: 200 } };
+      let readPages = async () => (await get(portOf(lab, "httpPort"))).body;
+      if (feature !== "a compose file") {
+        pebble = await Pebble.start(lab);
+        await pebble.resolve(await lab.output<string>("balancerAddress"), "shop.test");
+        const { root, server } = pebble;
+        const settings = { acmeRoot: root, acmeServer: server, domain: "shop.test", httpsPort };
+        for (const [key, value] of Object.entries(settings)) await lab.configure(key, value);
+        if (feature === "routes") {
+          await lab.succeed(
+            "config",
+            "set",
+            "--path",
+            "routes.store",
+            "/store",
+            "--stack",
+            lab.stack,
+          );
+        }
+        await released.up();
+        const place = { host: "127.0.0.1", headers: { host: "shop.test" } };
+        Object.assign(load, { place, port: httpsPort, isSecure: true });
+        readPages = async () => {
+          const pages = ["/", "/store"].map((path) => visit(httpsPort, "shop.test", path));
+          return JSON.stringify(await Promise.all(pages));
+        };
+      }
+      // Both services write a marker into their data when they start with an empty volume.
+      const before = await readPages();
+      // takeOver runs the last release's preview, which refuses a site with routes if Pebble is in its network.
+      await pebble?.stop();
+      pebble = undefined;
+      // With a route, the web service reaches the store through a relay; see docs/reference.md.
+      await takeOver(lab, { ...load, relays: feature === "routes" ? 2 : 0 });
+      expect(await readPages()).toBe(before);
+    } finally {
+      await pebble?.stop();
+      await lab.remove(shop.name);
+      shop.remove();
     }
-    // Both services write a mark into their data when they start with an empty volume.
-    const before = await look();
-    // The last release, whose preview is needed, refuses a site with routes if another container is in its network.
-    await pebble?.stop();
-    pebble = undefined;
-    // With a route, the web service reaches the store through a relay; see docs/reference.md.
-    await takeOver(lab, { ...load, relays: last === "routes" ? 2 : 0 });
-    expect(await look()).toBe(before);
-  } finally {
-    await pebble?.stop();
-    await lab.remove(shop.name);
-    shop.remove();
-  }
-});
+  },
+);
 
 test("the nodes of a compose file are taken over under load, also after Ctrl-C, and keep their data", async () => {
   const lab = await LabCheckout.create("e2e-release-compose");
@@ -184,7 +187,7 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
   }
 });
 
-test.each(ON_THIS_ENGINE)("an application with only a Dockerfile, of %s", async (version) => {
+test.each(ON_THIS_ENGINE)("this version takes over a Dockerfile app of %s", async (version) => {
   const lab = await LabCheckout.create("e2e-release-folder");
   try {
     const install = "apt-get update && apt-get install -y --no-install-recommends python3";
@@ -215,8 +218,8 @@ describe("on a Swarm", () => {
     const { lab, machines } = swarm;
     await asReleased(lab, version).up();
     const expectKept = await rememberContainers(lab, async () => {
-      const all = machines.map((machine) => listContainers(lab, connectMachine(machine)));
-      return (await Promise.all(all)).flat().filter(({ state }) => state === "running");
+      const lists = machines.map((machine) => listContainers(lab, connectMachine(machine)));
+      return (await Promise.all(lists)).flat().filter(({ state }) => state === "running");
     });
     const results = await swarm.load(() => lab.up());
     console.log(results.map(describeLoad).join("\n"));

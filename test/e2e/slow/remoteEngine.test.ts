@@ -36,7 +36,7 @@ afterAll(async () => {
 
 const preview = (...options: string[]) => lab.pulumi("preview", ...options, "--stack", lab.stack);
 
-test("start shows an address that answers here", async () => {
+test("start prints an address that is reachable from this computer", async () => {
   const { output } = await lab.run("start");
   expect(output).toContain(`The site is up: http://${server.address}:80\n`);
   expect(await lab.output("url")).toBe(`http://${server.address}:80`);
@@ -49,50 +49,49 @@ test.each([
   ["node", ["add", "s9"], /s9 is in the balancer's rotation/],
   ["node", ["remove", "s9"], /Removed s9/],
   ["repair", ["--yes"], /^/],
-])("the command %s works: %j", async (command, args, said) => {
+])("the command %s works: %j", async (command, args, printed) => {
   expect(await lab.run(command, ...args)).toEqual({
     code: 0,
-    output: expect.stringMatching(said) as string,
+    output: expect.stringMatching(printed) as string,
   });
 });
 
-/** Runs a command that continues until Ctrl-C. @param work gets the first output that matches */
-async function during(
+/** Runs a command that continues until Ctrl-C. @param work is called with the first match of `wanted` in the output */
+async function whileRunning(
   args: string[],
   wanted: RegExp,
-  work: (found: RegExpExecArray) => Promise<void> = () => Promise.resolve(),
+  work: (match: RegExpExecArray) => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
   const command = ["tools/pulumi/bin/scaling-lab", ...args, "--stack", lab.stack];
   const env = { ...process.env, DOCKER_HOST: server.dockerHost };
   const child = spawn(process.execPath, command, { cwd: lab.folder, env });
-  let said = "";
+  let printed = "";
   for (const stream of [child.stdout, child.stderr]) {
-    stream.on("data", (text: Buffer) => (said += text.toString()));
+    stream.on("data", (text: Buffer) => (printed += text.toString()));
   }
-  const ended = new Promise((resolve) => child.on("close", resolve));
+  const exited = new Promise((resolve) => child.on("close", resolve));
   try {
-    await eventually(() => Promise.resolve(expect(said).toMatch(wanted)));
-    await work(wanted.exec(said)!);
+    await eventually(() => Promise.resolve(expect(printed).toMatch(wanted)));
+    await work(wanted.exec(printed)!);
   } finally {
     child.kill("SIGINT");
-    await ended;
+    await exited;
   }
 }
 
 test("the live page shows the nodes of the server", () =>
-  during(["live"], /http:\S+/, async ([url]) => {
+  whileRunning(["live"], /http:\S+/, async ([url]) => {
     const { body } = await fetch(new URL("/events", url));
     for await (const part of body!) {
-      if (!Buffer.from(part as Uint8Array).includes('"state":"serving"')) continue;
-      return;
+      if (Buffer.from(part as Uint8Array).includes('"state":"serving"')) return;
     }
     throw new Error("the page has no node that serves");
   }));
 
 test("the autoscaler reads the load and changes the site", () =>
-  during(["autoscale", "--min", "3", "--max", "3"], /load \d+: 2 → 3 nodes; done in/));
+  whileRunning(["autoscale", "--min", "3", "--max", "3"], /load \d+: 2 → 3 nodes; done in/));
 
-test("somebody with another name for the server sees no change", async () => {
+test("the preview is empty if DOCKER_HOST has another name for the same server", async () => {
   host.dockerHost = `ssh://root@${server.address}`;
   try {
     expect(await preview("--expect-no-changes")).toMatchObject({ code: 0 });
@@ -101,22 +100,22 @@ test("somebody with another name for the server sees no change", async () => {
   }
 });
 
-test("a port that another program of the server has is refused", async () => {
+test("a port that another program on the server uses is refused", async () => {
   await lab.configure("httpPort", 22);
   const { output } = await preview();
   await lab.configure("httpPort", 80);
   expect(output).toContain("httpPort: got 22, expected a free port (another program on this host");
 });
 
-test("a site that only the server can open comes with the command that opens it here", async () => {
-  // The port is also free here, so the command uses the same one.
+test("for a site on the server's loopback address, start prints a working ssh tunnel command", async () => {
+  // The port is also free on this computer, so the tunnel uses the same one.
   const { httpPort } = await findFreePorts(lab.stack);
   await lab.configure("httpPort", httpPort);
   await lab.configure("publishAddress", "127.0.0.1");
   const { output } = await lab.run("start");
   const [, command, url] = /^ {2}(ssh .*)\nThen its address is (.*)$/m.exec(output)!;
   const [ssh, ...args] = command.split(" ");
-  // By default, a program that a test starts gets the PATH from before the test.
+  // Without `env`, a child process gets the PATH from before the test, because Jest gives tests a copy of process.env.
   const tunnel = spawn(ssh, args, { stdio: "ignore", env: process.env });
   try {
     await eventually(async () => expect((await fetch(url)).status).toBe(200));
@@ -125,7 +124,7 @@ test("a site that only the server can open comes with the command that opens it 
   }
 });
 
-test("init opens the site to visitors of the server, on ports that are free there", () => {
+test("init publishes the site on all addresses of the server, on ports that are free there", () => {
   const folder = mkdtempSync(join(tmpdir(), "remote-init-"));
   const program = join(folder, "node_modules/dynamic-scaling-lab");
   mkdirSync(program, { recursive: true });
@@ -146,7 +145,7 @@ test("init opens the site to visitors of the server, on ports that are free ther
     const read = (key: string) =>
       Object.entries(config).find(([name]) => name.endsWith(`:${key}`))?.[1];
     expect(["publishAddress", "nodePorts"].map(read)).toEqual(["0.0.0.0", 0]);
-    // The site of the other tests has some of the default ports.
+    // The site of the other tests uses some of the default ports.
     expect(read("httpPort")).toBeGreaterThan(20_000);
   } finally {
     rmSync(folder, { recursive: true });
@@ -168,7 +167,7 @@ test("a compose file runs on the server, but a folder of this computer cannot be
     `app: web mounts ${app}, which is on this computer, but not on the server`,
   );
   write("/etc/hostname");
-  // More nodes at once than sshd accepts logins.
+  // Starts more nodes at once than sshd accepts concurrent logins.
   await lab.scale(12);
   expect(await (await fetch(`http://${server.address}`)).text()).toBe("hello");
 });

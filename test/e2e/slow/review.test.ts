@@ -7,7 +7,7 @@ import { LAB_LABEL } from "../../../lib/engine/labels";
 import { engine, LabCheckout } from "../../support/checkout";
 import { declareOther, withOtherProvider } from "../../support/otherProvider";
 
-/** Nobody here can decrypt the secrets, and Docker's own network has the subnet. */
+/** Settings that cannot be deployed here: the secrets cannot be decrypted, and Docker's bridge uses the subnet. */
 const SETTINGS = `config:
   dynamic-scaling-lab:app: ./shop/compose.yaml
   dynamic-scaling-lab:subnet: 172.17.0.0/24
@@ -53,8 +53,8 @@ afterEach(() => git("checkout", "--quiet", "--force", "lab"));
 afterAll(() => lab.remove());
 
 function git(...args: string[]): void {
-  const who = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
-  execFileSync("git", [...who, ...args], { cwd: lab.folder });
+  const author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+  execFileSync("git", [...author, ...args], { cwd: lab.folder });
 }
 
 function edit(file: string, from: string, to: string): void {
@@ -69,12 +69,12 @@ async function review(...args: string[]) {
   const env = { ...process.env, PATH: withOtherProvider() };
   const options = { cwd: lab.folder, env, maxBuffer: 2 ** 26 };
   const running = promisify(execFile)(process.execPath, command, options);
-  const ended = await running.catch((error: unknown) => error);
-  const { code = 0, stdout, stderr } = ended as { code?: number; stdout: string; stderr: string };
-  return { code, markdown: stdout, said: stderr };
+  const outcome = await running.catch((error: unknown) => error);
+  const { code = 0, stdout, stderr } = outcome as { code?: number; stdout: string; stderr: string };
+  return { code, markdown: stdout, stderr };
 }
 
-/** A change, and the title of its review without the number of resources that stay as they are. */
+/** A change, and the title of its review without the number of unchanged resources. */
 const CHANGES: Record<
   string,
   { base: string; change: [file: string, from: string, to: string]; title: string }
@@ -126,7 +126,7 @@ test.each(Object.entries(CHANGES))("a change of %s", async (_, { base, change, t
   expect(await engine.listContainers({ all: true, filters })).toEqual([]);
 });
 
-describe("a base with more than the package's program", () => {
+describe("a base commit whose program declares additional resources", () => {
   const inFolder = (file: string) => join(lab.folder, ".git", file);
   const commit = (code: string) => {
     git("checkout", "--quiet", "-B", "more", "lab");
@@ -140,31 +140,31 @@ describe("a base with more than the package's program", () => {
     const site = 'new (require("@pulumi/pulumi").ComponentResource)("lab:index:Lab", "shop");';
     const made = inFolder("made");
     commit(`${site}\n${IN_UPDATE} require("node:fs").writeFileSync("${made}", "");\n`);
-    const { code, said } = await review("more");
+    const { code, stderr } = await review("more");
     expect(existsSync(made)).toBe(false);
-    expect(said).toContain("the program of more declares shop (lab:index:Lab)");
+    expect(stderr).toContain("the program of more declares shop (lab:index:Lab)");
     expect(code).toBe(2);
   });
 
   test("a resource of another provider that no preview shows is not created", async () => {
     const log = inFolder("other.log");
     commit(`${IN_UPDATE} ${declareOther(log)}`);
-    const { code, said } = await review("more");
+    const { code, stderr } = await review("more");
     expect(existsSync(log)).toBe(false);
-    expect({ code, said }).toMatchObject({ code: 0 });
+    expect({ code, stderr }).toMatchObject({ code: 0 });
   });
 });
 
 test.each([
   ["a version that cannot be deployed", ["lab", "--head", "broken"], /nodeCount: got 0/],
   ["an unknown commit", ["nosuch"], /^\nBASE, --head: got "nosuch", expected a commit, branch/],
-])("the exit code for %s is 2", async (_, args, said) => {
+])("the exit code for %s is 2", async (_, args, message) => {
   git("checkout", "--quiet", "-B", "broken", "lab");
   edit("Pulumi.yaml", "nodeCount: 2", "nodeCount: 0");
   git("commit", "--quiet", "--all", "--message=broken");
   expect(await review(...args)).toEqual({
     code: 2,
     markdown: "",
-    said: expect.stringMatching(said) as string,
+    stderr: expect.stringMatching(message) as string,
   });
 });

@@ -1,4 +1,4 @@
-/** Kills something in each phase of a rollout, under load. test/unit/rollout/machine.test.ts has the complete table. */
+/** Kills something in each phase of a rollout, under load. test/unit/rollout/machine.test.ts has the full table. */
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { LabCheckout } from "../../support/checkout";
@@ -9,7 +9,7 @@ import { sendLong, whileVisiting } from "../../support/visitors";
 
 /** The new version starts slowly, so that a test can act before it serves. */
 const START_MS = 2000;
-/** Longest time without a response after the balancer was killed. It restarts with the next request of the rollout. */
+/** Longest time without a response after the balancer was killed. The rollout restarts it with its next request. */
 const BALANCER_BACK_MS = 8000;
 
 let site: RolloutSite;
@@ -61,8 +61,8 @@ const expectServing = () => eventually(async () => expect((await get(site.port))
 
 /** Prints a row of the table of results. */
 function report(what: string, code: number, output: string, figures = ""): void {
-  const [end = ""] = /The rollout stopped.*/.exec(output) ?? [];
-  process.stdout.write(`${what}: exit code ${code}; ${figures} ${end}\n`);
+  const [summary = ""] = /The rollout stopped.*/.exec(output) ?? [];
+  process.stdout.write(`${what}: exit code ${code}; ${figures} ${summary}\n`);
 }
 
 describe("migration", () => {
@@ -96,7 +96,7 @@ describe("migration", () => {
     },
   );
 
-  test("the next update completes it", () => expectCompletion(["s1", "s2"], "Ctrl-C"));
+  test("the next update completes the migration", () => expectCompletion(["s1", "s2"], "Ctrl-C"));
 });
 
 describe("start-first", () => {
@@ -139,13 +139,14 @@ describe("start-first", () => {
       `${load.lost.length} of ${load.sent} lost; gap ${gap} ms;`,
     );
     expect((await get(site.port)).status).toBe(200);
-    if (victim === "the CLI" || victim === "Ctrl-C") expect(load.lost).toEqual([]);
-    else {
+    if (victim === "the CLI" || victim === "Ctrl-C") {
+      expect(load.lost).toEqual([]);
+    } else {
       const isOutage = victim === "ha" || (victim === "all spares" && phase === "replace");
       expect(
         listLostApartFromKill(load, site.disturbedAt, isOutage ? BALANCER_BACK_MS : undefined),
       ).toEqual([]);
-      // Docker gets two seconds to restart a node. If the last drain ends within them, the next resource reports the node.
+      // Docker gets 2 s to restart a node. If the last drain finishes sooner, the next resource reports the node.
       const isComplete = output.includes("removed spare1, spare2");
       if (code !== 0 && isComplete) expect(output).toContain(`error: ${victim} does not run`);
       else if (code !== 0) await site.expectTrueReport(output);
@@ -187,12 +188,12 @@ describe("stop-first with one node", () => {
     await expectCompletion(["s1"], victim);
   });
 
-  const shop = <T>(work: () => Promise<T>) =>
+  const whileShopping = <T>(work: () => Promise<T>) =>
     whileVisiting(() => get(site.port, "/checkout").catch(() => undefined), 100, work);
 
   test("an outage of the database is not blamed on the release", async () => {
     site.change();
-    const { code, output } = await shop(() =>
+    const { code, output } = await whileShopping(() =>
       site.update({ after: LINES.canary, act: () => site.setOutage(true) }),
     );
     site.setOutage(false);
@@ -203,7 +204,7 @@ describe("stop-first with one node", () => {
 
   test("a version that returns 404 for every page is rolled back", async () => {
     site.change("missing");
-    const { code, output } = await shop(() => site.update());
+    const { code, output } = await whileShopping(() => site.update());
     expect(output).toMatch(/GET \/checkout: \d+ of \d+ requests returned 4xx, and 0 of \d+ before/);
     expect(code).toBe(1);
     await site.expectTrueReport(output);

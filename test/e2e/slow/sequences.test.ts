@@ -1,4 +1,4 @@
-/** Sequences for what the random ones of randomSequences.test.ts meet only by chance. */
+/** Fixed sequences for the cases that randomSequences.test.ts reaches only by chance. */
 import { runSequence } from "../../support/shopSequences";
 import type { Sequence } from "../../support/shopSite";
 
@@ -36,7 +36,7 @@ const SEQUENCES: Sequence[] = [
     steps: ["docker compose up --detach", "up", "change web", "up", "restore", "up"],
   },
   {
-    // Only the records know the anonymous volumes of the web service and the store.
+    // Once the containers are gone, only the volume records identify the anonymous volumes of web and store.
     shop: { nodeCount: 1, data: "unnamed", store: "started" },
     steps: [
       "docker compose up --detach",
@@ -63,7 +63,7 @@ const SEQUENCES: Sequence[] = [
     steps: ["updateOrder stop-first", "docker compose up --detach", "up"],
   },
   {
-    // The previous node must not return with an empty folder in place of its data.
+    // The previous node must not be restored with an empty folder in place of its data.
     shop: { nodeCount: 1, data: "folder", isBuilt: true },
     steps: ["up", "move", "change web 500", "up", "undo", "up"],
   },
@@ -95,7 +95,7 @@ const SEQUENCES: Sequence[] = [
   },
 ];
 
-// The name of a test can be pasted into the list.
+// Each test's title is its sequence as JSON, which can be pasted into the list above.
 test.each(SEQUENCES.map((sequence) => [JSON.stringify(sequence), sequence] as const))(
   "%s",
   (_name, sequence) => runSequence("e2e-ways", sequence),

@@ -41,10 +41,10 @@ test("every balancer has the previewed haproxy.cfg and uses all nodes; refresh f
   await swarm.lab.succeed("refresh", "--yes", "--expect-no-changes", "--stack", swarm.lab.stack);
   await preview("--expect-no-changes");
   for (const { url } of swarm.machines) {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 8 }, async () => (await (await fetch(url)).json()) as { tag: string }),
     );
-    expect([...new Set(answers.map(({ tag }) => tag))].sort()).toEqual(names(2));
+    expect([...new Set(responses.map(({ tag }) => tag))].sort()).toEqual(names(2));
   }
 });
 
@@ -68,8 +68,8 @@ test("services, containers and configs contain no secrets", async () => {
     manager.listConfigs(),
     ...machines.map(async (machine) => {
       const engine = connectMachine(machine);
-      const all = await engine.listContainers({ all: true });
-      return Promise.all(all.map(({ Id }) => engine.getContainer(Id).inspect()));
+      const containers = await engine.listContainers({ all: true });
+      return Promise.all(containers.map(({ Id }) => engine.getContainer(Id).inspect()));
     }),
   ]);
   const balancer = (await findTask(machines[0], swarm.service("ha")))!;
@@ -82,8 +82,8 @@ test("services, containers and configs contain no secrets", async () => {
     expect(text.includes(secret)).toBe(false);
   }
   for (const user of ["haproxy", "_serf", "nobody"]) {
-    const look = await runInContainer(balancer, ["cat", "/etc/serf/key"], { user });
-    expect(look).toMatchObject({ exitCode: 1, stdout: "" });
+    const result = await runInContainer(balancer, ["cat", "/etc/serf/key"], { user });
+    expect(result).toMatchObject({ exitCode: 1, stdout: "" });
   }
 });
 
@@ -144,7 +144,7 @@ test.each(SWARM_FAULTS)("$name: the other engines lose no request", async (fault
   }
 });
 
-test("every balancer uses a node added by hand until the node is removed", async () => {
+test("every balancer uses a manually added node until the node is removed", async () => {
   await swarm.startWith(4);
   await withoutLoss(async () => {
     const added = await swarm.command("node", "add", "s9");
@@ -161,7 +161,7 @@ test("every balancer uses a node added by hand until the node is removed", async
   await swarm.awaitAgreement();
 });
 
-test("refresh shows a service scaled or removed by hand, and up --refresh repairs it", async () => {
+test("refresh shows a manually scaled or removed service, and up --refresh repairs it", async () => {
   await swarm.startWith(4);
   const s3 = swarm.manager.getService(swarm.service("s3"));
   const { Version, Spec } = (await s3.inspect()) as { Version: { Index: number }; Spec: object };
@@ -217,7 +217,7 @@ test("without a quorum, an update fails with this reason and changes nothing", a
   );
   await swarm.runMachines("kill", "2");
   try {
-    // The remaining manager continues as the leader until its lease ends.
+    // The remaining manager stays the leader until its lease expires.
     await eventually(() =>
       expect(swarm.manager.listServices()).rejects.toThrow("The swarm does not have a leader"),
     );
@@ -295,13 +295,13 @@ test.each<[string, Record<string, string>, () => string | undefined, RegExp]>([
     /registry: got "no-such-registry\.test:5000", expected a registry/,
   ],
   ["ports for nodes", { nodePorts: "5000" }, () => undefined, /nodePorts: got 5000, expected 0/],
-])("up with %s fails and changes nothing", async (_what, change, host, words) => {
+])("up with %s fails and changes nothing", async (_what, change, host, message) => {
   const { lab, machines } = swarm;
   Object.assign(lab.host, { dockerHost: host() ?? machines[0].dockerHost });
   for (const [key, value] of Object.entries(change)) await lab.configure(key, value);
   try {
     const { code, output } = await up();
-    expect({ code, output }).toMatchObject({ output: expect.stringMatching(words) as string });
+    expect({ code, output }).toMatchObject({ output: expect.stringMatching(message) as string });
     expect(output).toContain("nothing was changed, because");
     expect(code).not.toBe(0);
     expect(output).not.toContain("a wrong one");
@@ -329,7 +329,7 @@ test("if no engine may run a node, up fails with the error of the node's task", 
   await swarm.awaitAgreement();
 });
 
-test("with a new password of the registry, nodes leave only an engine that cannot reach it", async () => {
+test("after a change of the registry password, nodes avoid only an engine that cannot reach the registry", async () => {
   await swarm.startWith(4);
   const password = await renewRegistryPassword();
   swarm.lab.config.registryPassword = password;
@@ -380,14 +380,14 @@ test("one update moves the lab from a Swarm to one engine, and another moves it 
   expect(await preview()).toMatch(/\+-.*heig.*replace/);
   await lab.up();
   expect(await manager.listServices()).toEqual([]);
-  expect(await askInside(machines[0])).toContain('"hello":"world"');
+  expect(await requestInside(machines[0])).toContain('"hello":"world"');
   await setOrchestrator("swarm");
   await lab.up();
   await swarm.awaitAgreement();
 });
 
 /** Sends a request inside a machine, because a lab without a Swarm has its ports only on 127.0.0.1. */
-async function askInside(machine: Machine): Promise<string> {
+async function requestInside(machine: Machine): Promise<string> {
   const script = "exec 3<>/dev/tcp/127.0.0.1/80; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
   const container = outer.getContainer(machine.name);
   return (await runInContainer(container, ["bash", "-c", script])).stdout;

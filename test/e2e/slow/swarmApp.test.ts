@@ -68,10 +68,10 @@ async function findNode(name: string): Promise<Docker.Container> {
   return connectMachine(swarm.machines.find((machine) => machine.name === where)!).getContainer(id);
 }
 
-/** Ends a node's container, and waits until Swarm has started another one. */
-async function end(name: string, how: (container: Docker.Container) => Promise<unknown>) {
+/** Stops or kills a node's container, and waits until Swarm has started another one. */
+async function stopNode(name: string, stop: (container: Docker.Container) => Promise<unknown>) {
   const before = (await swarm.readTasks())[name];
-  await how(await findNode(name));
+  await stop(await findNode(name));
   await eventually(async () =>
     expect([before, "nowhere"]).not.toContain((await swarm.readTasks())[name]),
   );
@@ -81,7 +81,7 @@ async function end(name: string, how: (container: Docker.Container) => Promise<u
 async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<void> {
   const results = await swarm.load(work, swarm.machines, 5);
   console.log([what, ...results.map(describeLoad)].join("\n"));
-  // Both commands of Docker end this server at once, also between the headers and the body of a response.
+  // `docker stop` and `docker kill` both terminate this server at once, even between a response's headers and body.
   const lost = results.map((result) =>
     what.startsWith("docker") ? result.lostRetryable : result.lostGets,
   );
@@ -90,8 +90,8 @@ async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<
 
 test.each<[string, () => Promise<unknown>]>([
   ["a scale-up", () => swarm.scale(4)],
-  ["docker stop", () => end("s1", (container) => container.stop())],
-  ["docker kill", () => end("s2", (container) => container.kill())],
+  ["docker stop", () => stopNode("s1", (container) => container.stop())],
+  ["docker kill", () => stopNode("s2", (container) => container.kill())],
   [
     "a new version",
     async () => {
@@ -114,7 +114,7 @@ test.each<[string, () => Promise<unknown>]>([
   });
 });
 
-test("the application reads its secret without root rights", async () => {
+test("the application reads its secret as a non-root user", async () => {
   const read = await runInContainer(await findNode("s1"), ["cat", "/run/secrets/database"]);
   expect(read.stdout).toBe("nobody guesses this");
 });
@@ -132,14 +132,15 @@ test("a version that does not start stops the update, and the other nodes still 
   await swarm.awaitAgreement();
 });
 
-test("up refuses a new appPort and a healthPath that answers 404, and changes nothing", async () => {
+test("up refuses a new appPort and a healthPath that returns 404, and changes nothing", async () => {
   const tasks = await swarm.readTasks();
   await configure("appPort", "8081");
   expect((await up()).output).toMatch(/appPort: got 8081, expected port 8080, because/);
   await configure("appPort", "8080");
   await configure("healthPath", "/missing");
   expect((await up()).output).toMatch(/healthPath: got "\/missing", .*answered 404/);
-  await configure("healthPath", (swarm.lab.config.healthPath = "/healthy"));
+  swarm.lab.config.healthPath = "/healthy";
+  await configure("healthPath", "/healthy");
   await swarm.lab.up();
   await swarm.awaitAgreement();
   expect(await swarm.readTasks()).toEqual(tasks);

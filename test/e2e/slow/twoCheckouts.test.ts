@@ -24,8 +24,8 @@ async function idsOf({ config: { namePrefix } }: LabCheckout): Promise<Record<st
     ...networks.map(({ Id, Name }) => [Name, Id]),
     ...images.flatMap(({ Id, RepoTags }) => (RepoTags ?? []).map((tag) => [tag, Id])),
   ];
-  const own = new RegExp(`^${namePrefix}(ha|s\\d+|heig|lab-\\w+:.*)$`);
-  return Object.fromEntries(named.filter(([name]) => own.test(name)).sort()) as never;
+  const labObject = new RegExp(`^${namePrefix}(ha|s\\d+|heig|lab-\\w+:.*)$`);
+  return Object.fromEntries(named.filter(([name]) => labObject.test(name)).sort()) as never;
 }
 
 test("two checkouts with the same stack name: each command leaves the other lab as it is", async () => {
@@ -48,11 +48,11 @@ test("two checkouts with the same stack name: each command leaves the other lab 
 
   await second.moveAside();
   await second.up();
-  const aside = await idsOf(second);
+  const secondIds = await idsOf(second);
   expect(await second.run("status")).toMatchObject({ code: 0 });
   expect(await first.run("repair")).toMatchObject({ code: 0 });
   expect(await first.run("clean", "--yes")).toMatchObject({ code: 0 });
-  expect([await idsOf(first), await idsOf(second)]).toEqual([{}, aside]);
+  expect([await idsOf(first), await idsOf(second)]).toEqual([{}, secondIds]);
 
   const cleaned = await second.run("clean", "--yes");
   expect(cleaned).toEqual({ code: 0, output: cleaned.output });

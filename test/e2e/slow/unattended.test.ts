@@ -48,7 +48,7 @@ async function readStarts(): Promise<Record<string, string>> {
   return Object.fromEntries(await Promise.all(starts));
 }
 
-/** The names of the containers that some work creates, starts or removes. */
+/** The names of the containers that `work` creates, starts or removes. */
 async function listTouched(work: () => Promise<unknown>): Promise<string[]> {
   const before = await readStarts();
   await work();
@@ -59,7 +59,7 @@ async function listTouched(work: () => Promise<unknown>): Promise<string[]> {
 
 function writeComposeFile(storeDigest: string, workerEnvironment = {}): void {
   const command = ["perl", "-e", SERVER.replaceAll("$", "$$$$")];
-  // As a database does, it exits with 0 when somebody stops it.
+  // Like a database, this command exits with 0 when it is stopped.
   const forever = ["sh", "-c", "trap 'exit 0' TERM; sleep infinity & wait"];
   const services = {
     web: {
@@ -102,7 +102,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("a service that is pinned by its digest stays, and a pull that fails is an error", async () => {
+test("a service that is pinned by digest is not updated, and a failed pull is an error", async () => {
   push("store:1", "store2");
   const touched = await listTouched(async () => {
     expect(await update()).toBe("No newer images\n");
@@ -113,7 +113,7 @@ test("a service that is pinned by its digest stays, and a pull that fails is an 
   expect(touched).toEqual([]);
 });
 
-test("a new image waits for changes that nobody has deployed, and arrives without them", async () => {
+test("a new image is held back while there are undeployed changes, and deployed once they are gone", async () => {
   const previous = await readId(nameOf("shop:web"));
   push("shop:web", "web2");
   const touched = await listTouched(async () => {
@@ -136,20 +136,22 @@ test("a new image waits for changes that nobody has deployed, and arrives withou
   docker("stop", `${PROJECT}-worker-1`);
   push("worker", "worker2");
   let output = "";
-  const replaced = await listTouched(async () => (output = await update()));
+  const replaced = await listTouched(async () => {
+    output = await update();
+  });
   expect(replaced).toEqual(["migrate-1", "s1", "s2"]);
   expect(output).toContain("worker is stopped");
   expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
   expect(await read()).toBe("web2");
   expect(await readId(nameOf("shop:refused"))).toBeUndefined();
-  // A rollback needs it.
+  // The previous image is kept for a rollback.
   expect(await readId(previous!)).toBe(previous);
   // The worker does not count as a job that has finished.
   expect((await lab.run("status")).output).toMatch(/^worker is .*Exited \(0\)/m);
   docker("start", `${PROJECT}-worker-1`);
 });
 
-test("replaced images are removed, unless somebody else has a name for them", async () => {
+test("replaced images are removed, unless they have another tag", async () => {
   const first = (await inspect("worker")).Image;
   expect(await listTouched(update)).toEqual(["worker-1"]);
   expect(await readId(first)).toBeUndefined();
@@ -157,7 +159,7 @@ test("replaced images are removed, unless somebody else has a name for them", as
   const second = (await inspect("worker")).Image;
   docker("tag", second, nameOf("worker:mine"));
   push("worker", "worker3");
-  // Only one of them finds no lock.
+  // Only one of the two updates gets the lock.
   await Promise.all([update(), update()]);
   expect((await inspect("worker")).Config.Env).toContain("VERSION=worker3");
   expect(await readId(nameOf("worker:mine"))).toBe(second);
@@ -174,7 +176,7 @@ test("an image whose migration fails reaches no node, and is not refused", async
   expect(await read()).toBe("web2");
 });
 
-test("two images of one repository are refused once, and reported until repaired ones arrive", async () => {
+test("two bad images of one repository are tried once, and reported until fixed ones are pushed", async () => {
   push("shop:web", "web4", "RUN rm /usr/bin/perl");
   push("shop:api", "api2", "ENV CRASH=1");
   const both = /(?=[^]*shop:web \(\w+\) is refused)(?=[^]*shop:api \(\w+\) is refused)/;
@@ -226,10 +228,10 @@ test("the autoscaler deploys no pulled image, and starts nothing that is stopped
   expect((await lab.container("s3").inspect()).Config.Env).toContain("VERSION=web5");
 
   await lab.container("s2").stop();
-  const more = await listTouched(async () =>
+  const addedLater = await listTouched(async () =>
     expect(await autoscaleTo(lab, 4)).toContain("s2 does not run"),
   );
-  expect(more).toEqual(["s4"]);
+  expect(addedLater).toEqual(["s4"]);
   await eventually(async () => expect((await runningServers(lab)).s4).toContain("UP"));
   await lab.container("s2").start();
   const removed = await listTouched(async () =>
@@ -238,7 +240,7 @@ test("the autoscaler deploys no pulled image, and starts nothing that is stopped
   expect(removed).toEqual(["s3", "s4"]);
 });
 
-test("what the owner has stopped, closed or removed stays so", async () => {
+test("update leaves alone what the owner has stopped, closed or removed", async () => {
   push("shop:web", "web7");
   const expectNothing = async (reason: string) => {
     const touched = await listTouched(async () => expect(await update()).toContain(reason));

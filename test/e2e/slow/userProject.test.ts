@@ -1,4 +1,4 @@
-/** The lab of a clone continues in a project of the user that has the program from a git URL. */
+/** Moves a site from a clone of this repository to a user's project that installs the package from a git URL. */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -30,23 +30,23 @@ afterAll(async () => {
   for (const folder of [shop, `${shop}-state`]) rmSync(folder, { recursive: true, force: true });
 });
 
-test("`pulumi` continues the site without the launcher, after the documented commands", async () => {
+test("after the documented commands, plain `pulumi` manages the site without the launcher", async () => {
   const [passphrase, ...others] = commandsIn("docs/pulumi.md", "Plain `pulumi`");
-  const type = (command: string) => {
+  const run = (command: string) => {
     const env = { ...process.env, PATH: `${dirname(findCli()!)}:${process.env.PATH}` };
     return promisify(execFile)("sh", ["-ec", command], { cwd: lab.folder, env });
   };
-  await type(passphrase.replace("npx ", "tools/pulumi/bin/"));
+  await run(passphrase.replace("npx ", "tools/pulumi/bin/"));
   const preview = `pulumi preview --expect-no-changes --non-interactive --stack ${lab.stack}`;
-  await type([...others, preview].join("\n"));
+  await run([...others, preview].join("\n"));
 });
 
-test("the balancer and the settings stay, and the nodes serve", async () => {
+test("`init --from` keeps the balancer and the settings, and the nodes serve", async () => {
   const before = await identity(lab, "ha");
   // `npm run` passes on the setting of .npmrc, which is only for the commands of a clone.
   const env = { ...process.env, npm_config_package: undefined, XDG_STATE_HOME: `${shop}-state` };
   const run = (command: string) => promisify(execFile)("sh", ["-c", command], { cwd: shop, env });
-  // npm takes the last commit. `npm ci` installs it as in another copy of the project.
+  // npm installs the last commit. `npm ci` then installs it as it would in another clone of the project.
   const url = `git+file://${checkout}`;
   await run(`npm install --package-lock-only --save-dev --allow-git=all "${url}"`);
   await run("npm ci --ignore-scripts --allow-git=all");

@@ -1,6 +1,7 @@
 /**
- * Every rule on every path of visitors. The balancer, the relays and the shared proxy have the configuration that the program
- * plans, and the proxies are real. Docker Compose starts them all, so that a change of the rules takes only a reload.
+ * Checks every access rule on every path by which visitors arrive. The balancer, the relays and the shared proxy run
+ * the planned configuration, and the front proxies are real. Docker Compose starts them all, so that changing the rules
+ * takes only a reload.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { request, type IncomingHttpHeaders } from "node:http";
@@ -87,7 +88,7 @@ const PROXIES: Record<string, [command: string, path: string, text: string]> = {
   }),
 };
 
-/** The container that has the port of each path, and what the path begins with. */
+/** For each path: the container that publishes the port, and the URL prefix or host name of its requests. */
 const PATHS: Record<string, { service: string; prefix?: string; host?: string }> = {
   direct: { service: "ha" },
   "a route's path": { service: "ha", prefix: "/api" },
@@ -105,7 +106,7 @@ const balancer = containerOf("ha");
 let subnet: string;
 let removeImages: () => Promise<unknown>;
 
-/** @returns a volume for the compose file */
+/** Writes a file. @returns a bind mount of it for the compose file */
 function mount(name: string, content: string, target: string) {
   writeFileSync(join(folder, name), content);
   return { type: "bind", source: join(folder, name), target, read_only: true };
@@ -148,8 +149,8 @@ const configWith = (change: Partial<LabConfig>): LabConfig => ({
   ...change,
 });
 
-/** One project with all containers of a site. */
-function describeAll(topology: Topology): ComposeModel {
+/** Builds one compose project with all containers of a site. */
+function buildSiteModel(topology: Topology): ComposeModel {
   const { model } = topology.app.compose!;
   const { address, proxy } = topology.balancer;
   const { gateway, name: network } = topology.network;
@@ -160,8 +161,10 @@ function describeAll(topology: Topology): ComposeModel {
     const name = backend.app.compose!.service;
     const { node, plan } = planRelay(topology, backend);
     const relay = describeNode(node, backend.relay!, network).service;
-    const own = Object.entries(renderConfigs(plan, []));
-    configs = { ...configs, ...Object.fromEntries(own.map(([key, it]) => [name + key, it])) };
+    const renamed = Object.entries(renderConfigs(plan, [])).map(
+      ([key, config]) => [name + key, config] as const,
+    );
+    configs = { ...configs, ...Object.fromEntries(renamed) };
     const files = relay.configs!.map((config) => ({ ...config, source: name + config.source }));
     services[`relay-of-${name}`] = { ...relay, image, configs: files };
     services[`node-of-${name}`] = describeNode(
@@ -185,8 +188,14 @@ function describeAll(topology: Topology): ComposeModel {
     networks: { [LAB_NETWORK]: { ipv4_address } },
   });
   services.ha = inSite(address, "sleep infinity");
-  const place = { name: network, address: proxy.entrance };
-  const site = renderSite({ title: "", names: proxy.names, address, gateway, network: place });
+  const siteNetwork = { name: network, address: proxy.entrance };
+  const site = renderSite({
+    title: "",
+    names: proxy.names,
+    address,
+    gateway,
+    network: siteNetwork,
+  });
   const shared = join(__dirname, "../../../images/ha/rootfs/etc/entrance/haproxy/haproxy.cfg");
   services.entrance = {
     ...inSite(proxy.entrance, "exec haproxy -f /shared.cfg"),
@@ -203,7 +212,7 @@ const PAGE = `frontend page
   bind :${PROXY_PORTS.closed}
   http-request return status 503 content-type text/plain string closed
 `;
-/** `-st` ends the previous process at once. */
+/** `-st` stops the previous process at once. */
 const RESTART = `mkdir -p /run/haproxy && cd /var/lib/configurator && touch stats-file certificates &&
   haproxy -D -p /pid -f /users.cfg -f /haproxy.cfg -st $(cat /pid 2>/dev/null) >/dev/null`;
 
@@ -214,7 +223,7 @@ interface Rules {
   hasNodes?: false;
 }
 
-/** Gives the balancer other rules, which the program has to accept. */
+/** Restarts the balancer with other rules, and expects that the checks accept them. */
 async function apply({ closed, hasNodes, lines = "", password }: Rules): Promise<void> {
   writeFileSync(join(folder, "lines.cfg"), `${lines}\n${PAGE}`);
   const sitePassword = password ? PASSWORD : "";
@@ -241,7 +250,7 @@ async function apply({ closed, hasNodes, lines = "", password }: Rules): Promise
 const SEND = `my $cli = IO::Socket::UNIX->new("/run/haproxy/admin.sock") or die;
   print $cli "$ARGV[0]\\n"; print <$cli>`;
 
-/** As `close` and `open` do, without a reload. */
+/** Closes or opens the site without a reload, as the commands `close` and `open` do. */
 async function setClosed(isClosed: boolean): Promise<void> {
   const map = "/var/lib/closed/key";
   const command = isClosed ? `add map ${map} key secret` : `clear map ${map}`;
@@ -263,13 +272,18 @@ interface Response {
 
 let visits = 0;
 
-async function visit(name: string, page: string, more = {}, method = "GET"): Promise<Response> {
+async function visit(
+  name: string,
+  page: string,
+  extraHeaders = {},
+  method = "GET",
+): Promise<Response> {
   const { host = "shop.test", prefix = "", service } = PATHS[name];
   const { NetworkSettings } = await containerOf(service).inspect();
   const isSecure = service === "nginx";
   const [{ HostPort: port }] = NetworkSettings.Ports[isSecure ? "443/tcp" : "80/tcp"];
-  // With a new browser, no earlier login lets this request in.
-  const headers = { host, "user-agent": `browser ${++visits}`, ...more };
+  // Each request has a new user agent, so that no earlier login admits it.
+  const headers = { host, "user-agent": `browser ${++visits}`, ...extraHeaders };
   const options = { host: "127.0.0.1", port, path: prefix + page, method, headers, agent: false };
   return new Promise((resolve, reject) => {
     const send = isSecure ? requestSecure : request;
@@ -281,10 +295,10 @@ async function visit(name: string, page: string, more = {}, method = "GET"): Pro
   });
 }
 
-/** Expects the same on all paths. A failure shows the result of each. */
-async function expectOnAll(expected: unknown, look: (path: string) => Promise<unknown>) {
+/** Expects the same result on all paths. A failure shows the result of each. */
+async function expectOnAll(expected: unknown, probe: (path: string) => Promise<unknown>) {
   const names = Object.keys(PATHS);
-  const results = await Promise.all(names.map(async (name) => [name, await look(name)] as const));
+  const results = await Promise.all(names.map(async (name) => [name, await probe(name)] as const));
   expect(Object.fromEntries(results)).toEqual(
     Object.fromEntries(names.map((name) => [name, expected])),
   );
@@ -311,7 +325,7 @@ async function expectCallsToPass(page: string): Promise<void> {
 }
 
 /** The address with which the test's requests arrive at the first container of a path. */
-async function findOwnAddress(path: string): Promise<string> {
+async function findClientAddress(path: string): Promise<string> {
   const { NetworkSettings } = await containerOf(PATHS[path].service).inspect();
   return Object.values(NetworkSettings.Networks)[0].Gateway;
 }
@@ -321,7 +335,11 @@ beforeAll(async () => {
   await runCompose(run, "down", "--timeout", "0");
   subnet = await findFreeSubnet(engine, PROJECT);
   writeProject();
-  await runCompose({ ...run, model: describeAll(planHosting(configWith({}))) }, "up", "--detach");
+  await runCompose(
+    { ...run, model: buildSiteModel(planHosting(configWith({}))) },
+    "up",
+    "--detach",
+  );
   await apply({});
   await eventually(() => expectStatus(200, "/"));
   await eventually(() => expectCallsToPass("/"));
@@ -338,7 +356,7 @@ test("the application gets the visitor's address and protocol, and no header of 
     const name = host || prefix ? "api" : "web";
     const protocol = { nginx: "https", apache: "", haproxy: "" }[service] ?? "http";
     expect((await visit(path, "/a", LOGIN)).body).toBe(
-      `${name} ${prefix}/a for=${await findOwnAddress(path)} lines=1 proto=${protocol} leaked=.`,
+      `${name} ${prefix}/a for=${await findClientAddress(path)} lines=1 proto=${protocol} leaked=.`,
     );
   }
 });
@@ -351,7 +369,7 @@ describe("with a password,", () => {
     await expectStatus(401, "/", { authorization: `Basic ${btoa("visitor:wrong horse")}` });
     await expectStatus(200, "/", LOGIN);
     const { headers } = await visit("nginx", "/", LOGIN);
-    const cookie = headers["set-cookie"]!.find((it) => it.startsWith("site-pass"))!;
+    const cookie = headers["set-cookie"]!.find((header) => header.startsWith("site-pass"))!;
     expect(cookie).toMatch(/; Secure$/);
     await expectStatus(200, "/", { cookie: cookie.split(";")[0] });
   });
@@ -363,14 +381,14 @@ describe("with a password,", () => {
     expect((await runInContainer(containerOf("worker"), call)).stdout).toMatch(/^web \/ /);
   });
 
-  test("a visitor cannot pass for a service, or for another protocol", async () => {
+  test("a visitor cannot impersonate a service, or pass a request off as another protocol", async () => {
     const name = `${PROJECT}-worker-1.${PROJECT}_default`;
     await expectStatus(401, "/", { "x-relay-caller": name, connection: "x-relay-caller" });
     expect((await visit("nginx", "/", {}, "PRI")).status).toBe(400);
     expect((await visit("caddy", "/", { large: "a".repeat(40_000) })).status).toBe(400);
   });
 
-  test("a container of another project is a visitor, and one of `docker compose run` is not", async () => {
+  test("a container of another project counts as a visitor, and one from `docker compose run` does not", async () => {
     const call = async (name: string) => {
       const container = await engine.createContainer({
         name,
@@ -393,7 +411,7 @@ describe("with a password,", () => {
     await visit("nginx", "/", { ...browser, ...LOGIN, host: "shop.test" });
     expect((await visit("nginx and a route", "/", browser)).status).toBe(200);
 
-    // These come through a proxy on the host, which is not part of the site.
+    // These requests come through a proxy on the host, which is not part of the site.
     const from = (address: string) => ({ ...browser, "x-forwarded-for": address });
     await visit("direct", "/", { ...from("192.0.2.1"), ...LOGIN, host: "shop.test" });
     expect((await visit("direct", "/", from("192.0.2.1"))).status).toBe(200);
@@ -402,13 +420,13 @@ describe("with a password,", () => {
 });
 
 test.each(["frontend", "backend"])(
-  "custom rules of the %s hold for visitors only",
+  "custom rules of the %s apply only to visitors",
   async (section) => {
-    const own = await Promise.all(["direct", "nginx"].map(findOwnAddress));
+    const clientAddresses = await Promise.all(["direct", "nginx"].map(findClientAddress));
     await apply({
       lines: `${section}
   http-request deny if { path_end /internal }
-  http-request deny if { path_end /blocked } { src ${own.join(" ")} }
+  http-request deny if { path_end /blocked } { src ${clientAddresses.join(" ")} }
   http-request deny if { path_end /office } !{ src ${FORGED} }
   redirect location /new if { path_end /old }
   http-response set-header x-custom yes`,
@@ -423,16 +441,16 @@ test.each(["frontend", "backend"])(
   },
 );
 
-test("a custom rate limit holds beside the limits of a public site", async () => {
+test("a custom rate limit works together with the limits of a public site", async () => {
   await apply({
     lines: `frontend
   stick-table type string len 99 size 1k expire 1h store http_req_cnt
   http-request track-sc1 req.fhdr(user-agent)
   http-request deny deny_status 429 if { sc1_http_req_cnt gt 1 }`,
   });
-  const look = async (path: string) => (await visit(path, "/", { "user-agent": path })).status;
-  await expectOnAll(200, look);
-  await expectOnAll(429, look);
+  const probe = async (path: string) => (await visit(path, "/", { "user-agent": path })).status;
+  await expectOnAll(200, probe);
+  await expectOnAll(429, probe);
 });
 
 const WEBHOOK = `frontend
@@ -459,14 +477,14 @@ test("a closed site shows its page everywhere, except to the owner and to other 
   await expectCallsToPass("/");
 });
 
-test("a site that has been reloaded while it was closed needs its password when it opens", async () => {
+test("a site that was reloaded while closed requires its password again when it opens", async () => {
   await apply({ closed: true, password: true });
   await expectPage("closed", "/");
   await setClosed(false);
   await expectStatus(401, "/");
 });
 
-test("the certificate authority gets its response despite all rules", async () => {
+test("ACME challenges are served despite all rules", async () => {
   const lines = "frontend\n  http-request deny";
   for (const rules of [{ lines, password: true }, { closed: true }] as const) {
     await apply(rules);
@@ -475,7 +493,7 @@ test("the certificate authority gets its response despite all rules", async () =
   }
 });
 
-test("of several routes to one service, only the most exact one changes the path", async () => {
+test("of several routes to one service, only the most specific one rewrites the path", async () => {
   await apply({});
   expect((await visit("direct", "/v1/a")).body).toMatch(/^api \/a /);
   expect((await visit("direct", "/v1/kept/a")).body).toMatch(/^api \/v1\/kept\/a /);

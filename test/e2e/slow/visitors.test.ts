@@ -1,4 +1,4 @@
-/** nginx keeps its certificate in front of a site, whose owner sets a password and custom rules, and closes it. */
+/** nginx terminates TLS in front of a site, whose owner sets a password and custom rules, and closes the site. */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +11,7 @@ import { eventually, identity, portOf, visit } from "../../support/observe";
 import { buildProxies } from "../../support/proxyImages";
 
 const PROJECT = "e2e-visitors-shop";
-/** Creating a lab removes the images whose names begin with that of its stack. */
+/** Must not begin with the stack's name, because creating a lab removes the images with that prefix. */
 const IMAGES = "proxies-of-e2e-visitors";
 const PASSWORD = "correct horse";
 const LOGIN = { authorization: `Basic ${btoa(`visitor:${PASSWORD}`)}` };
@@ -33,7 +33,10 @@ const proxyPort = () => portOf(lab, "nodePorts") + 19;
 const statusOf = async (path: string, headers = {}) =>
   (await visit(proxyPort(), "shop.test", path, headers)).status;
 
-/** @param location a further one of nginx @param workers names of services that call the web service */
+/**
+ * @param location an additional `location` block for nginx
+ * @param workers names of the services that call the web service
+ */
 function writeProject(location = "", workers = ["worker"], hasNginx = true): void {
   const quick = { image: `${IMAGES}/tools`, pull_policy: "never", stop_grace_period: "0s" };
   const services = {
@@ -68,7 +71,7 @@ async function callFrom(service: string): Promise<string> {
 }
 
 const tryUpdate = () => lab.pulumi("up", "--yes", "--skip-preview", "--stack", lab.stack);
-const NAMES_NGINX = {
+const REFUSED_FOR_NGINX = {
   code: 1,
   output: expect.stringContaining("the proxy nginx serves files itself") as string,
 };
@@ -92,16 +95,16 @@ afterAll(async () => {
 });
 
 test("while nginx serves files itself, close, the password and custom rules are refused", async () => {
-  expect(await lab.run("close")).toEqual(NAMES_NGINX);
+  expect(await lab.run("close")).toEqual(REFUSED_FOR_NGINX);
   await lab.configure("sitePassword", PASSWORD);
   await lab.configure("haproxyLines", join(folder, "lines.cfg"));
   const refused = await tryUpdate();
-  expect(refused).toEqual(NAMES_NGINX);
+  expect(refused).toEqual(REFUSED_FOR_NGINX);
   expect(refused.output).toMatch(/sitePassword: got[^]*haproxyLines: got/);
   expect(await statusOf("/")).toBe(200);
 });
 
-test("otherwise, they hold behind nginx but not for other services, and replace no container", async () => {
+test("once nginx only proxies, the rules apply behind it, not to other services, and replace no container", async () => {
   const identify = () => Promise.all(["ha", "ha-relay", "s1"].map((name) => identity(lab, name)));
   const before = await identify();
   writeProject("", ["worker", "newcomer"]);
@@ -114,7 +117,7 @@ test("otherwise, they hold behind nginx but not for other services, and replace 
   expect([await callFrom("worker"), await callFrom("newcomer")]).toEqual(["shop", "shop"]);
 });
 
-test("a closed site is closed behind nginx, and no update opens a path into it", async () => {
+test("a closed site is also closed behind nginx, and an update that would bypass this is refused", async () => {
   const [, key] = /\?open=(\w+)/.exec((await lab.run("close")).output)!;
   expect([await statusOf("/", LOGIN), await statusOf("/webhook")]).toEqual([503, 503]);
   expect(await statusOf("/", { cookie: `open-site=${key}` })).toBe(200);
