@@ -1,4 +1,4 @@
-/** The installed package in other people's Pulumi projects. Each test has a project in a subfolder, and all share the packages. */
+/** The installed package in your Pulumi program. Each test has a project in a subfolder, and all share node_modules. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { findFreeRun } from "../../lib/checks/freePorts";
@@ -9,17 +9,19 @@ const user = new UserProject();
 beforeAll(async () => {
   await user.run(`npm install "${user.pack()}" typescript@5.9.3`);
 });
-beforeEach(() => void (user.env = {}));
+beforeEach(() => {
+  user.env = {};
+});
 afterAll(() => user.remove());
 
 /** Writes a project into a subfolder. @returns a function that runs commands there */
 function createProject(name: string, files: Record<string, string>) {
-  const all = {
+  const allFiles = {
     "Pulumi.yaml": `name: ${name}\nruntime: nodejs\n`,
     "package.json": '{ "devDependencies": { "typescript": "5.9.3" } }',
     ...files,
   };
-  for (const [path, text] of Object.entries(all)) user.write({ [join(name, path)]: text });
+  for (const [path, text] of Object.entries(allFiles)) user.write({ [join(name, path)]: text });
   return (command: string) => user.run(command, name);
 }
 
@@ -28,7 +30,7 @@ const DATA = `import * as pulumi from "@pulumi/pulumi";
 export const data = new pulumi.ComponentResource("test:index:Data", "data");
 `;
 
-describe("`npx pulumi up` keeps what its preview calls unchanged", () => {
+describe("`npx pulumi up` deletes no resource that its preview shows as unchanged", () => {
   test.each<[string, Record<string, string>]>([
     [
       "function",
@@ -67,7 +69,7 @@ export const name = new Shop().name;
     await expect(run("npx pulumi preview")).rejects.toThrow(/broken\n.*index\.ts:4:/);
   });
 
-  test("with the types of the package, which know the settings", async () => {
+  test("with the package's types, which reject invalid settings", async () => {
     const run = createProject("types", {
       "index.ts": `import { LoadBalancedSite } from "dynamic-scaling-lab";
 new LoadBalancedSite("a", { image: "a", settings: { drainTimeout: 10, updateOrder: "stop-first" } });
@@ -109,7 +111,7 @@ test("a project with its own CLI and login keeps its stacks, also in npm scripts
     expect(await run("npx pulumi stack ls --json")).toBe(await run("pulumi stack ls --json"));
     delete user.env.PULUMI_CONFIG_PASSPHRASE;
     await expect(run("npx scaling-lab passphrase")).rejects.toThrow("change-secrets-provider");
-    // The login alone is enough, for example if only the Automation API has installed a CLI.
+    // The login alone is enough, for example if the only CLI is one that the Automation API has installed.
     delete user.env.PATH;
     expect(await run("npx pulumi stack ls --json")).toContain('"prod"');
     expect(existsSync(join(user.folder, "own-login/.pulumi-state"))).toBe(false);
@@ -118,7 +120,7 @@ test("a project with its own CLI and login keeps its stacks, also in npm scripts
   }
 });
 
-test("an inline program of the Automation API deploys a site, and its outputs wait for what they name", async () => {
+test("an inline program of the Automation API deploys a site, and its outputs resolve only once usable", async () => {
   user.installPulumi();
   const port = await findFreeRun("e2e-inline", 1);
   const run = createProject("inline", {
@@ -127,7 +129,7 @@ test("an inline program of the Automation API deploys a site, and its outputs wa
 const { dirname, join } = require("node:path");
 const { automation, runtime } = require("@pulumi/pulumi");
 const { Lab } = require("dynamic-scaling-lab");
-const plugins = join(dirname(require.resolve("dynamic-scaling-lab")), "plugins");
+const plugins = join(dirname(require.resolve("dynamic-scaling-lab/plugins/lab/pulumi-resource-lab")), "..");
 const providers = [{ name: "lab", path: plugins + "/lab" }, { name: "docker", path: plugins + "/docker-auto" }];
 const projectSettings = { name: "inline", runtime: "nodejs", backend: { url: "file://" + __dirname }, plugins: { providers } };
 const declare = () => new Lab("e2e-inline", { httpPort: ${port}, nodeCount: 1 });
@@ -168,7 +170,7 @@ const withOutputs = async () => {
   }
 });
 
-test("a site whose Docker provider has another engine is refused", async () => {
+test("a site is refused if its Docker provider points to another engine", async () => {
   const run = createProject("other-engine", {
     "index.js": `const docker = require("@pulumi/docker");
 const { Lab } = require("dynamic-scaling-lab");
