@@ -14,71 +14,76 @@ const STACK = "bench";
 const ROUNDS = 3;
 const NODES = 10;
 /** Requests per second while a new version replaces the nodes. */
-const VISITS = 20;
-/** What is measured, and how many times as long as Compose this site may take. */
-const PARTS = {
-  all: [`0 → ${NODES} nodes, until all answer`, 0.9],
-  nothing: [`${NODES} nodes, without a change`, 5],
-  one: [`${NODES} → ${NODES + 1} nodes, without the time of a run that changes nothing`, 0.9],
+const REQUEST_RATE = 20;
+/** What is measured, and the target: the highest acceptable ratio of this site's duration to Compose's. */
+const SCENARIOS = {
+  firstDeployment: [`0 → ${NODES} nodes, until all respond`, 0.9],
+  noChange: [`${NODES} nodes, without a change`, 5],
+  scaleUp: [`${NODES} → ${NODES + 1} nodes, without the time of a run that changes nothing`, 0.9],
 } as const;
-const ANSWERS_WITHIN_MS = 180_000;
+const RESPONSE_TIMEOUT_MS = 180_000;
 
-/** Durations of this site and of another program, measured one after the other, s. */
+/** Durations in seconds of this site and of the program it is compared with, measured one after the other. */
 type Pair = [site: number, other: number];
 
 type Durations = Record<string, number>;
 
-/** How long some work takes, s. */
+/** Returns the duration of `work` in seconds. */
 async function timed(work: () => Promise<unknown>): Promise<number> {
   const began = performance.now();
   await work();
   return (performance.now() - began) / 1000;
 }
 
-/** A row with the medians. @param aim the site may take this many times as long as the other program */
-export function compare(what: string, other: string, aim: number, pairs: Pair[]): string[] {
-  const median = (of: (pair: Pair) => number) => quantile(pairs.map(of), 0.5);
-  const ratio = median(([own, theirs]) => own / theirs);
-  const [site, others] = [0, 1].map((i) => `${median((pair) => pair[i]).toFixed(1)} s`);
-  const verdict = `at most ${aim}${ratio > aim ? ", missed" : ""}`;
-  return [what, site, `${other}: ${others}`, ratio.toFixed(2), verdict];
+/**
+ * Formats a table row with the median durations and the median ratio.
+ *
+ * @param target the highest acceptable ratio
+ */
+export function compare(label: string, otherName: string, target: number, pairs: Pair[]): string[] {
+  const median = (select: (pair: Pair) => number) => quantile(pairs.map(select), 0.5);
+  const ratio = median(([site, other]) => site / other);
+  const siteSeconds = median(([site]) => site).toFixed(1);
+  const otherSeconds = median(([, other]) => other).toFixed(1);
+  const verdict = `at most ${target}${ratio > target ? ", missed" : ""}`;
+  return [label, `${siteSeconds} s`, `${otherName}: ${otherSeconds} s`, ratio.toFixed(2), verdict];
 }
 
-/**
- * Durations of a deployment until all nodes have answered, of one that changes nothing, and of another node until it has
- * answered, without the time of the one that changes nothing, s.
- */
+/** Measures the duration of each of the {@link SCENARIOS} in seconds. */
 async function measure(
   url: string,
   deploy: (nodes: number) => Promise<unknown>,
 ): Promise<Durations> {
-  const answer = (nodes: number) => {
+  const waitForNodes = (nodes: number) => {
     const tags = new Set<string>();
-    const look = () =>
+    const recordTag = () =>
       fetch(url)
-        .then(async (it) => tags.add(((await it.json()) as { tag: string }).tag))
+        .then(async (response) => tags.add(((await response.json()) as { tag: string }).tag))
         .catch(() => undefined);
-    return poll(look, () => tags.size === nodes, { everyMs: 10, withinMs: ANSWERS_WITHIN_MS });
+    const timing = { everyMs: 10, withinMs: RESPONSE_TIMEOUT_MS };
+    return poll(recordTag, () => tags.size === nodes, timing);
   };
-  const change = async (nodes: number) =>
-    (await Promise.all([timed(() => answer(nodes)), deploy(nodes)]))[0];
-  const all = await change(NODES);
-  const nothing = await timed(() => deploy(NODES));
-  return { all, nothing, one: (await change(NODES + 1)) - nothing };
+  const timeScaling = async (nodes: number) => {
+    const [seconds] = await Promise.all([timed(() => waitForNodes(nodes)), deploy(nodes)]);
+    return seconds;
+  };
+  const firstDeployment = await timeScaling(NODES);
+  const noChange = await timed(() => deploy(NODES));
+  const scaleUp = (await timeScaling(NODES + 1)) - noChange;
+  return { firstDeployment, noChange, scaleUp };
 }
 
-/** Duration of an update of two nodes, and the part of the visitors' requests that it loses. */
-async function replaceNodes(url: string, update: () => Promise<unknown>) {
+/** Runs an update under load. Returns its duration and how many requests were lost. */
+async function measureUpdate(url: string, update: () => Promise<unknown>) {
   let seconds = 0;
-  const sent = await sendDuring(
-    url,
-    () => VISITS,
-    async () => (seconds = await timed(update)),
-  );
+  const timeUpdate = async () => {
+    seconds = await timed(update);
+  };
+  const sent = await sendDuring(url, () => REQUEST_RATE, timeUpdate);
   return { seconds, lost: `${sent.filter(({ lost }) => lost).length} of ${sent.length}` };
 }
 
-/** How long this site and Docker Compose, without s6 and Serf, take to deploy nodes with the same images. */
+/** Compares the deployment times of this site and of Docker Compose, which runs the same images without s6 and Serf. */
 async function compareDeployments(url: string): Promise<string[][]> {
   const port = await findFreeRun("bench-compose", 1);
   const composeUrl = `http://127.0.0.1:${port}/`;
@@ -90,39 +95,39 @@ async function compareDeployments(url: string): Promise<string[][]> {
       env: { ...env, VERSION: version },
     });
   const up = (nodes: number) => `up --detach --build --scale webapp=${nodes}`;
-  const rounds: Record<"own" | "other", Durations>[] = [];
+  const rounds: Record<"site" | "other", Durations>[] = [];
   for (let round = 0; round < ROUNDS; round++) {
     await destroy(STACK, () => undefined);
-    const own = await measure(url, (nodeCount) => deploy(STACK, { nodeCount }));
+    const site = await measure(url, (nodeCount) => deploy(STACK, { nodeCount }));
     const other = await measure(composeUrl, (nodes) => compose(up(nodes))).finally(() =>
       compose("down --timeout 1"),
     );
-    rounds.push({ own, other });
+    rounds.push({ site, other });
   }
   await deploy(STACK, { nodeCount: 2 });
-  const own = await replaceNodes(url, () => deploy(STACK, { appEnv: '{"VERSION":"2"}' }));
+  const site = await measureUpdate(url, () => deploy(STACK, { appEnv: '{"VERSION":"2"}' }));
   await compose(up(2));
-  const other = await replaceNodes(composeUrl, () => compose(up(2), "2")).finally(() =>
+  const other = await measureUpdate(composeUrl, () => compose(up(2), "2")).finally(() =>
     compose("down --timeout 1"),
   );
   const versions = [
-    compare("a new version of 2 nodes", "Compose", 5, [[own.seconds, other.seconds]]),
-    [`requests that it loses, at ${VISITS} per second`, own.lost, `Compose: ${other.lost}`, "", ""],
+    compare("a new version of 2 nodes", "Compose", 5, [[site.seconds, other.seconds]]),
+    [`lost requests, at ${REQUEST_RATE} per second`, site.lost, `Compose: ${other.lost}`, "", ""],
   ];
-  const deployments = Object.entries(PARTS).map(([part, [what, aim]]) => {
-    const pairs = rounds.map(({ own, other }): Pair => [own[part], other[part]]);
-    return compare(what, "Compose", aim, pairs);
+  const deployments = Object.entries(SCENARIOS).map(([scenario, [label, target]]) => {
+    const pairs = rounds.map(({ site, other }): Pair => [site[scenario], other[scenario]]);
+    return compare(label, "Compose", target, pairs);
   });
   return [...deployments, ...versions];
 }
 
-/** How long a preview of two nodes takes if nothing changes. */
+/** Compares the duration of a preview without changes with that of an empty program. */
 async function comparePreviews(): Promise<string[][]> {
   const rounds = await timePreviews(STACK);
   const commands = { plain: "pulumi", launcher: "npx pulumi" } as const;
-  return (["plain", "launcher"] as const).map((way) => {
-    const pairs = rounds.map((round): Pair => [round[way], round.empty]);
-    return compare(`${commands[way]} preview, without a change`, "empty program", 1.3, pairs);
+  return (["plain", "launcher"] as const).map((variant) => {
+    const pairs = rounds.map((round): Pair => [round[variant], round.empty]);
+    return compare(`${commands[variant]} preview, without a change`, "empty program", 1.3, pairs);
   });
 }
 
@@ -136,7 +141,7 @@ export default command({
   async run() {
     // There are not enough free ports for all nodes.
     await withSite(STACK, { nodePorts: 0 }, async ({ url }) => {
-      const header = ["", "this site", "compared with", "ratio", "aim"];
+      const header = ["", "this site", "compared with", "ratio", "target"];
       const rows = [...(await comparePreviews()), ...(await compareDeployments(url))];
       console.log(formatTable(header, rows).join("\n"));
     });

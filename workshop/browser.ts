@@ -9,7 +9,7 @@ import type { Step } from "../tools/setup/step";
 /** Chrome comes first: on Ubuntu, AppArmor allows its sandbox, but not that of every Chromium. */
 const PROGRAMS = ["google-chrome", "google-chrome-stable", "chromium", "chromium-browser"];
 
-/** The browsers of macOS are not on the PATH. */
+/** On macOS, browsers are not on the PATH. */
 const APPLICATIONS = ["Google Chrome", "Chromium", "Microsoft Edge"].flatMap((name) =>
   ["/", homedir()].map((root) => join(root, `Applications/${name}.app/Contents/MacOS/${name}`)),
 );
@@ -32,12 +32,12 @@ export const browserStep: Step = {
 };
 
 /**
- * Starts a browser without a window: the first of the installed ones that starts.
+ * Starts the first installed browser that works, in headless mode.
  *
- * @throws if there is none, or with the reason of each
+ * @throws if no browser is installed, or with the reason why each one failed
  */
 export async function openBrowser(): Promise<Browser> {
-  // Chromium refuses to run as root with its sandbox. The command itself handles signals.
+  // As root, Chromium runs only without its sandbox. Signals are handled by the command, not by Playwright.
   const isRoot = process.getuid?.() === 0;
   const signals = { handleSIGINT: false, handleSIGTERM: false, handleSIGHUP: false };
   const failures: string[] = [];

@@ -25,7 +25,7 @@ const REQUIRED = EXERCISES.filter(({ isOptional }) => !isOptional);
 
 interface Result {
   isSolved: boolean;
-  /** What the check has seen. Further lines are the output of a program. */
+  /** The first line is what the check observed. Any further lines are the output of a program. */
   text: string;
 }
 
@@ -49,7 +49,7 @@ async function check(exercise: Exercise, stack: string): Promise<Result> {
   }
 }
 
-/** In a terminal, breaks a text between words, so that it fits with an indentation of two. */
+/** Wraps a text to the terminal's width, leaving room for an indentation of two. */
 function wrap(text: string): string[] {
   const { columns } = process.stdout;
   if (!columns) return [text];
@@ -69,13 +69,13 @@ function printResult({ isSolved, text }: Result): void {
 
 function printNext(): void {
   const progress = readProgress();
-  const open = REQUIRED.filter(({ id }) => !progress[id]?.solved);
-  const next = open.length > 0 ? `. Next: npx scaling-lab exercise ${open[0].id}` : "";
-  console.log(`\n${REQUIRED.length - open.length} of ${REQUIRED.length} solved${next}`);
+  const unsolved = REQUIRED.filter(({ id }) => !progress[id]?.solved);
+  const next = unsolved.length > 0 ? `. Next: npx scaling-lab exercise ${unsolved[0].id}` : "";
+  console.log(`\n${REQUIRED.length - unsolved.length} of ${REQUIRED.length} solved${next}`);
 }
 
-/** Says what to do. Before a change of the lab, it also asks for a prediction. */
-async function guide(exercise: Exercise, stack: string, predictsAgain: boolean): Promise<void> {
+/** Prints the task. For a change of the lab, also asks for a prediction. */
+async function printTask(exercise: Exercise, stack: string, predictsAgain: boolean): Promise<void> {
   const { id, kind, task } = exercise;
   console.log(`\n${task}`);
   if (kind === "change" && process.stdin.isTTY) {
@@ -100,17 +100,17 @@ async function checkAndPrint(exercise: Exercise, stack: string): Promise<boolean
 
 async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolean) {
   const progress = readProgress()[exercise.id];
-  // Without its fault, each lab would solve a repair.
+  // A repair cannot be checked before its fault is applied, because an intact lab would pass.
   if (exercise.kind === "repair" && progress === undefined) {
     await beginRepair(exercise, stack);
     return false;
   }
   printGoal(exercise);
-  // A failing check of a step takes long, so a student who begins it gets only the task.
+  // A failing step check is slow, so a student who is just beginning the step gets only the task.
   const isBeginning = exercise.kind === "step" && progress === undefined && process.stdin.isTTY;
   if (isBeginning || !(await checkAndPrint(exercise, stack))) {
     updateProgress(exercise.id, { began: progress?.began ?? Date.now() });
-    await guide(exercise, stack, predictsAgain);
+    await printTask(exercise, stack, predictsAgain);
     return false;
   }
   if (process.stdin.isTTY) {
@@ -121,7 +121,7 @@ async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolea
   return true;
 }
 
-/** @returns whether all exercises that it prints are solved */
+/** @returns whether all printed exercises are solved */
 async function checkAll(stack: string): Promise<boolean> {
   const progress = readProgress();
   const unsolved: Exercise[] = [];
@@ -130,7 +130,7 @@ async function checkAll(stack: string): Promise<boolean> {
     const isBegun = progress[id] !== undefined;
     // Each step builds on the previous one.
     if (kind === "step" && unsolved.length > 0) continue;
-    // These two run only when the student asks for them.
+    // The measurement and the repairs start only when the student names them.
     if (kind === "measurement" || (kind === "repair" && !isBegun)) continue;
     const result = await check(exercise, stack);
     if (isOptional && !isBegun && !result.isSolved) continue;

@@ -22,29 +22,38 @@ import {
 
 const DEFAULT_COUNT = 3;
 
-const ORDERS = { list, down, up, kill, start: restart };
-type Order = [does: keyof typeof ORDERS, number: number];
+const ACTIONS = { list, down, up, kill, start: restart };
+type Action = [name: keyof typeof ACTIONS, number: number];
 
-/** @returns what to do, and the number of a machine or of all machines. @throws UsageError for anything else */
-export function readOrder(words: string[]): Order {
+/**
+ * Parses the operands of the command.
+ *
+ * @returns the action, with a machine's number or, for `up`, the number of machines
+ * @throws UsageError if the operands are invalid
+ */
+export function readOrder(words: string[]): Action {
   const line = words.join(" ") || "list";
-  const form = new RegExp(`^(list|down|up)$|^(?:(kill|start) )?([1-${MOST_MACHINES}])$`);
-  const [found, alone, does = "up", number = DEFAULT_COUNT] = form.exec(line) ?? [];
-  if (found) return [alone ?? does, Number(number)] as Order;
+  if (line === "list" || line === "down" || line === "up") return [line, DEFAULT_COUNT];
+  const match = new RegExp(`^(?:(kill|start) )?([1-${MOST_MACHINES}])$`).exec(line);
+  if (match) {
+    const [, action = "up", number] = match;
+    return [action, Number(number)] as Action;
+  }
   throw new UsageError(
     `got "${line}", expected one of: N, up, kill N, start N, down, list; N is a number from 1 to ${MOST_MACHINES}`,
   );
 }
 
 /**
- * Chooses the engine that runs the machines. If DOCKER_HOST is not on this host, it is the address of a machine.
+ * Chooses the engine that runs the machines. A DOCKER_HOST that is not a local socket is ignored, because it points to
+ * one of the machines.
  *
- * @throws if the engine may be on another host, because the machines use ports of this host
+ * @throws if the engine may be on another host, because the machines publish their ports on this host
  */
 export function chooseOuter(env: NodeJS.ProcessEnv): string {
   const isLocal = (address = "") => /^(unix|npipe):/.test(address);
-  const own = isLocal(env.DOCKER_HOST) ? env : { ...env, DOCKER_HOST: undefined };
-  const { address, source } = chooseEndpoint(own);
+  const localEnv = isLocal(env.DOCKER_HOST) ? env : { ...env, DOCKER_HOST: undefined };
+  const { address, source } = chooseEndpoint(localEnv);
   if (isLocal(address)) return address;
   throw new Error(
     `the machines need a Docker engine on this host, but ${source} selects ${address}. ` +
@@ -54,11 +63,11 @@ export function chooseOuter(env: NodeJS.ProcessEnv): string {
 
 const say = (line: string) => console.log(line);
 
-/** Creates what is missing and starts what is stopped. @returns the machines, which are then ready in the Swarm */
+/** Creates missing machines and starts stopped ones. @returns the machines, once they have joined the Swarm */
 async function start(numbers: number[]): Promise<Machine[]> {
   const machines = await startMachines(numbers);
   const manager = connectMachine(machines[0]);
-  // The site's images are built there.
+  // The site's images are built on the manager.
   if (!(await hasImage(manager, BASE_IMAGE))) await copyImage(BASE_IMAGE, manager);
   return machines;
 }
@@ -84,7 +93,7 @@ To work on the Swarm:
 
 async function kill(number: number): Promise<void> {
   const name = nameMachine(number);
-  // Any other container can have this name while there is no such machine.
+  // If there is no such machine, an unrelated container could have this name.
   if (!(await listMachines()).some((machine) => machine.name === name)) {
     throw new UsageError(
       `kill: got ${number}, expected one of the machines that this command lists: npx scaling-lab machines`,
@@ -94,7 +103,7 @@ async function kill(number: number): Promise<void> {
   say(`Killed ${name}. The Swarm reports this within half a minute: npx scaling-lab machines`);
 }
 
-/** Starts a machine, and the first one if it does not run, because it is the manager. */
+/** Starts a machine, and also machine 1, because the Swarm needs its manager. */
 async function restart(number: number): Promise<void> {
   await start([...new Set([1, number])]);
   await list();
@@ -103,12 +112,14 @@ async function restart(number: number): Promise<void> {
 async function list(): Promise<void> {
   const machines = await listMachines();
   if (machines.length === 0) {
-    return say(`There are no machines; make some with: npx scaling-lab machines ${DEFAULT_COUNT}`);
+    return say(
+      `There are no machines; create some with: npx scaling-lab machines ${DEFAULT_COUNT}`,
+    );
   }
   const manager = connectMachine(machines[0]);
-  const known = (await manager.listNodes().catch(() => [])) as SwarmNode[];
+  const swarmNodes = (await manager.listNodes().catch(() => [])) as SwarmNode[];
   const rows = machines.map(({ number, name, state, url, statsUrl, dockerHost }) => {
-    const inSwarm = known.find((it) => it.Description.Hostname === name)?.Status.State;
+    const inSwarm = swarmNodes.find((node) => node.Description.Hostname === name)?.Status.State;
     const role = number === 1 ? "manager" : "worker";
     return [name, state, role, inSwarm ?? "unknown", url, statsUrl, dockerHost];
   });
@@ -134,17 +145,20 @@ async function down(): Promise<void> {
 export default command({
   about: "Starts Docker engines in containers as a Swarm, with a registry.",
   details:
-    "N or up makes what is missing and starts what is stopped. kill ends machine N at once, as if it lost its power. " +
-    `start brings it back. down takes all away. There can be ${MOST_MACHINES} machines.`,
+    "N or up creates missing machines and starts stopped ones. kill stops machine N at once, as in a power failure. " +
+    `start starts it again. down removes all machines. There can be up to ${MOST_MACHINES} machines.`,
   supports: "independent",
   touches: ["temporary", "machine"],
   operands: "[N | up | kill N | start N | down | list]",
   options: {},
   async run(_, words) {
-    const [does, number] = readOrder(words);
-    const named = process.env.DOCKER_HOST;
-    const outer = (process.env.DOCKER_HOST = chooseOuter(process.env));
-    await ORDERS[does](number);
-    if (does === "down" && named && named !== outer) say("In this terminal: unset DOCKER_HOST");
+    const [action, number] = readOrder(words);
+    const userHost = process.env.DOCKER_HOST;
+    const localHost = chooseOuter(process.env);
+    process.env.DOCKER_HOST = localHost;
+    await ACTIONS[action](number);
+    if (action === "down" && userHost && userHost !== localHost) {
+      say("In this terminal: unset DOCKER_HOST");
+    }
   },
 });

@@ -15,19 +15,19 @@ const VIEWPORT = { width: 1280, height: 760 };
 /** The page shows the last ten minutes. */
 const SECONDS = 600;
 
-async function makePictures(stack: string): Promise<void> {
+async function takeScreenshots(stack: string): Promise<void> {
   await complete(browserStep);
   const { url } = await readAddresses(stack);
-  const end = new AbortController();
+  const serverController = new AbortController();
   let serving: Promise<void> | undefined;
-  const live = new Promise<string>((resolve, reject) => {
-    serving = serveLive(stack, 0, end.signal, resolve).catch(reject);
+  const liveUrl = new Promise<string>((resolve, reject) => {
+    serving = serveLive(stack, 0, serverController.signal, resolve).catch(reject);
   });
   const browser = await openBrowser();
   try {
     const page = await browser.newPage({ viewport: VIEWPORT });
-    await page.goto(await live);
-    // The load rises and falls, as that of a real site.
+    await page.goto(await liveUrl);
+    // The load rises and falls, as on a real site.
     const rate = (second: number) => 40 + 20 * Math.sin(second / 60);
     await sendDuring(url, rate, () => delay(1000 * SECONDS));
     for (const colorScheme of ["light", "dark"] as const) {
@@ -36,18 +36,18 @@ async function makePictures(stack: string): Promise<void> {
     }
   } finally {
     await browser.close();
-    end.abort();
+    serverController.abort();
     await serving;
   }
-  console.log("The pictures are in docs/images.");
+  console.log("The screenshots are in docs/images.");
 }
 
 export default command({
-  about: "Makes the pictures of the live page in docs/images.",
+  about: "Takes the screenshots of the live page in docs/images.",
   details:
-    "Sends requests to the running site for ten minutes. An update in this time appears in the pictures.",
+    "Sends requests to the running site for ten minutes. An update during this time appears in the screenshots.",
   supports: EVERY_KIND,
   touches: ["files", "machine"],
   options: { stack: STACK },
-  run: ({ stack }) => makePictures(chooseStack(stack)),
+  run: ({ stack }) => takeScreenshots(chooseStack(stack)),
 });

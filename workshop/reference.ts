@@ -10,66 +10,66 @@ const settings: [key: string, Setting<unknown>][] = Object.entries(SETTINGS);
 
 const FILE = "docs/reference.md";
 
-/** Titles in the table of the keys, by the key below them. */
+/** Subheadings in the table of config keys, by the first key of their group. */
 const TITLES: Record<string, string> = {
   app: "Application",
   nodeCount: "Nodes",
-  publishAddress: "Place",
+  publishAddress: "Network",
   domain: "HTTPS",
   updateOrder: "Updates",
   serverTimeout: "Requests",
   alertUrl: "Operation",
 };
 
-function describe({ about, allowed, isSecret }: Setting<unknown>): string {
+function formatMeaning({ about, allowed, isSecret }: Setting<unknown>): string {
   const range = allowed ? ` Allowed: ${allowed}.` : "";
   return `${about}${range}${isSecret ? " Set it with `--secret`." : ""}`;
 }
 
-/** Replaces the text between the marks of a generated part. */
+/** Replaces the text between the markers of a generated section. */
 function replacePart(text: string, source: string, part: string): string {
-  const marks = [
+  const markers = [
     `<!-- \`npm run format\` writes this from ${source}. -->`,
     "<!-- End of this part. -->",
   ];
-  const start = text.indexOf(marks[0]);
-  const end = text.indexOf(marks[1], start);
-  return [text.slice(0, start) + marks[0], part, text.slice(end)].join("\n\n");
+  const start = text.indexOf(markers[0]);
+  const end = text.indexOf(markers[1], start);
+  return [text.slice(0, start) + markers[0], part, text.slice(end)].join("\n\n");
 }
 
-/** Returns the text of the file with current tables, whose columns are not aligned. */
+/** Returns the document with regenerated tables. Prettier aligns their columns afterwards. */
 export function writeTables(text: string): string {
-  const tableOf = (ofSwarm: boolean) =>
+  const formatKeyTable = (isSwarmOnly: boolean) =>
     toTable([
       ["Key", "Default", "Meaning"],
       ...settings
-        .filter(([, setting]) => (setting.owner === "swarm") === ofSwarm)
+        .filter(([, setting]) => (setting.owner === "swarm") === isSwarmOnly)
         .flatMap(([key, setting]) => [
           ...(key in TITLES ? [[`**${TITLES[key]}**`, "", ""]] : []),
-          [`\`${key}\``, showDefault(setting), describe(setting)],
+          [`\`${key}\``, formatDefault(setting), formatMeaning(setting)],
         ]),
     ]);
-  const keys = [tableOf(false), "Only for a Swarm:", tableOf(true)].join("\n\n");
+  const keys = [formatKeyTable(false), "Only for a Swarm:", formatKeyTable(true)].join("\n\n");
   const withKeys = replacePart(text, "lib/settings/settings.ts", keys);
   const commands = [
-    describeCommands(false),
+    formatCommandTable(false),
     "Only in a clone:",
-    describeCommands(true),
+    formatCommandTable(true),
     formatLegend(),
   ];
   return replacePart(withKeys, "the files of the commands", commands.join("\n\n"));
 }
 
-/** @param ofClone whether to describe the commands that only a clone has, or those of the package */
-function describeCommands(ofClone: boolean): string {
-  const chosen = Object.entries(COMMANDS)
-    .filter(([, file]) => /\/workshop\/\w+\.ts$/.test(file) === ofClone)
+/** @param isCloneOnly whether to list the commands that only a clone has, instead of the package's commands */
+function formatCommandTable(isCloneOnly: boolean): string {
+  const rows = Object.entries(COMMANDS)
+    .filter(([, file]) => /\/workshop\/\w+\.ts$/.test(file) === isCloneOnly)
     .map(([name]) => [
       `\`${name}\``,
       loadCommand(name).about,
       ...formatScopeCells(loadCommand(name)),
     ]);
-  return toTable([["Command", "Effect", "Supports", "May change"], ...chosen]);
+  return toTable([["Command", "Effect", "Supports", "May change"], ...rows]);
 }
 
 function formatScopeCells(scope: Scope): string[] {
@@ -91,13 +91,12 @@ function formatLegend(): string {
   return `Kinds of project: ${list(KINDS)}.\n\nWhat a command may change: ${list(TARGETS)}.`;
 }
 
-/** A long address would make the column too wide, so its description says what it is. */
-function showDefault({ type, default: value }: Setting<unknown>): string {
+/** A URL would make the column too wide, so the setting's description explains such a default instead. */
+function formatDefault({ type, default: value }: Setting<unknown>): string {
   if (type === "object" || value === "" || String(value).startsWith("https://")) return "";
   return type === "integer" ? String(value) : `\`${String(value)}\``;
 }
 
-/** Prettier then aligns the columns. */
 const toTable = ([head, ...rows]: string[][]) => formatMarkdownTable(head, rows);
 
 if (require.main === module) writeFileSync(FILE, writeTables(readFileSync(FILE, "utf8")));

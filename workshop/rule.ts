@@ -1,15 +1,15 @@
 /**
- * Your rule for `npx scaling-lab blackfriday`, which asks it every second while it does not scale. This one is the rule of
- * `npx scaling-lab autoscale`. Choose other settings, or write a better rule.
+ * Your rule for `npx scaling-lab blackfriday`, which calls it once per second, except while it is scaling. To begin
+ * with, it is the rule of `npx scaling-lab autoscale`. Choose other settings, or write a better rule.
  */
 import { decide, type Moment } from "../tools/autoscale/decide";
 
-/** 70 % of the capacity should be used. A node goes if fewer were enough for a minute, unless the load rises. */
+/** Aim at 70 % utilization. Remove nodes only if fewer were enough for a minute and the load is not rising. */
 const SETTINGS = { min: 2, max: 10, target: 0.7, capacity: 5, windowMs: 60_000 };
 
 /**
- * @param moments what was seen so far, the newest last: the clock time `at` in ms, the number of `nodes`, and their `load`,
- *   which is the number of requests that they answer or that wait
+ * @param moments the samples so far, newest last. Each has its time `at` in ms, the number of `nodes`, and the `load`:
+ *   the number of requests that are in progress or queued.
  * @returns how many nodes there should be, from 1 to 10
  */
 export function chooseNodes(moments: Moment[]): number {

@@ -1,4 +1,4 @@
-/** A site that exists only while a command needs it: a stack of its own in this clone. */
+/** A site that exists only while a command needs it, in a separate stack of this clone. */
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -13,7 +13,7 @@ import { askPulumi, readPulumi } from "../tools/stack/runPulumi";
 import { writeConfig } from "../tools/stack/stackConfig";
 import { update } from "../tools/stack/update";
 
-/** The outputs that are used here. */
+/** The stack outputs that the commands use. */
 export interface TemporarySite {
   url: string;
   nodeUrls: string[];
@@ -28,17 +28,17 @@ export function deploy(stack: string, settings: Settings): Promise<void> {
 }
 
 /**
- * Installs what a new clone lacks, and deploys a site. Removes it when the work has ended or failed.
+ * Runs the setup, deploys a site and runs `work`. Removes the site afterwards, even after a failure.
  *
- * @param stack its name, and without the setting `namePrefix` the beginning of its containers' names
- * @param work gets a signal that aborts after Ctrl-C
+ * @param stack name of the stack, from which the default `namePrefix` is derived
+ * @param work gets a signal that aborts on Ctrl-C
  */
 export async function withSite<T>(
   stack: string,
   settings: Settings,
   work: (site: TemporarySite, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  // A state of its own, so that a new clone still creates its first stack by itself.
+  // The site has a separate state, so that a new clone still creates its first stack automatically.
   const folder = join(project, STATE, stack);
   if (existsSync(settingsOf(stack)) && !existsSync(folder)) {
     throw new Error(
@@ -51,20 +51,23 @@ export async function withSite<T>(
   const { signal } = interruption;
   const stop = () => interruption.abort(new Error("Interrupted. The lab was removed."));
   for (const name of INTERRUPTIONS) process.on(name, stop);
-  const own = { PULUMI_BACKEND_URL: pathToFileURL(folder).href, PULUMI_CONFIG_PASSPHRASE: "" };
-  Object.assign(process.env, own);
+  const backendEnv = {
+    PULUMI_BACKEND_URL: pathToFileURL(folder).href,
+    PULUMI_CONFIG_PASSPHRASE: "",
+  };
+  Object.assign(process.env, backendEnv);
   const remove = async () => {
-    const isThere = (readPulumi("stack", "ls") as object[]).length > 0;
-    // If it is interrupted, the same command begins with it.
-    const way = [PROGRAM, ...process.argv.slice(2)].join(" ");
-    if (isThere) {
+    const hasStack = (readPulumi("stack", "ls") as object[]).length > 0;
+    // If the removal is interrupted, running the same command again completes it.
+    const retryCommand = [PROGRAM, ...process.argv.slice(2)].join(" ");
+    if (hasStack) {
       console.log(`Removing the site ${stack}`);
-      await clean(stack, "", way, () => undefined);
+      await clean(stack, "", retryCommand, () => undefined);
     }
-    // The folder goes last, because it shows that the settings are those of a temporary site.
+    // The folder is removed last, because it marks the settings file as belonging to a temporary site.
     for (const path of [settingsOf(stack), folder]) rmSync(path, { recursive: true, force: true });
   };
-  // An earlier command was killed.
+  // Clean up after an earlier run that was killed.
   if (existsSync(folder)) await remove();
   mkdirSync(folder, { recursive: true });
   try {

@@ -1,4 +1,7 @@
-/** Generates sdk/index.d.ts. It is committed, because npm runs no build when it installs from git with `--ignore-scripts`. */
+/**
+ * Generates sdk/index.d.ts. The file is committed, because npm runs no build when it installs from git with
+ * `--ignore-scripts`.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generateDtsBundle } from "dts-bundle-generator";

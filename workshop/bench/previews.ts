@@ -1,4 +1,4 @@
-/** How long a preview without changes takes, beside that of an empty TypeScript program. */
+/** Times previews without changes, of this program and of an empty TypeScript program. */
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
@@ -14,10 +14,10 @@ const EMPTY_PROGRAM = {
   "index.ts": 'import * as pulumi from "@pulumi/pulumi";\nexport const name = pulumi.getStack();\n',
 };
 
-/** Durations in seconds. The launcher runs without `npx`, whose own start is the same for every program. */
+/** Durations in seconds. The launcher runs without `npx`, whose startup time is the same for every program. */
 export type PreviewTimes = Record<"empty" | "plain" | "launcher", number>;
 
-/** @param stack a deployed one, in the backend that the environment names */
+/** @param stack a deployed stack, in the backend that the environment selects */
 export async function timePreviews(stack: string): Promise<PreviewTimes[]> {
   const cli = findCli()!;
   const empty = mkdtempSync(join(tmpdir(), "empty-program-"));
@@ -27,8 +27,8 @@ export async function timePreviews(stack: string): Promise<PreviewTimes[]> {
     PULUMI_SKIP_UPDATE_CHECK: "true",
     SCALING_LAB_FOLDER: program,
   };
-  const ofEmpty = { cwd: empty, env: { ...env, PULUMI_BACKEND_URL: `file://${empty}` } };
-  const time = async (command: string, options: typeof ofEmpty | { cwd: string }) => {
+  const emptyOptions = { cwd: empty, env: { ...env, PULUMI_BACKEND_URL: `file://${empty}` } };
+  const time = async (command: string, options: typeof emptyOptions | { cwd: string }) => {
     const began = performance.now();
     await runAside([command, "preview", "--expect-no-changes", "--stack", stack], {
       env,
@@ -37,15 +37,16 @@ export async function timePreviews(stack: string): Promise<PreviewTimes[]> {
     return (performance.now() - began) / 1000;
   };
   try {
-    for (const [name, text] of Object.entries(EMPTY_PROGRAM))
+    for (const [name, text] of Object.entries(EMPTY_PROGRAM)) {
       writeFileSync(join(empty, name), text);
+    }
     symlinkSync(join(program, "node_modules"), join(empty, "node_modules"));
-    await runAside([cli, "stack", "init", stack, "--no-select"], ofEmpty);
-    await runAside([cli, "up", "--yes", "--skip-preview", "--stack", stack], ofEmpty);
+    await runAside([cli, "stack", "init", stack, "--no-select"], emptyOptions);
+    await runAside([cli, "up", "--yes", "--skip-preview", "--stack", stack], emptyOptions);
     const rounds: PreviewTimes[] = [];
     while (rounds.length < ROUNDS) {
       rounds.push({
-        empty: await time(cli, ofEmpty),
+        empty: await time(cli, emptyOptions),
         plain: await time(cli, { cwd: project }),
         launcher: await time(launcher, { cwd: project }),
       });

@@ -16,16 +16,16 @@ import { NotYet } from "../exercises/notYet";
 export const CLUSTER_FOLDER = "workshop/start";
 
 const BALANCER = "ha";
-/** The service of the nodes that no file names. */
+/** The service for extra nodes, which no configuration file lists. */
 const EXTRA = "extra";
 /** Serf needs some seconds to notice a failure, and a busy machine needs more. */
-const PATIENCE_MS = 30_000;
-/** How many lines of an output a message shows. */
+const TIMEOUT_MS = 30_000;
+/** How many lines of a program's output a message quotes. */
 const SHOWN_LINES = 6;
 
 /** A container of the cluster. */
 export class Member {
-  /** A container has an address only after its start. */
+  /** Empty until the container has started. */
   address = "";
   /** Whether the check has started the container, and has not stopped it. */
   shouldRun = false;
@@ -54,7 +54,7 @@ export class Member {
     await this.container.kill();
   }
 
-  /** @throws NotYet with the end of the log, if the container has exited by itself */
+  /** @throws NotYet with the last lines of the log, if the container has exited */
   async requireRunning(): Promise<void> {
     const { State } = await this.container.inspect();
     if (State.Running) return;
@@ -72,27 +72,27 @@ export class Member {
     }
   }
 
-  /** The output of a shell command; empty if, for example, a file does not exist yet. */
+  /** Returns the output of a shell command, even if it fails, for example because a file does not exist yet. */
   async read(script: string): Promise<string> {
     return (await this.run(script)).stdout;
   }
 
-  /** Standard output and error of the container, in their order. */
+  /** Returns the container's standard output and error, interleaved. */
   readLog(): Promise<string> {
     const command = ["sh", "-c", 'exec docker logs "$0" 2>&1', this.container.id];
     return runAside(command, { env: withSharedLogin(process.env) });
   }
 }
 
-/** The last lines of a program's output, as the end of a message. */
+/** Formats the last lines of a program's output, to be appended to a message. */
 export function quoteEnd(output: string): string {
   const lines = output.split("\n").filter((line) => line.trim() !== "");
   return lines.length > 0 ? `:\n${lines.slice(-SHOWN_LINES).join("\n")}` : "";
 }
 
 /** Runs Docker Compose as the student does, so the project has the same name, port and variables. */
-export function compose(...words: string[]): Promise<string> {
-  const command = ["docker", "compose", "--ansi", "never", "--progress", "quiet", ...words];
+export function compose(...args: string[]): Promise<string> {
+  const command = ["docker", "compose", "--ansi", "never", "--progress", "quiet", ...args];
   return runAside(command, {
     cwd: join(program, CLUSTER_FOLDER),
     env: withSharedLogin(process.env),
@@ -139,13 +139,14 @@ export class Cluster {
     await Promise.all(members.map((member) => member.start()));
   }
 
-  /** The address of the running load balancer on this machine. */
+  /** Returns the URL of the running load balancer on this machine. */
   async findUrl(): Promise<string> {
     await this.ha.requireRunning();
     const { NetworkSettings } = await this.ha.container.inspect();
     const port = NetworkSettings.Ports["80/tcp"]?.at(0)?.HostPort;
-    if (port === undefined)
+    if (port === undefined) {
       throw new NotYet(`compose.yaml does not publish port 80 of ${BALANCER}`);
+    }
     return `http://127.0.0.1:${port}/`;
   }
 
@@ -153,15 +154,17 @@ export class Cluster {
    * Waits until a problem is gone.
    *
    * @param findProblem returns what is wrong now, or undefined
-   * @throws NotYet with the last problem, or at once if a container has exited by itself
+   * @throws NotYet with the last problem after the timeout, or at once if a container has exited unexpectedly
    */
   async expect(findProblem: () => Promise<string | undefined>): Promise<void> {
-    const look = async () => {
-      for (const member of this.members) if (member.shouldRun) await member.requireRunning();
+    const check = async () => {
+      for (const member of this.members) {
+        if (member.shouldRun) await member.requireRunning();
+      }
       return findProblem();
     };
     const isGone = (problem?: string) => problem === undefined;
-    const problem = await poll(look, isGone, { everyMs: 400, withinMs: PATIENCE_MS });
+    const problem = await poll(check, isGone, { everyMs: 400, withinMs: TIMEOUT_MS });
     if (problem !== undefined) throw new NotYet(problem);
   }
 
@@ -177,7 +180,7 @@ async function listMembers(): Promise<Member[]> {
   for (const id of ids) {
     const container = connectDocker().getContainer(id);
     const { Hostname, Labels } = (await container.inspect()).Config;
-    // `docker compose run` has created such a container.
+    // Containers from `docker compose run` are not part of the cluster.
     if (Labels[ONE_OFF_LABEL] === "True") continue;
     members.push(new Member(Hostname, Labels[COMPOSE_SERVICE_LABEL], container));
   }

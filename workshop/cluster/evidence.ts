@@ -1,4 +1,4 @@
-/** What the check of a step has seen in the student's cluster: the files in logs/task N, which the report shows. */
+/** Evidence that a step's check collects from the student's cluster. The report shows these files from logs/task N. */
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { project } from "../../tools/setup/paths";
@@ -7,7 +7,7 @@ import { CONFIG, EVENT_LOG, fetchText } from "./problems";
 
 export const LOGS = "logs";
 
-/** The contents of files, by the end of their names. */
+/** File contents by file name suffix. */
 type Files = Record<string, string>;
 
 const listRunning = ({ members }: Cluster) => members.filter(({ shouldRun }) => shouldRun);
@@ -45,7 +45,7 @@ export interface StepName {
 /** The state of the cluster at one moment of a check. */
 export interface Snapshot {
   title: string;
-  /** Paths that begin with the directory `logs`. */
+  /** Paths of the snapshot's files. Each begins with `logs/`. */
   paths: string[];
 }
 
@@ -56,28 +56,28 @@ export class Evidence {
 
   constructor(private readonly cluster: Cluster) {}
 
-  /** @param title words and spaces, because it becomes a part of file names */
+  /** @param title only words and spaces, because it becomes part of the file names */
   async take(title: string, ...sources: Source[]): Promise<void> {
     const files: Files = {};
     for (const source of sources) Object.assign(files, await SOURCES[source](this.cluster));
     this.snapshots.push({ title, files });
   }
 
-  /** Keeps existing evidence: it shows the cluster as it was at that step, with the failures that later steps fix. */
+  /** Never overwrites evidence, which shows the cluster at that step, with the failures that later steps fix. */
   save(step: StepName): void {
     if (listSnapshots(step).length > 0) return;
     const folder = join(project, folderOf(step.task));
     mkdirSync(folder, { recursive: true });
     for (const [i, { title, files }] of this.snapshots.entries()) {
       const stem = `${step.id}-${i + 1}-${title.replace(/\W+/g, "-")}`;
-      for (const [end, text] of Object.entries(files)) {
-        writeFileSync(join(folder, `${stem}.${end}`), text);
+      for (const [suffix, text] of Object.entries(files)) {
+        writeFileSync(join(folder, `${stem}.${suffix}`), text);
       }
     }
   }
 }
 
-/** The saved evidence of a step, in its order. */
+/** Lists the saved snapshots of a step in the order in which they were taken. */
 export function listSnapshots({ id, task }: StepName): Snapshot[] {
   const folder = join(project, folderOf(task));
   const snapshots = new Map<string, Snapshot>();

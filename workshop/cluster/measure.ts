@@ -32,7 +32,7 @@ const COMMANDS: Record<Outcome["command"], (node: Docker.Container) => Promise<u
   kill: (node) => node.kill(),
 };
 
-/** @param joining two containers that do not run yet */
+/** @param joining two containers that have not been started yet */
 async function runEvents(
   url: string,
   joining: Docker.Container[],
@@ -41,7 +41,7 @@ async function runEvents(
   const startedAt: number[] = [];
   const work = async () => {
     const began = performance.now();
-    // Meanwhile each node that runs already gets requests.
+    // Give every running node time to get requests, so that it is not mistaken for a new one.
     await delay(2000, undefined, { signal });
     for (const { command, node } of EVENTS) {
       startedAt.push(performance.now() - began);
@@ -66,11 +66,11 @@ async function measureCluster(nodeCount: number, signal: AbortSignal): Promise<O
   }
 }
 
-/** The nodes are those of a plain `docker run`, as in the student's cluster. */
+/** The joining nodes are plain containers, as from `docker run`, to match the student's cluster. */
 async function measureLab(stack: string, signal: AbortSignal): Promise<Outcome[]> {
   const { id, namePrefix, network } = await findLab(stack);
   const removeJoining = () => endListed({ label: [`${LABEL}=${id}`] });
-  // A measurement that was killed has left its nodes.
+  // A measurement that was killed may have left its nodes behind.
   await removeJoining();
   try {
     const joining: Docker.Container[] = [];
@@ -90,7 +90,7 @@ async function measureLab(stack: string, signal: AbortSignal): Promise<Outcome[]
   }
 }
 
-/** Prints and saves the results. @returns their sum, as a sentence without a full stop */
+/** Measures both clusters, then prints and saves the results. @returns a summary, without a full stop */
 export async function measure({ stack, nodes }: RunningSite): Promise<string> {
   const interruption = new AbortController();
   const interrupt = () => interruption.abort();

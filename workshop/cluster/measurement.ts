@@ -8,10 +8,10 @@ import { LOGS } from "./evidence";
 
 /** GET requests per second. */
 export const RATE = 50;
-/** The least time from one event to the next. */
+/** Minimum time between two events. */
 export const WINDOW_MS = 10_000;
 
-/** Commands of Docker for one of two new nodes. */
+/** Each event is a Docker command for one of the two new nodes. */
 export const EVENTS = [
   { command: "start", node: 0 },
   { command: "start", node: 1 },
@@ -28,7 +28,7 @@ export interface Outcome {
 }
 
 export interface Measurement {
-  /** In the format of ISO 8601. */
+  /** ISO 8601 timestamp. */
   at: string;
   /** How many nodes ran before the first event. */
   nodeCount: number;
@@ -45,12 +45,12 @@ export function summarize(exchanges: Exchange[], startedAt: number[]): Outcome[]
   for (const { at, node } of exchanges) {
     if (node !== undefined && !firstRequests.has(node)) firstRequests.set(node, at);
   }
-  const ofNewNodes = [...firstRequests.values()].filter((at) => at > startedAt[0]);
+  const newNodeTimes = [...firstRequests.values()].filter((at) => at > startedAt[0]);
   return EVENTS.map(({ command, node }, i) => {
     const from = startedAt[i];
     const until = startedAt.at(i + 1) ?? Infinity;
     const lost = exchanges.filter(({ at, lost }) => lost && at >= from && at < until);
-    const settledAt = command === "start" ? ofNewNodes.at(node) : lost.at(-1)?.at;
+    const settledAt = command === "start" ? newNodeTimes.at(node) : lost.at(-1)?.at;
     return { command, lost: lost.length, settledMs: settledAt && Math.round(settledAt - from) };
   });
 }
@@ -78,12 +78,12 @@ export const formatMeasurement = (measurement: Measurement): string =>
 
 const FILE = join(project, LOGS, "measurements.json");
 
-/** The oldest comes first. */
+/** Returns the saved measurements, oldest first. */
 export const readMeasurements = (): Measurement[] =>
   existsSync(FILE) ? (JSON.parse(readFileSync(FILE, "utf8")) as Measurement[]) : [];
 
 export function saveMeasurement(measurement: Measurement): void {
-  const all = [...readMeasurements(), measurement];
+  const measurements = [...readMeasurements(), measurement];
   mkdirSync(dirname(FILE), { recursive: true });
-  writeFileSync(FILE, `${JSON.stringify(all, undefined, 2)}\n`);
+  writeFileSync(FILE, `${JSON.stringify(measurements, undefined, 2)}\n`);
 }

@@ -1,4 +1,4 @@
-/** Looks at the student's running cluster. Each `find…Problem` says what is wrong now, or returns undefined. */
+/** Inspects the student's running cluster. Each `find…Problem` returns what is currently wrong, or undefined. */
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
@@ -8,19 +8,22 @@ export const CONFIG = "/etc/haproxy/haproxy.cfg";
 export const TEMPLATE = "/lab/haproxy.cfg.hbs";
 export const EVENT_LOG = "/var/log/serf.log";
 
-const RESPONSE_WITHIN_MS = 5000;
+const RESPONSE_TIMEOUT_MS = 5000;
 
 type Problem = Promise<string | undefined>;
 
 export const formatNames = (members: { name: string }[]): string =>
   members.map(({ name }) => name).join(", ") || "no node";
 
-/** The body of a successful response. Unlike `fetch` of Node.js 20, this notices a connection that is closed at once. */
+/**
+ * Returns the body of a 200 response, otherwise undefined. Unlike `fetch` in Node.js 20, it notices a connection that
+ * is closed at once.
+ */
 export async function fetchText(url: string): Promise<string | undefined> {
   try {
-    const request = get(url, { agent: false, signal: AbortSignal.timeout(RESPONSE_WITHIN_MS) });
+    const request = get(url, { agent: false, signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) });
     const [response] = (await once(request, "response")) as [IncomingMessage];
-    // The body reports later errors.
+    // Later errors surface while the body is read.
     request.on("error", () => undefined);
     const body = await text(response);
     return response.statusCode === 200 ? body : undefined;
@@ -29,7 +32,7 @@ export async function fetchText(url: string): Promise<string | undefined> {
   }
 }
 
-/** Whether each of these nodes gets requests, and no request fails. */
+/** Checks that each of these nodes gets requests, and that no request fails. */
 export async function findTrafficProblem(cluster: Cluster, nodes: Member[]): Problem {
   const url = await cluster.findUrl();
   const bodies: string[] = [];
@@ -43,19 +46,23 @@ export async function findTrafficProblem(cluster: Cluster, nodes: Member[]): Pro
   if (idle.length > 0) return `HAProxy sends no request to ${formatNames(idle)}`;
 }
 
-/** The columns of HAProxy's statistics with the name and the status of a server. */
-const NAME_COLUMN = 1;
-const STATUS_COLUMN = 17;
-
-/** Whether the running HAProxy has as many servers as there are nodes, and all pass their health checks. */
-export async function findStatsProblem(cluster: Cluster, nodes: Member[]): Problem {
-  const table = await fetchText(`${await cluster.findUrl()}stats;csv`);
-  if (table === undefined) return "HAProxy has no stats page at /stats";
-  const rows = table.trim().split("\n").slice(1);
-  const servers = rows
+/** Parses the servers from HAProxy's CSV statistics, whose first line names the columns. */
+function parseServers(csv: string): { name: string; status: string }[] {
+  const [header, ...rows] = csv.trim().split("\n");
+  const columns = header.split(",");
+  const nameColumn = columns.indexOf("svname");
+  const statusColumn = columns.indexOf("status");
+  return rows
     .map((row) => row.split(","))
-    .map((cells) => ({ name: cells[NAME_COLUMN], status: cells[STATUS_COLUMN] }))
+    .map((cells) => ({ name: cells[nameColumn], status: cells[statusColumn] }))
     .filter(({ name }) => name !== "FRONTEND" && name !== "BACKEND");
+}
+
+/** Checks that the running HAProxy has as many servers as there are nodes, and that all pass their health checks. */
+export async function findStatsProblem(cluster: Cluster, nodes: Member[]): Problem {
+  const csv = await fetchText(`${await cluster.findUrl()}stats;csv`);
+  if (csv === undefined) return "HAProxy has no stats page at /stats";
+  const servers = parseServers(csv);
   if (servers.length !== nodes.length) {
     return `the running HAProxy has servers for ${formatNames(servers)}; expected: ${formatNames(nodes)}`;
   }
@@ -63,7 +70,7 @@ export async function findStatsProblem(cluster: Cluster, nodes: Member[]): Probl
   if (unhealthy) return `HAProxy's server ${unhealthy.name} is ${unhealthy.status}`;
 }
 
-/** Whether a program runs below `s6-supervise`, in a container whose PID 1 is s6. */
+/** Checks that a program runs under `s6-supervise`, in a container whose PID 1 is s6. */
 export async function findSupervisionProblem(member: Member, program: string): Problem {
   const table = await member.read("ps -e -o pid= -o ppid= -o comm=");
   const rows = [...table.matchAll(/^ *(\d+) +(\d+) +(.+)$/gm)];
@@ -71,8 +78,8 @@ export async function findSupervisionProblem(member: Member, program: string): P
   const init = processes.get("1")?.name;
   if (init !== "s6-svscan") return `PID 1 of ${member.name} is ${init}, not s6-svscan`;
   const isSupervised = (pid: string): boolean => {
-    const found = processes.get(pid);
-    return found !== undefined && (found.name === "s6-supervise" || isSupervised(found.parent));
+    const entry = processes.get(pid);
+    return entry !== undefined && (entry.name === "s6-supervise" || isSupervised(entry.parent));
   };
   const pids = [...processes].filter(([, { name }]) => name === program).map(([pid]) => pid);
   if (pids.length === 0) return `${program} does not run in ${member.name}`;
@@ -90,7 +97,7 @@ interface SerfMember {
   tags: { role?: string };
 }
 
-/** Whether the agent of `ha` knows itself and these nodes, each with its role. */
+/** Checks that the agent of `ha` knows itself and these nodes, each with its role. */
 export async function findMembershipProblem({ ha }: Cluster, nodes: Member[]): Problem {
   const { exitCode, stdout } = await ha.run("serf members -format=json -status=alive");
   if (exitCode !== 0) return `no Serf agent runs in ${ha.name}`;
@@ -101,12 +108,13 @@ export async function findMembershipProblem({ ha }: Cluster, nodes: Member[]): P
   for (const member of [ha, ...nodes]) {
     const expected = member === ha ? "balancer" : "backend";
     const role = find(member)?.tags.role ?? "missing";
-    if (role !== expected)
+    if (role !== expected) {
       return `the tag role of ${member.name} is ${role}; expected: ${expected}`;
+    }
   }
 }
 
-/** The lines of the event log that have the name of a member as a word. */
+/** Lists the lines of the event log that contain a member's name as a whole word. */
 export async function listEvents({ ha }: Cluster, { name }: Member): Promise<string[]> {
   const lines = (await ha.read(`cat ${EVENT_LOG}`)).split("\n");
   return lines.filter((line) => line.split(/[^\w-]+/).includes(name));
@@ -119,9 +127,9 @@ export async function findEventProblem(cluster: Cluster, node: Member, event: st
 }
 
 /**
- * Whether the generated haproxy.cfg is valid, and has a server for each of these nodes.
+ * Checks that the generated haproxy.cfg is valid, and has a server for each of these nodes.
  *
- * @param allowed the nodes that the file may have
+ * @param allowed all nodes that the file may list
  */
 export async function findConfigProblem(
   { ha }: Cluster,
@@ -131,10 +139,10 @@ export async function findConfigProblem(
   const { exitCode, stdout: config } = await ha.run(`cat ${CONFIG}`);
   if (exitCode !== 0) return `${CONFIG} does not exist`;
   const targets = [...config.matchAll(/^[ \t]*server[ \t]+\S+[ \t]+(\S+)/gm)].map(([, to]) => to);
-  const leadsTo = (target: string, { address, name }: Member) =>
+  const pointsTo = (target: string, { address, name }: Member) =>
     target === `${address}:3000` || target === `${name}:3000`;
-  const isComplete = nodes.every((node) => targets.some((target) => leadsTo(target, node)));
-  const isExact = targets.every((target) => allowed.some((node) => leadsTo(target, node)));
+  const isComplete = nodes.every((node) => targets.some((target) => pointsTo(target, node)));
+  const isExact = targets.every((target) => allowed.some((node) => pointsTo(target, node)));
   if (!isComplete || !isExact) {
     const expected = nodes.map(({ name, address }) => `${address}:3000 (${name})`).join(", ");
     const got = targets.length > 0 ? `the servers ${targets.join(", ")}` : "no server";

@@ -1,6 +1,6 @@
 /**
- * The steps in which a student builds the cluster. Each check starts, stops and kills new containers and looks at what they do,
- * so it accepts every correct solution. A check also passes when the later steps are solved.
+ * The steps in which a student builds the cluster. Each check starts, stops and kills fresh containers and observes
+ * their behaviour, so it accepts every correct solution. A check still passes once later steps are solved.
  */
 import { once } from "node:events";
 import { connect } from "node:net";
@@ -23,14 +23,14 @@ import {
   TEMPLATE,
 } from "./problems";
 
-/** @returns what it has seen, as a sentence without a full stop */
+/** @returns what the check observed, as a sentence without a full stop */
 type Check = (cluster: Cluster, evidence: Evidence) => Promise<string>;
 
 export interface Step extends StepName {
   check: Check;
 }
 
-/** Says when a problem has appeared. */
+/** Prefixes a problem with the event after which it appeared. */
 const after = (event: string, findProblem: () => Promise<string | undefined>) => async () => {
   const problem = await findProblem();
   return problem && `after ${event}, ${problem}`;
@@ -70,7 +70,7 @@ async function startNodesFirst(cluster: Cluster): Promise<void> {
   const { ha, nodes } = cluster;
   await cluster.start(...nodes);
   for (const node of nodes) await cluster.expect(() => findAgentProblem(node));
-  // This join fails later than those of the nodes, however long Docker's DNS takes for an unknown name.
+  // Wait until the nodes' own joins have failed. This join starts later, so it fails later, however slow DNS is.
   await nodes[0].run(`sleep 1; serf join ${ha.service}`);
   await ha.start();
   await cluster.expect(() => findAgentProblem(ha));
@@ -175,7 +175,7 @@ const checkNodeFiles: Check = async (cluster, evidence) => {
   return "/nodes and haproxy.cfg follow each join, stop and kill";
 };
 
-/** Sends the headers of one request slowly while some work runs. @returns whether the request succeeds afterwards */
+/** Keeps a request open during `work` by sending its headers slowly. @returns whether the request then succeeds */
 async function keepRequestOpen(url: string, work: () => Promise<void>): Promise<boolean> {
   const { hostname, port } = new URL(url);
   const socket = connect(Number(port), hostname);
@@ -204,13 +204,14 @@ const checkReload: Check = async (cluster, evidence) => {
   await cluster.start(ha, ...nodes);
   await expectNodes("the start", nodes);
   await evidence.take("the start", "stats", "ps");
-  const isKept = await keepRequestOpen(await cluster.findUrl(), async () => {
+  const hasSurvived = await keepRequestOpen(await cluster.findUrl(), async () => {
     await cluster.start(...extras);
     await expectNodes(`docker start ${formatNames(extras)}`, [...nodes, ...extras]);
   });
-  if (!isKept) throw new NotYet("HAProxy uses the new node, but it has lost an open request");
+  if (!hasSurvived) throw new NotYet("HAProxy uses the new node, but it has lost an open request");
   await evidence.take("an extra node has joined", "stats", "ps");
-  const [stopped, ...remaining] = [...nodes, ...extras];
+  const [stopped, ...otherNodes] = nodes;
+  const remaining = [...otherNodes, ...extras];
   await stopped.stop();
   await expectNodes(`docker stop ${stopped.name}`, remaining);
   await evidence.take(`${stopped.name} was stopped`, "stats", "ps");
@@ -219,7 +220,7 @@ const checkReload: Check = async (cluster, evidence) => {
   return "HAProxy follows the members, and an open request survives the reload";
 };
 
-/** In the order of the course. Their texts are in workshop/exercises. */
+/** The steps in the order of the course. The text of each is in workshop/exercises. */
 export const STEPS: Step[] = [
   { id: "third", task: 0, check: checkThirdNode },
   { id: "supervisor", task: 1, check: checkSupervisor },
@@ -235,8 +236,8 @@ export const STEPS: Step[] = [
 export async function checkStep(step: Step): Promise<string> {
   const cluster = await Cluster.recreate(1);
   const evidence = new Evidence(cluster);
-  const seen = await step.check(cluster, evidence);
+  const summary = await step.check(cluster, evidence);
   evidence.save(step);
   await cluster.restore();
-  return seen;
+  return summary;
 }

@@ -1,9 +1,9 @@
-/** All exercises in the order of docs/lab.md, with their texts from the Markdown files beside this one. */
+/** All exercises in the order of docs/lab.md, with their texts from the Markdown files in this folder. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { STEPS } from "../cluster/steps";
 
-/** A `step` builds the student's cluster. A `change` and a `repair` concern the finished lab, and have a number as their id. */
+/** A `step` builds the student's cluster. A `change` or a `repair` works on the finished lab, and has a numeric id. */
 type Kind = "step" | "measurement" | "change" | "repair";
 
 export interface Exercise {
@@ -17,7 +17,7 @@ export interface Exercise {
   /** What the student predicts before a change. */
   questions: string[];
   hints: string[];
-  /** Why it works, and for a change also a solution. */
+  /** Why the solution works. For a change, this includes the solution. */
   explanation: string;
   /** The solution of a change, or the fault of a repair. */
   diff?: string;

@@ -1,6 +1,6 @@
 /**
- * The checks of the numbered exercises, which change or repair the finished lab. Each looks at what the running site does, and
- * not at the files of the program, so it accepts every correct solution.
+ * The checks of the numbered exercises, which change or repair the finished lab. Each observes the running site, not
+ * the program's files, so it accepts every correct solution.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { NotYet } from "./notYet";
@@ -8,36 +8,36 @@ import type { RunningSite } from "./site";
 
 export interface LabCheck {
   /**
-   * @returns what it has seen, as a sentence
+   * @returns what the check observed, as a sentence
    * @throws NotYet with what is missing
    */
   check(site: RunningSite): Promise<string>;
-  /** What has happened, for a prediction of names. */
+  /** Reads the names that the student was asked to predict. */
   read?(site: RunningSite): Promise<string>;
 }
 
 /** Serf runs its handlers up to 3 s after the event. */
 const HANDLED_WITHIN_MS = 4000;
 
-/** The answer of the database to PING, or the reason why there is none. */
+/** Prints the database's reply to PING, or the reason why there is none. */
 const PING = `
   const reply = (text) => { console.log(JSON.stringify(text.trim())); process.exit(); };
   const socket = require("node:net").connect(6379, "database", () => socket.write("PING\\r\\n"));
   socket.on("data", (data) => reply(String(data))).on("error", ({ message }) => reply(message));
-  setTimeout(reply, 3000, "no answer within 3 s");`;
+  setTimeout(reply, 3000, "no response within 3 s");`;
 
 async function checkDatabase(site: RunningSite): Promise<string> {
   const [{ name }] = site.nodes;
-  const answer = await site.evaluate<string>(name, PING);
-  if (answer !== "+PONG") throw new NotYet(`${name} gets no PONG from database:6379: ${answer}`);
+  const reply = await site.evaluate<string>(name, PING);
+  if (reply !== "+PONG") throw new NotYet(`${name} gets no PONG from database:6379: ${reply}`);
   if (await site.isDeclared("database")) return `${name} gets a PONG from database:6379`;
   throw new NotYet("the container of the database is not one of Pulumi's resources");
 }
 
-/** @param ms time in which s6 would have to start a wrong service again */
+/** @param ms how long to watch the service: long enough for s6 to restart it if it is broken */
 const checkService = (service: string, ms: number) => async (site: RunningSite) => {
-  const ask = `s6-svstat -o up,pid /etc/s6/${service} || true`;
-  const read = () => Promise.all(site.nodes.map(({ name }) => site.run(name, "sh", "-c", ask)));
+  const query = `s6-svstat -o up,pid /etc/s6/${service} || true`;
+  const read = () => Promise.all(site.nodes.map(({ name }) => site.run(name, "sh", "-c", query)));
   const before = await read();
   await delay(ms);
   for (const [i, state] of (await read()).entries()) {
@@ -48,16 +48,16 @@ const checkService = (service: string, ms: number) => async (site: RunningSite) 
   return `s6 has started ${service} in each node, and it continues to run`;
 };
 
-const VISIT_OFTEN = `
-  const visit = () => fetch("http://ha/").then((it) => it.json());
-  Promise.all(Array.from({ length: 40 }, visit)).then((all) => console.log(JSON.stringify(all)));`;
+const SEND_REQUESTS = `
+  const visit = () => fetch("http://ha/").then((response) => response.json());
+  Promise.all(Array.from({ length: 40 }, visit)).then((bodies) => console.log(JSON.stringify(bodies)));`;
 
 async function checkRequests(site: RunningSite): Promise<string> {
   const names = site.nodes.map(({ name }) => name);
-  const answers = await site.evaluate<{ tag: string }[]>(names[0], VISIT_OFTEN);
-  const idle = names.filter((name) => !answers.some(({ tag }) => tag === name));
+  const responses = await site.evaluate<{ tag: string }[]>(names[0], SEND_REQUESTS);
+  const idle = names.filter((name) => !responses.some(({ tag }) => tag === name));
   if (idle.length === 0) return `${names.join(", ")} get requests`;
-  throw new NotYet(`of ${answers.length} requests, none reaches ${idle.join(", ")}`);
+  throw new NotYet(`of ${responses.length} requests, none reaches ${idle.join(", ")}`);
 }
 
 const LIST_COLOURED = "serf members -status=alive -tag 'colour=.+' | cut -d ' ' -f 1";
@@ -72,22 +72,22 @@ async function checkTag({ run }: RunningSite): Promise<string> {
     .filter(({ tags }) => tags.role === "backend")
     .map(({ name, tags }) => [name, tags.colour])
     .sort();
-  const plain = colours.filter(([, colour]) => !colour).map(([name]) => name);
+  const untagged = colours.filter(([, colour]) => !colour).map(([name]) => name);
   if (colours.length === 0) throw new NotYet("ha knows no member with the role backend");
-  if (plain.length > 0) throw new NotYet(`ha knows no colour of ${plain.join(", ")}`);
+  if (untagged.length > 0) throw new NotYet(`ha knows no colour of ${untagged.join(", ")}`);
   return `ha knows the colours: ${colours.map((colour) => colour.join(" ")).join(", ")}`;
 }
 
 async function checkHandler({ nodes, run }: RunningSite): Promise<string> {
   await delay(HANDLED_WITHIN_MS);
   const [{ name: reader }] = nodes;
-  const seen = (await run(reader, "cat", "/tmp/joined")).split("\n").map((line) => line.trim());
-  const missing = nodes.map(({ name }) => name).filter((name) => !seen.includes(name));
+  const joined = (await run(reader, "cat", "/tmp/joined")).split("\n").map((line) => line.trim());
+  const missing = nodes.map(({ name }) => name).filter((name) => !joined.includes(name));
   if (missing.length > 0) throw new NotYet(`/tmp/joined in ${reader} lacks ${missing.join(", ")}`);
-  if (seen.some((line) => /\bha\b/.test(line))) {
+  if (joined.some((line) => /\bha\b/.test(line))) {
     throw new NotYet(`/tmp/joined in ${reader} also contains ha, which has another role`);
   }
-  return `/tmp/joined in ${reader} contains ${[...new Set(seen)].filter(Boolean).join(", ")}`;
+  return `/tmp/joined in ${reader} contains ${[...new Set(joined)].filter(Boolean).join(", ")}`;
 }
 
 const READ_HEADER = `fetch("http://ha/").then(({ headers }) => console.log(JSON.stringify(headers.get("x-nodes"))))`;
@@ -103,23 +103,24 @@ async function checkTemplate(site: RunningSite): Promise<string> {
   throw new NotYet(`x-nodes was ${before}, and ${after} with one more node`);
 }
 
-/** The tag that the node of each file answers with at the URL in the file. */
-const VISIT = `
+/** For each file in /nodes, prints its name, its URL, and the tag of the node that responds there. */
+const VISIT_NODE_URLS = `
   const { readdirSync, readFileSync } = require("node:fs");
   const visit = async (file) => {
     const url = /^url: *["']?([^"'\\s]+)/m.exec(readFileSync("/nodes/" + file, "utf8"))?.[1];
-    const answer = url && (await fetch(url).then((it) => it.json()).catch(({ message }) => ({ tag: message })));
-    return [file, url, answer?.tag];
+    const body = url && (await fetch(url).then((response) => response.json()).catch(({ message }) => ({ tag: message })));
+    return [file, url, body?.tag];
   };
-  Promise.all(readdirSync("/nodes").map(visit)).then((all) => console.log(JSON.stringify(all)));`;
+  Promise.all(readdirSync("/nodes").map(visit)).then((visits) => console.log(JSON.stringify(visits)));`;
 
 async function checkFiles(site: RunningSite): Promise<string> {
-  const visits = await site.evaluate<[file: string, url?: string, tag?: string][]>("ha", VISIT);
+  type Visit = [file: string, url?: string, tag?: string];
+  const visits = await site.evaluate<Visit[]>("ha", VISIT_NODE_URLS);
   for (const [file, url, tag] of visits) {
     if (!url) throw new NotYet(`/nodes/${file} has no url`);
-    if (file !== `${tag}.yaml`) throw new NotYet(`at ${url} of /nodes/${file} answers: ${tag}`);
+    if (file !== `${tag}.yaml`) throw new NotYet(`${url} in /nodes/${file} leads to: ${tag}`);
   }
-  return `each node answers at the URL in its file: ${visits.map(([, url]) => url).join(", ")}`;
+  return `each node responds at the URL in its file: ${visits.map(([, url]) => url).join(", ")}`;
 }
 
 async function checkBalance({ run }: RunningSite): Promise<string> {
@@ -129,7 +130,7 @@ async function checkBalance({ run }: RunningSite): Promise<string> {
   throw new NotYet(`HAProxy runs with ${algorithm}`);
 }
 
-/** By number. Their texts are in the files beside this one. */
+/** The checks, indexed by exercise number. The exercises' texts are in the Markdown files in this folder. */
 export const LAB_CHECKS: LabCheck[] = [
   { check: checkDatabase },
   { check: checkService("clock", 2500) },

@@ -1,2 +1,2 @@
-/** An exercise is not solved. The message says what the check has seen, without a full stop. */
+/** Thrown if an exercise is not solved. The message says what the check observed, without a full stop. */
 export class NotYet extends Error {}

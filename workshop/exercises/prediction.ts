@@ -1,4 +1,4 @@
-/** Before a change of the lab, the student predicts its effect. Afterwards the prediction is compared with what has happened. */
+/** Before changing the lab, the student predicts the effect. Afterwards the prediction is compared with the result. */
 import { styleText } from "node:util";
 import { ask } from "../../tools/cli/command";
 import { readPulumi } from "../../tools/stack/runPulumi";
@@ -8,14 +8,14 @@ import { readProgress, updateProgress } from "./progress";
 import type { RunningSite } from "./site";
 
 const NONE = "none";
-/** Stands for the replaced containers if the solution was not the only update. */
+/** Recorded instead of the replaced containers if several updates ran, so that the solution's effect is unclear. */
 const UNKNOWN = "unknown";
 
 /** Makes lists of names comparable. */
 const sortNames = (text = "") =>
   [...new Set(text.toLowerCase().match(/[\w.-]+/g))].sort().join(" ") || NONE;
 
-/** @returns undefined unless the answer is `none`, or only has names of containers */
+/** @returns the sorted names, or undefined if the answer is neither `none` nor a list of container names */
 export function parsePrediction(answer: string, containers: string[]): string | undefined {
   if (!/\w/.test(answer)) return undefined;
   const names = sortNames(answer);
@@ -37,7 +37,7 @@ export async function askPrediction({ id, questions }: Exercise, site: RunningSi
   console.log(`To predict again: npx scaling-lab exercise ${id} --predict`);
 }
 
-/** Remembers the containers of a lab that does not solve the exercise yet. */
+/** Records the lab's containers while the exercise is still unsolved. */
 export const recordBaseline = ({ id }: Exercise, site: RunningSite): void =>
   updateProgress(id, { before: site.ids, beforeAt: Date.now() });
 
@@ -47,7 +47,7 @@ interface HistoryEntry {
   resourceChanges?: Record<string, number>;
 }
 
-/** @param since clock time, ms */
+/** Counts the updates that changed something. @param since Unix time in ms */
 function countUpdates(stack: string, since: number): number {
   const history = readPulumi("stack", "history", "--stack", stack) as HistoryEntry[];
   // Pulumi records whole seconds.
@@ -58,7 +58,7 @@ function countUpdates(stack: string, since: number): number {
   }).length;
 }
 
-/** Records what has happened, when a check finds the exercise solved for the first time. */
+/** Records the actual effect, the first time that a check finds the exercise solved. */
 export async function recordOutcome({ id, questions }: Exercise, site: RunningSite): Promise<void> {
   const { before, began = 0, beforeAt = began, happened } = readProgress()[id] ?? {};
   if (before === undefined || happened !== undefined) return;

@@ -1,22 +1,25 @@
-/** What the student has done with each exercise. */
+/** Stores the student's progress with each exercise. */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { project, STATE } from "../../tools/setup/paths";
 import { replaceFile } from "../../tools/stack/replaceFile";
 
 export interface Progress {
-  /** Clock times of the first check or the fault, and of the first solution, ms. */
+  /** Unix time in ms of the first check or, for a repair, of applying the fault. */
   began?: number;
+  /** Unix time in ms of the first successful check. */
   solved?: number;
-  /** Ids of the lab's containers at the last check before the solution, and the clock time of this check. */
+  /** Ids of the lab's containers at the last check before the solution. */
   before?: Record<string, string>;
+  /** Unix time in ms at which `before` was recorded. */
   beforeAt?: number;
-  /** The student's answer to each question, and the right one. */
+  /** The student's answer to each question. */
   predicted?: string[];
+  /** The correct answer to each question. */
   happened?: string[];
 }
 
-/** By the exercise's id. */
+/** Progress by exercise id. */
 export type AllProgress = Record<string, Progress | undefined>;
 
 const FILE = join(project, STATE, "exercises.json");
@@ -24,8 +27,8 @@ const FILE = join(project, STATE, "exercises.json");
 export const readProgress = (): AllProgress =>
   existsSync(FILE) ? (JSON.parse(readFileSync(FILE, "utf8")) as AllProgress) : {};
 
-/** Reads the file again, because the student can have solved another exercise in a second terminal. */
+/** Reads the file again first, because the student may have solved another exercise in a second terminal. */
 export function updateProgress(id: string, change: Progress): void {
-  const all = readProgress();
-  replaceFile(FILE, JSON.stringify({ ...all, [id]: { ...all[id], ...change } }));
+  const progress = readProgress();
+  replaceFile(FILE, JSON.stringify({ ...progress, [id]: { ...progress[id], ...change } }));
 }

@@ -6,13 +6,12 @@ import { askPulumi } from "../../tools/stack/runPulumi";
 import type { Exercise } from "./catalog";
 import { updateProgress } from "./progress";
 
-const git = (words: string[], input?: string) =>
-  runAside(["git", ...words], { cwd: program, input });
+const git = (args: string[], input?: string) => runAside(["git", ...args], { cwd: program, input });
 
 async function applyFault(diff: string): Promise<void> {
-  // After an interruption, the files have the fault already.
+  // After an interruption, the fault may already be applied.
   await git(["apply", "--reverse", "--check"], diff).catch(() => git(["apply"], diff));
-  // `git diff` does not show staged changes. A copy without a repository has no such command anyway.
+  // Stage the fault, so that `git diff` does not give it away. Outside a repository, both commands fail.
   const files = [...diff.matchAll(/^\+\+\+ b\/(.+)$/gm)].map(([, file]) => file);
   await git(["add", "--", ...files]).catch(() => undefined);
 }

@@ -13,8 +13,8 @@ export const buildEngineImage = () =>
   buildImage({ folder, dockerfile: join(folder, "Dockerfile") }, { name: IMAGE });
 
 /**
- * What all engines have in common, for Docker Compose. These rights are fewer than with `privileged`, which some hosts do
- * not allow.
+ * The Compose service settings that all engines share. They grant fewer privileges than `privileged`, which some hosts
+ * do not allow.
  */
 export const ENGINE = {
   image: IMAGE,
@@ -25,24 +25,24 @@ export const ENGINE = {
   volumes: [{ type: "bind", source: "/sys/fs/cgroup", target: "/sys/fs/cgroup" }],
 } satisfies Service;
 
-/** An engine restarts its containers before it answers. */
-const READY_WITHIN_MS = 90_000;
+/** An engine restarts its containers before it responds. */
+const READY_TIMEOUT_MS = 90_000;
 
 /**
- * Waits until an engine answers. If it belongs to a Swarm, waits until it is connected to the manager again.
+ * Waits until an engine responds and, if it belongs to a Swarm, has reconnected to the manager.
  *
- * @param container name of its container
- * @returns whether it belongs to a Swarm
+ * @param container name of the engine's container
+ * @returns whether the engine belongs to a Swarm
  */
 export async function awaitEngine(engine: Docker, container: string): Promise<boolean> {
-  const look = async () => {
+  const readSwarmState = async () => {
     const { Swarm } = (await engine.info()) as { Swarm: { LocalNodeState: string } };
     return Swarm.LocalNodeState;
   };
   const state = await poll(
-    () => look().catch((error: Error) => error.message),
-    (seen) => ["active", "inactive"].includes(seen),
-    { everyMs: 100, withinMs: READY_WITHIN_MS },
+    () => readSwarmState().catch((error: Error) => error.message),
+    (current) => ["active", "inactive"].includes(current),
+    { everyMs: 100, withinMs: READY_TIMEOUT_MS },
   );
   if (state === "active" || state === "inactive") return state === "active";
   throw new Error(`${container} does not become ready (${state}); see: docker logs ${container}`);

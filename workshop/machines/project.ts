@@ -1,4 +1,4 @@
-/** The machines on this host, and their registry: a project of Docker Compose. */
+/** The machines on this host and their registry, as a Docker Compose project. */
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -17,12 +17,12 @@ import { awaitEngine, buildEngineImage, ENGINE } from "./engine";
 export const MOST_MACHINES = 7;
 const PROJECT = "machines";
 const NETWORK = "machines-net";
-/** Name of the registry's container, of its volume and of its host. */
+/** The registry's container name, volume name and host name. */
 export const REGISTRY_NAME = "machine-registry";
 /** Address of the registry for the machines' engines. */
 export const REGISTRY = `${REGISTRY_NAME}:5000`;
 export const REGISTRY_USER = "lab";
-/** The registry's address, counted from the network address. The machines have the next addresses. */
+/** Offset of the registry's address in the subnet. The machines get the following addresses. */
 const REGISTRY_OFFSET = 10;
 
 /** File with the registry's password. Only this user can read it. */
@@ -33,17 +33,17 @@ const PORTS = [2375, 80, 1936];
 
 export interface Machine {
   number: number;
-  /** Name of its container, of its volume and of its host. */
+  /** The machine's container name, volume name and host name. */
   name: string;
   /** State that Docker reports: running, exited, … */
   state: string;
   /** Address in the network of the machines. */
   address: string;
-  /** Value of DOCKER_HOST for programs that use its engine. */
+  /** Value of DOCKER_HOST that selects the machine's engine. */
   dockerHost: string;
-  /** URL of its port 80 on this host. */
+  /** URL on this host of the machine's port 80. */
   url: string;
-  /** URL of its port 1936 on this host. */
+  /** URL on this host of the machine's port 1936. */
   statsUrl: string;
 }
 
@@ -60,16 +60,11 @@ export async function listMachines(): Promise<Machine[]> {
   const infos = await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).inspect()));
   return infos
     .filter(({ Name }) => Name !== `/${REGISTRY_NAME}`)
-    .map(describeMachine)
+    .map(toMachine)
     .sort((a, b) => a.number - b.number);
 }
 
-function describeMachine({
-  Name,
-  State,
-  HostConfig,
-  NetworkSettings,
-}: Docker.ContainerInspectInfo) {
+function toMachine({ Name, State, HostConfig, NetworkSettings }: Docker.ContainerInspectInfo) {
   const bindings = HostConfig.PortBindings as Record<string, [{ HostPort: string }]>;
   const [api, http, stats] = PORTS.map(
     (port) => `127.0.0.1:${bindings[`${port}/tcp`][0].HostPort}`,
@@ -86,15 +81,14 @@ function describeMachine({
 }
 
 /**
- * Starts the registry and machines, and creates them if they do not exist. Docker Compose changes those whose
- * description has changed. Machine 1 is the manager of the Swarm.
+ * Starts the registry and the machines with these numbers, and creates them if they do not exist. Docker Compose
+ * recreates any whose configuration has changed. Machine 1 is the manager of the Swarm.
  *
- * @param numbers of the machines
- * @returns these machines, when they are ready in the Swarm
+ * @returns these machines, once they have joined the Swarm
  */
 export async function startMachines(numbers: number[]): Promise<Machine[]> {
   await buildEngineImage();
-  const model = await describeProject(numbers);
+  const model = await buildComposeModel(numbers);
   await runCompose({ project: PROJECT, folder: __dirname, model }, "up", "--detach");
   const machines = (await listMachines()).filter(({ number }) => numbers.includes(number));
   const [first] = machines;
@@ -102,20 +96,20 @@ export async function startMachines(numbers: number[]): Promise<Machine[]> {
     const { name, address } = machine;
     const engine = connectMachine(machine);
     if (await awaitEngine(engine, name)) continue;
-    const place = { ListenAddr: address, AdvertiseAddr: address };
+    const addresses = { ListenAddr: address, AdvertiseAddr: address };
     if (machine === first) {
-      await engine.swarmInit(place);
+      await engine.swarmInit(addresses);
       continue;
     }
     const { JoinTokens } = (await connectMachine(first).swarmInspect()) as Docker.Swarm;
     const manager = { RemoteAddrs: [first.address], JoinToken: JoinTokens.Worker };
-    await engine.swarmJoin({ ...place, ...manager });
+    await engine.swarmJoin({ ...addresses, ...manager });
   }
   return machines;
 }
 
-/** Describes the registry and machines for Docker Compose. Existing ones keep their ports and addresses. */
-async function describeProject(numbers: number[]): Promise<ComposeModel> {
+/** Builds the Compose model of the registry and the machines. Existing machines keep their ports and addresses. */
+async function buildComposeModel(numbers: number[]): Promise<ComposeModel> {
   const docker = connectDocker();
   const [network] = await docker.listNetworks({ filters: { name: [`^${NETWORK}$`] } });
   const subnet = network?.IPAM?.Config?.[0].Subnet ?? (await findFreeSubnet(docker, NETWORK));
@@ -124,21 +118,21 @@ async function describeProject(numbers: number[]): Promise<ComposeModel> {
   const firstPort = first
     ? Number(new URL(first.dockerHost).port) - PORTS.length * first.number
     : await findFreeRun(NETWORK, PORTS.length * (MOST_MACHINES + 1));
-  /** @param data where its volume is mounted */
-  const describe = (name: string, offset: number, data: string) => ({
+  /** @param dataPath where the service's volume is mounted */
+  const buildBaseService = (name: string, offset: number, dataPath: string) => ({
     container_name: name,
     hostname: name,
     // Swarm finds a machine by its address, also after a restart.
     networks: { default: { ipv4_address: addressAt(subnet, offset) } },
-    volumes: [{ type: "volume", source: name, target: data }],
+    volumes: [{ type: "volume", source: name, target: dataPath }],
   });
   const machines = numbers.map((number) => {
     const name = nameMachine(number);
-    const own = describe(name, REGISTRY_OFFSET + number, "/var/lib/docker");
+    const base = buildBaseService(name, REGISTRY_OFFSET + number, "/var/lib/docker");
     const service = {
       ...ENGINE,
-      ...own,
-      volumes: [...ENGINE.volumes, ...own.volumes],
+      ...base,
+      volumes: [...ENGINE.volumes, ...base.volumes],
       environment: { API_CLIENT: gateway, INSECURE_REGISTRY: REGISTRY },
       ports: PORTS.map((target, i) => {
         const published = String(firstPort + PORTS.length * number + i);
@@ -147,16 +141,16 @@ async function describeProject(numbers: number[]): Promise<ComposeModel> {
     };
     return [name, service] as const;
   });
-  const password = keepPassword();
+  const password = readOrCreatePassword();
   const htpasswd = `${REGISTRY_USER}:${await hashPassword(password, password)}\n`;
-  // Compose only notices another content by the name.
-  const users = createHash("sha256").update(htpasswd).digest("hex").slice(0, 8);
+  // Compose notices a changed config only if its name changes, so the name is a digest of the content.
+  const configName = createHash("sha256").update(htpasswd).digest("hex").slice(0, 8);
   const registry = {
-    ...describe(REGISTRY_NAME, REGISTRY_OFFSET, "/var/lib/registry"),
+    ...buildBaseService(REGISTRY_NAME, REGISTRY_OFFSET, "/var/lib/registry"),
     image: ENGINE.image,
     entrypoint: ["docker-registry", "serve", "/etc/docker/registry/config.yml"],
     environment: { REGISTRY_STORAGE_FILESYSTEM_ROOTDIRECTORY: "/var/lib/registry" },
-    configs: [{ source: users, target: "/etc/docker/registry/htpasswd" }],
+    configs: [{ source: configName, target: "/etc/docker/registry/htpasswd" }],
     cap_drop: ["ALL"],
     security_opt: ["no-new-privileges"],
   };
@@ -166,12 +160,12 @@ async function describeProject(numbers: number[]): Promise<ComposeModel> {
     services,
     networks: { default: { name: NETWORK, ipam: { config: [{ subnet, gateway }] } } },
     volumes: Object.fromEntries(Object.keys(services).map((name) => [name, { name }])),
-    configs: { [users]: { content: htpasswd } },
+    configs: { [configName]: { content: htpasswd } },
   };
 }
 
-/** The registry's password. If there is none, creates a random one. */
-function keepPassword(): string {
+/** Returns the registry's password, which is generated on first use. */
+function readOrCreatePassword(): string {
   if (!existsSync(PASSWORD_FILE)) {
     mkdirSync(dirname(PASSWORD_FILE), { recursive: true, mode: 0o700 });
     writeFileSync(PASSWORD_FILE, randomBytes(24).toString("base64url"), { mode: 0o600 });
@@ -179,7 +173,7 @@ function keepPassword(): string {
   return readFileSync(PASSWORD_FILE, "utf8");
 }
 
-/** Removes everything that belongs to the machines. @param say gets a line for each part */
+/** Removes everything that belongs to the machines. @param say receives Compose's progress, line by line */
 export const removeMachines = (say: (line: string) => void) =>
   runCompose(
     { project: PROJECT, folder: "/", onLine: say },

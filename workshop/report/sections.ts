@@ -11,7 +11,7 @@ import { readProgress, type Progress } from "../exercises/progress";
 
 export const TASKS = [...new Set(STEPS.map(({ task }) => task))];
 
-/** Files that are short, and show the point of their task. The others only get a link. */
+/** Short files that show the point of their task are quoted. The report only links to the others. */
 const QUOTED = /\.(members\.txt|serf\.log|nodes\.txt|haproxy\.cfg)$/;
 
 export const isStatsPage = (path: string) => path.endsWith(".stats.html");
@@ -23,7 +23,7 @@ export const listEvidence = (task: number): string[] =>
     .flatMap(({ paths }) => paths)
     .filter((path) => !path.endsWith(".png"));
 
-/** The end of a file's name, such as `s1.log`. */
+/** The suffix of a file name, such as `s1.log`. */
 const labelOf = (path: string) => basename(path).replace(/^[^.]+\./, "");
 
 function quoteFile(path: string): string {

@@ -4,7 +4,7 @@ let computer: Computer;
 beforeEach(() => (computer = new Computer()));
 afterEach(() => computer.remove());
 
-/** Prints the program that started. A real browser outside of the home folder counts as broken. */
+/** Prints the path of the browser that started. A real browser outside the home folder counts as broken. */
 const OPEN = `
 const launch = async ({ executablePath }) => {
   if (!executablePath.startsWith(process.env.HOME)) throw new Error("not of this test");
@@ -25,7 +25,7 @@ test.each([
   expect(await computer.run(OPEN)).toBe(`${program}\n`);
 });
 
-test("if no browser starts, the error has the reason of each", async () => {
+test("if no browser starts, the error gives the reason for each", async () => {
   computer.install("bin/google-chrome", "echo a library is missing >&2; exit 1");
   computer.install("bin/chromium", NO_SANDBOX);
   expect(await computer.run(OPEN)).toMatch(/a library is missing[^]*No usable sandbox/);

@@ -1,4 +1,4 @@
-/** The texts and calculations of the course. `course` and `exercises` in test/e2e/slow solve it on a real engine. */
+/** Tests the texts and calculations of the course. `course` and `exercises` in test/e2e/slow run on a real engine. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -13,22 +13,25 @@ import { EXERCISES, findExercise } from "../../../workshop/exercises/catalog";
 import { parsePrediction } from "../../../workshop/exercises/prediction";
 import { solveStep } from "../../support/course";
 
-test.each(EXERCISES)("exercise $id fits into a terminal and this program", (exercise) => {
-  const { id, kind, goal, task, questions, hints, explanation, diff } = exercise;
-  const parts = [
-    `Exercise ${id}: ${goal}`,
-    task,
-    ...questions,
-    ...hints.map((hint) => `- ${hint}`),
-  ];
-  const text = [...parts, explanation.replace(diff ?? "", "")].join("\n");
-  expect(text.split("\n").filter((line) => line.length > 80)).toEqual([]);
-  expect([task, hints[0], explanation].map(Boolean)).toEqual([true, true, true]);
-  expect(questions.length > 0).toBe(kind === "change");
-  if (kind !== "change" && kind !== "repair") return;
-  // A change of the program can make a solution outdated.
-  execFileSync("git", ["apply", "--check"], { input: diff, stdio: ["pipe", "pipe", "inherit"] });
-});
+test.each(EXERCISES)(
+  "exercise $id is complete, fits into 80 columns, and its diff applies",
+  (exercise) => {
+    const { id, kind, goal, task, questions, hints, explanation, diff } = exercise;
+    const parts = [
+      `Exercise ${id}: ${goal}`,
+      task,
+      ...questions,
+      ...hints.map((hint) => `- ${hint}`),
+    ];
+    const text = [...parts, explanation.replace(diff ?? "", "")].join("\n");
+    expect(text.split("\n").filter((line) => line.length > 80)).toEqual([]);
+    expect([task, hints[0], explanation].map(Boolean)).toEqual([true, true, true]);
+    expect(questions.length > 0).toBe(kind === "change");
+    if (kind !== "change" && kind !== "repair") return;
+    // A change to the program can make the diff stale.
+    execFileSync("git", ["apply", "--check"], { input: diff, stdio: ["pipe", "pipe", "inherit"] });
+  },
+);
 
 test("the released numbers are still exercises", () => {
   expect([..."0123456789"].filter((id) => findExercise(id) === undefined)).toEqual([]);
@@ -68,9 +71,9 @@ test("a measurement assigns each lost request and each new node to its event", (
   const served = (at: number, node: string): Exchange => ({ at, took: 1, node });
   const lost = (at: number): Exchange => ({ at, took: 1, lost: "status 503" });
   const startedAt = [2000, 12_000, 22_000, 32_000];
-  const both = [served(0, "s1"), served(3000, "s1"), served(4500, "a"), served(13_000, "b")];
-  const cluster = summarize([...both, lost(22_100), lost(23_600), lost(37_800)], startedAt);
-  const lab = summarize(both.slice(0, 3), startedAt);
+  const successes = [served(0, "s1"), served(3000, "s1"), served(4500, "a"), served(13_000, "b")];
+  const cluster = summarize([...successes, lost(22_100), lost(23_600), lost(37_800)], startedAt);
+  const lab = summarize(successes.slice(0, 3), startedAt);
   expect(formatMeasurement({ at: "", nodeCount: 1, cluster, lab }).split("\n").slice(0, 5)).toEqual(
     [
       "Event         Your cluster                  Finished lab",

@@ -10,8 +10,8 @@ test.each([
   ["7", "up 7"],
   ["kill 2", "kill 2"],
   ["start 2", "start 2"],
-])("npx scaling-lab machines %s", (line, order) => {
-  expect(readOrder(line.split(" ").filter(Boolean)).join(" ")).toBe(order);
+])("npx scaling-lab machines %s", (line, action) => {
+  expect(readOrder(line.split(" ").filter(Boolean)).join(" ")).toBe(action);
 });
 
 test.each(["0", "8", "12", "-1"])("the number %s is refused", (text) => {

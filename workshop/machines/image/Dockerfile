@@ -1,5 +1,5 @@
-# A Docker engine and a registry in a container. `npx scaling-lab machines` starts several as the machines of a Swarm on one
-# computer. Tests use one of them to restart an engine with a lab.
+# A Docker engine and a registry in a container. `npx scaling-lab machines` starts several as the machines of a Swarm on
+# one computer. Tests use the image to restart an engine that runs a lab.
 FROM debian:trixie-slim
 RUN apt-get update \
  && apt-get install -y --no-install-recommends \
@@ -10,5 +10,5 @@ COPY rootfs/ /
 ENV DOCKER_ALLOW_IPV6_ON_IPV4_INTERFACE=1
 # Docker's storage driver does not work on the container's own file system, because both are overlays.
 VOLUME /var/lib/docker
-# Process 1 is s6-svscan, so that the container continues when the engine ends.
+# PID 1 is s6-svscan, so that the container keeps running when the engine exits.
 ENTRYPOINT ["s6-svscan", "/etc/s6"]
