@@ -25,7 +25,7 @@ jobs:
           log=$RUNNER_TEMP/review.log
           code=0
           npm run review -- "$BASE" --output "$review" 2>&1 | tee "$log" || code=$?
-          # The exit code for differences is 1. It is also that of a failed installation or a crash, but these write no review.
+          # Exit code 1 means differences. A failed installation or a crash also exits with 1, but writes no review.
           if [ "$code" -gt 1 ] || [ ! -s "$review" ]; then
             printf '### The review failed\n\n' >>"$GITHUB_STEP_SUMMARY"
             sed 's/^/    /' "$log" >>"$GITHUB_STEP_SUMMARY"

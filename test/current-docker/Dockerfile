@@ -9,7 +9,7 @@ COPY daemon.json /etc/docker/
 COPY docker-buildx docker-compose /usr/local/lib/docker/cli-plugins/
 COPY boot /usr/local/bin/
 ENV PATH=/opt/tools/bin:/opt/go/bin:$PATH NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt
-# With the containerd store, the official Docker provider builds only on Docker 28.3 or newer. So the tests use the fallback.
+# With the containerd store, the official Docker provider builds only on Docker 28.3 or newer. Tests use the fallback.
 ENV PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION=true
 # The containerd store does not work on the container's own file system, because both are overlays.
 VOLUME /var/lib/docker

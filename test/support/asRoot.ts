@@ -1,4 +1,4 @@
-/** What needs root on the engine's machine. Containers do it, so that any user of Docker can run the tests. */
+/** Operations that need root on the engine's host. They run in containers, so any Docker user can run the tests. */
 import { execFileSync } from "node:child_process";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { runAside } from "../../lib/engine/spawnAsync";
@@ -8,7 +8,7 @@ const FIREWALL_DOCKERFILE = `FROM ${BASE_IMAGE}
 RUN apt-get update && apt-get install -y --no-install-recommends iptables
 `;
 
-/** Sends a signal to a process of a container from outside, so that its process 1 cannot ignore it. */
+/** Signals a container's process from the host's PID namespace, so that even the container's PID 1 cannot ignore it. */
 export async function signalProcess(pid: number, signal: "KILL" | "STOP"): Promise<void> {
   const options = ["--rm", "--pid=host", "--network=none"];
   await runAside(["docker", "run", ...options, BASE_IMAGE, "sh", "-c", `kill -s ${signal} ${pid}`]);
@@ -20,7 +20,7 @@ export function buildFirewallImage(): void {
   execFileSync("docker", build, { input: FIREWALL_DOCKERFILE });
 }
 
-/** Runs iptables in the network of a container, once for each line of arguments. */
+/** Runs iptables in a container's network namespace, once for each line of arguments. */
 export async function runIptables(container: string, lines: string[]): Promise<void> {
   const options = ["--rm", "--cap-add=NET_ADMIN", `--network=container:${container}`];
   const script = lines.map((line) => `iptables ${line}`).join("\n");

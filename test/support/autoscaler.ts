@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { LabCheckout } from "./checkout";
 
-/** Runs the autoscaler with one possible number of nodes, until it has tried to reach it. @returns its output */
+/** Runs the autoscaler with `count` as both limits, and stops it after its first decision. @returns its output */
 export async function autoscaleTo(lab: LabCheckout, count: number): Promise<string> {
   const { dockerHost } = lab.host;
   const options = ["--min", `${count}`, "--max", `${count}`, "--window=1", "--stack", lab.stack];
@@ -11,12 +11,12 @@ export async function autoscaleTo(lab: LabCheckout, count: number): Promise<stri
     cwd: lab.folder,
     env: { ...process.env, ...(dockerHost && { DOCKER_HOST: dockerHost }) },
   });
-  const hasTried = new RegExp(`begins with ${count} nodes| → `);
+  const decisionLine = new RegExp(`begins with ${count} nodes| → `);
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
     createInterface(stream).on("line", (line) => {
       output += `${line}\n`;
-      if (hasTried.test(line)) child.kill("SIGINT");
+      if (decisionLine.test(line)) child.kill("SIGINT");
     });
   }
   await once(child, "close");

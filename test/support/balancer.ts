@@ -10,7 +10,7 @@ export const balancerName = (lab: LabCheckout) => `${lab.config.namePrefix}ha`;
 export const readStateFile = (lab: LabCheckout, file: string) =>
   inContainer(lab, "ha", "s6-setuidgid", "haproxy", "cat", `/var/lib/configurator/${file}`);
 
-/** Waits for the next regular check of the configurator. It makes one every 10 s if all servers are UP. */
+/** Waits for the configurator's next periodic reconciliation, which runs every 10 s while all servers are UP. */
 export const awaitReconciliation = () => delay(11_000);
 
 /** The log lines of the configurator, without time and service name. */

@@ -1,32 +1,33 @@
-/** Objects on an engine that belong to no site, although their names look like those of a site's own. */
+/** Docker objects that belong to no site, although their names resemble those of a site's objects. */
 import type Docker from "dockerode";
 import { orGone } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
 import { BASE_IMAGE } from "../../lib/engine/image";
 
-/** By kind and name, such as `volume shop-data`: a text that changes if the object is replaced, stopped or restarted. */
+/** Maps each object, such as `volume shop-data`, to a text that changes if it is replaced, stopped or restarted. */
 export type Inventory = Record<string, string>;
 
 /** Reads the containers, networks, volumes and image tags whose names contain this text. */
 export async function readInventory(engine: Docker, text: string): Promise<Inventory> {
-  const found: Inventory = {};
+  const inventory: Inventory = {};
   for (const listed of await engine.listContainers({ all: true, filters: { name: [text] } })) {
     const container = await engine.getContainer(listed.Id).inspect().catch(orGone);
     if (!container) continue;
     const { Status, StartedAt } = container.State;
-    found[`container ${nameOf(listed)}`] = `${listed.Id} ${Status} since ${StartedAt}`;
+    inventory[`container ${nameOf(listed)}`] = `${listed.Id} ${Status} since ${StartedAt}`;
   }
-  for (const { Id, Name } of await engine.listNetworks()) found[`network ${Name}`] = Id;
-  for (const { Name } of (await engine.listVolumes()).Volumes ?? [])
-    found[`volume ${Name}`] = "exists";
+  for (const { Id, Name } of await engine.listNetworks()) inventory[`network ${Name}`] = Id;
+  for (const { Name } of (await engine.listVolumes()).Volumes ?? []) {
+    inventory[`volume ${Name}`] = "exists";
+  }
   for (const { Id, RepoTags } of await engine.listImages()) {
-    for (const tag of RepoTags ?? []) found[`image ${tag}`] = Id;
+    for (const tag of RepoTags ?? []) inventory[`image ${tag}`] = Id;
   }
-  return Object.fromEntries(Object.entries(found).filter(([key]) => key.includes(text)));
+  return Object.fromEntries(Object.entries(inventory).filter(([key]) => key.includes(text)));
 }
 
 /**
- * Creates them for the site whose stack has this name, and whose `namePrefix` is this name with a dash.
+ * Creates bystanders for the site whose stack is `name` and whose `namePrefix` is `name-`.
  *
  * @returns a function that removes them
  */
@@ -37,7 +38,7 @@ export async function createBystanders(engine: Docker, name: string) {
     Cmd: ["sleep", "infinity"],
   });
   await container.start();
-  // No container uses them, so Docker would not refuse their removal.
+  // No container uses these volumes, so Docker itself would not protect them from removal.
   const volumes = [`${name}-heig-certificates`, `${name}-s3-data`];
   for (const Name of volumes) await engine.createVolume({ Name });
   const repo = `${name}-lab-webapp`;

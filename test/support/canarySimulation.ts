@@ -1,10 +1,10 @@
-/** Simulates the visitors of a canary check and HAProxy's table of pages. The balancer's own code reads and judges it. */
+/** Simulates the traffic of a canary check and HAProxy's stick table of pages. The balancer's real code judges it. */
 import { tallyBefore, tallyPages } from "../../images/ha/src/canaryRounds";
 import type { TableEntry } from "../../images/ha/src/haproxyProcess";
 import { hasUnexplainedErrors, judgeCanary, ROUNDS } from "../../images/ha/src/judgeCanary";
 
 const SECONDS = 20;
-const LOOK_EVERY_S = 0.25;
+const POLL_INTERVAL_S = 0.25;
 const BEFORE_S = 60;
 const PAGES = 12;
 
@@ -24,7 +24,7 @@ export interface Scenario {
   respond?: (request: Request) => Result | undefined;
   /** Seconds until the response. By default, 0.05. */
   latency?: (request: Request) => number | undefined;
-  /** One more client, who has a sticky cookie. It began at a random moment of the last hour, and asks for a page in each second. */
+  /** An extra client with a sticky cookie. It requests a page every second, since a random moment of the last hour. */
   client?: (turn: number) => { page: string; result: Result };
 }
 
@@ -34,7 +34,7 @@ export interface Load {
   fraction: number;
 }
 
-/** Numbers from 0 to 1 (mulberry32). */
+/** Creates a seeded generator of random numbers from 0 to 1 (mulberry32). */
 function seeded(seed: number): () => number {
   let state = seed;
   return () => {
@@ -45,7 +45,7 @@ function seeded(seed: number): () => number {
   };
 }
 
-const NOT_COUNTED: TableEntry["counters"] = {
+const ZERO_COUNTERS: TableEntry["counters"] = {
   http_req_cnt: 0,
   gpc0: 0,
   gpc1: 0,
@@ -54,21 +54,30 @@ const NOT_COUNTED: TableEntry["counters"] = {
   gpc4: 0,
 };
 
-/** Something that HAProxy counts. */
-interface Counted {
+/** An increment of some counters in one entry of HAProxy's stick table. */
+interface CounterEvent {
   at: number;
   key: string;
   counters: string[];
 }
 
-function listCounted({ at, isNew, page }: Request, result: Result, latency: number): Counted[] {
+/** The counters that HAProxy increments when a request completes with this result. */
+function listResultCounters(result: number | "breaks"): string[] {
+  if (result === "breaks") return ["gpc3"];
+  if (result >= 500) return ["gpc2"];
+  return result >= 400 ? ["gpc0", "gpc1"] : ["gpc0"];
+}
+
+function listCounterEvents(
+  { at, isNew, page }: Request,
+  result: Result,
+  latency: number,
+): CounterEvent[] {
   const round = at < 0 ? "" : String(Math.floor((at * ROUNDS) / SECONDS));
   const key = `nodes ${round} ${isNew ? "spare1" : ""} GET ${page}`;
   const begun = { at, key, counters: ["http_req_cnt"] };
   if (result === "hangs") return [begun];
-  const isClientError = typeof result === "number" && result >= 400;
-  const below500 = isClientError ? ["gpc0", "gpc1"] : ["gpc0"];
-  const counters = result === "breaks" ? ["gpc3"] : result >= 500 ? ["gpc2"] : below500;
+  const counters = listResultCounters(result);
   return [
     begun,
     { at: at + latency, key, counters: latency >= 4 ? [...counters, "gpc4"] : counters },
@@ -77,12 +86,17 @@ function listCounted({ at, isNew, page }: Request, result: Result, latency: numb
 
 /** Half of the requests are for `/`, a quarter for `/checkout`, and the rest for ten other pages. */
 function choosePage(random: number): string {
-  if (random < 0.75) return random < 0.5 ? "/" : "/checkout";
+  if (random < 0.5) return "/";
+  if (random < 0.75) return "/checkout";
   return `/posts/${"abcdefghijkl"[Math.floor((random - 0.75) * 4 * (PAGES - 2))]}`;
 }
 
-function visit(scenario: Scenario, { fraction, perSecond }: Load, random: () => number): Counted[] {
-  const all: Counted[] = [];
+function generateTraffic(
+  scenario: Scenario,
+  { fraction, perSecond }: Load,
+  random: () => number,
+): CounterEvent[] {
+  const events: CounterEvent[] = [];
   const pause = () => -Math.log(1 - random()) / perSecond;
   for (let at = -BEFORE_S + pause(); at < SECONDS; at += pause()) {
     const request = {
@@ -91,34 +105,30 @@ function visit(scenario: Scenario, { fraction, perSecond }: Load, random: () => 
       isNew: at >= 0 && random() < fraction,
       random,
     };
-    all.push(
-      ...listCounted(
-        request,
-        scenario.respond?.(request) ?? 200,
-        scenario.latency?.(request) ?? 0.05,
-      ),
-    );
+    const result = scenario.respond?.(request) ?? 200;
+    const latency = scenario.latency?.(request) ?? 0.05;
+    events.push(...listCounterEvents(request, result, latency));
   }
-  const isMoved = random() < fraction;
-  const since = SECONDS - 3600 * random();
-  for (
-    let turn = Math.ceil(Math.max(since, -BEFORE_S));
-    scenario.client && turn < SECONDS;
-    turn++
-  ) {
-    const { page, result } = scenario.client(turn);
-    all.push(...listCounted({ at: turn, page, isNew: turn >= 0 && isMoved, random }, result, 0.05));
+  const isClientOnNew = random() < fraction;
+  const clientStart = SECONDS - 3600 * random();
+  if (scenario.client) {
+    for (let turn = Math.ceil(Math.max(clientStart, -BEFORE_S)); turn < SECONDS; turn++) {
+      const { page, result } = scenario.client(turn);
+      const request = { at: turn, page, isNew: turn >= 0 && isClientOnNew, random };
+      events.push(...listCounterEvents(request, result, 0.05));
+    }
   }
-  return all.sort((a, b) => b.at - a.at);
+  // Latest first, so that the caller can pop the events in order.
+  return events.sort((a, b) => b.at - a.at);
 }
 
-function simulateOne(scenario: Scenario, load: Load, random: () => number) {
-  const pending = visit(scenario, load, random);
+function simulateUpdate(scenario: Scenario, load: Load, random: () => number) {
+  const pending = generateTraffic(scenario, load, random);
   const table = new Map<string, TableEntry>();
   const readTable = (now: number) => {
     while (pending.length > 0 && pending.at(-1)!.at < now) {
       const { counters: names, key } = pending.pop()!;
-      const counters = table.get(key)?.counters ?? { ...NOT_COUNTED };
+      const counters = table.get(key)?.counters ?? { ...ZERO_COUNTERS };
       for (const name of names) counters[name]++;
       table.set(key, { key, counters });
     }
@@ -132,10 +142,10 @@ function simulateOne(scenario: Scenario, load: Load, random: () => number) {
   });
   const before = tallyBefore(asRates, "nodes");
   const roundSeconds = SECONDS / ROUNDS;
-  for (let now = LOOK_EVERY_S; ; now += LOOK_EVERY_S) {
-    const over = Math.floor(now / roundSeconds);
+  for (let now = POLL_INTERVAL_S; ; now += POLL_INTERVAL_S) {
+    const completedRounds = Math.floor(now / roundSeconds);
     const ages = Array.from(
-      { length: over + 1 },
+      { length: completedRounds + 1 },
       (_, i) => [String(i), now - (i + 1) * roundSeconds] as const,
     );
     const pages = tallyPages(readTable(now), {
@@ -144,7 +154,7 @@ function simulateOne(scenario: Scenario, load: Load, random: () => number) {
       canaries: ["spare1"],
       rounds: new Map(ages),
     });
-    const verdict = judgeCanary(pages, before, over);
+    const verdict = judgeCanary(pages, before, completedRounds);
     if (verdict === "continue") continue;
     return {
       isFailed: verdict === "fail",
@@ -157,9 +167,9 @@ function simulateOne(scenario: Scenario, load: Load, random: () => number) {
 /** @returns the fractions of the updates that fail and that get a warning, and their mean duration */
 export function simulate(scenario: Scenario, load: Load, updates: number) {
   const random = seeded(1);
-  const results = Array.from({ length: updates }, () => simulateOne(scenario, load, random));
+  const results = Array.from({ length: updates }, () => simulateUpdate(scenario, load, random));
   const mean = (key: keyof (typeof results)[number]) =>
-    results.reduce((sum, it) => sum + Number(it[key]), 0) / updates;
+    results.reduce((sum, result) => sum + Number(result[key]), 0) / updates;
   return { failed: mean("isFailed"), warned: mean("isWarned"), seconds: mean("seconds") };
 }
 
@@ -173,7 +183,7 @@ const onNewCheckout = (result: Result, rate = 1): Scenario => ({
     isNew && page === "/checkout" && random() < rate ? result : undefined,
 });
 
-/** Situations in which the release is not at fault. */
+/** Scenarios in which the release is not at fault. */
 export const GOOD: Record<string, Scenario> = {
   "nothing fails": {},
   "0.5 % of the requests always fail": { respond: sometimes(0.005, 500) },
@@ -210,7 +220,7 @@ export const GOOD: Record<string, Scenario> = {
   "the checkout fails for one client": { client: () => ({ page: "/checkout", result: 500 }) },
 };
 
-/** Faults of a release that the canary check has to find. */
+/** Faulty releases, which the canary check has to detect. */
 export const BAD: Record<string, Scenario> = {
   "every page returns 404": { respond: ({ isNew }) => (isNew ? 404 : undefined) },
   "the checkout returns 404": onNewCheckout(404),

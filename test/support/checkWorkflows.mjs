@@ -11,11 +11,12 @@ const workflows = readdirSync(folder)
     return [file, readFileSync(file, "utf8")];
   });
 const [before, block] = readFileSync("docs/server.md", "utf8").split("```yaml\n");
-// With the empty lines, a message has the line number of the document.
+// Empty lines replace the text before the block, so that messages have the line numbers of the document.
 workflows.push(["docs/server.md", before.replace(/.+/g, "") + "\n" + block.split("```")[0]]);
 
 const lint = await createLinter();
 const problems = workflows.flatMap(([file, text]) => lint(text, file));
-for (const { file, line, message } of problems)
+for (const { file, line, message } of problems) {
   process.stderr.write(`${file}:${line}: ${message}\n`);
+}
 process.exitCode = problems.length > 0 ? 1 : 0;

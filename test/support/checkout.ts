@@ -25,7 +25,7 @@ import { pathWithCli } from "./userEnvironment";
 
 const original = resolve(__dirname, "../..");
 
-/** For a new salt, Pulumi derives a key for a second. */
+/** A fixed salt, because Pulumi takes a second to derive a key for a new one. */
 const SALT = `encryptionsalt: ${PUBLIC_SALT}\n`;
 const run = promisify(execFile);
 
@@ -53,7 +53,7 @@ export interface Outcome {
  */
 export class LabCheckout {
   readonly folder: string;
-  /** Whether the engine is open to the local network. haproxy.cfg then has more rules. */
+  /** Whether the engine exposes containers to the local network, in which case haproxy.cfg has extra rules. */
   isEngineOpen = false;
 
   private constructor(
@@ -68,12 +68,12 @@ export class LabCheckout {
       mkdirSync(dirname(join(this.folder, file)), { recursive: true });
       // npm ci would run in the copy if package-lock.json were newer than the installed packages.
       cpSync(join(original, file), join(this.folder, file), { preserveTimestamps: true });
-      // The clone can have files that only its owner reads.
-      const isProgram = statSync(join(original, file)).mode & 0o100;
-      chmodSync(join(this.folder, file), isProgram ? 0o755 : 0o644);
+      // Normalize the mode, because files in the clone may be readable only by their owner.
+      const isExecutable = statSync(join(original, file)).mode & 0o100;
+      chmodSync(join(this.folder, file), isExecutable ? 0o755 : 0o644);
     }
     symlinkSync(join(original, "node_modules"), join(this.folder, "node_modules"));
-    // Git does not have the bundled programs. Without them, each copy would bundle them again.
+    // The bundles are not in git. Copying them saves each copy from bundling them again.
     const bundled = "images/dist";
     cpSync(join(original, bundled), join(this.folder, bundled), { recursive: true });
   }
@@ -92,9 +92,9 @@ export class LabCheckout {
 
   /** Creates a second copy with the same stack name and configuration, like a second git clone. */
   async clone(): Promise<LabCheckout> {
-    const twin = new LabCheckout(this.stack, this.host, { ...this.config });
-    await twin.createStack();
-    return twin;
+    const copy = new LabCheckout(this.stack, this.host, { ...this.config });
+    await copy.createStack();
+    return copy;
   }
 
   /** Creates the stack with its configuration. */
@@ -109,22 +109,22 @@ export class LabCheckout {
   async moveAside(): Promise<void> {
     const name = `${this.stack}-aside`;
     const subnet = await findFreeSubnet(this.host.engine, name);
-    const aside = { namePrefix: `${name}-`, subnet, ...(await findFreePorts(name)) };
-    Object.assign(this.config, aside);
-    for (const [key, value] of Object.entries(aside)) await this.configure(key, value);
+    const settings = { namePrefix: `${name}-`, subnet, ...(await findFreePorts(name)) };
+    Object.assign(this.config, settings);
+    for (const [key, value] of Object.entries(settings)) await this.configure(key, value);
   }
 
-  /** Sets a config key. Only a secret needs the CLI, which takes a second. */
+  /** Sets a config key. Writes the file directly, except for secrets, which need the slower CLI. */
   async configure(key: string, value: string | number): Promise<void> {
     if (/Password$/.test(key)) await this.configureSecret(key, String(value));
     else writeConfig(this.stack, key, String(value), this.folder);
   }
 
   /**
-   * Sets a secret config key, and before the first one a passphrase. With a passphrase, each Pulumi command takes a second
-   * longer.
+   * Sets a secret config key, after creating a passphrase if there is none. With a passphrase, each Pulumi command
+   * takes a second longer.
    *
-   * @param args of `pulumi config set`
+   * @param args the arguments of `pulumi config set`
    */
   async configureSecret(...args: string[]): Promise<void> {
     await this.execute("exec npm run --silent passphrase 2>&1");
@@ -210,7 +210,7 @@ export class LabCheckout {
   /** Names of the containers, networks and volumes that the lab has on the engine. */
   async leftovers(): Promise<string[]> {
     const { engine } = this.host;
-    const filters = ofStack(this.stack);
+    const filters = stackFilter(this.stack);
     const containers = await engine.listContainers({ all: true, filters });
     const networks = await engine.listNetworks({ filters });
     const { Volumes } = await engine.listVolumes({ filters });
@@ -221,11 +221,15 @@ export class LabCheckout {
     ];
   }
 
-  /** Removes the lab and the copy, even after a failed test. @param projects Compose projects that it has run, with their data */
+  /**
+   * Removes the lab and the copy, even after a failed test.
+   *
+   * @param projects Compose projects that the lab has run; their volumes are removed too
+   */
   async remove(...projects: string[]): Promise<void> {
     const volumes = await Promise.all(projects.map((project) => listData(project)));
     try {
-      // `removeObjects` does not remove the services, secrets and configs of a Swarm, and the services of a compose file.
+      // `removeObjects` covers neither a Swarm's services, secrets and configs nor the services of a compose file.
       if (this.host.dockerHost || projects.length > 0) {
         await this.pulumi("destroy", "--yes", "--skip-preview", "--stack", this.stack);
       }
@@ -237,16 +241,16 @@ export class LabCheckout {
   }
 }
 
-const ofStack = (stack: string) => ({ label: [`${STACK_LABEL}=${stack}`] });
+const stackFilter = (stack: string) => ({ label: [`${STACK_LABEL}=${stack}`] });
 
 /** Removes the containers, networks, volumes and images of a stack from an engine. */
 export async function removeObjects(engine: Docker, stack: string): Promise<void> {
-  const filters = ofStack(stack);
+  const filters = stackFilter(stack);
   for (const { Id } of await engine.listContainers({ all: true, filters })) {
     await engine.getContainer(Id).remove({ force: true, v: true });
   }
   for (const { Id } of await engine.listNetworks({ filters })) {
-    // Docker lists a destroyed network of a Swarm until its last task has ended.
+    // Docker still lists a destroyed Swarm network until its last task has stopped.
     const remove = engine.getNetwork(Id).remove() as Promise<void>;
     await remove.catch((error: Error) => {
       if (!error.message.includes("not found")) throw error;

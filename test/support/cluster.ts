@@ -12,12 +12,12 @@ import { poll } from "../../lib/engine/poll";
 import type { LabCheckout } from "./checkout";
 import { CONFIG_PATH, configOf, inContainer, PATIENCE_MS, runningServers } from "./observe";
 
-const LOOK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
-/** The nodes of a lab according to each source. `present` determines all other values. */
+/** The nodes of a lab according to each source. `running` determines all other values. */
 export interface Picture {
   /** Nodes whose containers run and are not paused. */
-  present: string[];
+  running: string[];
   members: string[];
   folder: string[];
   servers: string[];
@@ -25,18 +25,18 @@ export interface Picture {
   file: string;
 }
 
-interface Look {
+interface Comparison {
   actual: Picture;
   /** The correct values for the running containers. */
   wanted: Picture;
 }
 
-/** Reads the running nodes from the engine: declared nodes and nodes added by hand. */
-async function presentNodes(lab: LabCheckout): Promise<ProxyNode[]> {
+/** Lists the running nodes on the engine, both declared and manually added. */
+async function listRunningNodes(lab: LabCheckout): Promise<ProxyNode[]> {
   const filters = { label: [`${STACK_LABEL}=${lab.stack}`], status: ["running"] };
-  const running = await lab.host.engine.listContainers({ filters });
+  const containers = await lab.host.engine.listContainers({ filters });
   const network = `${lab.config.namePrefix}heig`;
-  const nodes = running
+  const nodes = containers
     .filter(({ Labels }) => [undefined, "backend"].includes(Labels[ROLE_LABEL]))
     .map(({ Labels, Names, NetworkSettings }) => ({
       name: toNodeName(Labels, Names[0].slice(1), String(lab.config.namePrefix)),
@@ -47,20 +47,22 @@ async function presentNodes(lab: LabCheckout): Promise<ProxyNode[]> {
 }
 
 /** Renders haproxy.cfg for these nodes with the template in the lab's copy. */
-function renderedFor(lab: LabCheckout, nodes: readonly ProxyNode[]): string {
+function renderConfig(lab: LabCheckout, nodes: readonly ProxyNode[]): string {
   const template = readTemplate(lab.folder);
   const { balancer } = guardHostPorts(planTopology(configOf(lab, nodes.length)), lab.isEngineOpen);
   return renderHaproxyConfig(template, balancer.proxy, nodes);
 }
 
-const sorted = (names: string[]) => sortNodes(names.map((name) => ({ name }))).map((it) => it.name);
+const sorted = (names: string[]) =>
+  sortNodes(names.map((name) => ({ name }))).map(({ name }) => name);
 
-/** Separates the answers of one command. Each command in a container needs more processor time than what it runs. */
+/** Separates the outputs of one `docker exec`. Commands are batched, because an exec costs more CPU than they do. */
 const SEPARATOR = "\0";
-const LOOK = `serf members -status=alive -format=json; printf '\\0'; ls /nodes; printf '\\0'; cat ${CONFIG_PATH}`;
+const READ_STATE = `serf members -status=alive -format=json; printf '\\0'; ls /nodes; printf '\\0'; cat ${CONFIG_PATH}`;
 
-async function lookInto(lab: LabCheckout): Promise<Omit<Picture, "present">> {
-  const [serf, folder, file] = (await inContainer(lab, "ha", "sh", "-c", LOOK)).split(SEPARATOR);
+async function readBalancerState(lab: LabCheckout): Promise<Omit<Picture, "running">> {
+  const output = await inContainer(lab, "ha", "sh", "-c", READ_STATE);
+  const [serf, folder, file] = output.split(SEPARATOR);
   const { members } = JSON.parse(serf) as { members: { name: string }[] };
   const servers = Object.entries(await runningServers(lab));
   return {
@@ -76,17 +78,17 @@ async function lookInto(lab: LabCheckout): Promise<Omit<Picture, "present">> {
   };
 }
 
-async function look(lab: LabCheckout): Promise<Look> {
-  const nodes = await presentNodes(lab);
-  const present = nodes.map(({ name }) => name);
+async function compareWithContainers(lab: LabCheckout): Promise<Comparison> {
+  const nodes = await listRunningNodes(lab);
+  const running = nodes.map(({ name }) => name);
   return {
-    actual: { present, ...(await lookInto(lab)) },
+    actual: { running, ...(await readBalancerState(lab)) },
     wanted: {
-      present,
-      members: sorted([...present, "ha"]),
-      folder: present,
-      servers: present.map((name) => `${name} UP L7OK`),
-      file: renderedFor(lab, nodes),
+      running,
+      members: sorted([...running, "ha"]),
+      folder: running,
+      servers: running.map((name) => `${name} UP L7OK`),
+      file: renderConfig(lab, nodes),
     },
   };
 }
@@ -95,24 +97,24 @@ async function look(lab: LabCheckout): Promise<Look> {
  * Waits until Serf's members, /nodes, haproxy.cfg (byte for byte) and HAProxy's servers match the
  * running nodes.
  *
- * @returns the last comparison. After a time-out, `actual` and `wanted` differ.
+ * @returns the last comparison. After a timeout, `actual` and `wanted` differ.
  */
-export async function awaitAgreement(lab: LabCheckout): Promise<Look> {
+export async function awaitAgreement(lab: LabCheckout): Promise<Comparison> {
   const last = await poll(
-    // Reading fails while the balancer restarts. In Jest, Node's own errors are no instances of the tests' Error.
-    () => look(lab).catch((error: unknown) => ({ error })),
-    (seen) => !("error" in seen) && isDeepStrictEqual(seen.actual, seen.wanted),
-    { everyMs: LOOK_EVERY_MS, withinMs: PATIENCE_MS },
+    // Reading fails while the balancer restarts. The error is wrapped, because Node's errors fail `instanceof` in Jest.
+    () => compareWithContainers(lab).catch((error: unknown) => ({ error })),
+    (result) => !("error" in result) && isDeepStrictEqual(result.actual, result.wanted),
+    { everyMs: POLL_INTERVAL_MS, withinMs: PATIENCE_MS },
   );
   if ("error" in last) throw last.error;
   return last;
 }
 
-/** Like {@link awaitAgreement}, but throws after a time-out. @returns the names of the running nodes */
+/** Like {@link awaitAgreement}, but throws after a timeout. @returns the names of the running nodes */
 export async function expectAgreement(lab: LabCheckout): Promise<string[]> {
   const { actual, wanted } = await awaitAgreement(lab);
   deepStrictEqual(actual, wanted);
-  return actual.present;
+  return actual.running;
 }
 
 /** The address in the lab's subnet that ends with this number. */
@@ -120,7 +122,7 @@ export function addressIn(lab: LabCheckout, host: number): string {
   return String(lab.config.subnet).replace(/0\/24$/, String(host));
 }
 
-/** Adds a node as `docker run --network heig --name NAME IMAGE` does. @param image `webapp`, or another one of the lab */
+/** Adds a node as `docker run --network heig --name NAME IMAGE` does. @param image which of the lab's images to run */
 export async function addByHand(lab: LabCheckout, name: string, image = "webapp") {
   const { namePrefix } = lab.config;
   const container = await lab.host.engine.createContainer({
@@ -133,7 +135,7 @@ export async function addByHand(lab: LabCheckout, name: string, image = "webapp"
 }
 
 /** Maximum number of attempts to pause a container. runc itself gives up after some milliseconds. */
-const FREEZE_TRIES = 20;
+const MAX_PAUSE_ATTEMPTS = 20;
 
 /**
  * Pauses a node, as `docker pause` does. On cgroup v1, runc sometimes cannot freeze a container while its
@@ -147,8 +149,8 @@ export async function pauseNode(lab: LabCheckout, name: string): Promise<void> {
       return;
     } catch (error) {
       const isRefused = (error as Error).message.includes("unable to freeze");
-      if (!isRefused || tries === FREEZE_TRIES) throw error;
+      if (!isRefused || tries === MAX_PAUSE_ATTEMPTS) throw error;
     }
-    await delay(LOOK_EVERY_MS);
+    await delay(POLL_INTERVAL_MS);
   }
 }

@@ -1,4 +1,4 @@
-/** A project of each kind for the table of commands. Each has a site with one node, and a resource of another provider. */
+/** A project of each kind for the command table. Each has a site with one node, and a resource of another provider. */
 import { execFileSync } from "node:child_process";
 import { appendFileSync, copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -19,14 +19,14 @@ export const NAME = "e2e-commands";
 export interface Project {
   folder: string;
   env: NodeJS.ProcessEnv;
-  /** The file behind `npx scaling-lab`. */
+  /** The executable that `npx scaling-lab` runs. */
   program: string;
-  /** Arguments that a command needs in this project, beside those of the table. */
+  /** Arguments that a command needs in this project, in addition to those in the table. */
   moreArguments: (command: string) => string[];
   engine: Docker;
   /** Port of this host on which the site serves. */
   port: number;
-  /** Has a line for each operation on the resource of another provider. */
+  /** Log file with a line for each operation on the other provider's resource. */
   otherLog: string;
   /** Deploys what has to exist before the first command. */
   prepare(): Promise<unknown>;
@@ -34,7 +34,7 @@ export interface Project {
   remove(): Promise<void>;
 }
 
-/** Perl is a part of the base image of Debian. */
+/** A minimal HTTP server in Perl, which Debian's base image includes. */
 const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit };
 my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1);
 while (my $client = $server->accept) {
@@ -43,7 +43,7 @@ while (my $client = $server->accept) {
   close $client }
 `;
 
-/** The worker has Apache's control program, but runs no Apache. Its volume is external, and has a name like the site's own. */
+/** The worker has `apache2ctl`, but runs no Apache. The external volume is named like one of the site's volumes. */
 const COMPOSE_FILES = {
   "server.pl": SERVER,
   Dockerfile: `FROM ${BASE_IMAGE}\nCOPY server.pl /\nCMD ["perl", "/server.pl"]\n`,
@@ -70,8 +70,8 @@ volumes:
 };
 
 export function git(folder: string, ...args: string[]): string {
-  const who = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
-  return execFileSync("git", [...who, ...args], { cwd: folder, encoding: "utf8" });
+  const identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+  return execFileSync("git", [...identity, ...args], { cwd: folder, encoding: "utf8" });
 }
 
 function commitAll(folder: string): void {
@@ -80,7 +80,7 @@ function commitAll(folder: string): void {
   git(folder, "commit", "--quiet", "--message=first");
 }
 
-/** A clone. Its commit has the package's program, and its working tree also the resource of another provider. */
+/** Creates a clone. The commit has the package's program; the working tree adds a resource of another provider. */
 async function createClone(host?: LabHost, files?: Record<string, string>) {
   process.env.PATH = withOtherProvider();
   const lab = await LabCheckout.create(NAME, host);
@@ -92,7 +92,7 @@ async function createClone(host?: LabHost, files?: Record<string, string>) {
     for (const [name, text] of Object.entries(files)) writeFileSync(inFolder(`shop/${name}`), text);
     await lab.configure("app", "shop/compose.yaml");
   }
-  // `review` reads the first one. The others have the names of temporary sites.
+  // `review` reads the stack dev. The other two stacks take the names of temporary sites.
   for (const stack of ["dev", "bench", "blackfriday"]) {
     copyFileSync(inFolder(`Pulumi.${NAME}.yaml`), inFolder(`Pulumi.${stack}.yaml`));
   }
@@ -126,7 +126,9 @@ async function createCompose(): Promise<Project> {
 
 async function createSwarm(): Promise<Project> {
   await expectNoMachines();
-  const removeMachines = async () => void (await runMachines([], "down"));
+  const removeMachines = async () => {
+    await runMachines([], "down");
+  };
   try {
     await runMachines([], "1");
     const machines = await listMachines();
@@ -139,7 +141,7 @@ async function createSwarm(): Promise<Project> {
   }
 }
 
-/** What the program of the user declares beside the site. Their names are near to those of the site's own objects. */
+/** Resources that the user's program declares next to the site. Their names resemble those of the site's objects. */
 export const BESIDE_THE_SITE = [`${NAME}-blog`, `${NAME}-db-s3`, `${NAME}-keep`];
 
 async function createProgram(): Promise<Project> {

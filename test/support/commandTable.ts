@@ -7,11 +7,11 @@ import type { Kind } from "../../tools/cli/scope";
 /** One call of a command. */
 export interface Call {
   args?: string[];
-  /** What it prints. */
+  /** The expected output. */
   says: RegExp;
-  /** 0 by default. */
+  /** The expected exit code; 0 by default. */
   code?: number;
-  /** Whether it runs until Ctrl-C, which it gets when it has printed that. */
+  /** Whether the command runs until Ctrl-C, which the test sends once the expected output has appeared. */
   isEndless?: boolean;
   /** What the user does before Ctrl-C. @param said the text that `says` has matched */
   use?: (said: string) => Promise<unknown>;
@@ -20,17 +20,17 @@ export interface Call {
 export type Cell = Call | "refused";
 
 interface Row {
-  /** For all kinds without a cell of their own. A refused command gets the arguments of the first one. */
+  /** The calls for every kind that `except` does not list. A refused command gets the arguments of the first call. */
   calls: Call[];
   except?: Partial<Record<Kind, Cell>>;
 }
 
-/** A command that takes many minutes. */
+/** A command that the test does not run. */
 interface Skipped {
   reason: string;
 }
 
-/** The live page has found the site when it sends its first event. */
+/** Waits for the live page's first event, which shows that the page has found the site. */
 async function readFirstEvent(url: string): Promise<void> {
   const events = (await fetch(`${url}events`)).body!.getReader();
   await events.read();
@@ -38,7 +38,7 @@ async function readFirstEvent(url: string): Promise<void> {
 }
 
 const NO_PREVIOUS = { args: ["--yes"], says: /has no previous version/, code: 1 };
-/** The test has a stack with the name of the command's temporary one. */
+/** The test project already has a stack with the name that the command needs for its temporary site. */
 const NAME_TAKEN = { says: /needs the stack name \w+ for a temporary site/, code: 1 };
 const ON_SWARM = { swarm: "refused" } as const;
 const IN_PROGRAM = { program: "refused" } as const;
@@ -88,7 +88,7 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
   bench: { calls: [NAME_TAKEN] },
   report: { reason: "it uses no container; test/e2e/slow/course.test.ts runs it" },
   pictures: { reason: "it needs a browser, and sends requests for ten minutes" },
-  // Each later command would take a second longer.
+  // Near the end, because a passphrase makes each later command take a second longer.
   passphrase: { calls: [{ says: /The passphrase is in|There is a passphrase already/ }] },
   clean: {
     calls: [{ args: ["--yes", "--volumes", "--certificates"], says: /Removed image/ }],
@@ -100,8 +100,8 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
 export function listCells(name: string, kind: Kind): Cell[] {
   const row = COMMAND_TABLE[name];
   if ("reason" in row) return [];
-  const own = row.except?.[kind];
-  return own ? [own] : row.calls;
+  const exception = row.except?.[kind];
+  return exception ? [exception] : row.calls;
 }
 
 /** The arguments with which the command would do its work. */

@@ -10,7 +10,7 @@ export interface Hardware {
   arch?: NodeJS.Architecture;
 }
 
-/** The compiler is loaded first, because it is a native program of the real computer. */
+/** The compiler is loaded before the platform is faked, because it is a native module for the real platform. */
 const formatPreload = ({ platform = "linux", arch = "x64" }: Hardware) => `
 require("@swc/core");
 Object.defineProperty(process, "platform", { value: "${platform}" });
@@ -30,7 +30,7 @@ export class Computer {
     symlinkSync(findOnPath("sh")!, join(this.home, "bin/sh"));
   }
 
-  /** Writes a shell script, which can use the programs of the real computer. @param path in the home folder */
+  /** Installs a shell script, which can use the real computer's programs. @param path relative to the home folder */
   install(path: string, script: string): string {
     const file = join(this.home, path);
     mkdirSync(dirname(file), { recursive: true });

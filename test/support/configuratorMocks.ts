@@ -1,4 +1,4 @@
-/** What tests of the configurator replace with `jest.mock`. */
+/** Module factories that the configurator's tests pass to `jest.mock`. */
 import type { paths } from "../../images/ha/src/paths";
 
 /** Jest gives tests a copy of process.env. Without `env`, execFile would search in the original PATH. */
@@ -9,7 +9,7 @@ export function childProcess() {
   return { ...real, execFile };
 }
 
-/** A copy, whose places a test can change. */
+/** A copy of the configurator's paths, which a test can change. */
 export const places = () => ({
   paths: { ...jest.requireActual<{ paths: typeof paths }>("../../images/ha/src/paths").paths },
 });

@@ -1,7 +1,7 @@
 import { relative } from "node:path";
 import process from "node:process";
 
-/** A jest reporter that ends with the names of the failed tests and the line `N passed, N failed`. `.ci/run` reads both. */
+/** A Jest reporter that ends the output with the failed tests and the line `N passed, N failed`, for `.ci/run`. */
 export default class Counts {
   onRunComplete(_contexts, { numPassedTests, testResults }) {
     const failed = testResults.flatMap(listFailures);

@@ -15,7 +15,7 @@ export interface Exchange {
   difference?: { reason: string; balanced: object };
 }
 
-/** A pause in ms. It is longer than the former time-outs of the balancer for idle connections. */
+/** A pause that is long enough to expose an idle timeout of 30 s in the balancer. */
 const LONG_MS = 35_000;
 const SILENCE_MS = 10_000;
 
@@ -25,32 +25,33 @@ const HOP_HEADERS = ["date", "connection", "keep-alive"];
 const ADDED_HEADERS = ["connection", "x-forwarded-for", "x-sticky-session"];
 
 type Headers = Record<string, string | string[] | undefined>;
-const without = (headers: Headers, names: string[]): Headers =>
-  Object.fromEntries(
-    Object.entries(headers)
-      .filter(([name]) => !names.includes(name))
-      .map(([name, value]) => [
-        name,
-        // The sticky cookie.
-        name === "set-cookie" ? [value].flat().filter((it) => !it!.startsWith("SERVERID=")) : value,
-      ])
-      .filter(([, value]) => !Array.isArray(value) || value.length > 0)
-      .sort() as [string, Headers[string]][],
-  );
+
+function removeStickyCookie(cookies: Headers[string]): string[] {
+  return [cookies ?? []].flat().filter((cookie) => !cookie.startsWith("SERVERID="));
+}
+
+/** Removes these headers and the balancer's sticky cookie. */
+function without(headers: Headers, names: string[]): Headers {
+  const entries = Object.entries(headers)
+    .filter(([name]) => !names.includes(name))
+    .map(([name, value]) => [name, name === "set-cookie" ? removeStickyCookie(value) : value])
+    .filter(([, value]) => !Array.isArray(value) || value.length > 0);
+  return Object.fromEntries(entries.sort() as [string, Headers[string]][]);
+}
 
 interface Call extends RequestOptions {
   /** Parts of the body; a number is a pause in ms. */
   body?: (string | Buffer | number)[];
   trailers?: Record<string, string>;
-  /** The client waits for this time before it reads the answer, ms. */
+  /** How long the client waits before it reads the response, in ms. */
   readsAfter?: number;
 }
 
-const digest = (text: string) => (text.length > 2000 ? `${text.length} characters` : text);
+const abbreviate = (text: string) => (text.length > 2000 ? `${text.length} characters` : text);
 
 /** If the body is the application's echo of the request, removes the headers that HAProxy adds. */
 function parseEcho(text: string): unknown {
-  if (!text.startsWith('{"method"')) return digest(text);
+  if (!text.startsWith('{"method"')) return abbreviate(text);
   const echo = JSON.parse(text) as { headers: Headers };
   return { ...echo, headers: without(echo.headers, ADDED_HEADERS) };
 }
@@ -59,7 +60,7 @@ function parseEcho(text: string): unknown {
 export function call(port: number, path: string, options: Call = {}): Promise<unknown> {
   const { body = [], trailers, readsAfter = 0, headers = {}, ...others } = options;
   return new Promise((resolve) => {
-    const informed: number[] = [];
+    const interimStatuses: number[] = [];
     const sent = request({
       host: "127.0.0.1",
       port,
@@ -72,43 +73,46 @@ export function call(port: number, path: string, options: Call = {}): Promise<un
       await delay(readsAfter);
       let text = "";
       response.setEncoding("latin1");
-      const isWhole = await (async () => {
+      let isComplete = true;
+      try {
         for await (const chunk of response) text += chunk;
-        return true;
-      })().catch(() => false);
+      } catch {
+        isComplete = false;
+      }
       resolve({
         status: response.statusCode,
         reason: response.statusMessage,
         headers: without(response.headers, HOP_HEADERS),
         trailers: response.trailers,
-        informed,
+        interimStatuses,
         body: parseEcho(text),
-        isWhole,
+        isComplete,
       });
-      // The server can answer before it has received the whole request. The rest is not sent.
+      // The server can respond before it has received the whole request. The rest is not sent.
       if (!options.agent) sent.destroy();
     };
-    sent.on("information", ({ statusCode }) => informed.push(statusCode));
+    sent.on("information", ({ statusCode }) => interimStatuses.push(statusCode));
     sent.on("response", (response) => void read(response));
-    sent.on("error", () => resolve("no answer"));
-    void (async () => {
+    sent.on("error", () => resolve("no response"));
+    const writeBody = async () => {
       for (const part of body) {
         if (typeof part === "number") await delay(part);
         else sent.write(part);
       }
       if (trailers) sent.addTrailers(trailers);
       sent.end();
-    })();
+    };
+    void writeBody();
   });
 }
 
-/** Sends a whole upload before it reads the answer, as simple clients do. */
-function uploadThenRead(port: number): Promise<{ answer: string }> {
-  // More than the buffers on the way can hold.
+/** Sends a whole upload before it reads the response, as simple clients do. */
+function uploadThenRead(port: number): Promise<{ statusLine: string }> {
+  // More than the buffers between client and server can hold.
   const body = Buffer.alloc(2 ** 26);
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1").pause();
-    const end = (answer: string) => resolve({ answer });
+    const end = (statusLine: string) => resolve({ statusLine });
     socket.on("error", () => end("none")).on("close", () => end("none"));
     socket.write(
       `POST /refuse-slowly HTTP/1.1\r\nhost: plain.test\r\ncontent-length: ${body.length}\r\n\r\n`,
@@ -124,7 +128,7 @@ function uploadThenRead(port: number): Promise<{ answer: string }> {
  * Sends raw text; a number is a pause in ms. Returns everything that the server sends until it closes the
  * connection or, after the last part, is silent for {@link SILENCE_MS}.
  */
-function talk(port: number, ...parts: (string | number)[]): Promise<string> {
+function sendRaw(port: number, ...parts: (string | number)[]): Promise<string> {
   return new Promise((resolve) => {
     let text = "";
     const socket = connect(port, "127.0.0.1");
@@ -146,57 +150,57 @@ function talk(port: number, ...parts: (string | number)[]): Promise<string> {
       silence?.refresh();
     });
     socket.on("close", end).on("error", end);
-    void (async () => {
+    const writeParts = async () => {
       for (const part of parts) {
         if (typeof part === "string") socket.write(part, "latin1");
         else await delay(part);
       }
       silence = setTimeout(end, SILENCE_MS);
-    })();
+    };
+    void writeParts();
   });
 }
 
 const get = (path: string, version = "1.1") =>
   `GET ${path} HTTP/${version}\r\nhost: plain.test\r\n\r\n`;
 
-/** Sends messages through a WebSocket; a number is a pause in ms. Returns the answers and the close code. */
-function chat(port: number, ...parts: (string | Buffer | number)[]): Promise<unknown> {
+/** Sends messages through a WebSocket; a number is a pause in ms. Returns the replies and the close code. */
+function sendMessages(port: number, ...parts: (string | Buffer | number)[]): Promise<unknown> {
   return new Promise((resolve) => {
     const messages: string[] = [];
     const socket = new WebSocket(`ws://127.0.0.1:${port}/`, ["chat"]);
-    socket.on("message", (data: Buffer) => messages.push(digest(data.toString("latin1"))));
+    socket.on("message", (data: Buffer) => messages.push(abbreviate(data.toString("latin1"))));
     socket.on("pong", () => messages.push("pong"));
     socket.on("error", (error) => resolve(error.message));
     socket.on("close", (code, reason) =>
       resolve({ protocol: socket.protocol, messages, code, reason: reason.toString() }),
     );
-    socket.on("open", () => {
-      void (async () => {
-        socket.ping();
-        for (const part of parts) {
-          if (typeof part === "number") await delay(part);
-          else socket.send(part);
-        }
-      })();
-    });
+    const writeParts = async () => {
+      socket.ping();
+      for (const part of parts) {
+        if (typeof part === "number") await delay(part);
+        else socket.send(part);
+      }
+    };
+    socket.on("open", () => void writeParts());
   });
 }
 
 /** Sends several requests on one connection, with pauses. */
 async function keepAlive(port: number, pauseMs: number, method: string): Promise<unknown[]> {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-  const answers = [];
+  const responses = [];
   for (let i = 0; i < 3; i++) {
     if (i > 0) await delay(pauseMs);
     const body = method === "POST" ? ["x"] : [];
-    answers.push(await call(port, `/?n=${i}`, { agent, method, body }));
+    responses.push(await call(port, `/?n=${i}`, { agent, method, body }));
   }
   agent.destroy();
-  return answers;
+  return responses;
 }
 
 /** Aborts a request. Returns whether this also closed the connection to the application. */
-async function giveUp(port: number, method: string): Promise<unknown> {
+async function abortRequest(port: number, method: string): Promise<unknown> {
   const key = `abort-${port}-${method}`;
   const options = { host: "127.0.0.1", port, path: `/slow?ms=20000&key=${key}`, method };
   const sent = request({ ...options, agent: false }).on("error", () => undefined);
@@ -209,14 +213,14 @@ async function giveUp(port: number, method: string): Promise<unknown> {
   return call(port, `/was-aborted?key=${key}`);
 }
 
-const at = (
+const httpExchange = (
   name: string,
   path: string,
   { difference, ...options }: Call & Pick<Exchange, "difference"> = {},
 ): Exchange => ({ name, run: (port) => call(port, path, options), difference });
-const bytes = (name: string, ...parts: (string | number)[]): Exchange => ({
+const rawExchange = (name: string, ...parts: (string | number)[]): Exchange => ({
   name,
-  run: (port) => talk(port, ...parts),
+  run: (port) => sendRaw(port, ...parts),
 });
 
 const methods = ["DELETE", "PATCH", "PUT", "PROPFIND", "REPORT", "M-SEARCH", "OPTIONS"];
@@ -232,36 +236,42 @@ const statuses = [200, 204, 205, 299, 301, 304, 404, 418, 429, 500, 502, 503, 50
 
 export const EXCHANGES: Exchange[] = [
   ...methods.map((method) =>
-    at(method, "/", { method, body: ["x"], headers: { "content-length": 1 } }),
+    httpExchange(method, "/", { method, body: ["x"], headers: { "content-length": 1 } }),
   ),
-  ...paths.map((path) => at(`GET ${path.slice(0, 40)}`, path)),
-  ...statuses.map((code) => at(`status ${code}`, `/status?code=${code}&reason=Because+of+it`)),
-  at("HEAD", "/large", { method: "HEAD" }),
-  at("POST /blog/no-delay", "/blog/no-delay", { method: "POST", body: ["x"] }),
-  at("POST without a body", "/", { method: "POST" }),
-  at("a GET with a body", "/", { method: "GET", headers: { "content-length": 1 }, body: ["x"] }),
-  at("100 headers", "/", {
+  ...paths.map((path) => httpExchange(`GET ${path.slice(0, 40)}`, path)),
+  ...statuses.map((code) =>
+    httpExchange(`status ${code}`, `/status?code=${code}&reason=Because+of+it`),
+  ),
+  httpExchange("HEAD", "/large", { method: "HEAD" }),
+  httpExchange("POST /blog/no-delay", "/blog/no-delay", { method: "POST", body: ["x"] }),
+  httpExchange("POST without a body", "/", { method: "POST" }),
+  httpExchange("a GET with a body", "/", {
+    method: "GET",
+    headers: { "content-length": 1 },
+    body: ["x"],
+  }),
+  httpExchange("100 headers", "/", {
     headers: Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`x-${i}`, `${i}`])),
   }),
-  at("a cookie of 12 KiB", "/", { headers: { cookie: `a=${"x".repeat(12 * 1024)}` } }),
-  at("unusual headers", "/", {
+  httpExchange("a cookie of 12 KiB", "/", { headers: { cookie: `a=${"x".repeat(12 * 1024)}` } }),
+  httpExchange("unusual headers", "/", {
     headers: { x_under: "1", "x-empty": "", "x-latin": "caf\u00e9", "x-twice": ["1", "2"] },
   }),
-  at("a chunked upload with trailers", "/", {
+  httpExchange("a chunked upload with trailers", "/", {
     method: "POST",
     headers: { trailer: "x-digest" },
     body: ["a", 50, "bc"],
     trailers: { "x-digest": "1" },
   }),
-  at("an upload of 8 MiB", "/", { method: "POST", body: [Buffer.alloc(2 ** 23)] }),
-  at("an upload that pauses", "/", { method: "POST", body: ["a", 12_000, "b"] }),
-  at("a large upload that is refused early", "/refuse", {
+  httpExchange("an upload of 8 MiB", "/", { method: "POST", body: [Buffer.alloc(2 ** 23)] }),
+  httpExchange("an upload that pauses", "/", { method: "POST", body: ["a", 12_000, "b"] }),
+  httpExchange("a large upload that is refused early", "/refuse", {
     method: "POST",
     headers: { "content-length": 2 ** 23 },
     body: [Buffer.alloc(2 ** 23)],
     difference: {
       reason:
-        "The application closes the connection, and its answer may be lost. HAProxy reads the answer first.",
+        "The application closes the connection, and its response may be lost. HAProxy reads the response first.",
       balanced: expect.objectContaining({ status: 413, body: "too large" }) as object,
     },
   }),
@@ -270,50 +280,53 @@ export const EXCHANGES: Exchange[] = [
     run: uploadThenRead,
     difference: {
       reason: "The application closes the connection. HAProxy takes the rest of the upload.",
-      balanced: { answer: "HTTP/1.1 413 Payload Too Large" },
+      balanced: { statusLine: "HTTP/1.1 413 Payload Too Large" },
     },
   },
-  bytes(
+  rawExchange(
     "Expect: 100-continue, accepted",
     "POST / HTTP/1.1\r\nhost: plain.test\r\nexpect: 100-continue\r\ncontent-length: 1\r\n\r\n",
     300,
     "x",
   ),
-  bytes(
+  rawExchange(
     "Expect: 100-continue, refused",
     "POST /refuse HTTP/1.1\r\nhost: plain.test\r\nexpect: 100-continue\r\ncontent-length: 1\r\n\r\n",
   ),
-  at("an answer in chunks", "/chunks"),
-  at("an answer of 8 MiB, read late", "/large", { readsAfter: 3000 }),
-  at("headers of 12 KiB and two cookies", "/large-headers"),
-  at("trailers", "/trailers", { headers: { te: "trailers" } }),
-  at("early hints", "/hints"),
-  at("a range", "/range", { headers: { range: "bytes=2-5" } }),
-  at("an answer that ends with the connection", "/until-close"),
-  at("a slow GET", "/slow?ms=3000"),
-  at("a slow POST", "/slow?ms=3000", { method: "POST", body: ["x"] }),
-  at("a very slow GET", `/slow?ms=${LONG_MS}`),
-  at("server-sent events", `/events?gap=${LONG_MS}`),
+  httpExchange("a response in chunks", "/chunks"),
+  httpExchange("a response of 8 MiB, read late", "/large", { readsAfter: 3000 }),
+  httpExchange("headers of 12 KiB and two cookies", "/large-headers"),
+  httpExchange("trailers", "/trailers", { headers: { te: "trailers" } }),
+  httpExchange("early hints", "/hints"),
+  httpExchange("a range", "/range", { headers: { range: "bytes=2-5" } }),
+  httpExchange("a response that ends with the connection", "/until-close"),
+  httpExchange("a slow GET", "/slow?ms=3000"),
+  httpExchange("a slow POST", "/slow?ms=3000", { method: "POST", body: ["x"] }),
+  httpExchange("a very slow GET", `/slow?ms=${LONG_MS}`),
+  httpExchange("server-sent events", `/events?gap=${LONG_MS}`),
   { name: "keep-alive, GETs", run: (port) => keepAlive(port, 100, "GET") },
   { name: "keep-alive, POSTs every 12 s", run: (port) => keepAlive(port, 12_000, "POST") },
-  bytes("pipelined requests", get("/1") + get("/2") + get("/3")),
-  bytes("headers that come slowly", "GET / HTTP/1.1\r\nhost: pl", 12_000, "ain.test\r\n\r\n"),
-  bytes("HTTP/1.0", get("/chunks", "1.0")),
-  bytes("an absolute URL", get("http://plain.test/a")),
+  rawExchange("pipelined requests", get("/1") + get("/2") + get("/3")),
+  rawExchange("headers that come slowly", "GET / HTTP/1.1\r\nhost: pl", 12_000, "ain.test\r\n\r\n"),
+  rawExchange("HTTP/1.0", get("/chunks", "1.0")),
+  rawExchange("an absolute URL", get("http://plain.test/a")),
   {
     name: "a broken request",
-    run: async (port) => (await talk(port, "GET\r\n\r\n")).slice(0, 12),
+    run: async (port) => (await sendRaw(port, "GET\r\n\r\n")).slice(0, 12),
   },
   {
-    ...bytes("a URL with a fragment", get("/a#b")),
+    ...rawExchange("a URL with a fragment", get("/a#b")),
     difference: {
       reason: "RFC 9112 forbids a fragment in a request.",
       balanced: expect.stringContaining("400 Bad request") as object,
     },
   },
-  { name: "a WebSocket", run: (port) => chat(port, "hello", Buffer.alloc(2 ** 20), 100, "bye") },
-  { name: "an idle WebSocket", run: (port) => chat(port, "a", LONG_MS, "b", 100, "bye") },
-  at("a refused WebSocket", "/refused", {
+  {
+    name: "a WebSocket",
+    run: (port) => sendMessages(port, "hello", Buffer.alloc(2 ** 20), 100, "bye"),
+  },
+  { name: "an idle WebSocket", run: (port) => sendMessages(port, "a", LONG_MS, "b", 100, "bye") },
+  httpExchange("a refused WebSocket", "/refused", {
     headers: {
       connection: "upgrade",
       upgrade: "websocket",
@@ -321,20 +334,20 @@ export const EXCHANGES: Exchange[] = [
       "sec-websocket-key": "dGhlIHNhbXBsZSBub25jZQ==",
     },
   }),
-  bytes(
+  rawExchange(
     "another protocol after an upgrade",
     "GET / HTTP/1.1\r\nhost: plain.test\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n",
     200,
     "any bytes",
   ),
-  { name: "a client that gives up a GET", run: (port) => giveUp(port, "GET") },
-  { name: "a client that gives up a POST", run: (port) => giveUp(port, "POST") },
-  at("an answer that breaks off", "/half-answer"),
-  at("no answer", "/no-answer", {
+  { name: "a client that aborts a GET", run: (port) => abortRequest(port, "GET") },
+  { name: "a client that aborts a POST", run: (port) => abortRequest(port, "POST") },
+  httpExchange("a truncated response", "/half-answer"),
+  httpExchange("no response", "/no-answer", {
     method: "POST",
     body: ["x"],
     difference: {
-      reason: "A proxy answers for a node that closes the connection without an answer.",
+      reason: "A proxy returns 502 if a node closes the connection without a response.",
       balanced: expect.objectContaining({ status: 502 }) as object,
     },
   }),

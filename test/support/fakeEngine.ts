@@ -1,4 +1,4 @@
-/** A server that answers like a Docker engine, for what a real engine does not do at once. */
+/** A fake Docker API, for situations that a real engine cannot produce on demand. */
 import { createServer, type Server } from "node:http";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,13 +14,13 @@ export class FakeEngine {
 
   private constructor(private readonly server: Server) {}
 
-  /** @param answers status and body by the end of the path; anything else is answered with `{}` */
-  static async start(api: string, answers: Record<string, [status: number, body?: object]> = {}) {
+  /** @param responses status and body by path suffix; every other request gets `{}` */
+  static async start(api: string, responses: Record<string, [status: number, body?: object]> = {}) {
     const engine: FakeEngine = new FakeEngine(
       createServer(({ method, url = "" }, response) => {
         engine.calls.push(`${method} ${url}`);
-        const key = Object.keys(answers).find((end) => url.endsWith(end));
-        const [status, body = {}] = key ? answers[key] : [200];
+        const key = Object.keys(responses).find((suffix) => url.endsWith(suffix));
+        const [status, body = {}] = key ? responses[key] : [200];
         response.writeHead(status, { "api-version": api }).end(JSON.stringify(body));
       }).on("connection", () => engine.connections++),
     );

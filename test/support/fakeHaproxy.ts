@@ -19,7 +19,7 @@ export interface FakeServer extends ProxyNode {
   check: string;
   /** Open requests; 0 if absent. */
   sessions?: number;
-  /** Value of its sticky cookie; empty if absent. */
+  /** Value of the server's sticky cookie; empty if absent. */
   cookie?: string;
 }
 
@@ -29,11 +29,11 @@ export class FakeHaproxy {
   /** The servers of the worker. Undefined if no worker runs. */
   servers?: Map<string, FakeServer>;
   pid = 6;
-  /** Time since the last request to the nodes, s. */
+  /** Seconds since the last request to the nodes. */
   idleSeconds = -1;
   /**
-   * Called for each command. Returns the answer, `die` to end the worker, or undefined for the default. After the answer
-   * `last`, the connection ends without an empty line.
+   * Called for each command. Returns the response, `die` to make the worker exit, or undefined for the default. With
+   * `{ last }`, the connection closes after that response, without the terminating empty line.
    */
   answer: (command: string) => string | { last: string } | undefined = () => undefined;
 
@@ -44,20 +44,24 @@ export class FakeHaproxy {
   }
 
   /** Moves the configurator's files to `folder`, puts a fake `haproxy` on PATH and opens the master CLI. */
-  static async start(folder: string, places: typeof paths): Promise<FakeHaproxy> {
-    for (const name of Object.keys(places)) Object.assign(places, { [name]: join(folder, name) });
-    mkdirSync(places.nodes);
+  static async start(folder: string, filePaths: typeof paths): Promise<FakeHaproxy> {
+    for (const name of Object.keys(filePaths)) {
+      Object.assign(filePaths, { [name]: join(folder, name) });
+    }
+    mkdirSync(filePaths.nodes);
     mkdirSync(join(folder, "bin"));
     const parser = `#!/bin/sh\nfor last; do :; done\n! grep "${NOT_PARSED}" "$last"\n`;
     writeFileSync(join(folder, "bin/haproxy"), parser, { mode: 0o755 });
     process.env.PATH = `${join(folder, "bin")}:${process.env.PATH}`;
-    const haproxy = new FakeHaproxy(places.config);
-    await new Promise<void>((resolve) => haproxy.server.listen(places.master, resolve));
+    const haproxy = new FakeHaproxy(filePaths.config);
+    await new Promise<void>((resolve) => haproxy.server.listen(filePaths.master, resolve));
     return haproxy;
   }
 
   stop(): Promise<void> {
-    return new Promise((resolve) => void this.server.close(() => resolve()));
+    return new Promise((resolve) => {
+      this.server.close(() => resolve());
+    });
   }
 
   get id(): string {
@@ -77,20 +81,23 @@ export class FakeHaproxy {
   private serve(socket: Socket): void {
     socket.setEncoding("utf8").on("error", () => undefined);
     socket.on("data", (line: string) => {
-      // s6 restarts HAProxy after it has ended.
+      // s6 restarts HAProxy after it has exited.
       if (this.servers === undefined) this.startWorker();
       for (const command of line.trim().split("; ")) {
         const plain = command.replace(/^@1 /, "");
         this.commands.push(plain);
-        const told = this.answer(plain);
-        if (told === "die") {
+        const scripted = this.answer(plain);
+        if (scripted === "die") {
           this.servers = undefined;
           socket.destroy();
           return;
         }
-        if (typeof told === "object") return void socket.end(`${told.last}\n`);
-        const answer = told ?? (plain === "reload" ? this.reload() : this.ask(plain));
-        socket.write(answer === "" ? "\n" : `${answer}\n\n`);
+        if (typeof scripted === "object") {
+          socket.end(`${scripted.last}\n`);
+          return;
+        }
+        const response = scripted ?? (plain === "reload" ? this.reload() : this.runInWorker(plain));
+        socket.write(response === "" ? "\n" : `${response}\n\n`);
       }
     });
   }
@@ -107,7 +114,7 @@ export class FakeHaproxy {
     return this.startWorker() ? "Success=1" : "Success=0\n--\n[ALERT] it does not start";
   }
 
-  private ask(command: string): string {
+  private runInWorker(command: string): string {
     if (this.servers === undefined) return "There is no worker.";
     if (command === "show info") return `Pid: ${this.pid}\nStart_time_sec: 1`;
     if (command.startsWith("show stat -1 4")) return this.showStat();

@@ -1,4 +1,4 @@
-/** A site in memory, for the phases of a rollout. It keeps the promises of the interfaces in rollout/rollout.ts. */
+/** An in-memory site for testing the phases of a rollout. It implements the interfaces in rollout/rollout.ts. */
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import {
   namesOf,
@@ -12,7 +12,7 @@ export interface FakeContainer {
   id: string;
   version: "previous" | "new";
   isRunning: boolean;
-  /** It never passes a health check again, also after a restart. */
+  /** A broken container never passes a health check again, even after a restart. */
   isBroken?: boolean;
 }
 
@@ -53,22 +53,22 @@ export class FakeSite {
     return [...this.declared].filter((name) => this.isHealthy(name));
   }
 
-  /** What the balancer takes for serving. It has not noticed yet that a container has stopped. */
+  /** The nodes that the balancer reports as serving. It has not yet noticed that a container has stopped. */
   private get reported(): string[] {
     return [...this.declared].filter(
       (name) => this.containers.has(name) && !this.containers.get(name)!.isBroken,
     );
   }
 
-  /** Tools whose waits fail if the signal has aborted. */
+  /** Creates the tools of a rollout. Their waits fail once the signal has aborted. */
   connect = (signal: AbortSignal): Tools => ({
-    traffic: this.observed(this.traffic(signal)),
-    containers: this.observed(this.engine()),
-    originals: this.observed(this.originals()),
+    traffic: this.withChangeHook(this.traffic(signal)),
+    containers: this.withChangeHook(this.engine()),
+    originals: this.withChangeHook(this.originals()),
     say: () => undefined,
   });
 
-  private observed<T extends object>(tool: T): T {
+  private withChangeHook<T extends object>(tool: T): T {
     const entries = Object.entries(tool).map(
       ([name, work]: [string, (...args: unknown[]) => Promise<unknown>]) => [
         name,
@@ -114,7 +114,9 @@ export class FakeSite {
       inspect: async (name) => containers.get(name),
       surge: async () =>
         Object.fromEntries(this.trial.map((name) => [name, this.add(name, "new", false)])),
-      start: async (name) => void (containers.get(name)!.isRunning = true),
+      start: async (name) => {
+        containers.get(name)!.isRunning = true;
+      },
       remove: async (names) => names.forEach((name) => containers.delete(name)),
       park: async (names) => move(names, containers, parked, false),
       unpark: async (names) => move(names, parked, containers, true),
@@ -125,8 +127,12 @@ export class FakeSite {
   private originals(): Originals {
     return {
       probe: async (nodes) => this.expectHealthy(namesOf(nodes)),
-      stop: async () => void (this.isOriginalRunning = false),
-      restore: async () => void (this.isOriginalRunning = true),
+      stop: async () => {
+        this.isOriginalRunning = false;
+      },
+      restore: async () => {
+        this.isOriginalRunning = true;
+      },
       listRunning: async (names) => (this.isOriginalRunning ? names : []),
     };
   }

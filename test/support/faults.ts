@@ -1,4 +1,4 @@
-/** Faults that are caused in a lab while it is under load. */
+/** Faults that the chaos test injects into a lab under load. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -19,7 +19,7 @@ export interface Fault {
   inject(lab: LabCheckout): Promise<unknown>;
   /** Repairs the lab under load. */
   heal?(lab: LabCheckout): Promise<unknown>;
-  /** For faults that interrupt the service: longest time without any answer, ms. Other faults may lose no request. */
+  /** For faults that interrupt the service: the longest allowed gap in ms. Other faults must lose no request. */
   outageMs?: number;
   /** Whether an application is killed. Its open POSTs are then lost, because HAProxy must not repeat them. */
   killsNode?: true;
@@ -27,7 +27,7 @@ export interface Fault {
 
 /** How many times an application is killed, once per second. */
 const CRASHES = 8;
-/** How long a node hangs. Its open requests take as long, because HAProxy waits for slow answers. */
+/** How long a node hangs. Its open requests take as long, because HAProxy waits for slow responses. */
 const HANG_MS = 2500;
 const TEMPLATE_CHANGES = 10;
 const INTERRUPTIONS = 3;
@@ -42,38 +42,40 @@ export async function settle(lab: LabCheckout): Promise<void> {
   assert.ok(file === wantedFile, "haproxy.cfg is not the renderer's for these nodes");
 }
 
-/** Sets the delay of the answers of these nodes. */
+/** Sets the response delay of these nodes. */
 export async function slowDown(lab: LabCheckout, nodes: string[], ms: number): Promise<void> {
   const script = `fetch("http://127.0.0.1:3000/delay", { method: "POST",
     headers: { "content-type": "application/json" }, body: '{"delay": ${ms}}' })
     .then(({ status }) => process.exit(status === 200 ? 0 : 1));`;
   // An application that was just restarted may not listen yet.
-  const ask = (name: string) => eventually(() => inContainer(lab, name, "node", "-e", script));
-  await Promise.all(nodes.map(ask));
+  const setDelay = (name: string) => eventually(() => inContainer(lab, name, "node", "-e", script));
+  await Promise.all(nodes.map(setDelay));
 }
 
-const service = (lab: LabCheckout, name: string, option: string, ...services: string[]) =>
-  inContainer(lab, name, "s6-svc", option, ...services.map((one) => `/etc/s6/${one}`));
+const controlService = (lab: LabCheckout, name: string, option: string, ...services: string[]) =>
+  inContainer(lab, name, "s6-svc", option, ...services.map((service) => `/etc/s6/${service}`));
 
 /** Waits until HAProxy reports a node as UP, or as not UP. */
-const sees = (lab: LabCheckout, name: string, isUp: boolean) =>
+const waitForHealth = (lab: LabCheckout, name: string, isUp: boolean) =>
   eventually(async () => {
     const state = (await runningServers(lab))[name] ?? "gone";
     assert.equal(state === "UP L7OK", isUp, `${name} is ${state}`);
   });
 
-const restarted = async (lab: LabCheckout, name: string) => {
+const startAndSettle = async (lab: LabCheckout, name: string) => {
   await lab.container(name).start();
   await settle(lab);
 };
 
 let greetings = 0;
-const editGreeting = (lab: LabCheckout) =>
-  lab.edit("images/webapp/src/app.ts", /hello: "[^"]*"/, `hello: "world ${++greetings}"`);
+function editGreeting(lab: LabCheckout): void {
+  greetings++;
+  lab.edit("images/webapp/src/app.ts", /hello: "[^"]*"/, `hello: "world ${greetings}"`);
+}
 
-/** Checks that all nodes answer with the latest greeting. */
+/** Checks that all nodes return the latest greeting. */
 async function expectGreeting(lab: LabCheckout, nodeCount: number): Promise<void> {
-  for (const [i] of names(nodeCount).entries()) {
+  for (let i = 0; i < nodeCount; i++) {
     const { body } = await get(portOf(lab, "nodePorts") + i);
     assert.equal((JSON.parse(body) as { hello: string }).hello, `world ${greetings}`);
   }
@@ -100,15 +102,18 @@ async function changeTemplate(lab: LabCheckout, times: number): Promise<void> {
   await lab.up();
 }
 
-/** Starts `pulumi up` and kills it with its child processes after `moment` has ended or failed. */
-export async function killUp(lab: LabCheckout, moment: () => Promise<unknown>): Promise<void> {
+/** Starts `pulumi up`, and kills it with its child processes once `waitForMoment` has resolved or rejected. */
+export async function killUp(
+  lab: LabCheckout,
+  waitForMoment: () => Promise<unknown>,
+): Promise<void> {
   const up = lab.startUpdate();
-  const ended = once(up, "exit");
+  const exited = once(up, "exit");
   try {
-    await moment();
+    await waitForMoment();
   } finally {
     if (up.exitCode === null) process.kill(-up.pid!, "SIGKILL");
-    await ended;
+    await exited;
   }
 }
 
@@ -117,30 +122,30 @@ async function repair(lab: LabCheckout): Promise<void> {
   await promisify(execFile)(process.execPath, args, { cwd: lab.folder });
 }
 
-/** The changed application returns 500 to health checks while this file exists. The script edits its minified bundle. */
-const SICK_FILE = "/tmp/sick";
-const SICK_APPLICATION = `
+/** The patched application fails its health check while this file exists. The script patches its minified bundle. */
+const UNHEALTHY_FILE = "/tmp/sick";
+const PATCH_HEALTH_CHECK = `
   const fs = require("node:fs"), file = "/opt/webapp/server.js";
   const healthy = '()=>({status:"ok"})';
   const text = fs.readFileSync(file, "utf8");
-  if (text.includes("${SICK_FILE}")) process.exit(0);
+  if (text.includes("${UNHEALTHY_FILE}")) process.exit(0);
   if (!text.includes(healthy)) process.exit(1);
   fs.writeFileSync(file, text.replace(healthy, (_) => '(_, reply) => require("node:fs")' +
-    '.existsSync("${SICK_FILE}") ? reply.code(500).send({}) : { status: "ok" }'));`;
+    '.existsSync("${UNHEALTHY_FILE}") ? reply.code(500).send({}) : { status: "ok" }'));`;
 
-/** Waits for all of them, and fails with the first error. */
+/** Waits for all promises, and fails with the first error. */
 const together = (...work: Promise<unknown>[]) => Promise.all(work);
 
 /** Changes the balancer's image, but not its behaviour. @returns a function that restores the file */
 const editHaImage = (lab: LabCheckout) =>
   lab.edit("images/ha/rootfs/etc/s6/haproxy/run", /$/, "# new\n");
 
-/** Faults that stop or reload the balancer. While it is down, no request is answered. */
+/** Faults that stop or reload the balancer. While it is down, no request is served. */
 const balancerFaults: Fault[] = [
   {
     name: "haproxy killed by -9",
     nodes: 3,
-    inject: (lab) => service(lab, "ha", "-k", "haproxy"),
+    inject: (lab) => controlService(lab, "ha", "-k", "haproxy"),
     outageMs: 500,
   },
   {
@@ -166,23 +171,23 @@ const balancerFaults: Fault[] = [
   },
 ];
 
-const rolling = (nodeCount: number): Fault => ({
+const rollingUpdate = (nodeCount: number): Fault => ({
   name: `the web image changed, ${nodeCount} nodes`,
   nodes: nodeCount,
   inject: (lab) => rollImage(lab, nodeCount),
 });
 
 export const FAULTS: Fault[] = [
-  { name: "nothing, to compare with", nodes: 3, inject: () => delay(0) },
+  { name: "no fault, as a baseline", nodes: 3, inject: () => delay(0) },
   {
     name: "up 2 → 10 → 2",
     nodes: 2,
     inject: (lab) => lab.scale(10),
     heal: (lab) => lab.scale(2),
   },
-  rolling(2),
+  rollingUpdate(2),
   {
-    name: "nodes added and removed by hand",
+    name: "nodes added and removed manually",
     nodes: 2,
     async inject(lab) {
       await together(addByHand(lab, "s8"), addByHand(lab, "s9"));
@@ -199,7 +204,7 @@ export const FAULTS: Fault[] = [
     name: "docker stop",
     nodes: 3,
     inject: (lab) => lab.container("s2").stop({ t: 10 }),
-    heal: (lab) => restarted(lab, "s2"),
+    heal: (lab) => startAndSettle(lab, "s2"),
   },
   {
     name: "docker kill",
@@ -207,16 +212,16 @@ export const FAULTS: Fault[] = [
     killsNode: true,
     async inject(lab) {
       await lab.container("s2").kill();
-      await sees(lab, "s2", false);
+      await waitForHealth(lab, "s2", false);
     },
-    heal: (lab) => restarted(lab, "s2"),
+    heal: (lab) => startAndSettle(lab, "s2"),
   },
   {
     name: "docker pause",
     nodes: 3,
     async inject(lab) {
       await together(pauseNode(lab, "s2"), delay(HANG_MS));
-      await sees(lab, "s2", false);
+      await waitForHealth(lab, "s2", false);
     },
     heal: (lab) => lab.container("s2").unpause(),
   },
@@ -224,28 +229,28 @@ export const FAULTS: Fault[] = [
     name: "an application hangs",
     nodes: 3,
     async inject(lab) {
-      await together(service(lab, "s2", "-p", "app"), delay(HANG_MS));
-      await sees(lab, "s2", false);
+      await together(controlService(lab, "s2", "-p", "app"), delay(HANG_MS));
+      await waitForHealth(lab, "s2", false);
     },
-    heal: (lab) => service(lab, "s2", "-c", "app"),
+    heal: (lab) => controlService(lab, "s2", "-c", "app"),
   },
   {
-    name: "an application answers 500 to its check",
+    name: "an application returns 500 to its health check",
     nodes: 3,
     async prepare(lab) {
-      await inContainer(lab, "s2", "node", "-e", SICK_APPLICATION);
+      await inContainer(lab, "s2", "node", "-e", PATCH_HEALTH_CHECK);
       const pid = () => inContainer(lab, "s2", "s6-svstat", "-o", "pid", "/etc/s6/app");
       const before = await pid();
-      await service(lab, "s2", "-r", "app");
+      await controlService(lab, "s2", "-r", "app");
       await eventually(async () => assert.notEqual(await pid(), before));
       await slowDown(lab, ["s2"], 0);
-      await sees(lab, "s2", true);
+      await waitForHealth(lab, "s2", true);
     },
     async inject(lab) {
-      await inContainer(lab, "s2", "touch", SICK_FILE);
-      await sees(lab, "s2", false);
+      await inContainer(lab, "s2", "touch", UNHEALTHY_FILE);
+      await waitForHealth(lab, "s2", false);
     },
-    heal: (lab) => inContainer(lab, "s2", "rm", SICK_FILE),
+    heal: (lab) => inContainer(lab, "s2", "rm", UNHEALTHY_FILE),
   },
   {
     name: "an application is slow",
@@ -266,14 +271,14 @@ export const FAULTS: Fault[] = [
     killsNode: true,
     async inject(lab) {
       for (let i = 0; i < CRASHES; i++) {
-        await together(service(lab, "s2", "-k", "app"), delay(1000));
+        await together(controlService(lab, "s2", "-k", "app"), delay(1000));
       }
     },
   },
   {
     name: "an application is restarted",
     nodes: 3,
-    inject: (lab) => service(lab, "s2", "-r", "app"),
+    inject: (lab) => controlService(lab, "s2", "-r", "app"),
   },
   {
     name: "serf, join, configurator and all logs killed",
@@ -282,8 +287,8 @@ export const FAULTS: Fault[] = [
       const common = ["serf", "serf/log", "join", "join/log"];
       const balancer = [...common, "configurator", "configurator/log", "haproxy/log"];
       await together(
-        service(lab, "ha", "-k", ...balancer),
-        ...names(3).map((name) => service(lab, name, "-k", ...common, "app/log")),
+        controlService(lab, "ha", "-k", ...balancer),
+        ...names(3).map((name) => controlService(lab, name, "-k", ...common, "app/log")),
       );
     },
   },
@@ -322,7 +327,7 @@ export const FAULTS: Fault[] = [
         lab
           .container("s2")
           .kill()
-          .then(() => sees(lab, "s2", false))
+          .then(() => waitForHealth(lab, "s2", false))
           .then(() => lab.container("s2").start()),
       ),
   },
@@ -331,14 +336,14 @@ export const FAULTS: Fault[] = [
     nodes: 3,
     async inject(lab) {
       const others = [lab.container("s3").stop({ t: 10 }), delay(HANG_MS)];
-      await together(service(lab, "s2", "-p", "app"), ...others);
-      await sees(lab, "s2", false);
+      await together(controlService(lab, "s2", "-p", "app"), ...others);
+      await waitForHealth(lab, "s2", false);
     },
     async heal(lab) {
-      await service(lab, "s2", "-c", "app");
-      await restarted(lab, "s3");
+      await controlService(lab, "s2", "-c", "app");
+      await startAndSettle(lab, "s3");
     },
   },
-  rolling(6),
+  rollingUpdate(6),
   ...balancerFaults,
 ];

@@ -13,14 +13,14 @@ export async function interruptUpdate(
   let isSent = false;
   update.stdout!.on("data", (text: Buffer) => {
     output += text.toString();
-    // Pulumi has its lock for some milliseconds longer than it handles signals.
-    const isOver = output.includes("Duration:");
-    if (isSent || isOver || output.split("\n").length <= lines) return;
+    // Pulumi holds its lock for a few milliseconds after it stops handling signals, so a finished update gets none.
+    const isFinished = output.includes("Duration:");
+    if (isSent || isFinished || output.split("\n").length <= lines) return;
     isSent = true;
     process.kill(-update.pid!, signal);
   });
   await once(update, "exit");
-  // The processes of the group can need longer than the one that was started.
+  // Other processes of the group can outlive the one that was started.
   while (isAlive(-update.pid!)) await delay(50);
   return output;
 }

@@ -17,15 +17,15 @@ import type { LabCheckout } from "./checkout";
 export const SHAPES = ["keep-alive", "fresh"] as const;
 export type Shape = (typeof SHAPES)[number];
 
-/** Expected status from the lab's application. It answers POST with 404, which HAProxy itself never sends. */
-const OWN_ANSWERS = { GET: 200, POST: 404 };
+/** Statuses that the lab's application returns. POST gets 404, which HAProxy itself never sends. */
+const LAB_STATUSES = { GET: 200, POST: 404 };
 const TICK_MS = 4;
-/** The load stops then, even if the work continues. */
+/** The load stops after this time, even if the work continues. */
 const MAX_SECONDS = 300;
 /** Minimum number of keep-alive connections. */
-const KEPT_ALIVE = 20;
+const MIN_CONNECTIONS = 20;
 /** The work starts when each shape has sent this number of GETs. */
-const WARM_UP = 30;
+const WARM_UP_GETS = 30;
 
 export interface LoadOptions {
   /** GETs per second for each shape. A higher rate measures gaps more exactly, but needs more CPU time. */
@@ -34,7 +34,7 @@ export interface LoadOptions {
   postRate?: number;
   /** After the work, the load continues until each shape has sent this number of GETs. */
   atLeast?: number;
-  /** Expected status for each method, if the application is not the lab's own. */
+  /** Expected status for each method, if the site does not run the lab's application. */
   answers?: Record<Exchange["method"], number>;
   /** Address and host name of the site. By default, it is on 127.0.0.1 and has no name. */
   place?: { host: string; headers: { host: string } };
@@ -57,13 +57,13 @@ export interface LoadResult {
   exchanges: Exchange[];
   /** Start of the load as Unix time, ms. */
   began: number;
-  /** Longest time in which this process could not run, ms. Measured times can be too long by this value. */
+  /** Longest event loop stall of this process, in ms. Measured times can be too long by this much. */
   stalled: number;
   /** Number of requests. */
   sent: number;
   /** One line with the reason for each lost request. */
   lost: string[];
-  /** The same without the POSTs. */
+  /** Like `lost`, but without the POSTs. */
   lostGets: string[];
   /** For tests that kill a node: only the GETs whose response had not begun. HAProxy can retry no other request. */
   lostRetryable: string[];
@@ -80,7 +80,7 @@ export interface Summary {
   slowest: number;
 }
 
-/** Sends requests to the lab's HTTP port until the work has ended and `atLeast` is reached. */
+/** Sends requests to the lab's HTTP port until the work has finished and `atLeast` is reached. */
 export async function underLoad(
   lab: LabCheckout,
   work: () => Promise<void>,
@@ -101,11 +101,11 @@ export async function underLoads(
   options: LoadOptions = {},
 ): Promise<LoadResult[]> {
   const loads = ports.map((port) => new Load(port, options));
-  const reach = (count: number) => Promise.all(loads.map((load) => load.reaches(count)));
+  const waitForGets = (count: number) => Promise.all(loads.map((load) => load.waitForGets(count)));
   try {
-    await reach(WARM_UP);
+    await waitForGets(WARM_UP_GETS);
     await work();
-    await reach(options.atLeast ?? 0);
+    await waitForGets(options.atLeast ?? 0);
   } finally {
     await Promise.all(loads.map((load) => load.stop()));
   }
@@ -117,16 +117,20 @@ export function summarize(
   shape: Shape,
   method: Exchange["method"] = "GET",
 ): Summary {
-  const chosen = exchanges.filter((one) => one.shape === shape && one.method === method);
+  const chosen = exchanges.filter(
+    (exchange) => exchange.shape === shape && exchange.method === method,
+  );
   const times = chosen.map(({ took }) => took);
   const reasons: Record<string, number> = {};
-  for (const { lost } of chosen) if (lost !== undefined) reasons[lost] = (reasons[lost] ?? 0) + 1;
+  for (const { lost } of chosen) {
+    if (lost !== undefined) reasons[lost] = (reasons[lost] ?? 0) + 1;
+  }
   const lost = Object.values(reasons).reduce((sum, count) => sum + count, 0);
   const [p50, p99, slowest] = [0.5, 0.99, 1].map((q) => quantile(times, q) || 0);
   return { sent: chosen.length, lost, reasons, p50, p99, slowest };
 }
 
-/** Describes the results as text, with one line for each shape. */
+/** Formats the results, with one line for each shape. */
 export function describeLoad(result: LoadResult): string {
   const lines = SHAPES.map((shape) => {
     const { sent, lost, reasons, p50, p99, slowest } = summarize(result, shape);
@@ -134,17 +138,17 @@ export function describeLoad(result: LoadResult): string {
     const times = [p50, p99, slowest].map((time) => time.toFixed(0)).join(" / ");
     return (
       `${shape}: ${sent} sent, ${lost} lost ${lost ? JSON.stringify(reasons) : ""}, ` +
-      `p50 / p99 / slowest ${times} ms; ${posts.sent} POSTs, ${posts.lost} unanswered`
+      `p50 / p99 / slowest ${times} ms; ${posts.sent} POSTs, ${posts.lost} lost`
     );
   });
-  return [...lines, `the client itself stood still for ${result.stalled.toFixed(0)} ms`].join("\n");
+  return [...lines, `the client itself stalled for ${result.stalled.toFixed(0)} ms`].join("\n");
 }
 
-/** Until HAProxy has noticed that a container is dead, it sends requests there. */
+/** How long HAProxy may keep sending requests to a dead container before it notices. */
 const NOTICED_WITHIN_MS = 2500;
 
 /**
- * The lost requests, apart from those that were open when a container was killed, or began just afterwards.
+ * Lists the lost requests, except those that were open when a container was killed or began just afterwards.
  *
  * @param killedAt Unix time, ms
  */
@@ -155,16 +159,19 @@ export function listLostApartFromKill(
 ) {
   const moment = killedAt - began;
   const isAffected = ({ at, took }: Exchange) => at + took >= moment && at <= moment + withinMs;
-  return exchanges.filter((one) => one.lost !== undefined && !isAffected(one));
+  return exchanges.filter((exchange) => exchange.lost !== undefined && !isAffected(exchange));
 }
 
-/** The longest time in which no GET of either shape was answered, ms. */
+/** The longest time in ms without a successful GET of either shape. */
 export function longestGap({ exchanges }: Pick<LoadResult, "exchanges">): number {
-  const answered = exchanges
+  const completionTimes = exchanges
     .filter(({ method, lost }) => method === "GET" && lost === undefined)
     .map(({ at, took }) => at + took)
     .sort((a, b) => a - b);
-  return answered.reduce((gap, at, i) => Math.max(gap, at - (answered[i - 1] ?? at)), 0);
+  return completionTimes.reduce(
+    (gap, at, i) => Math.max(gap, at - (completionTimes[i - 1] ?? at)),
+    0,
+  );
 }
 
 const formatLoss = ({ at, isTruncated, lost, method, shape }: Exchange) =>
@@ -173,53 +180,57 @@ const formatLoss = ({ at, isTruncated, lost, method, shape }: Exchange) =>
 /** Sends requests at a fixed rate, from its creation until `stop`. */
 class Load {
   private readonly began = performance.now();
-  private readonly clock = Date.now();
+  private readonly beganUnixMs = Date.now();
   private readonly exchanges: Exchange[] = [];
-  private readonly pauses = monitorEventLoopDelay({ resolution: TICK_MS });
+  private readonly eventLoopDelay = monitorEventLoopDelay({ resolution: TICK_MS });
   private readonly sent: Record<Shape, number> = { "keep-alive": 0, fresh: 0 };
   /** Uses its connections in turn, so the load also tests connections that the server closes while they are idle. */
-  private readonly keptAlive: http.Agent;
-  private readonly ends: (() => Promise<unknown>)[];
+  private readonly keepAliveAgent: http.Agent;
+  /** Each function stops one sender and waits for its open requests. */
+  private readonly stopSenders: (() => Promise<unknown>)[];
 
   constructor(
     private readonly port: number,
     private readonly options: LoadOptions,
   ) {
-    this.pauses.enable();
+    this.eventLoopDelay.enable();
     const { Agent } = options.isSecure ? https : http;
-    this.keptAlive = new Agent({ keepAlive: true, scheduling: "fifo" });
+    this.keepAliveAgent = new Agent({ keepAlive: true, scheduling: "fifo" });
     const { rate = 25, postRate = 3 } = options;
-    const begin = (shape: Shape, method: Exchange["method"], each: number) =>
+    const startSender = (shape: Shape, method: Exchange["method"], perSecond: number) =>
       repeat(
-        () => (this.isOver() ? 0 : each),
+        () => (this.isExpired() ? 0 : perSecond),
         () => this.send(shape, method),
       );
-    // Each of them opens a connection.
-    const first = Array.from({ length: KEPT_ALIVE }, () => this.send("keep-alive", "GET"));
-    this.ends = SHAPES.flatMap((it) => [begin(it, "GET", rate), begin(it, "POST", postRate)]);
-    this.ends.push(() => Promise.all(first));
+    // These concurrent requests each open a keep-alive connection.
+    const first = Array.from({ length: MIN_CONNECTIONS }, () => this.send("keep-alive", "GET"));
+    this.stopSenders = SHAPES.flatMap((shape) => [
+      startSender(shape, "GET", rate),
+      startSender(shape, "POST", postRate),
+    ]);
+    this.stopSenders.push(() => Promise.all(first));
   }
 
-  /** Waits until each shape has sent this number of GETs, or the load is over. */
-  async reaches(count: number): Promise<void> {
-    while (Math.min(...Object.values(this.sent)) < count && !this.isOver()) await delay(TICK_MS);
+  /** Waits until each shape has sent this number of GETs, or the time limit is reached. */
+  async waitForGets(count: number): Promise<void> {
+    while (Math.min(...Object.values(this.sent)) < count && !this.isExpired()) await delay(TICK_MS);
   }
 
   /** Stops sending and waits for the open requests. */
   async stop(): Promise<void> {
-    await Promise.all(this.ends.map((end) => end()));
-    this.pauses.disable();
-    this.keptAlive.destroy();
+    await Promise.all(this.stopSenders.map((stop) => stop()));
+    this.eventLoopDelay.disable();
+    this.keepAliveAgent.destroy();
   }
 
   result(): LoadResult {
     const exchanges = this.exchanges.sort((a, b) => a.at - b.at);
-    const lost = exchanges.filter((one) => one.lost !== undefined);
+    const lost = exchanges.filter((exchange) => exchange.lost !== undefined);
     const lostGets = lost.filter(({ method }) => method === "GET");
     return {
       exchanges,
-      began: this.clock,
-      stalled: this.pauses.max / 1e6 - TICK_MS,
+      began: this.beganUnixMs,
+      stalled: this.eventLoopDelay.max / 1e6 - TICK_MS,
       sent: exchanges.length,
       lost: lost.map(formatLoss),
       lostGets: lostGets.map(formatLoss),
@@ -227,7 +238,7 @@ class Load {
     };
   }
 
-  private isOver = () => performance.now() - this.began > 1000 * MAX_SECONDS;
+  private isExpired = () => performance.now() - this.began > 1000 * MAX_SECONDS;
 
   private async send(shape: Shape, method: Exchange["method"]): Promise<void> {
     const exchange: Exchange = { shape, method, at: performance.now() - this.began, took: 0 };
@@ -236,9 +247,13 @@ class Load {
     const { id } = exchange;
     const { answers, isSecure, place } = this.options;
     const sent = (isSecure ? https : http).request({
-      ...{ host: "127.0.0.1", port: this.port, method, path: id ? `/?id=${id}` : "/" },
-      ...{ ...place, servername: place?.headers.host, rejectUnauthorized: false },
-      agent: shape === "fresh" ? false : this.keptAlive,
+      host: place?.host ?? "127.0.0.1",
+      port: this.port,
+      method,
+      path: id ? `/?id=${id}` : "/",
+      servername: place?.headers.host,
+      rejectUnauthorized: false,
+      agent: shape === "fresh" ? false : this.keepAliveAgent,
       headers: { "content-type": "application/json", ...place?.headers },
       signal: AbortSignal.timeout(LOST_AFTER_MS),
     });
@@ -246,7 +261,7 @@ class Load {
     try {
       const [response] = (await once(sent, "response")) as [http.IncomingMessage];
       const { statusCode } = response;
-      const isExpected = statusCode === (answers ?? OWN_ANSWERS)[method];
+      const isExpected = statusCode === (answers ?? LAB_STATUSES)[method];
       const body = await text(response).catch((error: unknown) => {
         exchange.isTruncated = isExpected;
         throw error;
@@ -257,18 +272,20 @@ class Load {
       }
     } catch (error) {
       const { name, code, message } = error as Error & { code?: string };
-      exchange.lost = name === "AbortError" ? "no answer within 30 s" : (code ?? message);
+      exchange.lost = name === "AbortError" ? "no response within 30 s" : (code ?? message);
     }
     exchange.took = performance.now() - this.began - exchange.at;
     this.exchanges.push(exchange);
   }
 }
 
-/** Times of the first and the last lost request at the port of a machine, ms since the load began. */
+/** Times of the first and the last lost request, in ms since the load began. */
 export function whenClosed({ exchanges }: Pick<LoadResult, "exchanges">): {
   from: number;
   until: number;
 } {
-  const lost = exchanges.filter((one) => one.lost !== undefined).map(({ at }) => Math.round(at));
+  const lost = exchanges
+    .filter((exchange) => exchange.lost !== undefined)
+    .map(({ at }) => Math.round(at));
   return { from: Math.min(...lost), until: Math.max(...lost) };
 }

@@ -69,6 +69,6 @@ export async function findTask(
 ): Promise<Docker.Container | undefined> {
   const engine = connectMachine(machine);
   const filters = { label: [`com.docker.swarm.service.name=${service}`], status: ["running"] };
-  const [found] = await engine.listContainers({ filters });
-  return found && engine.getContainer(found.Id);
+  const [task] = await engine.listContainers({ filters });
+  return task && engine.getContainer(task.Id);
 }

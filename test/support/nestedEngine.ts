@@ -22,14 +22,14 @@ export const REGISTRY = "127.0.0.1:5000";
 /** Folder of the engine's socket in the container. */
 const SOCKET_FOLDER = "/run/engine";
 
-/** Where Debian installs an engine, and which of several programs with the same name is used. */
-const PROGRAMS = ["/usr", "/etc/alternatives"];
-/** Starts the engine of this host, as the image starts its own one. */
-const START = `exec dockerd --host unix://${SOCKET_FOLDER}/docker.sock --group "$SOCKET_GROUP" \\
+/** Host directories that hold Debian's engine, and the `update-alternatives` links that its programs need. */
+const HOST_DIRECTORIES = ["/usr", "/etc/alternatives"];
+/** Starts the host's dockerd the same way as the image starts its own. */
+const START_HOST_ENGINE = `exec dockerd --host unix://${SOCKET_FOLDER}/docker.sock --group "$SOCKET_GROUP" \\
   $(sed -n 's/^[0-9]*:memory:/--cgroup-parent /p' /proc/self/cgroup)`;
 
 /**
- * How an engine ends before it is started again:
+ * How an engine goes down before it is started again:
  * - `graceful`: the engine stops its containers and then exits, as for a package upgrade
  * - `kill`: dockerd and containerd are killed, as in a crash; the containers continue to run
  * - `reboot`: the engine stops its containers, and the whole machine restarts
@@ -55,40 +55,45 @@ export class NestedEngine implements LabHost {
   }
 
   /**
-   * Starts an engine and waits until it answers.
+   * Starts an engine and waits until it responds.
    *
    * @param name unique in this checkout; an engine with this name from an aborted test is removed
    * @param images tags of images that are copied from the host's engine
-   * @param isInstalled whether the engine is the one that is installed on this host, if there is one. It cannot restart.
+   * @param useHostEngine whether to run the dockerd that is installed on this host, if any. That one cannot restart.
    */
-  static async start(name: string, images: string[], isInstalled = false): Promise<NestedEngine> {
+  static async start(name: string, images: string[], useHostEngine = false): Promise<NestedEngine> {
     await buildEngineImage();
     const checkout = createHash("sha256").update(__dirname).digest("hex").slice(0, 8);
     const containerName = `dynamic-scaling-lab-nested-engine-${name}-${checkout}`;
     await removeContainer(outer.getContainer(containerName));
     const ports = await findFreePorts(containerName);
-    const { nodePorts, ...others } = ports;
+    const { nodePorts, ...otherPorts } = ports;
     const nodes = Array.from({ length: NODE_PORTS }, (_, i) => nodePorts + i);
     // Other users cannot open this folder. Access to the socket gives root rights.
     const folder = mkdtempSync(join(tmpdir(), "nested-engine-"));
-    const isOwn = isInstalled && findOnPath("dockerd")?.startsWith("/usr/");
+    const runsHostEngine = useHostEngine && findOnPath("dockerd")?.startsWith("/usr/");
     const engine = {
       ...ENGINE,
       container_name: containerName,
       hostname: containerName,
       network_mode: "bridge",
-      ports: [...Object.values(others), ...nodes].map((port) => {
+      ports: [...Object.values(otherPorts), ...nodes].map((port) => {
         return { target: port, published: String(port), host_ip: "127.0.0.1" };
       }),
       environment: { SOCKET_GROUP: String(process.getgid!()) },
       volumes: [
         ...ENGINE.volumes,
         { type: "bind", source: folder, target: SOCKET_FOLDER },
-        ...(isOwn
-          ? PROGRAMS.map((path) => ({ type: "bind", source: path, target: path, read_only: true }))
+        ...(runsHostEngine
+          ? HOST_DIRECTORIES.map((path) => ({
+              type: "bind",
+              source: path,
+              target: path,
+              read_only: true,
+            }))
           : []),
       ],
-      ...(isOwn && { entrypoint: ["sh", "-c", START] }),
+      ...(runsHostEngine && { entrypoint: ["sh", "-c", START_HOST_ENGINE] }),
     };
     const model = { name: containerName, services: { engine } };
     await complete(cliPlugins);
@@ -102,7 +107,7 @@ export class NestedEngine implements LabHost {
     });
     try {
       await container.start();
-      await nested.awaitAnswer();
+      await nested.waitUntilReady();
       for (const image of images) await copyImage(image, nested.engine);
     } catch (error) {
       await nested.remove();
@@ -111,13 +116,13 @@ export class NestedEngine implements LabHost {
     return nested;
   }
 
-  /** Ends the engine, starts it again with the same data, and waits until it answers. */
-  async restart(ending: Ending): Promise<void> {
-    await this.endings[ending]();
-    await this.awaitAnswer();
+  /** Takes the engine down, starts it again with the same data, and waits until it responds. */
+  async restart(mode: Ending): Promise<void> {
+    await this.restartActions[mode]();
+    await this.waitUntilReady();
   }
 
-  /** Starts {@link REGISTRY}. It needs no password and runs until the container ends. */
+  /** Starts {@link REGISTRY}. It needs no password and runs until the container stops. */
   startRegistry(): Promise<void> {
     const script = `sed '/^auth:/,/path:/d' /etc/docker/registry/config.yml >/tmp/registry.yml
       docker-registry serve /tmp/registry.yml >/dev/null 2>&1 &`;
@@ -144,11 +149,11 @@ export class NestedEngine implements LabHost {
   }
 
   /**
-   * Runs a command as on a machine with this engine: it has the engine's network, and the programs and files of this host.
+   * Runs a command as if on the engine's machine: in the engine's network, with the programs and files of this host.
    *
-   * @param env all variables of the command
-   * @returns what the command prints
-   * @throws with this text if the command fails
+   * @param env the complete environment of the command
+   * @returns the command's output
+   * @throws with the output if the command fails
    */
   runOnMachine(command: string[], env: NodeJS.ProcessEnv): Promise<string> {
     const variables = Object.entries({ ...env, DOCKER_HOST: this.dockerHost });
@@ -179,8 +184,8 @@ export class NestedEngine implements LabHost {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  /** `graceful` and `kill` end only the engine. The others also end its container. */
-  private readonly endings: Record<Ending, () => Promise<unknown>> = {
+  /** `graceful` and `kill` restart only the engine. The others restart its container. */
+  private readonly restartActions: Record<Ending, () => Promise<unknown>> = {
     graceful: () => this.run("s6-svc", "-wr", "-r", "/etc/s6/dockerd"),
     // The kernel also kills containerd.
     kill: () => this.run("s6-svc", "-wr", "-k", "/etc/s6/dockerd"),
@@ -193,7 +198,7 @@ export class NestedEngine implements LabHost {
     if (exitCode !== 0) throw new Error(`${command.join(" ")}: ${stdout}${stderr}`);
   }
 
-  private async awaitAnswer(): Promise<void> {
+  private async waitUntilReady(): Promise<void> {
     await awaitEngine(this.engine, this.name);
   }
 }

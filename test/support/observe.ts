@@ -26,7 +26,7 @@ export function get(
 ): Promise<{ status: number; body: string }> {
   return new Promise((resolve, reject) => {
     const sent = request({ host, port, path, headers, agent: false, timeout: 30_000 });
-    sent.on("timeout", () => sent.destroy(new Error("no answer within 10 s")));
+    sent.on("timeout", () => sent.destroy(new Error("no response within 30 s")));
     sent.on("error", reject).on("response", (response) => {
       let body = "";
       response.setEncoding("utf8").on("data", (chunk: string) => (body += chunk));
@@ -36,20 +36,22 @@ export function get(
   });
 }
 
-/** Opens a page of a site on this host by HTTPS. @returns also the serial number of the certificate */
+/** Requests a page from this host over HTTPS. @returns the response and the certificate's serial number */
 export const visit = (port: number, name: string, path = "/", headers = {}, host = "127.0.0.1") =>
   new Promise<{ status: number; body: string; certificate: string }>((resolve, reject) => {
-    const place = { host, port, path, servername: name, timeout: 30_000 };
-    const options = { ...place, headers: { ...headers, host: name }, agent: false };
-    const sent = getSecure({ ...options, rejectUnauthorized: false }, (answer) => {
-      const { serialNumber: certificate } = (answer.socket as TLSSocket).getPeerCertificate();
-      const status = answer.statusCode ?? 0;
-      text(answer).then((body) => resolve({ status, body, certificate }), reject);
+    const target = { host, port, path, servername: name, timeout: 30_000 };
+    const options = { ...target, headers: { ...headers, host: name }, agent: false };
+    const sent = getSecure({ ...options, rejectUnauthorized: false }, (response) => {
+      const { serialNumber: certificate } = (response.socket as TLSSocket).getPeerCertificate();
+      const status = response.statusCode ?? 0;
+      text(response).then((body) => resolve({ status, body, certificate }), reject);
     });
-    sent.on("timeout", () => sent.destroy(new Error("no answer within 30 s"))).on("error", reject);
+    sent
+      .on("timeout", () => sent.destroy(new Error("no response within 30 s")))
+      .on("error", reject);
   });
 
-/** Sends requests to the balancer and counts the answers of each node. */
+/** Sends requests to the balancer and counts the responses of each node. */
 export async function countAnswers(
   lab: LabCheckout,
   requests: number,
@@ -63,8 +65,8 @@ export async function countAnswers(
 }
 
 /**
- * Names of the nodes that answer at the balancer. When servers were added or were DOWN, HAProxy's round robin can send
- * many requests to one node before it is the next one's turn. Therefore each node could answer 20 times.
+ * Lists the nodes that serve requests through the balancer. After servers were added or were DOWN, HAProxy's round
+ * robin can send many requests to one node before it moves on, so this sends 20 requests per node.
  */
 export async function listAnswering(lab: LabCheckout, nodeCount: number): Promise<string[]> {
   return Object.keys(await countAnswers(lab, 20 * nodeCount)).sort();
@@ -112,7 +114,7 @@ export function parseStats(csv: string): Map<string, Record<string, string>> {
   );
 }
 
-/** Sends a command to HAProxy's admin CLI through the host port and returns the answer. */
+/** Sends a command to HAProxy's admin CLI through the host port and returns the response. */
 export async function askHaproxy(lab: LabCheckout, command: string): Promise<string> {
   const cli = connect(portOf(lab, "adminPort"), "127.0.0.1");
   cli.write(`${command}\n`);
@@ -134,24 +136,24 @@ export async function identity(lab: LabCheckout, name: string) {
 }
 
 /**
- * Time limit for any condition. It only ends tests of a lab that hangs, so it is longer than everything that a busy
- * machine needs. No promise depends on it.
+ * Timeout for every condition that a test waits for. It only fails tests whose lab hangs, so it is longer than anything
+ * that a busy machine needs. No promise of the product depends on it.
  */
 export const PATIENCE_MS = 180_000;
 
 /**
- * Lists the containers of a site and of the compose file of a {@link Shop}. Their names are those of the lab, as `s1`, and
- * those of the compose file, as `store`.
+ * Lists the containers of a site and of the compose file of a {@link Shop}. Each gets its short name: that of the lab,
+ * such as `s1`, or that of the service, such as `store`.
  */
 export async function listContainers({ config, host, stack }: LabCheckout, engine = host.engine) {
   const list = (label: string) => engine.listContainers({ all: true, filters: { label: [label] } });
-  const own = await list(`${STACK_LABEL}=${stack}`);
-  const others = await list(`com.docker.compose.project=${stack}-shop`);
-  return [...own, ...others].map(({ Id, ImageID, Names, State }) => {
+  const siteContainers = await list(`${STACK_LABEL}=${stack}`);
+  const composeContainers = await list(`com.docker.compose.project=${stack}-shop`);
+  return [...siteContainers, ...composeContainers].map(({ Id, ImageID, Names, State }) => {
     const name = nameOf({ Id, Names })
       .replace(String(config.namePrefix), "")
       .replace(/^shop-(.*)-1$/, "$1")
-      // A task of a Swarm also has its number and its id.
+      // The name of a Swarm task ends with its slot and its id.
       .replace(/\.\w+\.\w{25}$/, "");
     return { name, id: Id, image: ImageID, state: State };
   });
@@ -159,14 +161,14 @@ export async function listContainers({ config, host, stack }: LabCheckout, engin
 
 /** Repeats an attempt until it succeeds. @throws the error of the last attempt after {@link PATIENCE_MS} */
 export async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  const look = async () => {
+  const tryOnce = async () => {
     try {
       return { value: await attempt() };
     } catch (error) {
       return { error: error as Error };
     }
   };
-  const last = await poll(look, (seen) => seen.error === undefined, {
+  const last = await poll(tryOnce, (result) => result.error === undefined, {
     everyMs: 150,
     withinMs: PATIENCE_MS,
   });

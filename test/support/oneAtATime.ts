@@ -6,21 +6,21 @@ import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 
 /**
- * Waits until no other run of the end-to-end tests uses an engine, also from another checkout, because all runs use the same
+ * Waits until no other run of the end-to-end tests, from any checkout, uses the engine, because all runs use the same
  * names there. The lock is a socket on which this process listens until it exits.
  *
- * @param engine its address
+ * @param engine the engine's address
  */
 export async function waitForOtherRuns(engine: string): Promise<void> {
   const key = createHash("sha256").update(`${userInfo().uid} ${engine}`).digest("hex");
   const lock = join(tmpdir(), `e2e-${key.slice(0, 12)}.sock`);
   // The connections of waiting processes must not keep this process alive.
   const server = createServer((socket) => socket.unref().on("error", () => undefined)).unref();
-  // An owner that is exiting can accept one more connection, and is still the same run.
+  // Announce the wait only once: a lock holder that is exiting can accept one more connection.
   let isAnnounced = false;
   const announce = () => {
-    if (!isAnnounced)
-      console.error("Another run of the end-to-end tests is active. Waiting for it.");
+    if (isAnnounced) return;
+    console.error("Another run of the end-to-end tests is active. Waiting for it.");
     isAnnounced = true;
   };
   for (;;) {
@@ -39,7 +39,7 @@ function waitForOwner(lock: string, onConnect: () => void): Promise<void> {
   return new Promise((resolve) => {
     connect(lock, onConnect)
       .on("error", ({ code }: NodeJS.ErrnoException) => {
-        // The file remains after its process has exited.
+        // The socket file is stale: its process has exited.
         if (code === "ECONNREFUSED") rmSync(lock, { force: true });
       })
       .on("close", () => resolve())

@@ -1,4 +1,4 @@
-/** Pebble, the test authority of Let's Encrypt, in a container in a lab's network. No request leaves this machine. */
+/** Runs Pebble, Let's Encrypt's test certificate authority, in a lab's network. No request leaves this machine. */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -9,14 +9,14 @@ import type { LabCheckout } from "./checkout";
 
 const PROGRAM = "github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3";
 const cache = resolve(__dirname, "../../node_modules/.cache/pebble");
-/** Its name in the lab's network. */
+/** Pebble's host name in the lab's network. */
 const NAME = "pebble";
 
 export class Pebble {
   readonly server = `https://${NAME}:14000/dir`;
 
   private constructor(
-    /** Root certificate of its own address. */
+    /** The self-signed certificate of Pebble's HTTPS endpoint. */
     readonly root: string,
     private readonly container: Docker.Container,
     private readonly network: () => Docker.Network,
@@ -24,9 +24,9 @@ export class Pebble {
   ) {}
 
   /**
-   * Starts it in the network of a running lab.
+   * Starts Pebble in the network of a running lab.
    *
-   * @param lifetime of the certificates, s
+   * @param lifetime validity of the issued certificates, in seconds
    */
   static async start(
     lab: Pick<LabCheckout, "config" | "container" | "host">,
@@ -67,14 +67,14 @@ export class Pebble {
     return new Pebble(root, container, () => lab.host.engine.getNetwork(network), folder);
   }
 
-  /** Lets host names lead to an address. Pebble asks no other DNS about them. */
+  /** Makes Pebble resolve these host names to an address, through its /etc/hosts instead of DNS. */
   async resolve(address: string, ...names: string[]): Promise<void> {
     const line = `${address} ${names.join(" ")}`;
     const script = `grep -vwF '${names.join("\n")}' /etc/hosts >/tmp/hosts; echo '${line}' >>/tmp/hosts; cat /tmp/hosts >/etc/hosts`;
     await runInContainer(this.container, ["sh", "-c", script]);
   }
 
-  /** Nobody can reach it until {@link join}. */
+  /** Makes Pebble unreachable until {@link join}. */
   leave = (): Promise<unknown> => this.network().disconnect({ Container: this.container.id });
   join = (): Promise<unknown> =>
     this.network().connect({ Container: this.container.id, EndpointConfig: { Aliases: [NAME] } });

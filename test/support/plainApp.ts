@@ -14,7 +14,7 @@ type Handler = (
 ) => unknown;
 
 const MIB = 2 ** 20;
-/** Has one line for each request with a key. It is a file, because a request can end the process. */
+/** Gets one line for each request with a key. It is a file, because a request can crash the process. */
 const LOG = "/tmp/requests";
 const aborted = new Set<string>();
 
@@ -24,7 +24,7 @@ async function readLength(request: IncomingMessage): Promise<number> {
   return length;
 }
 
-/** Answers with everything that arrived. */
+/** Responds with a description of the request. */
 const echo: Handler = async (request, response) => {
   const length = await readLength(request);
   const { method, url, httpVersion, headers, trailers } = request;

@@ -11,7 +11,7 @@ const CATCH_UP = { everyMs: 100, withinMs: 10_000 };
 
 type Labels = Record<string, string>;
 
-/** Nodes added by hand have no role. */
+/** Manually added nodes have no role. */
 const isNode = (labels: Labels) => [undefined, "backend"].includes(labels[ROLE_LABEL]);
 
 /**
@@ -43,21 +43,21 @@ export class PostWitness {
   }
 
   /**
-   * Waits until the logs contain all answered POSTs.
+   * Waits until the logs contain all successful POSTs.
    *
    * @returns ids of the POSTs that reached nodes more than once
-   * @throws if the logs contain none of the answered POSTs, because this check then does not work
+   * @throws if the logs contain none of the successful POSTs, because the check would then prove nothing
    */
   async findRepeated(exchanges: readonly Exchange[]): Promise<string[]> {
     const posts = exchanges.flatMap(({ id, lost }) => (id ? [{ id, lost }] : []));
-    const answered = posts.filter(({ lost }) => lost === undefined);
-    const countUnseen = () => answered.filter(({ id }) => !this.arrivals.has(id)).length;
+    const successful = posts.filter(({ lost }) => lost === undefined);
+    const countUnseen = () => successful.filter(({ id }) => !this.arrivals.has(id)).length;
     const unseen = await poll(
       () => Promise.resolve(countUnseen()),
       (count) => count === 0,
       CATCH_UP,
     );
-    if (unseen === answered.length) throw new Error("the nodes have logged no POST");
+    if (unseen === successful.length) throw new Error("the nodes have logged no POST");
     return posts.map(({ id }) => id).filter((id) => (this.arrivals.get(id) ?? 0) > 1);
   }
 
@@ -68,7 +68,7 @@ export class PostWitness {
   /** Reads the whole log of a container. After a restart, the container continues this log. */
   private async follow(id: string): Promise<void> {
     const options = { follow: true, stdout: true, stderr: true, timestamps: true } as const;
-    // The container can already be removed.
+    // The container may already have been removed.
     const raw = await this.engine
       .getContainer(id)
       .logs(options)

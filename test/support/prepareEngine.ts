@@ -4,9 +4,9 @@ import { waitForOtherRuns } from "./oneAtATime";
 
 /** Jest calls this once before the tests that use the Docker engine. */
 export default async function prepareEngineTests(): Promise<void> {
-  // Users in containers read files that the tests write.
+  // Other users, in containers, have to read the files that the tests write.
   process.umask(0o022);
   await waitForOtherRuns(chooseEndpoint(process.env).address);
-  // The labs of the tests copy these folders.
+  // Each test's lab copies the build contexts.
   prepareBuildContexts();
 }

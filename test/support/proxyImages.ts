@@ -1,11 +1,11 @@
-/** Images with real proxies, from Debian's and conda-forge's packages. The program reads the kind of a proxy from its image's name. */
+/** Images with real proxies from Debian and conda-forge. The program infers the kind of proxy from the image name. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runAside } from "../../lib/engine/spawnAsync";
 
-/** Debian has no package of Traefik, and not every machine has a program that installs it from conda-forge. */
+/** Debian has no Traefik package, and not every machine has micromamba to install it from conda-forge. */
 export const hasTraefik = spawnSync("micromamba", ["--version"]).status === 0;
 
 const DOCKERFILE = `FROM debian:trixie-slim
@@ -13,7 +13,11 @@ RUN apt-get update && apt-get install -y --no-install-recommends haproxy nginx c
 RUN rm /etc/nginx/sites-enabled/* /etc/apache2/sites-enabled/* && a2enmod proxy_http headers
 `;
 
-/** Builds one image with all programs, and gives it the name `REPOSITORY/PROGRAM` for each. @returns removes the names */
+/**
+ * Builds one image with all programs, and tags it as `REPOSITORY/PROGRAM` for each.
+ *
+ * @returns a function that removes the tags
+ */
 export async function buildProxies(
   repository: string,
   programs: string[],
@@ -23,8 +27,8 @@ export async function buildProxies(
   const needsTraefik = programs.includes("traefik");
   try {
     if (needsTraefik) {
-      const place = ["--prefix", join(folder, "conda"), "--channel", "conda-forge"];
-      await runAside(["micromamba", "create", "--yes", ...place, "traefik"]);
+      const options = ["--prefix", join(folder, "conda"), "--channel", "conda-forge"];
+      await runAside(["micromamba", "create", "--yes", ...options, "traefik"]);
     }
     const traefik = needsTraefik ? "COPY conda/bin/traefik /usr/bin/\n" : "";
     writeFileSync(join(folder, "Dockerfile"), DOCKERFILE + traefik);

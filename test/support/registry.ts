@@ -8,7 +8,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import { removeContainer } from "../../lib/engine/remove";
 
-const docker = (...words: string[]) => execFileSync("docker", words, { encoding: "utf8" }).trim();
+const docker = (...args: string[]) => execFileSync("docker", args, { encoding: "utf8" }).trim();
 
 const CONFIG = `version: 0.1
 storage: { filesystem: { rootdirectory: /var/lib/registry } }
@@ -17,9 +17,9 @@ http: { addr: ":5000" }
 
 export class Registry {
   private constructor(
-    /** Of its container and its image. */
+    /** Name of the registry's container and image. */
     private readonly name: string,
-    /** Begins the names of its images. */
+    /** Host and port, with which the names of the registry's images begin. */
     readonly address: string,
   ) {}
 
@@ -29,11 +29,11 @@ export class Registry {
     const install = "apt-get update && apt-get install -y --no-install-recommends docker-registry";
     const lines = ["FROM debian:trixie-slim", `RUN ${install}`, "COPY config.yml /"];
     writeFileSync(join(folder, "Dockerfile"), lines.join("\n"));
-    // The package's own file asks for a password.
+    // Debian's default configuration requires a password.
     writeFileSync(join(folder, "config.yml"), CONFIG);
     docker("build", "--quiet", "--tag", name, folder);
     rmSync(folder, { recursive: true });
-    // A test that was killed can have left it.
+    // A test that was killed may have left the container behind.
     await removeContainer(connectDocker().getContainer(name));
     const { httpPort } = await findFreePorts(name);
     const address = `127.0.0.1:${httpPort}`;
@@ -46,15 +46,16 @@ export class Registry {
   }
 
   /**
-   * Builds an image, pushes it, and leaves the engine as it was, so that only a pull brings it.
+   * Builds and pushes an image, then restores the engine's tags, so that the engine gets the image only by a pull.
    *
-   * @param image its repository, with a tag or without
-   * @returns its digest
+   * @param image the repository, with or without a tag
+   * @returns the image's digest
    */
   push(image: string, dockerfile: string): string {
     const folder = mkdtempSync(join(tmpdir(), "pushed-"));
     const [repository, tag = "latest"] = image.split(":");
-    const [name, next] = [tag, "next"].map((it) => `${this.address}/${repository}:${it}`);
+    const name = `${this.address}/${repository}:${tag}`;
+    const next = `${this.address}/${repository}:next`;
     writeFileSync(join(folder, "Dockerfile"), dockerfile);
     const before = docker("images", "--quiet", "--no-trunc", name);
     // With the containerd image store, a build would delete the image whose name it takes.
@@ -68,7 +69,7 @@ export class Registry {
     return digest;
   }
 
-  /** Lets every pull fail during some work. */
+  /** Stops the registry during `work`, so that every pull fails. */
   async whileDown<T>(work: () => Promise<T>): Promise<T> {
     docker("stop", "-t", "0", this.name);
     try {
@@ -80,7 +81,7 @@ export class Registry {
   }
 
   private async awaitReady(): Promise<void> {
-    // Docker closes connections until the registry listens, and Node's `fetch` can then wait without end.
+    // Docker closes connections until the registry listens, and Node's `fetch` can then hang forever.
     const responds = async () => {
       const signal = AbortSignal.timeout(2000);
       return (await fetch(`http://${this.address}/v2/`, { signal }).catch(() => undefined))?.ok;

@@ -10,18 +10,18 @@ import { previewUpdate } from "./shopPreview";
 
 const original = resolve(__dirname, "../..");
 
-/** The released versions whose labs every later version takes over, the newest last. Add each new release here. */
+/** The releases whose labs every later version must be able to update, newest last. Add each new release here. */
 export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d", "4566c3a6"];
 
-/** Longest interruption if an update replaces the balancer, ms. */
-const REPLACED_MS = 3000;
+/** Longest allowed interruption if an update replaces the balancer. */
+const MAX_OUTAGE_MS = 3000;
 
 /**
- * The same lab as a released version sees it. Both versions share the configuration and the state, as before and after
- * `git pull`. The released version runs with the packages and the loader of this checkout.
+ * Returns the same lab, operated by a released version. Both versions share the configuration and the state, as before
+ * and after `git pull`. The released version runs with the packages and the loader of this checkout.
  *
  * @param version a commit
- * @throws Error with the command that helps, if the clone has not the whole history
+ * @throws if the clone lacks that commit, with the command that fetches it
  */
 export function asReleased(lab: LabCheckout, version: string): LabCheckout {
   const folder = join(lab.folder, "released", version);
@@ -35,14 +35,14 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
       stdio: "pipe",
     });
   } catch (error) {
-    const way = "get the whole history with: git fetch --unshallow";
-    throw new Error(`this clone does not have the released version ${version}; ${way}`, {
+    const hint = "get the whole history with: git fetch --unshallow";
+    throw new Error(`this clone does not have the released version ${version}; ${hint}`, {
       cause: error,
     });
   }
-  // The folder of the state is empty in the archive. The link replaces it.
-  const without = "--exclude=.pulumi-state";
-  execFileSync("tar", ["--extract", "--file", archive, "--directory", folder, without]);
+  // The archive has an empty state folder. A link to the shared state takes its place.
+  const excludeState = "--exclude=.pulumi-state";
+  execFileSync("tar", ["--extract", "--file", archive, "--directory", folder, excludeState]);
   const shared = ["node_modules", ".pulumi-state"];
   for (const name of [...shared, `Pulumi.${lab.stack}.yaml`]) {
     symlinkSync(join(lab.folder, name), join(folder, name));
@@ -51,10 +51,10 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
     const path = join(folder, file);
     writeFileSync(path, readFileSync(path, "utf8").replaceAll(from, to));
   };
-  // The released launcher does not know a CLI that was compiled without clouds.
+  // Use the current launcher, because the released one does not find a CLI compiled without cloud backends.
   const launcher = join(lab.folder, "tools/pulumi/pulumi");
   writeFileSync(join(folder, "tools/pulumi/pulumi"), `#!/bin/sh\nexec "${launcher}" "$@"\n`);
-  // The first release learnt from the language host which settings are encrypted.
+  // The first release relies on the language host to tell it which settings are encrypted.
   const secrets = ["registryPassword", "statsPassword"].map((key) => `dynamic-scaling-lab:${key}`);
   process.env.PULUMI_CONFIG_SECRET_KEYS = JSON.stringify(secrets);
   const loader = JSON.stringify(join(original, "typescript.cjs"));
@@ -68,8 +68,8 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
 }
 
 /**
- * Expects that all lost requests belong to one short interruption. Beside other tests, everything takes longer, so the limit
- * is then a part of the whole update's duration.
+ * Expects that all lost requests belong to one short outage. While other tests run in parallel, everything takes
+ * longer, so the limit is then half of the update's duration.
  *
  * @param relays number of relays that are replaced before the balancer, if requests depend on calls between services
  */
@@ -80,8 +80,8 @@ export function expectOneInterruption(load: LoadResult, relays = 0): void {
   console.log(
     `${load.lost.length} of ${load.sent} requests lost in ${interrupted} of ${duration} ms`,
   );
-  expect(interrupted).toBeLessThan(LONG ? REPLACED_MS * (1 + relays) : duration / 2);
-  if (LONG) expect(longestGap(load) - load.stalled).toBeLessThan(REPLACED_MS);
+  expect(interrupted).toBeLessThan(LONG ? MAX_OUTAGE_MS * (1 + relays) : duration / 2);
+  if (LONG) expect(longestGap(load) - load.stalled).toBeLessThan(MAX_OUTAGE_MS);
 }
 
 /** Updates a lab under load. No request may be lost, unless the update replaces the balancer. */
@@ -90,19 +90,21 @@ export async function expectShortInterruption(
   update: () => Promise<unknown>,
   { relays, ...options }: LoadOptions & { relays?: number } = {},
 ): Promise<void> {
-  const balancer = async () => (await lab.container("ha").inspect()).Id;
-  const before = await balancer();
-  const load = await underLoad(lab, async () => void (await update()), options);
-  if ((await balancer()) === before) expect(load.lost).toEqual([]);
+  const readBalancerId = async () => (await lab.container("ha").inspect()).Id;
+  const before = await readBalancerId();
+  const work = async () => {
+    await update();
+  };
+  const load = await underLoad(lab, work, options);
+  if ((await readBalancerId()) === before) expect(load.lost).toEqual([]);
   else expectOneInterruption(load, relays);
 }
 
 /**
- * Remembers the containers of a site, and which of them the last release would replace.
+ * Records the containers of a site, and which of them the last release would replace.
  *
- * @param list of all containers
- * @returns a function for the time after the update. It expects that no other container has been replaced, except by one
- * with another image.
+ * @param list lists all containers
+ * @returns a check to run after the update. It expects that any other container was replaced only for a new image.
  */
 export async function rememberContainers(lab: LabCheckout, list = () => listContainers(lab)) {
   const before = await list();
@@ -110,10 +112,10 @@ export async function rememberContainers(lab: LabCheckout, list = () => listCont
   return async () => {
     const after = await list();
     const isKept = ({ id, image, name }: (typeof before)[number]) => {
-      const now = after.filter((it) => it.name === name);
-      return now.some((it) => it.id === id || it.image !== image);
+      const successors = after.filter((container) => container.name === name);
+      return successors.some((container) => container.id === id || container.image !== image);
     };
-    const replaced = before.filter((it) => !isKept(it)).map(({ name }) => name);
+    const replaced = before.filter((container) => !isKept(container)).map(({ name }) => name);
     console.log(`replaced without a new image: ${replaced.join(" ") || "nothing"}`);
     expect(replaced.filter((name) => !changed.includes(name))).toEqual([]);
   };

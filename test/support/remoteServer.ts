@@ -1,6 +1,6 @@
 /**
- * A server on which a user deploys: Debian with git, Node.js and the engine of this host. sshd listens on 127.0.0.1. The
- * programs `ssh` and `gh` in the folder `bin` know only this server.
+ * A server on which a user deploys: Debian with git, Node.js and the engine of this host. sshd listens on 127.0.0.1.
+ * The programs `ssh` and `gh` in the folder `bin` know only this server.
  */
 import { execFileSync, spawnSync } from "node:child_process";
 import {
@@ -15,7 +15,7 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { findOnPath } from "../../tools/setup/programs";
 
-/** The image has no packages of npm. They are the same as on this host. */
+/** The image does not install npm. The host's npm is mounted instead. */
 const DOCKERFILE = `FROM debian:trixie-slim
 RUN apt-get update \\
  && apt-get install -y --no-install-recommends ca-certificates docker-cli git nodejs openssh-server \\
@@ -26,7 +26,7 @@ RUN apt-get update \\
  && git config --system safe.directory "*"
 `;
 
-/** Programs that the set-up has installed on this host, so that it does not install them again. */
+/** Folders in which the setup has installed programs on this host. The server mounts them to skip the installation. */
 export const INSTALLED = [
   ".cache/dynamic-scaling-lab",
   ".docker/cli-plugins",
@@ -37,8 +37,8 @@ export const INSTALLED = [
 /**
  * Starts the server.
  *
- * @param name of its container; one of an aborted test is removed
- * @param folder has the same path on the server, so that the engine finds the files of both
+ * @param name the container's name; a container left by an aborted test is removed
+ * @param folder mounted at the same path on the server, so that bind mounts from the server work on the host's engine
  * @returns a function that removes the server
  */
 export function startServer(name: string, folder: string, port: number): () => void {
@@ -46,7 +46,9 @@ export function startServer(name: string, folder: string, port: number): () => v
   for (const path of [home, bin, keys]) mkdirSync(path, { recursive: true });
   const docker = (args: string[], input = "") =>
     execFileSync("docker", args, { input, encoding: "utf8", stdio: ["pipe", "pipe", "inherit"] });
-  const remove = () => void spawnSync("docker", ["rm", "--force", "--volumes", name]);
+  const remove = () => {
+    spawnSync("docker", ["rm", "--force", "--volumes", name]);
+  };
   for (const key of ["host", "user"]) {
     execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", join(keys, key)]);
   }
@@ -79,7 +81,7 @@ exec /usr/sbin/sshd -D -e -p ${port} -h "${keys}/host" -o ListenAddress=127.0.0.
   const hosts = join(keys, "known_hosts");
   writeFileSync(hosts, `server ${readFileSync(join(keys, "host.pub"), "utf8")}`);
   const programs = {
-    // The job of a workflow has a home of its own, with its own key.
+    // A workflow job has a separate home directory, with its own key.
     ssh: `key=${keys}/user hosts=${hosts}
 case $HOME in ${folder}/*) key=$HOME/.ssh/id_ed25519 hosts=$HOME/.ssh/known_hosts ;; esac
 exec ${findOnPath("ssh")} -F none -i "$key" -o HostName=127.0.0.1 -o Port=${port} -o HostKeyAlias=server \\

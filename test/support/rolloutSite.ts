@@ -19,7 +19,7 @@ export type Fault = "crashes" | "missing" | "fails" | "hangs" | "resets" | "trun
 /** Something that a test does as soon as the update has printed a line. */
 export interface Disturbance {
   after: RegExp;
-  /** @param pid of the update's process group */
+  /** @param pid the id of the update's process group */
   act: (pid: number) => unknown;
 }
 
@@ -28,8 +28,8 @@ export class RolloutSite {
   version = "";
   /** When the last disturbance began: Unix time, ms. */
   disturbedAt = 0;
-  private count = 0;
-  /** More keys of the web service. */
+  private versionCount = 0;
+  /** Additional keys of the web service. */
   service: object = {};
 
   private constructor(readonly lab: LabCheckout) {}
@@ -63,7 +63,8 @@ export class RolloutSite {
 
   /** Writes the next version into the compose file. */
   change(fault?: Fault, startMs = 0): void {
-    this.version = `v${++this.count}`;
+    this.versionCount++;
+    this.version = `v${this.versionCount}`;
     const web = {
       build: "../test/support/rolloutApp",
       environment: { VERSION: this.version, FAULT: fault ?? "", START_MS: String(startMs) },
@@ -89,7 +90,7 @@ export class RolloutSite {
     return promisify(execFile)("docker", ["compose", ...args], { cwd: this.folder });
   }
 
-  /** Runs `pulumi up`. @throws if the line of the disturbance never comes. The code is -1 after a signal */
+  /** Runs `pulumi up`. After a signal, the code is -1. @throws if the disturbance's line never appears */
   async update(disturbance?: Disturbance): Promise<Outcome> {
     const update = this.lab.startUpdate("pipe");
     let output = "";
@@ -109,10 +110,12 @@ export class RolloutSite {
     return { code: code ?? -1, output };
   }
 
-  /** The same under load. */
+  /** Like {@link update}, but under load. */
   async updateUnderLoad(disturbance?: Disturbance, options?: LoadOptions) {
     let outcome: Outcome | undefined;
-    const work = async () => void (outcome = await this.update(disturbance));
+    const work = async () => {
+      outcome = await this.update(disturbance);
+    };
     const load = await underLoad(this.lab, work, { answers: { GET: 200, POST: 200 }, ...options });
     return { ...outcome!, load };
   }
@@ -123,13 +126,14 @@ export class RolloutSite {
     const versions: Record<string, string> = {};
     for (const info of await engine.listContainers({ filters })) {
       const { Config } = await engine.getContainer(info.Id).inspect();
-      const version = Config.Env.find((it) => it.startsWith("VERSION="))?.slice("VERSION=".length);
+      const variable = Config.Env.find((entry) => entry.startsWith("VERSION="));
+      const version = variable?.slice("VERSION=".length);
       if (version) versions[nameOf(info).replace(String(this.lab.config.namePrefix), "")] = version;
     }
     return versions;
   }
 
-  /** Expects that the nodes which a failed update names have the versions that it claims, and that one of them responds. */
+  /** Expects that a failed update reports the true version of each node it names, and that one of them responds. */
   async expectTrueReport(output: string): Promise<void> {
     const [, report] = /Serving now: (.*)\.$/m.exec(output) ?? [];
     if (!report) throw new Error(`the update does not say what serves:\n${output}`);
@@ -138,9 +142,9 @@ export class RolloutSite {
       const [, nodes, claim] = /^(.*) \((.*)\)$/.exec(part)!;
       return nodes.split(", ").map((name) => ({ name, claim }));
     });
-    const truth = (name: string) =>
+    const actualVersion = (name: string) =>
       versions[name] && (versions[name] === this.version ? "new version" : "previous version");
-    expect(named).toEqual(named.map(({ name }) => ({ name, claim: truth(name) })));
+    expect(named).toEqual(named.map(({ name }) => ({ name, claim: actualVersion(name) })));
     const { body } = await get(this.port);
     expect(named.map(({ name }) => versions[name])).toContain(body);
   }

@@ -1,4 +1,4 @@
-/** A small project as people have it: a web service, and beside it a store with data and a worker. */
+/** A typical small Compose project: a web service, a store with data, and a worker. */
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   chmodSync,
@@ -15,44 +15,44 @@ import { mapValues } from "../../hosting/compose/model";
 import { makeCertificate } from "./certificate";
 import type { Registry } from "./registry";
 
-/** What the projects differ in. Everything that is not set is absent. */
+/** The ways in which shops differ. A trait that is not set is off. */
 export interface Traits {
   /** The number of nodes that the owner has set. */
   nodeCount?: number;
-  /** Whether the web service has an image of its own, instead of a ready-made one. */
+  /** Whether the web service's image is built from a Dockerfile, instead of prebuilt. */
   isBuilt?: true;
-  /** Whether a registry has the image of the web service, with each of its versions. */
+  /** Whether each version of the web service's image is pulled from a registry. */
   isPulled?: true;
-  /** Whether the compose file has no name, so that the project has that of its folder. */
+  /** Whether the compose file has no `name`, so that the project is named after its folder. */
   isUnnamed?: true;
   /**
-   * What the web service writes to. An unnamed volume has only a path in the compose file, also that of the store. `image`
-   * is a volume of the image.
+   * Where the web service stores its data. `unnamed` is an anonymous volume, which the store then uses too. `image` is
+   * a `VOLUME` of the image.
    */
   data?: "volume" | "folder" | "unnamed" | "image";
-  /** Whether the web service locks a file in its data, and ends if it cannot. */
+  /** Whether the web service locks a file in its data, and exits if it cannot. */
   locks?: true;
   /** Whether each start of the web service and the store takes two seconds. */
   isSlow?: true;
-  /** When the web service starts: after the store has started, or is healthy, or again with each new store. */
+  /** How the web service depends on the store: it waits until that has started or is healthy, or restarts with it. */
   store?: "started" | "healthy" | "restart";
   /** Whether the web service looks up the address of the store only when it starts, as nginx does. */
   keepsAddress?: true;
-  /** Whether a worker starts after the web service, or beside it. */
+  /** Whether a worker starts after the web service, or independently of it. */
   worker?: "after" | "beside";
   /** Whether visitors open the site by HTTPS, with its host name. */
   isPublic?: true;
-  /** Whether nginx has the site's port in the compose file, or another one with a certificate. */
+  /** Whether the compose file has an nginx: on the site's port, or on another port with a certificate. */
   proxy?: "http" | "https";
   /** Whether visitors also arrive by IPv6. */
   hasIpv6?: true;
-  /** Whether the owner sets a password or a custom rule at times. */
+  /** Whether the owner sometimes sets a password or a custom rule. */
   isGuarded?: true;
   /** Whether the web service reads external volumes. */
   hasExternalVolumes?: true;
 }
 
-/** A service beside the web service. */
+/** The services other than the web service. */
 export const OTHERS = ["store", "worker"] as const;
 export type Other = (typeof OTHERS)[number];
 
@@ -62,8 +62,8 @@ export const FAULTS = ["ends", "silent", "500"] as const;
 const IMAGE = "debian:trixie-slim";
 
 /**
- * All services run this program. It answers with its version and the mark in its data, which it makes at its first start.
- * The web service adds the answer of the store.
+ * All services run this program. It responds with its version and with the mark that it wrote to /data at its first
+ * start. The web service appends the store's response.
  */
 const PROGRAM = `use strict; use IO::Socket::INET; use Fcntl ":flock"; use Socket; $| = 1;
 $SIG{TERM} = sub { exit }; $SIG{PIPE} = "IGNORE";
@@ -89,13 +89,13 @@ while (1) {
 }
 `;
 
-/** The folder of a project. Its files change at once, and the site with the next update. */
+/** The folder of a project. Changes reach its files at once, and the site with the next update. */
 export class Shop {
   folder: string;
   readonly others: Other[];
   /** Whether the project has the name of its folder. */
   isUnnamed: boolean;
-  /** Version of each service. The person changes it. */
+  /** The version of each service in the project's files. */
   readonly versions = { web: "1", store: "1", worker: "1" };
   /** Whether the image of the web service has `VOLUME /data`. */
   hasImageVolume: boolean;
@@ -104,7 +104,7 @@ export class Shop {
   private registry?: Registry;
 
   /**
-   * @param name of the Compose project
+   * @param name the name of the Compose project
    * @param proxyPort port of nginx on this host
    */
   constructor(
@@ -117,14 +117,14 @@ export class Shop {
     this.hasImageVolume = traits.data === "image";
     this.folder = join(mkdtempSync(join(tmpdir(), "shop-")), name);
     mkdirSync(join(this.folder, "data"), { recursive: true });
-    // The person who runs the tests can remove what root writes there.
+    // World-writable, so that the user who runs the tests can remove what root writes there.
     chmodSync(join(this.folder, "data"), 0o777);
     writeFileSync(join(this.folder, "program.pl"), PROGRAM);
     writeFileSync(join(this.folder, ".dockerignore"), "data\n");
     this.write();
   }
 
-  /** Their names by key. One name looks like that of a node's volume, the other like that of a volume of the project. */
+  /** Volume names by key. One resembles the name of a node's volume, the other that of a project volume. */
   get externalVolumes() {
     return { media: `${this.name}-s3-media`, archive: `${this.name}_archive` };
   }
@@ -143,11 +143,11 @@ export class Shop {
 
   /** Pushes a version of the web service to the registry, as a pipeline on another machine does. */
   publish(version: string): void {
-    this.registry!.push(this.name, this.describeImage(version));
+    this.registry!.push(this.name, this.buildDockerfile(version));
     this.published = version;
   }
 
-  /** The version of the web service that `up` deploys. With a registry, that is the image which was pulled last. */
+  /** The version of the web service that `up` deploys. With a registry, that is the version that was pulled last. */
   readWebVersion(): string {
     if (!this.registry) return this.versions.web;
     const command = ["image", "inspect", "--format={{.Config.Env}}", this.pulledImage];
@@ -169,7 +169,7 @@ export class Shop {
     return join(this.folder, "compose.yaml");
   }
 
-  /** Gives the folder another name. */
+  /** Renames the project's folder. */
   move(): void {
     const next = join(dirname(this.folder), `moved-${Date.now()}`);
     renameSync(this.folder, next);
@@ -204,7 +204,7 @@ export class Shop {
     return `${this.registry!.address}/${this.name}`;
   }
 
-  private describeImage(version: string): string {
+  private buildDockerfile(version: string): string {
     return [
       `FROM ${IMAGE}`,
       ...(this.traits.isBuilt ? ["COPY program.pl /"] : []),
@@ -215,32 +215,32 @@ export class Shop {
 
   private write(): void {
     const { hasExternalVolumes, isBuilt, proxy, store, worker } = this.traits;
-    writeFileSync(join(this.folder, "Dockerfile"), this.describeImage(this.versions.web));
-    const all = {
+    writeFileSync(join(this.folder, "Dockerfile"), this.buildDockerfile(this.versions.web));
+    const services = {
       web: {
-        ...this.describeWeb(),
+        ...this.buildWebService(),
         ...(isBuilt && { image: undefined, build: "." }),
         ...(this.registry && { image: this.pulledImage, pull_policy: undefined }),
       },
-      ...(store && { store: this.describeStore() }),
+      ...(store && { store: this.buildStoreService() }),
       ...(worker && {
-        worker: { ...this.run("worker"), depends_on: worker === "after" ? ["web"] : [] },
+        worker: { ...this.buildService("worker"), depends_on: worker === "after" ? ["web"] : [] },
       }),
-      ...(proxy && { proxy: this.describeProxy(proxy) }),
+      ...(proxy && { proxy: this.buildProxyService(proxy) }),
     };
     const external = mapValues(this.externalVolumes, (name) => ({ name, external: true }));
     const volumes = { uploads: {}, goods: {}, ...(hasExternalVolumes && external) };
-    const model = { ...(!this.isUnnamed && { name: this.name }), services: all, volumes };
-    // YAML contains JSON.
+    const model = { ...(!this.isUnnamed && { name: this.name }), services, volumes };
+    // JSON is valid YAML.
     writeFileSync(this.compose, JSON.stringify(model, undefined, 2));
   }
 
-  /** `update` asks only the test's own registry for images. */
+  /** Keeps `update` from pulling from any registry but the test's own. */
   private get pullPolicy() {
     return this.traits.isPulled && { pull_policy: "never" };
   }
 
-  private run(service: "web" | Other, environment = {}) {
+  private buildService(service: "web" | Other, environment = {}) {
     const isBuilt = service === "web" && this.traits.isBuilt;
     const isInImage = isBuilt || (service === "web" && this.traits.isPulled);
     const version = isInImage ? {} : { VERSION: this.versions[service] };
@@ -253,31 +253,30 @@ export class Shop {
     };
   }
 
-  private describeWeb() {
+  private buildWebService() {
     const { data, hasExternalVolumes, keepsAddress, locks, store } = this.traits;
-    const service = this.run("web", {
+    const service = this.buildService("web", {
       ...(locks && { LOCKS: "1" }),
       ...(store && { STORE: "store" }),
       ...(keepsAddress && { KEEPS_ADDRESS: "1" }),
     });
     const condition = store === "healthy" ? "service_healthy" : "service_started";
-    const needed = { condition, restart: store === "restart" };
+    const dependency = { condition, restart: store === "restart" };
+    const dataMounts = { volume: "uploads:/data", folder: "./data:/data", unnamed: "/data" };
     return {
       ...service,
       ports: ["8000"],
       volumes: [
         ...service.volumes,
         ...(hasExternalVolumes ? ["media:/media:ro", "archive:/archive:ro"] : []),
-        ...(data && data !== "image"
-          ? [{ volume: "uploads:/data", folder: "./data:/data", unnamed: "/data" }[data]]
-          : []),
+        ...(data && data !== "image" ? [dataMounts[data]] : []),
       ],
-      depends_on: store ? { store: needed } : {},
+      depends_on: store ? { store: dependency } : {},
     };
   }
 
-  private describeStore() {
-    const service = this.run("store");
+  private buildStoreService() {
+    const service = this.buildService("store");
     const connect = 'exit !IO::Socket::INET->new("127.0.0.1:8000")';
     return {
       ...service,
@@ -291,7 +290,7 @@ export class Shop {
     };
   }
 
-  private describeProxy(proxy: "http" | "https") {
+  private buildProxyService(proxy: "http" | "https") {
     const isSecure = proxy === "https";
     const secure = "ssl; ssl_certificate /site.pem; ssl_certificate_key /site.pem";
     const listen = isSecure ? `443 ${secure}` : "80";

@@ -1,4 +1,4 @@
-/** Things of other people on the engine, with names like those of a shop's site. No step may change them. */
+/** Other people's Docker objects, with names that resemble those of a shop's site. No step may change them. */
 import { deepStrictEqual } from "node:assert";
 import { execFileSync, spawnSync } from "node:child_process";
 import { COMPOSE_LABEL } from "../../hosting/compose/nodeModel";
@@ -10,7 +10,7 @@ import type { Shop } from "./shop";
 /** A volume that was removed and created again does not have this label. */
 const OWNER = "--label=owner=somebody";
 
-const docker = (...words: string[]) => execFileSync("docker", words, { stdio: "pipe" });
+const docker = (...args: string[]) => execFileSync("docker", args, { stdio: "pipe" });
 
 export class Bystanders {
   /** The options of `docker volume create`, by the volume's name. */
@@ -18,7 +18,7 @@ export class Bystanders {
   private readonly container: string;
   private readonly network: string;
   private readonly image: string;
-  private first?: object;
+  private initialState?: object;
 
   constructor({ externalVolumes, name }: Shop, namePrefix: string) {
     const labelOf = (project: string) => [`--label=${COMPOSE_LABEL}=${project}`];
@@ -43,11 +43,11 @@ export class Bystanders {
     const options = ["--detach", "--network=none", "--volume=/data", `--name=${this.container}`];
     docker("run", ...options, BASE_IMAGE, "sleep", "infinity");
     docker("tag", BASE_IMAGE, this.image);
-    this.first = await this.inspect();
+    this.initialState = await this.inspect();
   }
 
   async expectUnchanged(): Promise<void> {
-    deepStrictEqual(await this.inspect(), this.first, "a bystander has changed");
+    deepStrictEqual(await this.inspect(), this.initialState, "a bystander has changed");
   }
 
   remove(): void {

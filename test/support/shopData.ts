@@ -1,4 +1,4 @@
-/** What the services of a shop have stored. Each writes a random mark into an empty /data when it starts. */
+/** Tracks the data of a shop's services. Each writes a random mark into an empty /data when it starts. */
 import { deepStrictEqual, match } from "node:assert";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
@@ -24,8 +24,10 @@ export class ShopData {
   /** The services that have data. */
   get services(): Storing[] {
     const { hasImageVolume, traits } = this.shop;
-    const all: Storing[] = ["web", "store"];
-    return all.filter((it) => (it === "web" ? hasImageVolume || traits.data : traits.store));
+    const services: Storing[] = [];
+    if (hasImageVolume || traits.data) services.push("web");
+    if (traits.store) services.push("store");
+    return services;
   }
 
   /** Expects the mark that a service had before, if it had one. */
@@ -48,7 +50,7 @@ export class ShopData {
     this.expectMark(service, await (this.marks[service] ? read() : eventually(read)));
   }
 
-  /** Notes that Docker Compose is about to create the container of a service. It does not know the earlier anonymous volume. */
+  /** Notes that Docker Compose is about to create a service's container, which gets a new anonymous volume. */
   noteNewContainer(service: Storing): void {
     const { hasImageVolume, traits } = this.shop;
     const isAnonymous = traits.data === "unnamed" || (service === "web" && hasImageVolume);
@@ -58,7 +60,7 @@ export class ShopData {
     if (service === "store") delete this.marks.store;
   }
 
-  /** @param ids of the containers that serve */
+  /** Records the volumes at /data. @param ids the containers that serve */
   async noteVolumes(ids: string[]): Promise<void> {
     const containers = await Promise.all(ids.map((id) => engine.getContainer(id).inspect()));
     const mounts = containers.flatMap(({ Mounts }) => Mounts);
@@ -67,7 +69,7 @@ export class ShopData {
     );
   }
 
-  /** Expects that `clean --volumes` has removed the volumes. A folder of the host stays. */
+  /** Expects that `clean --volumes` has removed the volumes. A bind-mounted folder stays. */
   async expectRemoved(): Promise<void> {
     const { Volumes } = await engine.listVolumes();
     const left = Volumes.map(({ Name }) => Name).filter((name) => this.volumes.includes(name));

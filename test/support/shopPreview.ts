@@ -2,15 +2,15 @@
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import type { LabCheckout, Outcome } from "./checkout";
 
-/** Nodes and the balancer have their names in the lab, and services those in the compose file. */
+/** Nodes and the balancer are listed by their names in the lab, and services by their names in the compose file. */
 export interface Preview {
   /** Containers that are created, replaced or removed. */
   changed: string[];
   /** Containers that are started again, or created if they are gone. */
   started: string[];
-  /** Whether the image of the web service is built. The preview cannot know whether it will be another one. */
+  /** Whether the web service's image is built. The preview cannot know whether the build changes the image. */
   isBuilt?: true;
-  /** haproxy.cfg */
+  /** The text of haproxy.cfg. */
   text?: string;
 }
 
@@ -25,19 +25,19 @@ interface Inputs {
 }
 
 const CONTAINER = /^(docker:index\/container:Container|lab:index:Compose(Node|Relay))$/;
-/** An update of it replaces its tasks. */
+/** Any update of a Swarm service replaces its tasks. */
 const SERVICE = "lab:index:SwarmService";
 
-/** The other messages are for the developers of Pulumi. */
-const SHOWN = new Set<string>(["info", "info#err", "warning", "error"]);
+/** The severities that users see. Other messages are debug output. */
+const SHOWN_SEVERITIES = new Set<string>(["info", "info#err", "warning", "error"]);
 
-/** @returns also the messages of the update as its output */
+/** Runs `pulumi up`. @returns its preview, and the messages of the update as `output` */
 export const updateWithPreview = (lab: LabCheckout) => readPreview(lab, "up", "--yes");
 
 /** Shows what an update would change, and changes nothing. */
 export async function previewUpdate(lab: LabCheckout): Promise<Preview> {
   const { code, output, preview } = await readPreview(lab, "preview");
-  if (code !== 0) throw new Error(`the preview ended with ${code}:\n${output}`);
+  if (code !== 0) throw new Error(`the preview exited with ${code}:\n${output}`);
   return preview;
 }
 
@@ -51,20 +51,21 @@ async function readPreview(
   const preview: Preview = { changed: [], started: [] };
   const read = (line: string): string[] => {
     if (!line.startsWith("{")) return [line];
-    const { diagnosticEvent: said, resourcePreEvent: event } = JSON.parse(line) as EngineEvent;
-    if (event?.planning) add(preview, event.metadata);
-    return said && SHOWN.has(said.severity) ? [`${said.severity}: ${said.message.trim()}`] : [];
+    const { diagnosticEvent, resourcePreEvent } = JSON.parse(line) as EngineEvent;
+    if (resourcePreEvent?.planning) recordStep(preview, resourcePreEvent.metadata);
+    if (!diagnosticEvent || !SHOWN_SEVERITIES.has(diagnosticEvent.severity)) return [];
+    return [`${diagnosticEvent.severity}: ${diagnosticEvent.message.trim()}`];
   };
   return { code, output: output.split("\n").flatMap(read).join("\n"), preview };
 }
 
 type Step = NonNullable<EngineEvent["resourcePreEvent"]>["metadata"];
 
-function add(preview: Preview, { op, type, urn, old, new: next, detailedDiff }: Step): void {
+function recordStep(preview: Preview, { op, type, urn, old, new: next, detailedDiff }: Step): void {
   const inputs = (next ?? old)?.inputs as Inputs | undefined;
-  if (type === SERVICE ? op !== "same" : CONTAINER.test(type) && /create|replace|delete/.test(op)) {
-    preview.changed.push(urn.split("::").at(-1)!);
-  }
+  const isServiceChanged = type === SERVICE && op !== "same";
+  const isContainerChanged = CONTAINER.test(type) && /create|replace|delete/.test(op);
+  if (isServiceChanged || isContainerChanged) preview.changed.push(urn.split("::").at(-1)!);
   if (type === "lab:index:RollingStep") {
     preview.changed.push(...Object.keys(inputs?.surplus ?? {}));
   }

@@ -13,32 +13,32 @@ const traits: fc.Arbitrary<Traits> = fc
     image: maybe<Traits>({ isBuilt: true }, { isPulled: true }),
     isUnnamed: maybe(true as const),
     data: maybe("volume" as const, "folder" as const, "unnamed" as const, "image" as const),
-    // Such a shop has one node, so most have no lock.
+    // Most shops have no lock, because a lock limits the shop to one node.
     locks: fc.constantFrom(undefined, undefined, undefined, true as const),
     isSlow: maybe(true as const),
     store: maybe("started" as const, "healthy" as const, "restart" as const),
     keepsAddress: maybe(true as const),
     worker: maybe("after" as const, "beside" as const),
-    way: maybe<Traits>({ isPublic: true }, { proxy: "http" }, { proxy: "https" }),
+    access: maybe<Traits>({ isPublic: true }, { proxy: "http" }, { proxy: "https" }),
     hasIpv6: maybe(true as const),
     isGuarded: maybe(true as const),
   })
-  .map(({ image, keepsAddress, locks, way, ...others }) => ({
+  .map(({ image, keepsAddress, locks, access, ...others }) => ({
     ...others,
-    ...way,
+    ...access,
     ...(image ?? (others.data === "image" && { isBuilt: true as const })),
     ...(others.data && locks && { locks, nodeCount: 1 }),
-    // If two services get new containers, they can exchange their addresses, also with Docker Compose alone.
+    // If two services get new containers, they can swap addresses, even with plain Docker Compose.
     ...(others.store && !others.worker && keepsAddress && { keepsAddress }),
   }));
 
 const COUNTS = ["1", "2", "3"];
 
-/** One word of each list. */
+/** Generates a step from one word of each list. */
 const join = (...parts: string[][]) =>
   fc.tuple(...parts.map((part) => fc.constantFrom(...part))).map((words) => words.join(" "));
 
-/** Steps with their weight. The owner of a shop takes them only if the condition holds. */
+/** Steps with their weight. They are possible only if the condition holds. */
 type Choice = [weight: number, steps: fc.Arbitrary<string>, condition?: boolean];
 
 function choose(...choices: Choice[]): fc.Arbitrary<string> {
@@ -46,7 +46,7 @@ function choose(...choices: Choice[]): fc.Arbitrary<string> {
   return fc.oneof(...possible.map(([weight, arbitrary]) => ({ weight, arbitrary })));
 }
 
-/** What a person does between two updates. */
+/** What the owner does between two updates. */
 function listChanges(shop: Traits): fc.Arbitrary<string> {
   const { data, isBuilt, isGuarded, isPublic, store, worker } = shop;
   const others = [...(store ? ["store"] : []), ...(worker ? ["worker"] : [])];
@@ -74,7 +74,7 @@ function listChanges(shop: Traits): fc.Arbitrary<string> {
   );
 }
 
-/** Commands that can come at any time, also while a change is not deployed. A comma separates two steps. */
+/** Commands that can run at any time, even while a change is not deployed yet. A comma separates two steps. */
 const listCommands = ({ isPulled, locks }: Traits) =>
   choose(
     [8, fc.constant("")],
@@ -100,7 +100,7 @@ const update: fc.Arbitrary<string[]> = fc.oneof(
   },
 );
 
-/** A site is new, or comes from Docker Compose. It can have its rules from the beginning. */
+/** A site is new or migrates from Docker Compose, and may have its access rules from the start. */
 const listBeginnings = ({ isGuarded }: Traits) =>
   fc
     .tuple(
@@ -120,9 +120,9 @@ const sequence = (rounds: number): fc.Arbitrary<Sequence> =>
       .map((steps) => ({ shop, steps: steps.at(-1) === "up" ? steps : [...steps, "up"] }));
   });
 
-/** The sequence of a seed. */
+/** Generates the sequence for a seed. */
 export function sampleSequence(seed: number, rounds: number): Sequence {
-  // The first values of neighbouring seeds would be alike.
+  // Hash the seed, because neighbouring seeds would start with similar values.
   const scattered = createHash("sha256").update(String(seed)).digest().readInt32BE();
   return fc.sample(fc.noBias(sequence(rounds)), { seed: scattered, numRuns: 1 })[0];
 }

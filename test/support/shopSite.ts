@@ -1,4 +1,4 @@
-/** Does with the site of a {@link Shop} what its owner does, and checks after each step what the product promises. */
+/** Operates the site of a {@link Shop} as its owner would, and checks the product's promises after each step. */
 import { deepStrictEqual, ok } from "node:assert";
 import { execFile, execFileSync, spawnSync } from "node:child_process";
 import { cpSync, existsSync, rmSync } from "node:fs";
@@ -19,7 +19,7 @@ import { Visitors } from "./shopVisitors";
 
 const run = promisify(execFile);
 
-/** What is done with a site, and in which order. A step is what the owner types, or a change of the files. */
+/** A shop and the steps to take with it. A step is a command that the owner types, or a change to the files. */
 export interface Sequence {
   shop: Traits;
   steps: string[];
@@ -34,7 +34,7 @@ CMD ["nginx", "-g", "daemon off;"]
 const CALL_WEB = `use IO::Socket::INET; my $web = IO::Socket::INET->new("web:8000") or die;
 print $web "GET /internal HTTP/1.0\\r\\n\\r\\n"; print scalar <$web>`;
 
-/** The steps after which the site still is what the files and settings say, if it was before. */
+/** The steps after which a site that matched its files and settings still matches them. */
 const HARMLESS = ["publish", "update", "autoscale", "close", "open"];
 
 /** The warning of an update that stops the only node after its folder was moved. */
@@ -51,18 +51,18 @@ export class ShopSite {
   private readonly visitors: Visitors;
   private readonly data: ShopData;
   private readonly bystanders: Bystanders;
-  /** The state after the first update. */
+  /** Folder with a copy of the state after the first update. */
   private readonly backup: string;
   private lastVersion = 1;
-  /** The version that served after the last update that ended with 0. */
+  /** The version that served after the last successful update. */
   private served = "1";
-  /** Whether an update has ended with 0 since the site was last removed. */
+  /** Whether an update has succeeded since the site was last removed. */
   private isDeployed = false;
-  /** Whether nothing has happened since then that needs another `up`. */
+  /** Whether nothing that needs another `up` has happened since the last successful update. */
   private isSettled = false;
-  /** Whether the state is older than the site. */
+  /** Whether the state was restored from the backup, and so is older than the site. */
   private isRestored = false;
-  /** Of a `VOLUME` that the image has gained: whether no update can have accepted it, or one can have. */
+  /** Set once the image gains a `VOLUME`: `new` until an update runs, then `tried`, as that may have accepted it. */
   private gainedVolume?: "new" | "tried";
 
   constructor(
@@ -71,8 +71,8 @@ export class ShopSite {
   ) {
     this.backup = join(lab.folder, "backup");
     this.visitors = new Visitors(lab, traits);
-    const all = { ...traits, hasExternalVolumes: true } as const;
-    this.shop = new Shop(`${lab.stack}-shop`, all, this.visitors.proxyPort);
+    const shopTraits = { ...traits, hasExternalVolumes: true } as const;
+    this.shop = new Shop(`${lab.stack}-shop`, shopTraits, this.visitors.proxyPort);
     this.data = new ShopData(this.shop);
     this.bystanders = new Bystanders(this.shop, String(lab.config.namePrefix));
   }
@@ -92,9 +92,9 @@ export class ShopSite {
 
   /** @param step see shopSequences.ts */
   async take(step: string): Promise<void> {
-    const [word, ...rest] = step.split(" ");
-    this.isSettled &&= HARMLESS.includes(word);
-    await this.dispatch(word, rest);
+    const [command, ...rest] = step.split(" ");
+    if (!HARMLESS.includes(command)) this.isSettled = false;
+    await this.dispatch(command, rest);
     await this.bystanders.expectUnchanged();
   }
 
@@ -119,16 +119,16 @@ export class ShopSite {
     spawnSync("docker", ["volume", "rm", ...volumes]);
   }
 
-  private dispatch(word: string, rest: string[]): Promise<unknown> | void {
+  private dispatch(command: string, rest: string[]): Promise<unknown> | void {
     const { lab, shop, visitors } = this;
     const [first, second] = rest;
-    switch (word) {
+    switch (command) {
       case "up":
       case "start":
-        return this.deploy(word);
+        return this.deploy(command);
       case "SIGINT":
       case "SIGKILL":
-        return this.interrupt(word, Number(first));
+        return this.interrupt(command, Number(first));
       case "update":
         return this.updateImages();
       case "autoscale":
@@ -151,7 +151,7 @@ export class ShopSite {
       case "nodeCount":
       case "sharePorts":
       case "updateOrder":
-        return lab.configure(word, first);
+        return lab.configure(command, first);
       case "route":
         return visitors.setRoute(first, second);
       case "password":
@@ -160,18 +160,19 @@ export class ShopSite {
         return visitors.setDenyRule(first === "on");
       case "close":
       case "open":
-        return this.close(word === "close");
+        return this.close(command === "close");
       case "move":
         return this.move();
       case "restore":
         return this.restore();
       default:
-        throw new Error(`there is no step ${word}`);
+        throw new Error(`there is no step ${command}`);
     }
   }
 
   private nextVersion(fault?: string): string {
-    return [++this.lastVersion, ...(fault ? [fault] : [])].join("-");
+    this.lastVersion++;
+    return fault ? `${this.lastVersion}-${fault}` : String(this.lastVersion);
   }
 
   /** Undefined while the owner has not chosen a number of nodes. */
@@ -184,7 +185,7 @@ export class ShopSite {
     return this.chosenCount ?? DEFAULTS.nodeCount;
   }
 
-  /** The folder gets another name. If the project had its name, an update would begin without its data, so it refuses. */
+  /** Renames the folder. If the project was named after it, `up` has to refuse, because it would start without data. */
   private async move(): Promise<void> {
     const hadName = !this.shop.isUnnamed;
     this.shop.move();
@@ -194,7 +195,7 @@ export class ShopSite {
       const { code, output } = await this.lab.pulumi("up", "--yes", "--stack", this.lab.stack);
       ok(
         code !== 0 && output.includes(`name: ${this.shop.name}`),
-        `up ended with ${code}:\n${output}`,
+        `up exited with ${code}:\n${output}`,
       );
     }
     this.shop.keepName();
@@ -222,15 +223,19 @@ export class ShopSite {
     const isRunning = ({ state }: { state: string }) => ["running", "restarting"].includes(state);
     const before = await listContainers(this.lab);
     // The services stay while `docker compose up` runs the web service too.
-    const isComposeUp = before.some((it) => it.name === "web" && isRunning(it));
+    const isComposeUp = before.some(
+      (container) => container.name === "web" && isRunning(container),
+    );
     const hadSite = (await this.lab.succeed("stack", "export", "-s", this.lab.stack)).includes(
       "lab:index:ComposeProject",
     );
     const { code, output } = await command();
-    ok(code === 0, `the command ended with ${code}:\n${output}`);
+    ok(code === 0, `the command exited with ${code}:\n${output}`);
     const services = ["web", "proxy", ...this.shop.others];
-    const mayStay = (it: (typeof before)[number]) =>
-      services.includes(it.name) && (isComposeUp || !hadSite || !(removesData || isRunning(it)));
+    const mayStay = (container: (typeof before)[number]) => {
+      if (!services.includes(container.name)) return false;
+      return isComposeUp || !hadSite || (!removesData && !isRunning(container));
+    };
     const left = (await listContainers(this.lab)).filter((container) => !mayStay(container));
     deepStrictEqual(left, [], `containers are left:\n${output}`);
     if (removesData && hadSite) {
@@ -245,23 +250,26 @@ export class ShopSite {
     rmSync(this.backup, { recursive: true, force: true });
   }
 
-  /** Runs a command that can fail, for example because its container is gone. */
+  /** Runs a Docker command that is allowed to fail, for example because its container is gone. */
   private async useDocker(args: string[]): Promise<void> {
     const { data, lab, shop } = this;
     const prefix = String(lab.config.namePrefix);
-    const real = args.map((it) => (/^(s\d|ha|ha-relay)$/.test(it) ? prefix + it : it));
+    const prefixedArgs = args.map((arg) => (/^(s\d|ha|ha-relay)$/.test(arg) ? prefix + arg : arg));
     const isUp = args.includes("up");
-    const present = (await listContainers(lab)).map(({ name }) => name);
-    const missing = isUp ? data.services.filter((service) => !present.includes(service)) : [];
+    const existing = (await listContainers(lab)).map(({ name }) => name);
+    const missing = isUp ? data.services.filter((service) => !existing.includes(service)) : [];
     for (const service of missing) data.noteNewContainer(service);
-    const isDone = await run("docker", real, { cwd: shop.folder }).then(Boolean, () => false);
-    // Before the site and after it, Docker Compose has the data.
-    if (!isUp || !isDone || this.isDeployed || data.hasDiverged) return;
+    const hasSucceeded = await run("docker", prefixedArgs, { cwd: shop.folder }).then(
+      () => true,
+      () => false,
+    );
+    // Before the site is deployed and after it is removed, the containers of Docker Compose must have the data.
+    if (!isUp || !hasSucceeded || this.isDeployed || data.hasDiverged) return;
     if (isBroken(shop.readWebVersion()) || this.gainedVolume) return;
     for (const service of data.services) await data.expectInOriginal(service);
   }
 
-  /** Runs `up` or `start`. After a refusal that is right, the owner follows its advice. */
+  /** Runs `up` or `start`. After a justified refusal, follows its advice and tries again. */
   private async deploy(command: "up" | "start"): Promise<void> {
     const { lab, shop, visitors } = this;
     const before = await visitors.ask();
@@ -279,23 +287,30 @@ export class ShopSite {
       const hasFollowed = code !== 0 && (await this.followAdvice(output));
       if (!hasFollowed) {
         ok(this.expectsRefusal() !== "always", "nodes share a VOLUME that nobody has accepted");
-        deepStrictEqual(code === 0, canServe, `${command} ended with ${code}`);
+        deepStrictEqual(code === 0, canServe, `${command} exited with ${code}`);
       }
       if (code === 0) {
         await this.expectServing(version);
-        // The preview does not show what the program takes over.
+        // After a restore, the preview does not show the containers that the program adopts.
         if (preview && !this.isRestored) await this.expectPreviewed(preview, ids);
       } else if (output.includes(NO_RESTORE)) {
         const [, mark] = (await visitors.ask()) ?? [];
         if (mark) this.data.expectMark("web", mark);
       } else if (before && !(hasFollowed && this.data.hasDiverged)) {
-        deepStrictEqual((await visitors.ask())?.[0], before[0], "the last good version is away");
+        deepStrictEqual(
+          (await visitors.ask())?.[0],
+          before[0],
+          "the last good version no longer serves",
+        );
       }
       return hasFollowed;
     });
     if (isRefused) return this.deploy(command);
-    this.gainedVolume &&= code === 0 ? undefined : "tried";
-    if (code !== 0) return;
+    if (code !== 0) {
+      if (this.gainedVolume) this.gainedVolume = "tried";
+      return;
+    }
+    this.gainedVolume = undefined;
     this.isRestored = false;
     this.isDeployed = true;
     this.isSettled = true;
@@ -310,7 +325,7 @@ export class ShopSite {
     return this.gainedVolume === "new" && this.isDeployed ? "always" : "perhaps";
   }
 
-  /** @returns false if the output has no refusal that a sequence provokes */
+  /** Does what a refusal advises. @returns false if the output has none of the refusals that a sequence can provoke */
   private async followAdvice(output: string): Promise<boolean> {
     const [, container] = /has another volume .* docker rm --force (\S+);/.exec(output) ?? [];
     if (container) {
@@ -345,14 +360,14 @@ export class ShopSite {
     const output = await interruptUpdate(this.lab, signal, lines);
     // Pulumi takes its lock a moment before it handles Ctrl-C.
     if (signal === "SIGINT" && !/\^C received|Duration:/.test(output)) await this.lab.run("repair");
-    this.gainedVolume &&= "tried";
+    if (this.gainedVolume) this.gainedVolume = "tried";
     if (!before || output.includes(NO_RESTORE)) return;
     const [version = "none"] = (await this.visitors.ask()) ?? [];
-    const message = `${version} answers after an interruption:\n${output}`;
+    const message = `${version} responds after an interruption:\n${output}`;
     ok([before[0], this.shop.readWebVersion()].includes(version), message);
   }
 
-  /** `update` brings a good image to the nodes, and changes nothing else. */
+  /** `update` deploys a good image to the nodes, and changes nothing else. */
   private async updateImages(): Promise<void> {
     const { published } = this.shop;
     const before = await this.visitors.ask();
@@ -364,13 +379,13 @@ export class ShopSite {
       const started = Object.keys(after).filter((name) => !(name in running));
       deepStrictEqual(started, [], "update has started containers");
       if (this.isSettled) {
-        ok(code === 0 || isBroken(published), `update ended with ${code}`);
-        // The owner of a closed site can be making a backup.
+        ok(code === 0 || isBroken(published), `update exited with ${code}`);
+        // A closed site is not updated, because its owner may be making a backup.
         const isKept = isBroken(published) || this.visitors.isClosed;
         await this.expectServing(isKept ? this.served : published);
       } else if (before) {
         const [version = "none"] = (await this.visitors.ask()) ?? [];
-        ok([before[0], published].includes(version), `${version} answers after the update`);
+        ok([before[0], published].includes(version), `${version} responds after the update`);
       }
     });
   }
@@ -379,21 +394,21 @@ export class ShopSite {
   private async autoscale(count: number): Promise<void> {
     const before = await this.visitors.ask();
     const running = await this.listIds("running");
-    // Without a load to read, it would only wait.
+    // If it cannot read the load, the autoscaler only waits.
     if (!before || !("ha" in running)) return;
     const output = await autoscaleTo(this.lab, count);
     await withOutput(output, async () => {
       const after = await this.listIds("running");
       deepStrictEqual(withoutNodes(after), withoutNodes(running), "other containers have changed");
       const replaced = Object.keys(after).filter(
-        (it) => it in running && running[it] !== after[it],
+        (name) => name in running && running[name] !== after[name],
       );
       deepStrictEqual(replaced, [], "the autoscaler has replaced nodes");
       if (this.isSettled) {
         deepStrictEqual(this.nodeCount, count, "the autoscaler has not scaled");
         await this.expectServing(this.served);
       } else {
-        deepStrictEqual((await this.visitors.ask())?.[0], before[0], "another version answers");
+        deepStrictEqual((await this.visitors.ask())?.[0], before[0], "another version responds");
       }
     });
   }
@@ -404,12 +419,12 @@ export class ShopSite {
     const nodes = names(nodeCount);
     const wanted = Object.fromEntries(nodes.map((name) => [name, "UP L7OK"]));
     deepStrictEqual(await runningServers(this.lab), wanted, "not every node serves");
-    const beside = [...others, ...(traits.proxy === "https" ? ["proxy"] : [])];
-    const asNodes = beside.map((name) => (visitors.routed.has(name) ? `${name}.1` : name));
+    const otherServices = [...others, ...(traits.proxy === "https" ? ["proxy"] : [])];
+    const asNodes = otherServices.map((name) => (visitors.routed.has(name) ? `${name}.1` : name));
     const running = await this.listIds("running");
     const containers = Object.keys(running);
     const relays = containers.filter((name) => name.startsWith("ha-relay"));
-    const isCalled = beside.some((name) => !visitors.routed.has(name));
+    const isCalled = otherServices.some((name) => !visitors.routed.has(name));
     if (isCalled) ok(relays.includes("ha-relay"), "other containers cannot call the web service");
     deepStrictEqual(containers.sort(), ["ha", ...relays, ...nodes, ...asNodes].sort());
     await visitors.expectRules();
@@ -418,14 +433,14 @@ export class ShopSite {
       ok(stdout.includes(" 200 "), `a rule for visitors has stopped the worker: ${stdout}`);
     }
     if (visitors.routed.has("store")) {
-      const [found] = (await visitors.ask("/store")) ?? [];
-      deepStrictEqual(found, versions.store, "the route leads elsewhere");
+      const [storeVersion] = (await visitors.ask("/store")) ?? [];
+      deepStrictEqual(storeVersion, versions.store, "the route leads elsewhere");
     }
     // Each node gets a request.
     for (let i = 0; i < 2 * nodeCount; i++) {
       const [web, mark, store, goods] = (await visitors.ask()) ?? [];
       const expected = [version, traits.store && versions.store];
-      deepStrictEqual([web, store], expected, "another version answers");
+      deepStrictEqual([web, store], expected, "another version responds");
       data.expectMark("web", mark);
       data.expectMark("store", goods);
     }
@@ -435,17 +450,18 @@ export class ShopSite {
 
   private async expectPreviewed(preview: Preview, before: Ids): Promise<void> {
     const after = await this.listIds();
-    const all = Object.keys({ ...before, ...after });
-    // The spare nodes that an interrupted update has left have no line of their own.
+    const allNames = Object.keys({ ...before, ...after });
+    // Spare nodes left by an interrupted update do not appear in the preview.
     const isChanged = (name: string) => before[name] !== after[name] && !name.startsWith("spare");
-    // What is started again keeps its container, if it has one.
+    // A service that is only started again keeps its container, if it has one.
     const mayStay = (name: string) =>
       preview.started.includes(name) ||
       (preview.isBuilt && /^s\d/.test(name)) ||
       (!this.isDeployed && name in before);
     const named = [...preview.changed, ...preview.started];
     const isNamed = (name: string) => named.includes(name) && (isChanged(name) || !mayStay(name));
-    const [changed, previewed] = [isChanged, isNamed].map((it) => all.filter(it).join(", "));
+    const changed = allNames.filter(isChanged).join(", ");
+    const previewed = allNames.filter(isNamed).join(", ");
     ok(changed === previewed, `the preview named ${previewed}, but ${changed} have changed`);
     deepStrictEqual(
       await configOnDisk(this.lab),
@@ -454,12 +470,14 @@ export class ShopSite {
     );
   }
 
-  /** Lists all containers of the site and of the project, except the one that `docker compose up` starts for the web service. */
+  /** Lists the containers of the site and the project, except the web container from `docker compose up`. */
   private async listIds(state?: "running"): Promise<Ids> {
-    const all = await listContainers(this.lab);
+    const containers = await listContainers(this.lab);
     // A container that keeps crashing is `restarting` between its starts.
-    const isWanted = (it: string) => !state || it === state || it === "restarting";
-    const wanted = all.filter((it) => it.name !== "web" && isWanted(it.state));
+    const hasState = (actual: string) => !state || actual === state || actual === "restarting";
+    const wanted = containers.filter(
+      (container) => container.name !== "web" && hasState(container.state),
+    );
     return Object.fromEntries(wanted.map(({ id, name }) => [name, id]));
   }
 }

@@ -21,12 +21,12 @@ type Send = (page: string, headers: Headers) => Promise<{ status: number; body: 
 export class Visitors {
   /** Port of nginx, if the compose file has it. */
   readonly proxyPort: number;
-  /** Services to which a route leads. */
+  /** The services that have a route. */
   readonly routed = new Set<string>();
   private readonly httpsPort: number;
   private hasPassword = false;
   private hasDenyRule = false;
-  /** Of a closed site. */
+  /** The key that lets the owner in while the site is closed. */
   private key?: string;
 
   constructor(
@@ -45,13 +45,13 @@ export class Visitors {
       await lab.configure("domain", DOMAIN);
       await lab.configureSecret("tlsCertificate", makeCertificate(DOMAIN));
     } else if (traits.isGuarded) {
-      // The first secret brings a passphrase. A later one would not fit the backup of the state.
+      // The first secret creates a passphrase. Do that now, because a later one would not match the state's backup.
       await this.setPassword(true);
       await this.setPassword(false);
     }
   }
 
-  /** Lets a path lead to a service, or no longer. */
+  /** Routes a path to a service. Without a path, removes the route. */
   async setRoute(service: string, path?: string): Promise<void> {
     if (!path && !this.routed.has(service)) return;
     const args = path
@@ -87,14 +87,15 @@ export class Visitors {
     return this.key !== undefined;
   }
 
-  /** A removed site is open when it returns. */
+  /** Call after the site was removed, because it is open when it is deployed again. */
   discardKey(): void {
     this.key = undefined;
   }
 
   /** Opens a page as the owner. @returns the words of the response; undefined if the site does not serve */
   async ask(page = "/"): Promise<string[] | undefined> {
-    const response = await this.toBalancer("127.0.0.1")(page, this.ofOwner).catch(() => undefined);
+    const send = this.toBalancer("127.0.0.1");
+    const response = await send(page, this.ownerHeaders).catch(() => undefined);
     return response?.status === 200 ? response.body.split(" ") : undefined;
   }
 
@@ -108,17 +109,17 @@ export class Visitors {
       internalPage: this.hasDenyRule ? 403 : 200,
     };
     for (const [name, send] of Object.entries(this.listPaths())) {
-      const found = {
+      const actual = {
         stranger: (await send("/", {})).status,
         withPassword: (await send("/", LOGIN)).status,
-        owner: (await send("/", this.ofOwner)).status,
-        internalPage: (await send("/internal", this.ofOwner)).status,
+        owner: (await send("/", this.ownerHeaders)).status,
+        internalPage: (await send("/internal", this.ownerHeaders)).status,
       };
-      deepStrictEqual({ [name]: found }, { [name]: expected });
+      deepStrictEqual({ [name]: actual }, { [name]: expected });
     }
   }
 
-  private get ofOwner(): Headers {
+  private get ownerHeaders(): Headers {
     return { ...LOGIN, ...(this.key && { cookie: `open-site=${this.key}` }) };
   }
 

@@ -7,7 +7,7 @@ import { findOnPath, installPackages } from "../../tools/setup/programs";
 import { NestedEngine } from "./nestedEngine";
 
 export class SshServer {
-  /** Has a name that only the configuration of ssh knows. */
+  /** Uses a host alias that only the ssh configuration knows. */
   readonly dockerHost = "ssh://server";
 
   private constructor(
@@ -40,7 +40,7 @@ Host server ${server.address}
   StrictHostKeyChecking accept-new
 `,
     );
-    // The program, Docker and Compose start the first ssh of the PATH.
+    // The program, Docker and Compose all run the first ssh on the PATH.
     const script = `#!/bin/sh\nexec ${findOnPath("ssh")} -F ${folder}/config "$@"\n`;
     writeFileSync(join(folder, "ssh"), script, { mode: 0o755 });
     process.env.PATH = `${folder}:${process.env.PATH}`;

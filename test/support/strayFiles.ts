@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** The first bytes of a file `._NAME`. No parser accepts them. */
+/** The first bytes of an AppleDouble file (`._NAME`). No parser accepts them. */
 const CONTENT = Buffer.from("00051607", "hex");
 
 /** What desktops leave beside a file. */
@@ -29,7 +29,7 @@ export function leaveFiles(folder: string, names: string[]): void {
   for (const name of names) {
     const path = join(folder, name);
     mkdirSync(join(path, ".."), { recursive: true });
-    // The lock of Emacs is a link to nothing.
+    // An Emacs lock file is a dangling symlink.
     if (name.startsWith(".#")) symlinkSync("me@laptop.1234", path);
     else writeFileSync(path, CONTENT);
   }

@@ -1,4 +1,4 @@
-/** A lab on a Swarm of three machines, and the faults that are caused in it under load. */
+/** A lab on a Swarm of three machines, and the faults that tests inject into it under load. */
 import { deepStrictEqual } from "node:assert";
 import { execFile } from "node:child_process";
 import { appendFileSync } from "node:fs";
@@ -15,7 +15,7 @@ import { CONFIG_PATH, eventually, names, previewed } from "./observe";
 
 const MACHINES = 3;
 /** Longest time between two heartbeats of an engine, including Docker's random delay. */
-const REPORTED_WITHIN_MS = 6000;
+const MAX_HEARTBEAT_INTERVAL_MS = 6000;
 
 /** The properties of a machine in the Swarm that the tests read or change. */
 interface SwarmNode {
@@ -23,26 +23,26 @@ interface SwarmNode {
   Version: { Index: number };
   Spec: { Availability: "active" | "pause" | "drain"; Role: "manager" | "worker" };
   Description: { Hostname: string };
-  /** Only managers have it. */
+  /** Set only for managers. */
   ManagerStatus?: { Reachability: string };
 }
 
 export class SwarmLab {
   /** The machine whose Docker API is used. */
-  private asked: Machine;
+  private apiMachine: Machine;
 
   private constructor(
     readonly machines: Machine[],
     readonly lab: LabCheckout,
   ) {
-    [this.asked] = machines;
+    [this.apiMachine] = machines;
   }
 
   /**
    * Creates the machines and deploys the lab with two nodes.
    *
    * @param config config keys in addition to those that every lab on a Swarm needs
-   * @param deploy can use a released version of the program
+   * @param deploy deploys the lab, for example with a released version of the program
    * @throws if machines already exist
    */
   static async create(
@@ -78,12 +78,12 @@ export class SwarmLab {
   }
 
   get manager(): Docker {
-    return connectMachine(this.asked);
+    return connectMachine(this.apiMachine);
   }
 
-  /** The program, the commands and the tests then use the Docker API of this machine. */
+  /** Makes the program, the commands and the tests use the Docker API of this machine. */
   ask(machine: Machine): void {
-    this.asked = machine;
+    this.apiMachine = machine;
     this.lab.host.dockerHost = machine.dockerHost;
   }
 
@@ -95,7 +95,7 @@ export class SwarmLab {
   /** Runs a command of `npx scaling-lab` in the lab's copy. */
   async command(name: string, ...args: string[]): Promise<Outcome> {
     const script = ["tools/pulumi/bin/scaling-lab", name, ...args, "--stack", this.lab.stack];
-    const env = { ...process.env, DOCKER_HOST: this.asked.dockerHost };
+    const env = { ...process.env, DOCKER_HOST: this.apiMachine.dockerHost };
     const options = { cwd: this.lab.folder, env };
     try {
       const { stdout } = await promisify(execFile)(process.execPath, script, options);
@@ -131,8 +131,8 @@ export class SwarmLab {
       const texts = on.map(async (machine) => {
         const balancer = await findTask(machine, this.service("ha"));
         if (balancer === undefined) return "no balancer";
-        const look = runInContainer(balancer, ["cat", CONFIG_PATH], { user: "haproxy" });
-        return (await look).stdout;
+        const result = await runInContainer(balancer, ["cat", CONFIG_PATH], { user: "haproxy" });
+        return result.stdout;
       });
       const text = previewed(this.lab, nodeCount);
       deepStrictEqual(
@@ -144,14 +144,14 @@ export class SwarmLab {
 
   /** Machine name and container id for each node; `nowhere` if the node does not run. */
   async readTasks(): Promise<Record<string, string>> {
-    const all = names(Number(this.lab.config.nodeCount)).map(async (name) => {
+    const entries = names(Number(this.lab.config.nodeCount)).map(async (name) => {
       for (const machine of this.machines) {
         const task = await findTask(machine, this.service(name)).catch(() => undefined);
         if (task) return [name, `${machine.name} ${task.id}`];
       }
       return [name, "nowhere"];
     });
-    return Object.fromEntries(await Promise.all(all)) as Record<string, string>;
+    return Object.fromEntries(await Promise.all(entries)) as Record<string, string>;
   }
 
   /** Waits until all nodes run on other machines. */
@@ -189,7 +189,7 @@ export class SwarmLab {
     const Dispatcher = { ...Spec.Dispatcher, HeartbeatPeriod: seconds * 1e9 };
     const _query = { version: Version.Index };
     await this.manager.swarmUpdate({ _query, _body: { ...Spec, Dispatcher } });
-    await delay(REPORTED_WITHIN_MS);
+    await delay(MAX_HEARTBEAT_INTERVAL_MS);
   }
 
   /** Runs `npx scaling-lab machines` for the machines of this lab. */
@@ -219,7 +219,10 @@ export class SwarmLab {
   load(work: () => Promise<unknown>, on = this.machines, postRate = 0): Promise<LoadResult[]> {
     const ports = on.map(({ url }) => portOf(url));
     const options = { postRate, atLeast: 100 };
-    return underLoads(ports, async () => void (await work()), options);
+    const runWork = async () => {
+      await work();
+    };
+    return underLoads(ports, runWork, options);
   }
 }
 
@@ -230,19 +233,19 @@ export interface SwarmFault {
   closed: number[];
   /** Called before the fault, without load. */
   prepare?: (swarm: SwarmLab) => Promise<unknown>;
-  /** Causes the fault under load. Ends when all nodes serve again at the ports of the other machines. */
+  /** Causes the fault under load. Resolves when all nodes serve again at the ports of the other machines. */
   run: (swarm: SwarmLab) => Promise<void>;
   /** Repairs the Swarm after the fault, without load. */
   heal?: (swarm: SwarmLab) => Promise<unknown>;
 }
 
-const others = ({ machines }: SwarmLab, ...numbers: number[]) =>
-  machines.filter((_machine, i) => !numbers.includes(i));
+const machinesExcept = ({ machines }: SwarmLab, ...indexes: number[]) =>
+  machines.filter((_machine, i) => !indexes.includes(i));
 
 async function killEngine(swarm: SwarmLab): Promise<void> {
   await swarm.runMachines("kill", "3");
   await swarm.awaitDeparture(swarm.machines[2]);
-  await swarm.awaitAgreement(others(swarm, 2));
+  await swarm.awaitAgreement(machinesExcept(swarm, 2));
 }
 
 export const SWARM_FAULTS: SwarmFault[] = [
@@ -268,27 +271,30 @@ export const SWARM_FAULTS: SwarmFault[] = [
       const drained = swarm.machines[1];
       await swarm.setMachine(drained.name, { Availability: "drain" });
       await swarm.awaitDeparture(drained);
-      await swarm.awaitAgreement(others(swarm, 1));
+      await swarm.awaitAgreement(machinesExcept(swarm, 1));
     },
     heal: (swarm) => swarm.setMachine(swarm.machines[1].name, { Availability: "active" }),
   },
   {
-    name: "a machine cut off, and back",
+    name: "a machine disconnected and reconnected",
     // When the machine is connected again, Swarm replaces its balancer. Its port is closed in the meantime.
     closed: [2],
     async run(swarm) {
       const [first, second, third] = swarm.machines;
-      // Without a node of its own, the disconnected machine answers 503.
-      const own = Object.values(await swarm.readTasks()).filter((it) => it.startsWith(third.name));
-      deepStrictEqual(own.length > 0, true, `${third.name} has no node of its own`);
+      // Without a local node, the disconnected machine would return 503.
+      const tasks = Object.values(await swarm.readTasks());
+      const hasLocalNode = tasks.some((task) => task.startsWith(third.name));
+      deepStrictEqual(hasLocalNode, true, `${third.name} runs no node`);
       await swarm.setDisconnected(third, true);
       // The disconnected machine keeps its nodes. Swarm also starts them on the other machines.
       await eventually(async () => {
-        const here = names(4).map(async (name) => {
-          const found = [first, second].map((it) => findTask(it, swarm.service(name)));
-          return (await Promise.all(found)).some((task) => task !== undefined);
+        const isRescheduled = names(4).map(async (name) => {
+          const candidates = [first, second].map((machine) =>
+            findTask(machine, swarm.service(name)),
+          );
+          return (await Promise.all(candidates)).some((task) => task !== undefined);
         });
-        deepStrictEqual(await Promise.all(here), [true, true, true, true]);
+        deepStrictEqual(await Promise.all(isRescheduled), [true, true, true, true]);
       });
       await swarm.awaitAgreement([first, second]);
       deepStrictEqual((await fetch(third.url)).status, 200);
@@ -348,7 +354,7 @@ export async function trySwarmFault(
   await swarm.startWith(4);
   await prepare?.(swarm);
   let tookMs = 0;
-  const on = others(swarm, ...closed);
+  const on = machinesExcept(swarm, ...closed);
   const loads = await swarm.load(async () => {
     const started = Date.now();
     await run(swarm);

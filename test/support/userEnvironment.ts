@@ -2,17 +2,21 @@ import { existsSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { findCli } from "../../tools/launcher/findCli";
 
-/** `npm test` adds the commands of this checkout to the PATH, and the machine can have a `pulumi` of its own. */
+/** The PATH without `pulumi`, which `npm test` adds from this checkout and which the machine may have installed. */
 const pathWithoutCli = () =>
   process.env
     .PATH!.split(delimiter)
     .filter((folder) => !existsSync(join(folder, "pulumi")) || existsSync(join(folder, "node")))
     .join(delimiter);
 
-/** The PATH of a user who has installed Pulumi: the official CLI if this machine has it, otherwise the offline one. */
+/** The PATH of a user who has installed Pulumi: the official CLI if this machine has it, else the offline one. */
 export const pathWithCli = () => [dirname(findCli()!), pathWithoutCli()].join(delimiter);
 
-/** The environment of a user who types commands in a project with the installed package. @param home for their state */
+/**
+ * The environment of a user who types commands in a project with the installed package.
+ *
+ * @param home folder for the user's credentials and state
+ */
 export const userEnvironment = (home: string): NodeJS.ProcessEnv => ({
   ...process.env,
   PATH: pathWithoutCli(),
@@ -22,6 +26,6 @@ export const userEnvironment = (home: string): NodeJS.ProcessEnv => ({
   npm_config_package: undefined,
   npm_config_prefer_offline: "true",
   XDG_STATE_HOME: join(home, "state"),
-  // The answer to the question of `npx pulumi up`.
+  // Skips the confirmation prompt of `npx pulumi up`.
   PULUMI_SKIP_CONFIRMATIONS: "true",
 });

@@ -9,7 +9,7 @@ import { pathWithCli, userEnvironment } from "./userEnvironment";
 const checkout = resolve(__dirname, "../..");
 
 export class UserProject {
-  /** Has the project's folder, the packed package and the user's own files. */
+  /** Contains the project's folder, the packed package and the user's other files. */
   readonly home = mkdtempSync(join(tmpdir(), "user-project-"));
   readonly folder = join(this.home, "project");
   /** Variables for all commands. */
@@ -56,7 +56,7 @@ export class UserProject {
 
   read = (name: string): string => readFileSync(join(this.folder, name), "utf8");
 
-  /** @returns the standard output @throws with all output if the command fails */
+  /** Runs a shell command. @returns its standard output @throws with all output if the command fails */
   async run(command: string, subfolder = ""): Promise<string> {
     const env = { ...userEnvironment(this.home), ...this.env };
     const options = { cwd: join(this.folder, subfolder), env, maxBuffer: 2 ** 26 };

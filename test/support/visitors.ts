@@ -6,7 +6,7 @@ import { addAbortSignal } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 
-/** Bytes in each second of an upload or a download. */
+/** Speed of an upload or a download. */
 const BYTES_PER_SECOND = 100_000;
 
 export type LongRequest = "slow POST" | "upload" | "download" | "streamed POST";
@@ -58,7 +58,7 @@ export async function sendLong(port: number, kind: LongRequest, seconds: number)
   }
 }
 
-/** Repeats a visit at this interval while the work lasts, and waits for the open ones. */
+/** Repeats a visit at this interval during `work`, then waits for the visits that are still open. */
 export async function whileVisiting<T, Visit>(
   visit: (turn: number) => Promise<Visit>,
   everyMs: number,
@@ -85,11 +85,11 @@ export async function openPage(port: number, path: string, headers: Record<strin
   }
 }
 
-/** Keeps an event stream or a WebSocket open, and connects again when it ends. @returns how often it has connected */
+/** Keeps an event stream or a WebSocket open, and reconnects when it closes. @returns the number of connections */
 export async function keepStream(port: number, kind: "events" | "websocket", signal: AbortSignal) {
   const headers = kind === "websocket" ? { connection: "upgrade", upgrade: "websocket" } : {};
   let count = 0;
-  for (; !signal.aborted; await delay(100)) {
+  while (!signal.aborted) {
     const sent = request({
       host: "127.0.0.1",
       port,
@@ -106,6 +106,7 @@ export async function keepStream(port: number, kind: "events" | "websocket", sig
       sent.on("error", resolve).on("response", follow).end();
       sent.on("upgrade", (_response, socket) => follow(socket));
     });
+    await delay(100);
   }
   return count;
 }

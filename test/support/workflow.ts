@@ -18,7 +18,7 @@ function read(document: string): Workflow {
   return parse(text) as Workflow;
 }
 
-/** Whether the workflow in a document runs its job. @param github as GitHub describes the event */
+/** Whether the workflow in a document runs its job. @param github the `github` context of the event */
 export const runsJob = (document: string, github: object): boolean =>
   // The operators of these expressions mean the same in JavaScript.
   runInNewContext(read(document).jobs.deploy.if, { github }) as boolean;
@@ -36,10 +36,10 @@ export function listSteps(
   const { env, jobs } = read(document);
   const isWanted = (step: Step) => !step.if || step.if === `github.event_name == '${event}'`;
   return jobs.deploy.steps.filter(isWanted).map((step) => {
-    const own = Object.entries(step.env ?? {}).map(([name, value]) => [
+    const stepEnv = Object.entries(step.env ?? {}).map(([name, value]) => [
       name,
       value.replace(/^\$\{\{ secrets\.(\w+) \}\}$/, (_, secret: string) => secrets(secret)),
     ]);
-    return { run: step.run, env: { ...env, ...(Object.fromEntries(own) as typeof env) } };
+    return { run: step.run, env: { ...env, ...(Object.fromEntries(stepEnv) as typeof env) } };
   });
 }

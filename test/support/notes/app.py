@@ -69,7 +69,7 @@ elif role == "healthy":
 elif role == "migration":
     call(os.environ["STORE"], b"migration")
 elif role == "worker":
-    # It ends with an error if it starts before the web service.
+    # The worker exits with an error if it starts before the web service.
     print("worker sees release", call(os.environ["WEB"]))
     while True:
         time.sleep(1)

@@ -1,4 +1,4 @@
-# A web service, a store with data in a volume, a job that must end before the web service starts, and a worker.
+# A web service, a store with data in a volume, a job that must finish before the web service starts, and a worker.
 services:
   web:
     build:

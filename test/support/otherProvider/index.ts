@@ -4,9 +4,9 @@ import { delimiter } from "node:path";
 export const withOtherProvider = (path = process.env.PATH) => [path, __dirname].join(delimiter);
 
 /**
- * A statement for a program that declares a resource of this provider. With the variable OTHER_TEXT, the resource has a change.
+ * Builds a program statement that declares a resource of this provider. Setting OTHER_TEXT changes the resource.
  *
- * @param file gets a line for each operation
+ * @param file the provider logs each operation to this file
  */
 export const declareOther = (file: string, name = "record") =>
   `new (require("@pulumi/pulumi").CustomResource)("other:index:Record", "${name}", ` +

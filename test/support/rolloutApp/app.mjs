@@ -1,4 +1,4 @@
-// The application of the rollout tests. It exits at once on SIGTERM, so only the balancer can save its open requests.
+// The application of the rollout tests. It exits at once on SIGTERM, so only draining can save its open requests.
 import { Buffer } from "node:buffer";
 import { existsSync } from "node:fs";
 import http from "node:http";
@@ -29,7 +29,7 @@ const PAGES = {
   "/": (response) => response.end(VERSION),
   "/checkout"(response) {
     if (FAULT in CHECKOUT_FAULTS) return CHECKOUT_FAULTS[FAULT](response);
-    // This file stands for an outage of the database.
+    // This file simulates a database outage.
     response.writeHead(existsSync("/outside/outage") ? 500 : 200).end(VERSION);
   },
   "/always-broken": (response) => response.writeHead(500).end(),
@@ -46,7 +46,7 @@ const PAGES = {
     }
     response.end();
   },
-  // It ends only if the request says when.
+  // The stream stays open unless the request gives a duration.
   async "/events"(response, seconds) {
     response.writeHead(200, { "content-type": "text/event-stream" }).write("data: first\n\n");
     if (seconds === 0) return;

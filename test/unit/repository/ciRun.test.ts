@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** Writes a program that ends as jest and npm do in a terminal. */
+/** Writes a program whose output ends like that of Jest and npm in a terminal. */
 function writeProgram(path: string, passed: number, failed: number, code: number): void {
   const lines = [
     "#!/bin/sh",
@@ -28,13 +28,13 @@ function writeProgram(path: string, passed: number, failed: number, code: number
 const onLinux = process.platform === "linux" ? test : test.skip;
 
 onLinux.each([
-  { own: [0, 0], current: [0, 0], status: 0, last: "47 passed, 0 failed" },
-  { own: [2, 3], current: [0, 0], status: 3, last: "Failed test: stops\n47 passed, 2 failed" },
-  { own: [0, 0], current: [1, 1], status: 1, last: "Failed test: stops\n47 passed, 1 failed" },
+  { host: [0, 0], current: [0, 0], status: 0, last: "47 passed, 0 failed" },
+  { host: [2, 3], current: [0, 0], status: 3, last: "Failed test: stops\n47 passed, 2 failed" },
+  { host: [0, 0], current: [1, 1], status: 1, last: "Failed test: stops\n47 passed, 1 failed" },
   // The linter has failed.
-  { own: [0, 1], current: [0, 0], status: 1, last: "47 passed, 1 failed" },
-])(".ci/run tests on both engines in a terminal: %j", ({ own, current, status, last }) => {
-  writeProgram("npm", 40, own[0], own[1]);
+  { host: [0, 1], current: [0, 0], status: 1, last: "47 passed, 1 failed" },
+])(".ci/run tests on both engines in a terminal: %j", ({ host, current, status, last }) => {
+  writeProgram("npm", 40, host[0], host[1]);
   writeProgram("test/current-docker/run", 7, current[0], current[1]);
   const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
   const result = spawnSync(join(folder, ".ci/run"), { env, input: "", encoding: "utf8" });

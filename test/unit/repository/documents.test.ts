@@ -1,4 +1,4 @@
-/** What the documents name exists: pages, headings, files, commands and config keys. */
+/** Checks that everything the documents refer to exists: pages, headings, files, commands and config keys. */
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -23,36 +23,39 @@ const anchorsOf = (page: string) =>
       .replaceAll(" ", "-"),
   );
 
-/** The texts of a page that match the group of a pattern, without those for which `exists` is true. */
-const findMissing = (file: string, pattern: RegExp, exists: (found: string) => boolean) =>
-  [...read(file).matchAll(pattern)].map(([, found]) => found).filter((found) => !exists(found));
+/** Lists the captures of a pattern in a page for which `exists` is false. */
+const findMissing = (file: string, pattern: RegExp, exists: (text: string) => boolean) =>
+  [...read(file).matchAll(pattern)].map(([, text]) => text).filter((text) => !exists(text));
 
 describe.each(DOCUMENTS)("%s", (file) => {
   test("its links lead to pages and headings of this repository", () => {
-    const leads = (link: string) => {
+    const isValidLink = (link: string) => {
       const [path, anchor] = link.split("#");
       const target = path ? join(dirname(file), path) : file;
       return existsSync(target) && (!anchor || anchorsOf(read(target)).includes(anchor));
     };
-    expect(findMissing(file, /\]\((?!https?:)([^)\s]+)\)/g, leads)).toEqual([]);
+    expect(findMissing(file, /\]\((?!https?:)([^)\s]+)\)/g, isValidLink)).toEqual([]);
   });
 
   test("its paths are files or folders", () => {
-    const isThere = (path: string) => existsSync(path.replace(/[^/]*\*.*/, ""));
+    const pathExists = (path: string) => existsSync(path.replace(/[^/]*\*.*/, ""));
     // The exercises of the course say which files to create.
-    const own =
+    const pathPattern =
       /(?<!create\s+)`((?:components|rollout|hosting|swarm|images|lib|plugins|tools|workshop|test)\/[^`\s]*)`/gi;
     // CONTRIBUTING.md says where to create NAME.
-    expect(findMissing(file, own, (path) => /NAME/.test(path) || isThere(path))).toEqual([]);
+    expect(findMissing(file, pathPattern, (path) => /NAME/.test(path) || pathExists(path))).toEqual(
+      [],
+    );
   });
 
   test("its commands and config keys exist", () => {
     const isCommand = (name: string) => name in COMMANDS || name === "help";
     // A program on the page can have keys of its own.
     const isKey = (key: string) => key in SETTINGS || read(file).includes(`("${key}")`);
-    const set = /npx pulumi config (?:set|rm)(?: --stack \S+| --(?!stack)\S+)* ([a-z]\w+)/g;
+    const configCommand =
+      /npx pulumi config (?:set|rm)(?: --stack \S+| --(?!stack)\S+)* ([a-z]\w+)/g;
     expect(findMissing(file, /npx scaling-lab ([a-z]+)/g, isCommand)).toEqual([]);
-    expect(findMissing(file, set, isKey)).toEqual([]);
+    expect(findMissing(file, configCommand, isKey)).toEqual([]);
   });
 });
 

@@ -8,7 +8,7 @@ import { compareInterface } from "../../support/interface";
 /** Files that users edit or keep. */
 const FILES = ["Pulumi.yaml", "Pulumi.dev.yaml", "lib/haproxy/haproxy.cfg.hbs"];
 
-test("config keys keep their types and defaults, and files their places", () => {
+test("config keys keep their types and defaults, and files keep their paths", () => {
   const keys = Object.entries(SETTINGS).map(([key, { type, default: value }]) =>
     type === "object" ? `config ${key} object` : `config ${key} ${type} ${JSON.stringify(value)}`,
   );
@@ -21,7 +21,7 @@ test("commands keep their options and exit codes, and have an npm script", () =>
     scripts: Record<string, string>;
   };
   const entries = Object.keys(COMMANDS).flatMap((name) => {
-    // `npm run init` would have no use: this checkout is a project already.
+    // `npm run init` would be useless, because this checkout is already a project.
     if (name !== "init") expect(scripts[name]).toMatch(new RegExp(` ${name}$`));
     const declared = loadCommand(name);
     const options = describeUsage(name, declared).matchAll(/^ +(--[a-z-]+(?: [A-Z]+)?)/gm);
@@ -35,14 +35,14 @@ test("commands keep their options and exit codes, and have an npm script", () =>
   compareInterface(["command"], entries);
 });
 
-test("an installed package has each command that its own files name", () => {
+test("the installed package contains every command that its files mention", () => {
   const { files } = JSON.parse(readFileSync("package.json", "utf8")) as { files: string[] };
   const folders = files.filter((file) => !file.startsWith("!"));
   const options = ["-hoE", "npx scaling-lab [a-z]+|npm run [a-z]+", "--", ...folders];
   const named = execFileSync("git", ["grep", ...options], { encoding: "utf8" })
     .trim()
     .split("\n");
-  // `npm run format` stands in comments for those who change the program.
+  // These scripts appear only in comments for contributors.
   const inComments = ["npm run format", "npm run typecheck"];
   const missing = named.filter((line) => !existsSync(`tools/${line.split(" ")[2]}.ts`));
   expect(missing.filter((line) => !inComments.includes(line))).toEqual([]);

@@ -4,7 +4,7 @@ import { once } from "node:events";
 const runs: ChildProcess[] = [];
 afterEach(() => runs.splice(0).forEach((run) => run.kill("SIGKILL")));
 
-/** Starts a process that takes the lock of an engine. @returns also a function that waits for its next line */
+/** Starts a process that takes the lock of an engine. @returns the process, and a function that reads its next line */
 function startRun(engine: string) {
   const script = `console.error = console.log;
     require("./test/support/oneAtATime").waitForOtherRuns("${engine} ${process.pid}").then(() => console.log("runs"));
@@ -14,7 +14,7 @@ function startRun(engine: string) {
   return { run, readLine: async () => String(await once(run.stdout, "data")).trim() };
 }
 
-test("a run of the end-to-end tests waits for another one on the same engine, until that is killed", async () => {
+test("a run of the end-to-end tests waits while another run uses the same engine, until that run is killed", async () => {
   const first = startRun("one");
   expect(await first.readLine()).toBe("runs");
   expect(await startRun("other").readLine()).toBe("runs");

@@ -1,4 +1,4 @@
-/** Runs the scripts of the workflows for pull requests as GitHub does, with a stand-in for the command that previews. */
+/** Runs the scripts of the pull request workflows as GitHub does, with a stub for the preview command. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -68,8 +68,8 @@ describe("review.yml", () => {
     ["a failed installation or a crash", "exit 1"],
     ["a failed preview", "exit 2"],
     ["a kill after the review was written", `${WRITE}; exit 137`],
-  ])("fails after %s, and has the reason in its summary", (_, end) => {
-    fake("npm", `echo 'the reason' >&2; ${end}`);
+  ])("fails after %s, and has the reason in its summary", (_, exit) => {
+    fake("npm", `echo 'the reason' >&2; ${exit}`);
     const summary = "### The review failed\n\n    the reason\n";
     expect(runStep(review)).toMatchObject({ isGreen: false, summary });
   });
