@@ -88,14 +88,14 @@ test("a template that renders an invalid haproxy.cfg is refused", async () => {
   const problems = await refusedUpdate();
   undo();
   expect(problems).toEqual([
-    `${template}: haproxy -c refuses what it renders`,
+    `${template}: haproxy -c rejects the rendered configuration`,
     `  parsing [haproxy.cfg:${line}, from ${template}:${place}] : unknown keyword 'balanc' in 'backend' section; did you mean 'balance' maybe ?`,
   ]);
   await expectUntouched();
 });
 
 test.each([
-  ["index.ts", "declare(site: Site) {", "$&\n    void site.a.b;", "index.ts:LINE:17"],
+  ["index.ts", "const { app } = topology;", "$&\n  void plan.a.b;", "index.ts:LINE:15"],
   [
     "images/ha/src/nodesFolder.ts",
     "stringify(node)",
@@ -104,7 +104,7 @@ test.each([
   ],
 ])("the error for a mistake in %s names the line", async (file, from, to, expected) => {
   const undo = lab.edit(file, from, to);
-  const [before] = readFileSync(join(lab.folder, file), "utf8").split(/void site.a.b|node.adress/);
+  const [before] = readFileSync(join(lab.folder, file), "utf8").split(/void plan.a.b|node.adress/);
   const { code, output } = await lab.pulumi("up", "--yes", "--stack", lab.stack);
   undo();
   expect({ code, output }).toMatchObject({ code: 1 });

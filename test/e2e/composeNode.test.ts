@@ -7,7 +7,8 @@ import { findFreeSubnet } from "../../lib/checks/freePorts";
 import type { ComposeModel, Service } from "../../hosting/compose/model";
 import { describeNode, describeWebService, findHooks } from "../../hosting/compose/nodeModel";
 import { runCompose } from "../../hosting/compose/run";
-import { findBoth } from "../../hosting/compose/anonymousVolumes";
+import { listNodes } from "../../hosting/compose/anonymousVolumes";
+import { nodeOf } from "../../hosting/compose/containers";
 import { connectDocker } from "../../lib/engine/connect";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { runInContainer } from "../../lib/engine/exec";
@@ -100,7 +101,7 @@ test("a node that is replaced in place has its secrets and configs, and so does 
     expect(await readFiles()).toBe(version.repeat(3));
     expect((await listContainers()).map(({ State }) => State)).toEqual(["running", "exited"]);
     await containers.discardParked(["s1"]);
-    const [container] = await findBoth(SITE, "web", "s1");
+    const [container] = (await listNodes(SITE)).filter((node) => nodeOf(node, SITE) === "s1");
     expect(container?.Names).toEqual([`/${s1.id}`]);
   }
   const containers = await replaceInPlace(buildNodeInputs("4"), "4");

@@ -148,7 +148,7 @@ test("for a container in a restart loop, the error message has its last log line
     watch.follow(watching.signal).catch(() => undefined);
     await eventually(async () =>
       expect(watch.explain()).toMatch(
-        /^s1 keeps ending: exitcode 4; see: docker logs e2e-conv-loop(\n {2}no such thing)+$/,
+        /^s1 keeps crashing: exitcode 4; see: docker logs e2e-conv-loop(\n {2}no such thing)+$/,
       ),
     );
   } finally {

@@ -34,7 +34,7 @@ test("the images that the first start builds early, before the Pulumi CLI is ins
     return images.map(({ Id, RepoTags }) => [RepoTags, Id]).sort();
   };
   const before = await list();
-  const build = `require("./tools/setup/earlyImages").buildEarly("${lab.stack}")`;
+  const build = `require("./tools/setup/earlyImages").prebuildImages("${lab.stack}")`;
   const args = ["--require", "./typescript.cjs", "--eval", build];
   execFileSync(process.execPath, args, { cwd: lab.folder });
   expect(before).toHaveLength(3);

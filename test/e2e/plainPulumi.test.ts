@@ -65,11 +65,11 @@ test("a resource at the top level of index.ts survives both `pulumi` and `npx pu
     "index.ts",
     "/** Pulumi calls this function",
     `import * as docker from "@pulumi/docker";
-const network = new docker.Network("mine", { name: "${name}" });
+const mine = new docker.Network("mine", { name: "${name}" });
 const container = new docker.Container("mine", {
-  image: "debian:trixie-slim", command: ["sleep", "600"], networksAdvanced: [{ name: network.name }],
+  image: "debian:trixie-slim", command: ["sleep", "600"], networksAdvanced: [{ name: mine.name }],
 });
-network.scope.apply((scope) => console.log("scope", scope));
+mine.scope.apply((scope) => console.log("scope", scope));
 container.hostname.apply((hostname) => console.log("hostname", hostname));
 container.networkDatas.apply(([{ ipPrefixLength }]) => console.log("prefix " + ipPrefixLength));
 $&`,
@@ -169,8 +169,8 @@ test("destroy also removes a container that the program declares in the lab's ne
   lab.edit("index.ts", "/** Pulumi calls", 'import { Container } from "@pulumi/docker";\n$&');
   lab.edit(
     "index.ts",
-    "    const balancer =",
-    `new Container("database", { image: "debian:trixie-slim", command: ["sleep", "600"], networksAdvanced: [{ name: site.network.name }] });\n$&`,
+    "  const balancer =",
+    `new Container("database", { image: "debian:trixie-slim", command: ["sleep", "600"], networksAdvanced: [{ name: network.name }] });\n$&`,
   );
   const passphrase = 'export PULUMI_CONFIG_PASSPHRASE="$(cat .pulumi-state/passphrase || true)"';
   await run(`${passphrase}\npulumi up --skip-preview\npulumi destroy --skip-preview`);

@@ -69,7 +69,7 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
       const { code, output } = await lab.pulumi(...upArgs());
       expect({ attempt, code }).toEqual({ attempt, code: 1 });
       expect(output).toMatch(
-        /group1 .*\n.*error: spare[12]'s application keeps ending: exitcode 1\n[^]*Error: never starts\n[^]*No node was replaced\./,
+        /group1 .*\n.*error: spare[12]'s application keeps crashing: exitcode 1\n[^]*Error: never starts\n[^]*No node was replaced\./,
       );
     }
   });

@@ -11,7 +11,7 @@ export async function autoscaleTo(lab: LabCheckout, count: number): Promise<stri
     cwd: lab.folder,
     env: { ...process.env, ...(dockerHost && { DOCKER_HOST: dockerHost }) },
   });
-  const decisionLine = new RegExp(`begins with ${count} nodes| → `);
+  const decisionLine = new RegExp(`starts with ${count} nodes| → `);
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
     createInterface(stream).on("line", (line) => {

@@ -121,7 +121,7 @@ test("status reports a stopped store, and the next update starts it without reru
   await run("npx scaling-lab status");
   await run("docker compose stop store");
   await expect(run("npx scaling-lab status")).rejects.toMatchObject({
-    stdout: expect.stringContaining("store is not well: Exited (0)") as string,
+    stdout: expect.stringContaining("store is unhealthy: Exited (0)") as string,
   });
   await run("npx pulumi up");
   expect((await inspect("store-1")).State.Running).toBe(true);

@@ -27,8 +27,8 @@ const TEMPLATE = "lib/haproxy/haproxy.cfg.hbs";
 const MISTAKES: Mistake[] = [
   {
     file: "index.ts",
-    from: "    const balancer = ",
-    to: `    new docker.Container("database", { image: images.base, entrypoints: ["sleep", "infinity"], init: true });\n    const balancer = `,
+    from: "  const balancer = ",
+    to: `  new docker.Container("database", { image: images.base, entrypoints: ["sleep", "infinity"], init: true });\n  const balancer = `,
     complaint: "s1 gets no PONG from database:6379: getaddrinfo ENOTFOUND database",
   },
   {
@@ -59,7 +59,7 @@ const MISTAKES: Mistake[] = [
     file: "images/ha/src/nodesFolder.ts",
     from: "stringify(node)",
     to: 'stringify({ ...node, url: "http://s1:3000/" })',
-    complaint: "at http://s1:3000/ of /nodes/s2.yaml answers: s1",
+    complaint: "http://s1:3000/ in /nodes/s2.yaml leads to: s1",
   },
   {
     file: TEMPLATE,

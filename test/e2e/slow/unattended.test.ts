@@ -210,7 +210,7 @@ test("a node that hangs is restarted, also while a setting is not deployed", asy
   await lab.container("s2").kill({ signal: "SIGSTOP" });
   await eventually(async () => expect((await runningServers(lab)).s2).toContain("DOWN"));
   const touched = await listTouched(async () => {
-    expect(await update()).toContain("restarts s2, because it does not answer any more");
+    expect(await update()).toContain("restarts s2, because it no longer responds");
   });
   expect(touched).toEqual(["s2"]);
   expect((await runningServers(lab)).s2).toContain("UP");

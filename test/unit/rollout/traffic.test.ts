@@ -8,7 +8,7 @@ import { toNode } from "../../support/fakeSite";
 
 const mockAsk = jest.fn<Promise<object>, [balancer: string, request: ControlRequest]>();
 jest.mock("../../../lib/haproxy/client", () => ({
-  askConfigurator: (...args: Parameters<typeof mockAsk>) => mockAsk(...args),
+  callConfigurator: (...args: Parameters<typeof mockAsk>) => mockAsk(...args),
 }));
 jest.mock("../../../lib/engine/connect", () => ({
   connectDocker: () => ({

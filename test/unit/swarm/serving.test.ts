@@ -24,16 +24,16 @@ jest.mock("../../../swarm/resources/waiting", () => ({
 let mockBalancers: object[];
 jest.mock("../../../lib/engine/tasks", () => ({
   readServices: () => Promise.resolve(mockBalancers),
-  findHere: () => Promise.resolve("balancer"),
+  findLocalTaskContainer: () => Promise.resolve("balancer"),
 }));
 let mockServers: Partial<ServerStatus>[] = [];
 jest.mock("../../../lib/haproxy/client", () => ({
-  askConfigurator: () => Promise.resolve({ done: true, cluster: { servers: mockServers } }),
+  callConfigurator: () => Promise.resolve({ done: true, cluster: { servers: mockServers } }),
 }));
 
 let awaited: Awaited;
 jest.mock("../../../rollout/health/watch", () => ({
-  Watch: class {
+  StartupWatcher: class {
     constructor(given: Awaited) {
       awaited = given;
     }

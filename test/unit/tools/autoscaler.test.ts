@@ -18,15 +18,15 @@ jest.mock("../../../lib/engine/connect", () => ({
 jest.mock("../../../lib/engine/exec", () => ({
   runInContainer: async () => ({ stdout: JSON.stringify({ Responses: { ha: String(mockLoad) } }) }),
 }));
-jest.mock("../../../lib/haproxy/client", () => ({ askConfigurator: async () => undefined }));
+jest.mock("../../../lib/haproxy/client", () => ({ callConfigurator: async () => undefined }));
 jest.mock("../../../tools/site/lab", () => ({
   findLab: async () => ({ containers: [{ role: "balancer", state: "running" }] }),
   requireBalancer: () => ({ id: "ha" }),
 }));
 jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
 jest.mock("../../../tools/stack/stackConfig", () => ({
-  readConfig: (_stack: string, key: string) => mockSettings[key],
-  writeConfig(_stack: string, key: string, value: string) {
+  readStackConfig: (_stack: string, key: string) => mockSettings[key],
+  writeStackConfig(_stack: string, key: string, value: string) {
     const before = mockSettings[key];
     mockSettings[key] = value;
     return before;

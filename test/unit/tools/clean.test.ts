@@ -40,8 +40,8 @@ jest.mock("../../../lib/engine/connect", () => ({
 jest.mock("../../../tools/repair", () => ({ repair: async () => undefined }));
 jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
 jest.mock("../../../tools/stack/stackConfig", () => ({
-  readConfig: (_stack: string, key: string) => ({ namePrefix: mockPrefix, rollback: "{}" })[key],
-  writeConfig: jest.fn(),
+  readStackConfig: (_stack: string, key: string) => ({ namePrefix: mockPrefix, rollback: "{}" })[key],
+  writeStackConfig: jest.fn(),
 }));
 const mockIds = new Set<string>();
 jest.mock("../../../tools/stack/state", () => ({

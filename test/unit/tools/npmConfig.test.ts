@@ -31,7 +31,7 @@ test.each([
   jest.doMock("../../../tools/setup/paths", () => ({
     ...jest.requireActual<object>("../../../tools/setup/paths"),
     isPackage: true,
-    program,
+    programFolder: program,
   }));
   jest.doMock("../../../lib/engine/connect", () => ({ connectDocker: () => ({}) }));
   jest.doMock("../../../lib/checks/freePorts", () => ({

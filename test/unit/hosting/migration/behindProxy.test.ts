@@ -6,7 +6,7 @@ import { describeSite } from "../../../../hosting/migration/deriveSettings";
 
 jest.mock("../../../../tools/cli/command", () => ({
   ...jest.requireActual<object>("../../../../tools/cli/command"),
-  ask: jest.fn(),
+  promptUser: jest.fn(),
 }));
 jest.mock("../../../../lib/engine/connect", () => ({
   connectDocker: () => ({ listContainers: () => Promise.resolve([]) }),

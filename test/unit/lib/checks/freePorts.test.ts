@@ -6,7 +6,7 @@ test("concurrent end-to-end tests start their search for ports and subnets at di
   const files = readdirSync("test/e2e").filter((name) => /^\w+\.test\.ts$/.test(name));
   const texts = files.map((file) => readFileSync(`test/e2e/${file}`, "utf8"));
   // Some files need no ports, or let `init` choose them.
-  const stackName = /(?:LabCheckout\.create\(|findFreeRun\(|findFreeSubnet\(engine, )"(.+?)"/;
+  const stackName = /(?:LabCheckout\.create\(|findFreePortRange\(|findFreeSubnet\(engine, )"(.+?)"/;
   const stacks = texts.flatMap((text) => stackName.exec(text)?.[1] ?? []);
   expect(stacks).toContain("e2e-main");
   expect(new Set(stacks.map(placeOf)).size).toBe(stacks.length);

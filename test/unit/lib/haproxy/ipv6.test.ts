@@ -1,5 +1,4 @@
-import { describeOutputs } from "../../../../components/outputs";
-import type { Site } from "../../../../components/site";
+import { buildOutputs } from "../../../../components/outputs";
 import { collides, keyOf, type Host, type HostPort } from "../../../../lib/checks/host";
 import { checkIpv6, lacksIpv6, mentionIpv6, withoutIpv6 } from "../../../../lib/checks/ipv6";
 import { parseAnswer } from "../../../../lib/checks/machine";
@@ -43,7 +42,7 @@ test.each<[Partial<LabConfig>, string[], string]>([
 ])("with %j, visitors have %j, and only the host has the other ports", (change, ports, url) => {
   const { topology } = plan({ nodeCount: 1, ...change });
   expect(listPorts(topology).sort()).toEqual([...ports, ...ONLY_HOST].sort());
-  expect(describeOutputs({ host: "127.0.0.1", topology } as Site).url).toBe(url);
+  expect(buildOutputs(topology, "127.0.0.1").url).toBe(url);
   // The official Docker provider cannot compare several bindings of one port.
   const internal = topology.balancer.ports.map((port) => port.internal);
   expect(new Set(internal).size).toBe(internal.length);

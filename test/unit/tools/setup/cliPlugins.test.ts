@@ -37,7 +37,7 @@ function setUp(hardware: Hardware = {}, debian = "echo 2.26.1-4"): Promise<strin
 esac`,
   );
   const step = 'require("./tools/setup/cliPlugins").cliPlugins';
-  return computer.run(`await require("./tools/setup/step").complete(${step})`, hardware);
+  return computer.run(`await require("./tools/setup/step").completeSetupStep(${step})`, hardware);
 }
 
 test.each([
