@@ -4,16 +4,21 @@ import type { Existing } from "../lib/checks/planSite";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { GENERATION_LABEL } from "../lib/engine/labels";
 import type { App } from "../lib/plan/app";
-import { aliasesOf, describeSettings, KEY_FILE, SECRETS } from "../lib/plan/containerSettings";
+import {
+  aliasesOf,
+  buildContainerSettings,
+  KEY_FILE,
+  SECRETS,
+} from "../lib/plan/containerSettings";
 import { prepareContainer, type Mount } from "./hooks";
-import type { Identity } from "./identity";
+import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";
 
 export interface LabContainerArgs {
   /** Id of the image. */
   image: pulumi.Input<string>;
   network: LabNetwork;
-  identity: Identity;
+  identity: SiteIdentity;
   existing: Pick<Existing, "generations" | "mounts">;
   /** The application that a node runs. The balancer and the log collector have none. */
   app?: Pick<App, "env" | "hasAgent" | "memory" | "secrets">;
@@ -24,7 +29,7 @@ const NO_APP = { env: {}, hasAgent: false, secrets: {} };
 
 export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) {
   const { image, network, identity, existing, app = NO_APP, mounts } = args;
-  const settings = describeSettings(plan, "pulumi", app);
+  const settings = buildContainerSettings(plan, "pulumi", app);
   // If someone has removed the container, this label changes, so that Pulumi creates it again.
   const generation = existing.generations[plan.containerName];
   const renewal = generation ? [{ label: GENERATION_LABEL, value: String(generation) }] : [];

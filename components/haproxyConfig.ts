@@ -6,7 +6,7 @@ import { hashPassword } from "../lib/haproxy/statsPassword";
 import type { HaproxyConfigInputs } from "../plugins/lab/haproxyConfig";
 import { LabResource } from "../plugins/labResource";
 import type { DeclaredNodes } from "../rollout/resources";
-import type { Identity } from "./identity";
+import type { SiteIdentity } from "./identity";
 import type { LoadBalancer } from "./loadBalancer";
 
 export interface HaproxyConfigArgs {
@@ -18,7 +18,7 @@ export interface HaproxyConfigArgs {
   timeoutSeconds: number;
   balancer: LoadBalancer;
   nodes: DeclaredNodes;
-  identity: Identity;
+  identity: SiteIdentity;
   existing: Pick<Existing, "waiting">;
   /** Further inputs for the balancer, such as a certificate. */
   extraInputs?: Partial<HaproxyConfigInputs>;
@@ -50,5 +50,5 @@ export class HaproxyConfig extends LabResource {
 }
 
 /** The salt comes from the gossip key, so the hash is the same in every run and shows no diff. */
-export const hashForHaproxy = (password: string, { gossipKey }: Identity) =>
+export const hashForHaproxy = (password: string, { gossipKey }: SiteIdentity) =>
   pulumi.secret(gossipKey).apply((key) => hashPassword(password, key));

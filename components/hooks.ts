@@ -3,10 +3,10 @@ import type { types } from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { isMocked } from "../lib/checks/isMocked";
 import { buildImage } from "../lib/engine/build";
-import { connectDocker, orGone } from "../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { LAB_LABEL, toLabelMap, type Label } from "../lib/engine/labels";
-import { isPretended } from "../lib/engine/pretend";
-import { endContainer, endListed } from "../lib/engine/remove";
+import { isReviewDryRun } from "../lib/engine/pretend";
+import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
 
 export type Mount = types.input.ContainerMount;
 
@@ -22,7 +22,7 @@ const resolve = <T>(value: T) =>
 /** Builds the resource option `hooks`. */
 function beforeCreate<Inputs>(hook: (inputs: Inputs) => Promise<void>) {
   // `review` must not change the engine, and under `setMocks` Pulumi would wait for a hook forever.
-  if (isPretended || isMocked()) return undefined;
+  if (isReviewDryRun || isMocked()) return undefined;
   const run = async ({ newInputs }: pulumi.ResourceHookArgs) =>
     hook((await resolve(newInputs)) as Inputs);
   return { beforeCreate: [run] };
@@ -46,18 +46,18 @@ export const prepareContainer = (mounts: Mount[]) =>
       await docker.createVolume({ Name: source, Labels: toLabelMap(volumeOptions.labels) });
     }
     const container = docker.getContainer(inputs.name);
-    const found = await container.inspect().catch(orGone);
-    if (belongsToSite(found?.Config.Labels, inputs)) await endContainer(container);
+    const found = await container.inspect().catch(ignoreNotFound);
+    if (belongsToSite(found?.Config.Labels, inputs)) await stopAndRemoveContainer(container);
   });
 
 /** Removes a network with the same name that belongs to the site but is not in the state, and first its containers. */
 export const prepareNetwork = () =>
   beforeCreate(async (inputs: Labelled) => {
     const network = connectDocker().getNetwork(inputs.name);
-    const found = await network.inspect().catch(orGone);
+    const found = await network.inspect().catch(ignoreNotFound);
     if (!found || !belongsToSite(found.Labels, inputs)) return;
     const label = [`${LAB_LABEL}=${found.Labels![LAB_LABEL]}`];
-    await endListed({ network: [inputs.name], label });
+    await stopAndRemoveMatching({ network: [inputs.name], label });
     await network.remove();
   });
 

@@ -3,7 +3,7 @@ import { labLabels, type Label } from "../lib/engine/labels";
 import { LabResource } from "../plugins/labResource";
 
 /** The random values of a site. The provider generates them once, and Pulumi's state keeps them. */
-export class Identity extends LabResource {
+export class SiteIdentity extends LabResource {
   /** Distinguishes this site from other sites on the engine, even from one with the same stack name. */
   declare readonly labId: pulumi.Output<string>;
   /** Secret key that encrypts Serf's gossip: 32 bytes in base64. */

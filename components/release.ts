@@ -3,7 +3,7 @@ import type { App } from "../lib/plan/app";
 import type { Topology } from "../lib/plan/topology";
 import { LabResource, siteNameOf } from "../plugins/labResource";
 import type { ReleaseInputs } from "../rollout/release";
-import type { Identity } from "./identity";
+import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";
 
 export interface RecordReleaseArgs {
@@ -13,7 +13,7 @@ export interface RecordReleaseArgs {
   /** Other resources in the network, if the site has them. */
   others: (pulumi.Resource | undefined)[];
   network: LabNetwork;
-  identity: Identity;
+  identity: SiteIdentity;
 }
 
 /** Declares the last resources of a site. Neither of them creates anything on the engine. */

@@ -1,20 +1,20 @@
 /** Reads the user's application: a folder with a Dockerfile, a compose file or an image. */
-import { describeComposeApp, openComposeFile } from "./compose/app";
-import { listNeeded } from "./compose/model";
-import { describeWebService } from "./compose/nodeModel";
-import { withoutReplaced } from "./frontProxy/detect";
+import { buildComposeApp, openComposeFile } from "./compose/app";
+import { listServiceDependencies } from "./compose/model";
+import { buildSharedNodeModel } from "./compose/nodeModel";
+import { withoutReplacedProxies } from "./frontProxy/detect";
 import { findComposeFile } from "./compose/read";
 import { readRolloutHints } from "./compose/rolloutHints";
-import { countCopies } from "./compose/stopped";
+import { countReplicas } from "./compose/stopped";
 import { LOGGING } from "../lib/engine/containerPlan";
-import { ANY_HEALTH, chooseHealth, readApp, type App } from "../lib/plan/app";
+import { DEFAULT_APP_HEALTH, chooseHealth, readApp, type App } from "../lib/plan/app";
 import type { Backend } from "../lib/plan/topology";
-import { refusal, type LabConfig } from "../lib/settings/labConfig";
+import { formatInvalidSetting, type LabConfig } from "../lib/settings/labConfig";
 import { configOf } from "../lib/settings/serviceSettings";
 import { refuse } from "../lib/settings/refuseIfAny";
 
 /** A service that runs on nodes, with the settings that apply to it. */
-export type Part = Pick<Backend, "config" | "app">;
+export type AppService = Pick<Backend, "config" | "app">;
 
 /**
  * Reads the configured application: first the web service, then the services in `routes`. Among the routed services,
@@ -22,12 +22,16 @@ export type Part = Pick<Backend, "config" | "app">;
  *
  * @throws pulumi.RunError if the application's folder has no Dockerfile, or if its compose file cannot be used
  */
-export function readApps(config: LabConfig): [main: Part, ...others: Part[]] {
+export function readApps(config: LabConfig): [main: AppService, ...others: AppService[]] {
   const file = findComposeFile(config.app);
   const names = Object.keys(config.routes);
   if (!file && names.length > 0) {
     refuse(
-      refusal(config, "routes", "nothing without a compose file, which describes the services"),
+      formatInvalidSetting(
+        config,
+        "routes",
+        "nothing without a compose file, which describes the services",
+      ),
     );
   }
   if (!file) return [{ config, app: addNodeModel(config, readApp(config)) }];
@@ -39,7 +43,7 @@ export function readApps(config: LabConfig): [main: Part, ...others: Part[]] {
     (name) => name !== service && !(name in frontProxies),
   );
   if (!names.every((name) => routable.includes(name))) {
-    refuse(refusal(config, "routes", `services among ${routable.join(", ")}`));
+    refuse(formatInvalidSetting(config, "routes", `services among ${routable.join(", ")}`));
   }
   main.app.compose!.warnings.push(
     ...routable
@@ -50,12 +54,12 @@ export function readApps(config: LabConfig): [main: Part, ...others: Part[]] {
           `to remove it: npx pulumi config rm --path appEnv.${name}`,
       ),
   );
-  const model = withoutReplaced(opened.model, frontProxies);
-  const countNeeded = (name: string) => listNeeded(model, name).length;
+  const model = withoutReplacedProxies(opened.model, frontProxies);
+  const countNeeded = (name: string) => listServiceDependencies(model, name).length;
   const others = names
     .sort((a, b) => countNeeded(a) - countNeeded(b))
     .map((name) => {
-      const serviceConfig = configOf(config, name, countCopies(services[name]) || 1);
+      const serviceConfig = configOf(config, name, countReplicas(services[name]) || 1);
       return {
         config: serviceConfig,
         app: readComposeApp(serviceConfig, { ...opened, model }, true),
@@ -69,11 +73,11 @@ export function readApps(config: LabConfig): [main: Part, ...others: Part[]] {
  *
  * @param paths mount points of the nodes' volumes
  */
-export const readImage = (config: LabConfig, paths: string[]): Part => {
+export const buildImageApp = (config: LabConfig, paths: string[]): AppService => {
   const version = {
     port: config.appPort,
     hasAgent: false,
-    health: chooseHealth(config, ANY_HEALTH),
+    health: chooseHealth(config, DEFAULT_APP_HEALTH),
   };
   return { config, app: addNodeModel(config, readApp(config, version), paths) };
 };
@@ -94,7 +98,7 @@ function addNodeModel(config: LabConfig, app: App, paths: string[] = []): App {
   const volumes = Object.fromEntries(paths.map((path, i) => [`data${i}`, { name: path }]));
   const nodeConfig = { ...config, appEnv: app.env };
   const model = { name, services: { web }, volumes };
-  const node = describeWebService(model, "web", nodeConfig, {});
+  const node = buildSharedNodeModel(model, "web", nodeConfig, {});
   return { ...app, node, rollout: readRolloutHints(node) };
 }
 
@@ -104,8 +108,8 @@ function readComposeApp(
   isRouted: boolean,
 ): App {
   const { appSecrets: secrets, rollback } = config;
-  const { app: compose, node } = describeComposeApp(file, config, isRouted);
-  const health = chooseHealth(config, ANY_HEALTH);
+  const { app: compose, node } = buildComposeApp(file, config, isRouted);
+  const health = chooseHealth(config, DEFAULT_APP_HEALTH);
   const { port } = compose;
   const rollout = readRolloutHints(node);
   return { compose, node, rollout, hasAgent: false, port, health, env: {}, secrets, ...rollback };

@@ -4,7 +4,7 @@ import { classifyRules } from "../lib/haproxy/customRules";
 import { OTHER_RELAY_PORTS, RELAY_PORT } from "../lib/haproxy/ports";
 import { completeHealth } from "../lib/haproxy/proxySettings";
 import { planAddresses } from "../lib/settings/addressPlan";
-import { isSet, refusal, type LabConfig } from "../lib/settings/labConfig";
+import { isSet, formatInvalidSetting, type LabConfig } from "../lib/settings/labConfig";
 import { refuse } from "../lib/settings/refuseIfAny";
 import { offsetIn } from "../lib/settings/subnet";
 import { readDuration } from "../lib/text/duration";
@@ -16,10 +16,10 @@ import {
   type Backend,
   type Topology,
 } from "../lib/plan/topology";
-import { readApps, type Part } from "./apps";
+import { readApps, type AppService } from "./apps";
 
 /** The recorded addresses of the nodes, by node name. */
-export type Addresses = ReadonlyMap<string, string>;
+export type NodeAddresses = ReadonlyMap<string, string>;
 
 /**
  * Plans a site that runs the user's application. For a compose file, the plan also has relays, through which other
@@ -29,8 +29,8 @@ export type Addresses = ReadonlyMap<string, string>;
  */
 export function planHosting(
   config: LabConfig,
-  recorded: Addresses = new Map(),
-  [{ app }, ...parts]: [main: Part, ...others: Part[]] = readApps(config),
+  recorded: NodeAddresses = new Map(),
+  [{ app }, ...parts]: [main: AppService, ...others: AppService[]] = readApps(config),
 ): Topology {
   const site = planOnEngine(config, app);
   const { relay: address } = planAddresses(config.subnet);
@@ -100,8 +100,8 @@ function chooseDrainTimeout(config: LabConfig, backends: Pick<Backend, "app">[])
 function chooseAddresses(
   config: LabConfig,
   nodes: { name: string }[],
-  recorded: Addresses,
-): Addresses {
+  recorded: NodeAddresses,
+): NodeAddresses {
   const { nodeCount, subnet } = config;
   const candidates = planAddresses(subnet).listSpare(nodeCount);
   const taken = [...recorded.values()];
@@ -110,7 +110,7 @@ function chooseAddresses(
   const chosen = nodes.map(({ name }) => {
     const current = recorded.get(name);
     const address = current && candidates.includes(current) ? current : free.shift();
-    return [name, address ?? refuse(refusal(config, "subnet", allowed))] as const;
+    return [name, address ?? refuse(formatInvalidSetting(config, "subnet", allowed))] as const;
   });
   return new Map(chosen);
 }

@@ -14,17 +14,17 @@ import { ALL_IPV4, ALL_IPV6, listAddresses } from "../lib/settings/publishAddres
 import { PROXY_PORTS } from "../lib/haproxy/ports";
 
 /** Raising this number replaces the container, which interrupts all sites. */
-export const ENTRANCE_VERSION = 2;
+export const SHARED_PROXY_VERSION = 2;
 
 /** Folder in the container with one configuration file per site. */
-export const SITES = "/var/lib/sites";
+export const SITES_FOLDER = "/var/lib/sites";
 
 /**
  * Name of the shared proxy's container and volume. Each combination of address and ports has a separate proxy.
  *
  * @param address one of the addresses in `publishAddress`; by default, the first
  */
-export function entranceOf(
+export function sharedProxyNameOf(
   { httpPort, httpsPort, publishAddress }: LabConfig,
   address = listAddresses(publishAddress)[0],
 ): string {
@@ -37,7 +37,7 @@ function formatAddressPart(address: string): string {
   return address === ALL_IPV6 ? "ipv6-" : `ipv6-${address.replaceAll(":", "-")}-`;
 }
 
-export const networkOf = (proxyName: string) => `0-${proxyName}`;
+export const sharedProxyNetworkOf = (proxyName: string) => `0-${proxyName}`;
 
 /** What the shared proxy needs to route visitors to a site. */
 export interface SharedSite {
@@ -78,7 +78,7 @@ backend https:${name}
 export type ListedSite = Pick<SharedSite, "title" | "names" | "network">;
 
 /** Command that prints the first line of each site's file: a comment with the {@link ListedSite} as JSON. */
-export const LIST_SITES = ["sh", "-c", `cd ${SITES} && grep -hm 1 "^# " *.cfg`];
+export const LIST_SITES = ["sh", "-c", `cd ${SITES_FOLDER} && grep -hm 1 "^# " *.cfg`];
 
 /** Parses the output of {@link LIST_SITES}. */
 export const parseSites = (output: string) =>

@@ -1,8 +1,8 @@
 /** What Pulumi's state records about a site's compose file and its shared proxy. */
 import type { Host } from "../lib/checks/host";
 import type { Recorded, RecordedResource } from "../lib/plan/recorded";
-import type { Images } from "../lib/settings/version";
-import { imageOf, listExternal, type ComposeModel, type Service } from "./compose/model";
+import type { ImagesByService } from "../lib/settings/version";
+import { imageOf, listExternalVolumes, type ComposeModel, type Service } from "./compose/model";
 import { LAB_NETWORK } from "./compose/nodeModel";
 import { readRecordedServices, type RecordedServices } from "./compose/stopped";
 
@@ -12,7 +12,7 @@ export interface HostingState extends Recorded {
   /** Names of the shared proxy's containers that serve this site, one for each address family. */
   sharedProxies: string[];
   /** Images of the last update, even if it failed. */
-  deployed: Images;
+  deployed: ImagesByService;
   /** Name of the Compose project, if the application comes from a compose file. */
   composeProject?: string;
   /** The services of the Compose project. */
@@ -30,7 +30,7 @@ export type HostingResource = RecordedResource & {
     container?: string;
     names?: string[];
     webImage?: string;
-    otherImages?: Images;
+    otherImages?: ImagesByService;
     externalVolumes?: string[];
     volumes?: ComposeModel["volumes"];
   };
@@ -59,13 +59,15 @@ export function readHostingState(recorded: Recorded): HostingState {
     externalVolumes: [
       ...(project?.externalVolumes ?? []),
       // Older states record external volumes only with the services.
-      ...outputsOf("lab:index:ComposeServices").flatMap((outputs) => listExternal(outputs ?? {})),
+      ...outputsOf("lab:index:ComposeServices").flatMap((outputs) =>
+        listExternalVolumes(outputs ?? {}),
+      ),
     ],
   };
 }
 
 /** The images that the program has built, and the images that Docker Compose has pulled. */
-function readDeployed(resources: HostingResource[], recorded?: RecordedServices): Images {
+function readDeployed(resources: HostingResource[], recorded?: RecordedServices): ImagesByService {
   const built = new Map(resources.map(({ outputs }) => [outputs?.imageName, outputs?.repoDigest]));
   const webapp = resources.find(({ urn }) => urn.endsWith("Image::webapp"))?.outputs;
   if (!recorded) return webapp?.repoDigest ? { "": webapp.repoDigest } : {};
@@ -77,5 +79,5 @@ function readDeployed(resources: HostingResource[], recorded?: RecordedServices)
   const images = [web, ...others].map(
     (name) => [name === web ? "" : name, findImage(name)] as const,
   );
-  return Object.fromEntries(images.filter(([, image]) => image)) as Images;
+  return Object.fromEntries(images.filter(([, image]) => image)) as ImagesByService;
 }

@@ -49,7 +49,11 @@ export function listReplaced(olds: Fingerprints, news: Fingerprints): string[] {
 }
 
 /** Reports the replaced nodes as changes below `property`, the input that holds the fingerprints. */
-export const diffRuns = (property: string, olds: Fingerprints, news: Fingerprints): Changes =>
+export const diffReplacedNodes = (
+  property: string,
+  olds: Fingerprints,
+  news: Fingerprints,
+): Changes =>
   Object.fromEntries(
     listReplaced(olds, news).map((name) => [property + toPathSegment(name), "update"]),
   );

@@ -17,7 +17,7 @@ export function isUnknown(value: unknown): boolean {
 }
 
 /** Marks a part of the state as a secret. Values of secret inputs are marked automatically. */
-export function secret(value: unknown): object {
+export function markAsSecret(value: unknown): object {
   return { "4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", value };
 }
 
@@ -40,7 +40,7 @@ export interface Context {
 }
 
 /** Options for lib/engine/lifecycle.ts that show a failed hook as a warning of the resource. */
-export const warnIn = ({ log }: Pick<Context, "log">) => ({
+export const toWarnOptions = ({ log }: Pick<Context, "log">) => ({
   warn: (message: string) => log("warning", message),
 });
 

@@ -5,24 +5,24 @@ import {
   pathOf,
   type ControlRequest,
 } from "../lib/haproxy/protocol/control";
-import { askConfigurator, type Outcome } from "../lib/haproxy/client";
-import { connectDocker, orGone } from "../lib/engine/connect";
+import { callConfigurator, type ControlOutcome } from "../lib/haproxy/client";
+import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { poll } from "../lib/engine/poll";
 import type { Context } from "../plugins/resourceType";
-import { Watch, type Awaited } from "./health/watch";
+import { StartupWatcher, type WatchTargets } from "./health/watch";
 
 const RETRY_MS = 100;
 /** Interval for polls that cost more CPU time. */
-export const LOOK_EVERY_MS = 500;
+export const SLOW_POLL_INTERVAL_MS = 500;
 
 /** Sends one request. The configurator's progress messages appear as progress of the operation. */
-export function ask(
+export function sendToBalancer(
   balancer: string,
   request: ControlRequest,
   { log, signal }: Pick<Context, "log" | "signal">,
   onWaiting?: (names: string[]) => void,
-): Promise<Outcome> {
-  return askConfigurator(balancer, request, {
+): Promise<ControlOutcome> {
+  return callConfigurator(balancer, request, {
     onProgress: (line, waitingFor) => {
       log("info", line, true);
       onWaiting?.(waitingFor);
@@ -37,8 +37,8 @@ export function ask(
  */
 type Attempt = (
   deadlineMs: number,
-  send: (balancer: string, request: ControlRequest) => Promise<Outcome>,
-) => Promise<Outcome | undefined>;
+  send: (balancer: string, request: ControlRequest) => Promise<ControlOutcome>,
+) => Promise<ControlOutcome | undefined>;
 
 /**
  * Retries a request until the configurator has completed it, for example while the balancer starts or restarts.
@@ -48,18 +48,18 @@ type Attempt = (
  * @throws Error if the configurator refuses the request or on a timeout, with the most likely cause first; before the
  *   timeout if waiting cannot help
  */
-export async function askUntilDone(
+export async function retryUntilDone(
   context: Context,
-  awaited: Awaited,
+  awaited: WatchTargets,
   attempt: Attempt,
   { everyMs = RETRY_MS, seconds = context.timeoutSeconds } = {},
 ): Promise<string | undefined> {
   const { log } = context;
   const finished = new AbortController();
   const signal = AbortSignal.any([context.signal, finished.signal]);
-  const watch = new Watch(awaited, context);
+  const watch = new StartupWatcher(awaited, context);
   const send = (balancer: string, request: ControlRequest) =>
-    ask(balancer, request, { log, signal }, (names) => {
+    sendToBalancer(balancer, request, { log, signal }, (names) => {
       awaited.waitingFor = names;
     });
   let lastLine = "";
@@ -73,7 +73,8 @@ export async function askUntilDone(
     }
     return outcome;
   };
-  const isFinal = (outcome?: Outcome) => outcome === undefined || !("unavailable" in outcome);
+  const isFinal = (outcome?: ControlOutcome) =>
+    outcome === undefined || !("unavailable" in outcome);
   const polling = poll(tryOnce, isFinal, {
     everyMs,
     signal,
@@ -107,7 +108,7 @@ export async function startBalancer(
   mayStart = true,
 ): Promise<boolean> {
   const container = connectDocker().getContainer(balancer);
-  const info = await container.inspect().catch(orGone);
+  const info = await container.inspect().catch(ignoreNotFound);
   if (info?.State.Running) return true;
   if (!info || !mayStart) return false;
   try {
@@ -131,7 +132,7 @@ export function nameById(containers: Record<string, string>): Record<string, str
  * @throws Error on a timeout, with the names of the nodes that do not serve
  */
 export const awaitServing = (balancer: string, context: Context): Promise<unknown> =>
-  askUntilDone(
+  retryUntilDone(
     context,
     { names: {}, appPort: 0 },
     async (_, send) => {
@@ -146,5 +147,5 @@ export const awaitServing = (balancer: string, context: Context): Promise<unknow
       });
       return waiting.length > 0 ? { unavailable: waiting.join(", ") } : undefined;
     },
-    { everyMs: LOOK_EVERY_MS },
+    { everyMs: SLOW_POLL_INTERVAL_MS },
   );

@@ -1,18 +1,18 @@
 /** The containers of a rollout on the Docker engine. */
 import type Docker from "dockerode";
-import { connectDocker, orGone } from "../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { isLostImage } from "../lib/engine/image";
 import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../lib/engine/labels";
 import { startAgain, stopContainer } from "../lib/engine/lifecycle";
-import { endContainer } from "../lib/engine/remove";
+import { stopAndRemoveContainer } from "../lib/engine/remove";
 import { suffixOf } from "../lib/settings/nodeName";
-import { warnIn, type Context } from "../plugins/resourceType";
-import { containerNameOf, type Spares, type Step } from "./inputs";
+import { toWarnOptions, type Context } from "../plugins/resourceType";
+import { containerNameOf, type Spares, type StepProperties } from "./inputs";
 import type { NodeStarter } from "./starter";
-import type { Containers, Ids } from "./rollout";
+import type { Containers, ContainerIds } from "./rollout";
 
 /** The containers that `surge` starts. */
-export interface Trial {
+export interface TrialContainers {
   nodes: Spares["nodes"];
   /** Version digests by node name, if the containers replace parked ones. */
   versions?: Record<string, string>;
@@ -20,7 +20,7 @@ export interface Trial {
 }
 
 /** Names of the spare nodes that a service has on the engine. */
-export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step) {
+export async function listSpares({ __labId: labId, __suffix: suffix = "" }: StepProperties) {
   const label = [`${LAB_LABEL}=${labId}`, SPARE_LABEL];
   const containers = await connectDocker().listContainers({ all: true, filters: { label } });
   const names = containers.map(({ Labels }) => Labels[SPARE_LABEL]);
@@ -28,7 +28,7 @@ export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step
 }
 
 /** @throws Error if the engine has lost the image of the new version, before any node is stopped */
-export async function checkImage({ nodes, starter }: Trial): Promise<void> {
+export async function checkImage({ nodes, starter }: TrialContainers): Promise<void> {
   const image = nodes.length > 0 && starter.imageOf(nodes[0].container);
   if (!image || !(await isLostImage(connectDocker(), image))) return;
   throw new Error(
@@ -43,14 +43,18 @@ export async function finishAll<T>(tasks: Promise<T>[]): Promise<T[]> {
   return Promise.all(tasks);
 }
 
-export function connectContainers(step: Step, context: Context, trial?: Trial): Containers {
+export function connectContainers(
+  step: StepProperties,
+  context: Context,
+  trial?: TrialContainers,
+): Containers {
   const docker = connectDocker();
-  const options = warnIn(context);
+  const options = toWarnOptions(context);
   const current = (node: string) => docker.getContainer(containerNameOf(step, node));
   const parked = (node: string) => current(node + PREVIOUS);
   /** An unrelated container can have the name of a spare node or of a parked node. */
   const inspectIfOurs = async (container: Docker.Container) => {
-    const info = await container.inspect().catch(orGone);
+    const info = await container.inspect().catch(ignoreNotFound);
     return info?.Config.Labels[LAB_LABEL] === step.__labId ? info : undefined;
   };
   const forEach = (work: (node: string) => Promise<unknown>) => async (nodes: string[]) => {
@@ -58,7 +62,7 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
   };
   return {
     async inspect(node) {
-      const info = await current(node).inspect().catch(orGone);
+      const info = await current(node).inspect().catch(ignoreNotFound);
       return info && { id: info.Id, isRunning: info.State.Running };
     },
 
@@ -67,17 +71,17 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
         const id = await trial!.starter.start(container, context, trial!.versions?.[name]);
         return [name, id] as const;
       });
-      return Object.fromEntries(await finishAll(started)) satisfies Ids;
+      return Object.fromEntries(await finishAll(started)) satisfies ContainerIds;
     },
 
     start: (node) => startAgain(current(node), options),
 
     remove: forEach(async (node) => {
-      if (await inspectIfOurs(current(node))) await endContainer(current(node), options);
+      if (await inspectIfOurs(current(node))) await stopAndRemoveContainer(current(node), options);
     }),
 
     park: forEach(async (node) => {
-      const info = await current(node).inspect().catch(orGone);
+      const info = await current(node).inspect().catch(ignoreNotFound);
       if (info?.State.Running) await stopContainer(current(node), options);
       if (info) await current(node).rename({ name: containerNameOf(step, node + PREVIOUS) });
     }),
@@ -85,14 +89,14 @@ export function connectContainers(step: Step, context: Context, trial?: Trial): 
     unpark: forEach(async (node) => {
       const info = await inspectIfOurs(parked(node));
       if (!info) return;
-      await endContainer(current(node), options);
+      await stopAndRemoveContainer(current(node), options);
       const previous = docker.getContainer(info.Id);
       await previous.rename({ name: containerNameOf(step, node) });
       await startAgain(previous, options);
     }),
 
     discardParked: forEach(async (node) => {
-      if (await inspectIfOurs(parked(node))) await endContainer(parked(node));
+      if (await inspectIfOurs(parked(node))) await stopAndRemoveContainer(parked(node));
     }),
   };
 }

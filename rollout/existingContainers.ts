@@ -2,7 +2,7 @@
 import type Docker from "dockerode";
 import { connectDocker } from "../lib/engine/connect";
 import { nameOf } from "../lib/engine/containerName";
-import { isPretended } from "../lib/engine/pretend";
+import { isReviewDryRun } from "../lib/engine/pretend";
 import { PREVIOUS, VERSION_LABEL, type Label } from "../lib/engine/labels";
 
 /** How long one container list from the engine is reused, so that many lookups need only one request. */
@@ -11,7 +11,7 @@ let cachedList: Promise<Docker.ContainerInfo[]> | undefined;
 
 /** Whether a container was removed outside Pulumi. A container with the same name, parked or not, counts as present. */
 export async function isGone(id?: string, name?: string): Promise<boolean> {
-  if (isPretended) return false;
+  if (isReviewDryRun) return false;
   if (cachedList === undefined) {
     cachedList = connectDocker().listContainers({ all: true });
     setTimeout(() => {
@@ -24,7 +24,7 @@ export async function isGone(id?: string, name?: string): Promise<boolean> {
 }
 
 /** Adds a label with the version digest to the inputs of a container that a rollout starts before Pulumi does. */
-export function markTried<T extends object>(container: T, version: string): T {
+export function addVersionLabel<T extends object>(container: T, version: string): T {
   const { labels = [] } = container as { labels?: Label[] };
   return { ...container, labels: [...labels, { label: VERSION_LABEL, value: version }] };
 }
@@ -34,7 +34,10 @@ export function markTried<T extends object>(container: T, version: string): T {
  *
  * @returns its id
  */
-export async function findTried(name?: string, version?: string): Promise<string | undefined> {
+export async function findAdoptableContainer(
+  name?: string,
+  version?: string,
+): Promise<string | undefined> {
   if (!name || !version) return undefined;
   const info = await connectDocker()
     .getContainer(name)

@@ -25,7 +25,7 @@ export interface StepInputs {
   __isMigration?: true;
 }
 
-export type Step = pulumi.Unwrap<StepInputs>;
+export type StepProperties = pulumi.Unwrap<StepInputs>;
 
 /** The nodes that try the new version, with the settings of their containers. */
 export interface Spares {
@@ -66,5 +66,5 @@ export interface SpareNodesInputs extends StepInputs {
 }
 
 /** Name of a node's container, or of another container of the site. */
-export const containerNameOf = ({ balancer }: Pick<Step, "balancer">, node: string) =>
+export const containerNameOf = ({ balancer }: Pick<StepProperties, "balancer">, node: string) =>
   balancer.replace(/ha$/, "") + node;

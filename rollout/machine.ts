@@ -53,14 +53,14 @@ export type PulumiPhase =
   | "publish";
 
 export type Phase = ForwardPhase | RecoveryPhase | PulumiPhase;
-export type End = "done" | "failed";
-export type Outcome = "success" | "failure" | "interruption";
+export type StageResult = "done" | "failed";
+export type PhaseOutcome = "success" | "failure" | "interruption";
 
 /** What follows a phase. By default, an interruption counts as a failure. */
 interface Transition {
-  success: Phase | End;
-  failure: Phase | End;
-  interruption?: Phase | End;
+  success: Phase | StageResult;
+  failure: Phase | StageResult;
+  interruption?: Phase | StageResult;
 }
 
 /** The transitions of each stage. A stage begins with the phase that is listed first. */
@@ -113,7 +113,7 @@ const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
 export const listPhases = (stage: Stage) => Object.keys(STAGES[stage]) as Phase[];
 
 /** Decides what follows a phase. */
-export function nextPhase(stage: Stage, phase: Phase, outcome: Outcome): Phase | End {
+export function nextPhase(stage: Stage, phase: Phase, outcome: PhaseOutcome): Phase | StageResult {
   const transition = STAGES[stage][phase];
   if (!transition) throw new Error(`the stage ${stage} has no phase ${phase}`);
   return transition[outcome] ?? transition.failure;
@@ -125,5 +125,5 @@ export const isFirstStage = (stage: Stage) => stage === "start-first" || stage =
 export const isRecovery = (phase: Phase): phase is RecoveryPhase =>
   ["restore", "withdraw", "unpark", "switch back"].includes(phase);
 
-export const isForPulumi = (phase: Phase | End): phase is PulumiPhase =>
+export const isForPulumi = (phase: Phase | StageResult): phase is PulumiPhase =>
   phase === "replace" || phase === "publish";

@@ -1,14 +1,14 @@
 /** The original containers, which the user's `docker compose up` has started. They serve until the nodes can. */
 import { setTimeout as delay } from "node:timers/promises";
-import { connectDocker, orGone } from "../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { runHooks, startAgain, type Hooks, type LifecycleOptions } from "../lib/engine/lifecycle";
 import { poll } from "../lib/engine/poll";
 import { BALANCER_NAME, RELAY_NAME } from "../lib/plan/topology";
 import { isReachable, readListeners } from "./health/listeners";
 import { probeNodes } from "./health/probe";
-import { warnIn, type Context } from "../plugins/resourceType";
+import { toWarnOptions, type Context } from "../plugins/resourceType";
 import { finishAll } from "./containers";
-import { containerNameOf, type Step } from "./inputs";
+import { containerNameOf, type StepProperties } from "./inputs";
 import type { Originals } from "./rollout";
 
 /** Time for open requests once the application has closed its port. Kept short, because the site is down meanwhile. */
@@ -18,14 +18,14 @@ const FINISH_MS = 1000;
 const restartedAlways = new Set<string>();
 
 export function connectOriginals(
-  step: Step & { __probeImage?: string; __hooks?: Hooks },
+  step: StepProperties & { __probeImage?: string; __hooks?: Hooks },
   context: Context,
 ): Originals {
   const { __appPort: appPort, __health: health, __probeImage: image = "", __suffix: suffix } = step;
   const docker = connectDocker();
-  const options = { hooks: step.__hooks, ...warnIn(context) };
+  const options = { hooks: step.__hooks, ...toWarnOptions(context) };
   const isRunning = async (name: string) =>
-    (await docker.getContainer(name).inspect().catch(orGone))?.State.Running ?? false;
+    (await docker.getContainer(name).inspect().catch(ignoreNotFound))?.State.Running ?? false;
   return {
     probe: (nodes, ids) => probeNodes({ nodes, health }, { ids, image }, context),
 

@@ -2,10 +2,14 @@
 import { poll } from "../lib/engine/poll";
 import { suffixOf } from "../lib/settings/nodeName";
 import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
-import { namesOf, type Rollout, type Tools, type View } from "./rollout";
+import { namesOf, type Rollout, type RolloutTools, type BalancerNodes } from "./rollout";
 
 /** @param isInterrupted whether Pulumi is exiting, so that little time is left */
-type PhaseHandler = (rollout: Rollout, tools: Tools, isInterrupted: boolean) => Promise<void>;
+type PhaseHandler = (
+  rollout: Rollout,
+  tools: RolloutTools,
+  isInterrupted: boolean,
+) => Promise<void>;
 
 /** After an interruption, open requests delay the return of the previous version for at most this long. */
 const INTERRUPTED_DRAIN_S = 1;
@@ -38,17 +42,17 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     await containers.remove(names);
   },
 
-  async "clean up"({ leaving }, { containers, say }) {
+  async "clean up"({ leaving }, { containers, logInfo }) {
     await containers.remove(leaving);
-    if (leaving.length > 0) say(`removed ${leaving.join(", ")}, because all nodes serve`);
+    if (leaving.length > 0) logInfo(`removed ${leaving.join(", ")}, because all nodes serve`);
   },
 
   probe: ({ arriving, ids }, { originals }) => originals.probe(arriving, ids),
 
-  async switch({ arriving, originals: names = [] }, { originals, say }) {
+  async switch({ arriving, originals: names = [] }, { originals, logInfo }) {
     await originals.stop(names);
-    const hint = explainWayBack(arriving[0].name);
-    say(`stopped ${names.join(", ")}, which starts again if this update fails; ${hint}`);
+    const hint = explainReturnToCompose(arriving[0].name);
+    logInfo(`stopped ${names.join(", ")}, which starts again if this update fails; ${hint}`);
   },
 
   restore,
@@ -76,7 +80,7 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 };
 
 /** @throws Error if nodes served before the stage, and none of them serves now */
-async function restore({ before, previousHealth: health }: Rollout, tools: Tools) {
+async function restore({ before, previousHealth: health }: Rollout, tools: RolloutTools) {
   const { containers, traffic } = tools;
   const wanted = before.serving.length > 0 ? before.serving : namesOf(before.declared);
   const declared = namesOf((await traffic.view()).declared);
@@ -106,7 +110,7 @@ async function restore({ before, previousHealth: health }: Rollout, tools: Tools
 }
 
 /** The nodes that serve. Also checks the engine, as the balancer notices a stopped container only at a health check. */
-export async function listServing({ containers, traffic }: Tools, view?: View) {
+export async function listServing({ containers, traffic }: RolloutTools, view?: BalancerNodes) {
   const { serving } = view ?? (await traffic.view());
   const inspected = await Promise.all(serving.map((name) => containers.inspect(name)));
   return inspected.flatMap((container, i) =>
@@ -121,7 +125,7 @@ const succeeds = (work: Promise<unknown>) =>
   );
 
 /** How to return to Docker Compose, which can run a service again only after the site has released its ports. */
-export function explainWayBack(node: string): string {
+export function explainReturnToCompose(node: string): string {
   const suffix = suffixOf(node);
   const commands = suffix
     ? `npx pulumi config rm --path routes${suffix} && npx pulumi up`

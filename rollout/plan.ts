@@ -2,7 +2,7 @@
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 
 /** One step of an update: Docker replaces some nodes while the others serve. */
-export interface Step<T = ContainerPlan> {
+export interface PlannedStep<T = ContainerPlan> {
   name: string;
   /** Nodes that try the new version before any node is replaced. Set only for the first step. */
   start?: T[];
@@ -13,7 +13,7 @@ export interface Step<T = ContainerPlan> {
 }
 
 /** @param spares if there are none, the first group tries the new version itself, and its old containers are parked */
-export function planUpdate<T>(nodes: T[], spares: T[], groupCount: number): Step<T>[] {
+export function planUpdate<T>(nodes: T[], spares: T[], groupCount: number): PlannedStep<T>[] {
   const groups = splitIntoGroups(nodes, groupCount);
   return groups.map((replace, i) => {
     const replaced = groups.slice(0, i).flat();

@@ -6,7 +6,7 @@ import { readySeconds } from "./readySeconds";
 
 export interface RolloutPlan
   extends
-    Pick<BackendFindings, "former" | "running" | "spares">,
+    Pick<BackendFindings, "originalContainers" | "running" | "spares">,
     Pick<Existing, "unrecorded" | "versions"> {
   /** Such as `.api` for the names of a routed service's steps; empty for the web service. */
   suffix: string;
@@ -32,18 +32,18 @@ export function planRollout(
   { backends, config, existing, topology }: PlannedSite,
   backend: FoundBackend = backends.at(-1)!,
 ): RolloutPlan {
-  const { app, former, running, service, spares, surplus } = backend;
+  const { app, originalContainers, running, service, spares, surplus } = backend;
   return {
     suffix: service && `.${service}`,
     app,
     balancer: topology.balancer.containerName,
-    former,
+    originalContainers,
     running,
     spares,
     surplus,
     unrecorded: existing.unrecorded,
     versions: existing.versions,
-    isMigration: backends.some((other) => other.former.length > 0),
+    isMigration: backends.some((other) => other.originalContainers.length > 0),
     rollingSteps: config.rollingSteps,
     // A rollback is urgent, so it skips the canary check.
     compareSeconds: config.rollback ? 0 : config.compareSeconds,

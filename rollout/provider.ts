@@ -3,12 +3,12 @@ import { randomUUID } from "node:crypto";
 import type { Unwrap } from "@pulumi/pulumi";
 import { connectDocker } from "../lib/engine/connect";
 import { PREVIOUS } from "../lib/engine/labels";
-import { endContainer } from "../lib/engine/remove";
+import { stopAndRemoveContainer } from "../lib/engine/remove";
 import { diffParts, listReplaced } from "../plugins/diff";
-import { isUnknown, warnIn, type Context, type ResourceType } from "../plugins/resourceType";
-import { checkImage, listSpares, type Trial } from "./containers";
+import { isUnknown, toWarnOptions, type Context, type ResourceType } from "../plugins/resourceType";
+import { checkImage, listSpares, type TrialContainers } from "./containers";
 import type { RollingStepInputs, SpareNodesInputs } from "./inputs";
-import { namesOf, type Rollout, type Tools } from "./rollout";
+import { namesOf, type Rollout, type RolloutTools } from "./rollout";
 import { hasWaitingStage, resumeAfterPublish, Session } from "./session";
 import type { NodeStarter } from "./starter";
 
@@ -108,7 +108,10 @@ function listLeaving(last: Group | undefined, news: Group): string[] {
 }
 
 /** The containers that try the new version. Only the first group has any. */
-function chooseTrial({ __spares, versions }: Group, leaving: string[]): Omit<Trial, "starter"> {
+function chooseTrial(
+  { __spares, versions }: Group,
+  leaving: string[],
+): Omit<TrialContainers, "starter"> {
   const { inPlace, nodes = [] } = __spares ?? {};
   return inPlace
     ? { nodes: nodes.filter(({ name }) => leaving.includes(name)), versions }
@@ -116,7 +119,12 @@ function chooseTrial({ __spares, versions }: Group, leaving: string[]): Omit<Tri
 }
 
 /** Turns the stage of a group into a first stage, which tries the new version before it replaces a node. */
-function planFirstStage(rollout: Rollout, trial: Trial, news: Group, previous: Group): Rollout {
+function planFirstStage(
+  rollout: Rollout,
+  trial: TrialContainers,
+  news: Group,
+  previous: Group,
+): Rollout {
   const listNodes = ({ __appPort: port }: Group) =>
     trial.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
   const arriving = listNodes(news);
@@ -132,7 +140,7 @@ function planFirstStage(rollout: Rollout, trial: Trial, news: Group, previous: G
 /** Drains and removes nodes that are no longer declared. Restores nodes that an interrupted update has left parked. */
 async function removeSurplus(
   surplus: Record<string, string>,
-  { containers, say, traffic }: Tools,
+  { containers, logInfo, traffic }: RolloutTools,
   context: Context,
 ) {
   const surplusNames = Object.keys(surplus);
@@ -142,7 +150,7 @@ async function removeSurplus(
   if (names.length === 0) return;
   await traffic.drain(names);
   const remove = (name: string) =>
-    endContainer(connectDocker().getContainer(surplus[name]), warnIn(context));
+    stopAndRemoveContainer(connectDocker().getContainer(surplus[name]), toWarnOptions(context));
   await Promise.all(names.map(remove));
-  say(`removed ${names.join(", ")}`);
+  logInfo(`removed ${names.join(", ")}`);
 }

@@ -32,7 +32,7 @@ interface History {
 /** Tag suffixes of the kept versions, newest first, as in `lab-webapp:dev.previous`. No more versions are kept. */
 const TAG_SUFFIXES = ["current", "previous", "previous2", "previous3", "previous4", "previous5"];
 
-export const listEarlier = ({ __previous, __older = [] }: History): Version[] =>
+export const listEarlierVersions = ({ __previous, __older = [] }: History): Version[] =>
   __previous ? [__previous, ...__older] : [];
 
 export const release: ResourceType<Inputs, History> = {
@@ -61,7 +61,7 @@ type Recorded = Pick<Inputs, "image" | "__settings" | "__imageName"> & History;
 
 const listRecorded = (last: Recorded): Version[] => [
   { ...last.__settings, image: last.image },
-  ...listEarlier(last),
+  ...listEarlierVersions(last),
 ];
 
 const listImages = (version: Version) => Object.values(imagesOf(version));

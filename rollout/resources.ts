@@ -2,13 +2,13 @@
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
-import { HAND_LABEL, SPARE_LABEL, type Label } from "../lib/engine/labels";
+import { MANUAL_NODE_LABEL, SPARE_LABEL, type Label } from "../lib/engine/labels";
 import type { Hooks } from "../lib/engine/lifecycle";
 import { completeHealth } from "../lib/haproxy/proxySettings";
 import { asOriginal } from "../lib/text/asOriginal";
 import { LabResource, type LabResourceOptions } from "../plugins/labResource";
 import type { RollingStepInputs, SpareNodesInputs, Spares, StepInputs } from "./inputs";
-import { planUpdate, type Step } from "./plan";
+import { planUpdate, type PlannedStep } from "./plan";
 import type { RolloutPlan } from "./planRollout";
 
 /** Creates the nodes: as `docker.Container` in the lab, or with Docker Compose. */
@@ -88,11 +88,15 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
     }
   }
 
-  const { former } = rollout;
+  const { originalContainers } = rollout;
   const inputs: SpareNodesInputs = {
     ...buildStepInputs(nodes, containerIds, args),
     left: spares.left,
-    ...(former.length > 0 && { former, __probeImage: factory.probeImage, __hooks: factory.hooks }),
+    ...(originalContainers.length > 0 && {
+      former: originalContainers,
+      __probeImage: factory.probeImage,
+      __hooks: factory.hooks,
+    }),
     __steps: steps,
   };
   const last = new LabResource("SpareNodes", `spare${suffix}`, inputs, { parent, timeoutSeconds });
@@ -114,7 +118,7 @@ export class RollingStep extends LabResource {
 }
 
 function buildGroupInputs(
-  { replace, serve, start }: Step,
+  { replace, serve, start }: PlannedStep,
   containerIds: DeclaredNodes["containerIds"],
   args: RolloutArgs,
 ): RollingStepInputs {
@@ -166,7 +170,7 @@ function buildTrial(nodes: ContainerPlan[], { factory, rollout }: RolloutArgs): 
   const trialNodes = nodes.map((node) => {
     const { name, address } = node;
     const inputs = factory.buildInputs(node, isSpare);
-    const spareLabels = [HAND_LABEL, SPARE_LABEL].map((label) => ({ label, value: name }));
+    const spareLabels = [MANUAL_NODE_LABEL, SPARE_LABEL].map((label) => ({ label, value: name }));
     const labels = isSpare ? [...inputs.labels, ...spareLabels] : inputs.labels;
     return { name, address, hasAgent: !isSpare && app.hasAgent, container: { ...inputs, labels } };
   });

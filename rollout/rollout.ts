@@ -4,10 +4,10 @@ import type { HealthCheck } from "../lib/settings/version";
 import type { Stage } from "./machine";
 
 /** Container ids by node name. */
-export type Ids = Record<string, string>;
+export type ContainerIds = Record<string, string>;
 
 /** The nodes of a service in the balancer. */
-export interface View {
+export interface BalancerNodes {
   declared: DeclaredNode[];
   /** Names of the declared nodes that pass their health check. */
   serving: string[];
@@ -19,13 +19,13 @@ export interface Rollout {
   /** The nodes that have the new version, or get it in the phase `surge`. */
   arriving: DeclaredNode[];
   /** The containers of the arriving nodes. `surge` sets this to the containers that it starts. */
-  ids: Ids;
+  ids: ContainerIds;
   /** The nodes that get no more requests after the phase `drain`. */
   leaving: string[];
   /** The spare nodes that exist before this stage. */
   spares: string[];
   /** The balancer before this stage. */
-  before: View;
+  before: BalancerNodes;
   /** The health check of the nodes that leave. */
   previousHealth: HealthCheck;
   /** Whether Pulumi adopts the containers that `surge` starts in place. Otherwise, Pulumi creates them again. */
@@ -36,7 +36,7 @@ export interface Rollout {
 
 export interface AdmitOptions {
   /** The containers to watch. If one of them exits, the wait fails. */
-  ids?: Ids;
+  ids?: ContainerIds;
   /** By default, the health check of the new version. */
   health?: HealthCheck;
   /** The timeout. By default, `readyTimeout`. */
@@ -44,12 +44,12 @@ export interface AdmitOptions {
 }
 
 /** The balancer. Without one, there is nothing to wait for, and no node serves. */
-export interface Traffic {
-  view: () => Promise<View>;
+export interface TrafficControl {
+  view: () => Promise<BalancerNodes>;
   /** Sends requests to the nodes, and waits until all have passed a new health check. */
   admit(nodes: DeclaredNode[], options: AdmitOptions): Promise<void>;
   /** Like `admit`, followed by the canary check. @param replaces nodes whose sticky clients take part */
-  compare(nodes: DeclaredNode[], ids: Ids, replaces: string[]): Promise<void>;
+  compare(nodes: DeclaredNode[], ids: ContainerIds, replaces: string[]): Promise<void>;
   /**
    * Takes nodes out of the balancer, and waits for their open requests.
    *
@@ -58,7 +58,7 @@ export interface Traffic {
    */
   drain(
     nodes: string[],
-    options?: { successors?: string[]; ids?: Ids; seconds?: number },
+    options?: { successors?: string[]; ids?: ContainerIds; seconds?: number },
   ): Promise<void>;
 }
 
@@ -67,7 +67,7 @@ export interface Containers {
   /** @returns undefined if the node has no container */
   inspect(node: string): Promise<{ id: string; isRunning: boolean } | undefined>;
   /** Starts the containers that try the new version. */
-  surge(): Promise<Ids>;
+  surge(): Promise<ContainerIds>;
   /** Starts an existing container again. */
   start(node: string): Promise<void>;
   /** Stops the containers, each with its grace period, and removes them. */
@@ -81,19 +81,19 @@ export interface Containers {
 /** The containers of `docker compose up`. */
 export interface Originals {
   /** Waits until the nodes pass a health check that needs no balancer. */
-  probe(nodes: DeclaredNode[], ids: Ids): Promise<void>;
+  probe(nodes: DeclaredNode[], ids: ContainerIds): Promise<void>;
   stop(names: string[]): Promise<void>;
   /** Also stops the site's containers that have taken their ports. */
   restore(names: string[]): Promise<void>;
   listRunning(names: string[]): Promise<string[]>;
 }
 
-export interface Tools {
-  traffic: Traffic;
+export interface RolloutTools {
+  traffic: TrafficControl;
   containers: Containers;
   originals: Originals;
   /** Shows a line to the user. */
-  say: (line: string) => void;
+  logInfo: (line: string) => void;
 }
 
 /** The canary check has failed: visitors get worse responses from the new version than from the current one. */

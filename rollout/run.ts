@@ -6,19 +6,19 @@ import {
   isRecovery,
   listPhases,
   nextPhase,
-  type End,
-  type Outcome,
+  type StageResult,
+  type PhaseOutcome,
   type Phase,
   type PulumiPhase,
 } from "./machine";
-import { explainWayBack, listServing, PHASES } from "./phases";
-import { CanaryFailure, namesOf, type Rollout, type Tools } from "./rollout";
+import { explainReturnToCompose, listServing, PHASES } from "./phases";
+import { CanaryFailure, namesOf, type Rollout, type RolloutTools } from "./rollout";
 
 /** Returns tools whose waits end when the signal aborts. */
-export type Connect = (signal: AbortSignal) => Tools;
+export type Connect = (signal: AbortSignal) => RolloutTools;
 
 /** Continues a stage after the phase that Pulumi does. @throws Error as {@link runStage} does */
-export type Resume = (outcome: Outcome, cause?: Error) => Promise<unknown>;
+export type Resume = (outcome: PhaseOutcome, cause?: Error) => Promise<unknown>;
 
 interface Failure {
   phase: Phase;
@@ -44,7 +44,7 @@ async function runPhases(
   rollout: Rollout,
   connect: Connect,
   signal: AbortSignal,
-  first: Phase | End,
+  first: Phase | StageResult,
   failure?: Failure,
 ): Promise<Resume | undefined> {
   const problems: string[] = [];
@@ -52,7 +52,7 @@ async function runPhases(
   while (phase !== "done" && phase !== "failed") {
     if (isForPulumi(phase)) return resumeAfter(phase, rollout, connect);
     const phaseSignal = isRecovery(phase) ? UNCANCELLABLE : signal;
-    let outcome: Outcome = "success";
+    let outcome: PhaseOutcome = "success";
     try {
       phaseSignal.throwIfAborted();
       await PHASES[phase](rollout, connect(phaseSignal), failure?.isInterruption ?? false);
@@ -83,7 +83,11 @@ const resumeAfter =
   };
 
 /** Says which version serves where. Queries the balancer and the engine, because a recovery can fail too. */
-async function reportVersions(rollout: Rollout, { phase }: Failure, tools: Tools): Promise<string> {
+async function reportVersions(
+  rollout: Rollout,
+  { phase }: Failure,
+  tools: RolloutTools,
+): Promise<string> {
   const stopped = `${ROLLOUT_STOPPED} "${phase}".`;
   try {
     const nodes = await groupByVersion(rollout, tools);
@@ -99,7 +103,7 @@ async function reportVersions(rollout: Rollout, { phase }: Failure, tools: Tools
 }
 
 /** The names of the nodes that serve, by the version that they run. */
-async function groupByVersion({ ids, spares, stage }: Rollout, tools: Tools) {
+async function groupByVersion({ ids, spares, stage }: Rollout, tools: RolloutTools) {
   const groups: Record<string, string[]> = {};
   for (const { id, name } of await listServing(tools)) {
     let version = id === ids[name] ? "new version" : "previous version";
@@ -116,7 +120,7 @@ function listHints(rollout: Rollout, failure: Failure): string[] {
   const { arriving, leaving, originals = [], stage } = rollout;
   const { error, isInterruption, phase } = failure;
   if (stage === "migration") {
-    const nodesKept = `The nodes stay for the next attempt; ${explainWayBack(arriving[0].name)}`;
+    const nodesKept = `The nodes stay for the next attempt; ${explainReturnToCompose(arriving[0].name)}`;
     if (phase !== "probe" || isInterruption) return [nodesKept];
     const command = `docker stop ${originals.join(" ")} && npx pulumi up`;
     return [

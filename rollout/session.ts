@@ -2,9 +2,9 @@
 import { startBalancer } from "./balancer";
 import { startStopped } from "./health/restart";
 import type { Context } from "../plugins/resourceType";
-import { connectContainers, listSpares, type Trial } from "./containers";
-import type { Step } from "./inputs";
-import type { Outcome } from "./machine";
+import { connectContainers, listSpares, type TrialContainers } from "./containers";
+import type { StepProperties } from "./inputs";
+import type { PhaseOutcome } from "./machine";
 import { connectOriginals } from "./originals";
 import type { Rollout } from "./rollout";
 import { runStage, type Connect, type Resume } from "./run";
@@ -20,12 +20,12 @@ interface WaitingStage {
 /** The stages that wait for Pulumi, at most one for each service. */
 const waiting = new Map<string, WaitingStage>();
 
-const keyOf = ({ balancer, __suffix: suffix = "" }: Step) => balancer + suffix;
+const keyOf = ({ balancer, __suffix: suffix = "" }: StepProperties) => balancer + suffix;
 
 /** Whether Pulumi has replaced nodes of this service since the last stage. */
-export const hasWaitingStage = (step: Step) => waiting.has(keyOf(step));
+export const hasWaitingStage = (step: StepProperties) => waiting.has(keyOf(step));
 
-async function resume(key: string, outcome: Outcome, cause?: Error): Promise<void> {
+async function resume(key: string, outcome: PhaseOutcome, cause?: Error): Promise<void> {
   const stage = waiting.get(key);
   waiting.delete(key);
   stage?.cancelOnExit();
@@ -38,7 +38,7 @@ async function resume(key: string, outcome: Outcome, cause?: Error): Promise<voi
  * @param ids the container ids of the balancer's nodes
  * @throws `cause`, if there is one, extended by the reports of the recoveries
  */
-export async function resumeAfterPublish(ids: string[], outcome: Outcome, cause?: Error) {
+export async function resumeAfterPublish(ids: string[], outcome: PhaseOutcome, cause?: Error) {
   let failure = cause;
   const affected = [...waiting].filter(([, stage]) => stage.ids.some((id) => ids.includes(id)));
   // The service that visitors open comes first. If it takes back the balancer's ports, the other services must follow.
@@ -53,14 +53,18 @@ export async function resumeAfterPublish(ids: string[], outcome: Outcome, cause?
 /** One call from Pulumi for a resource of a rollout. */
 export class Session {
   private constructor(
-    private readonly step: Step,
+    private readonly step: StepProperties,
     private readonly context: Context,
     readonly hasBalancer: boolean,
-    private readonly trial?: Trial,
+    private readonly trial?: TrialContainers,
   ) {}
 
   /** Starts a stopped balancer, because without its checks a broken version would replace all nodes. */
-  static async open(step: Step, context: Context, trial?: Trial): Promise<Session> {
+  static async open(
+    step: StepProperties,
+    context: Context,
+    trial?: TrialContainers,
+  ): Promise<Session> {
     // In a migration, the original containers hold the balancer's ports. A failed start is not an error, because a port
     // conflict can be the very reason why this update replaces the balancer.
     const started = startBalancer(step.balancer, context, !step.__isMigration);
@@ -77,7 +81,7 @@ export class Session {
       traffic: hasBalancer ? traffic : fallback,
       containers: connectContainers(step, context, trial),
       originals: connectOriginals(step, context),
-      say: (line) => context.log("info", line),
+      logInfo: (line) => context.log("info", line),
     };
   };
 

@@ -1,7 +1,7 @@
 /** A rollout starts containers of the new version before Pulumi does, from the same inputs that Pulumi gets. */
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
-import { container, create } from "../plugins/containers/container";
+import { container, createContainerFromInputs } from "../plugins/containers/container";
 import type { Context } from "../plugins/resourceType";
 
 export interface NodeStarter {
@@ -20,6 +20,6 @@ export const dockerStarter: NodeStarter = {
 
   async start(inputs: Unwrap<ContainerArgs>, { signal }) {
     const checked = await container.check!(inputs, undefined);
-    return (await create(checked, signal)).id;
+    return (await createContainerFromInputs(checked, signal)).id;
   },
 };

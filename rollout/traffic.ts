@@ -5,10 +5,15 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type { RollRequest } from "../lib/haproxy/protocol/control";
 import { suffixOf } from "../lib/settings/nodeName";
-import { askUntilDone, nameById, startBalancer } from "./balancer";
+import { retryUntilDone, nameById, startBalancer } from "./balancer";
 import type { Context } from "../plugins/resourceType";
-import type { Step } from "./inputs";
-import { CanaryFailure, type Ids, type Traffic, type View } from "./rollout";
+import type { StepProperties } from "./inputs";
+import {
+  CanaryFailure,
+  type ContainerIds,
+  type TrafficControl,
+  type BalancerNodes,
+} from "./rollout";
 
 const POLL_INTERVAL_MS = 500;
 /** A drain fails after this long without a serving successor. Requests wait 6 s, and `restore` needs the rest. */
@@ -16,17 +21,17 @@ const UNSERVED_FOR_MS = 2000;
 /** A balancer that has just started needs a moment. */
 const VIEW_WITHIN_S = 10;
 
-const EMPTY: View = { declared: [], serving: [] };
+const EMPTY: BalancerNodes = { declared: [], serving: [] };
 
 /** The traffic of a site without a balancer, which this update creates. */
-export const NO_TRAFFIC: Traffic = {
+export const NO_TRAFFIC: TrafficControl = {
   view: () => Promise.resolve(EMPTY),
   admit: () => Promise.resolve(),
   compare: () => Promise.resolve(),
   drain: () => Promise.resolve(),
 };
 
-export function connectTraffic(step: Step, context: Context): Traffic {
+export function connectTraffic(step: StepProperties, context: Context): TrafficControl {
   const {
     balancer,
     __appPort: appPort,
@@ -47,7 +52,7 @@ export function connectTraffic(step: Step, context: Context): Traffic {
       ...fields,
     };
     const timeout = seconds === undefined ? context.timeoutSeconds : seconds + drainTimeout;
-    return askUntilDone(
+    return retryUntilDone(
       { ...context, signal },
       { names: nameById(ids), appPort, isTrial },
       async (deadlineMs, send) => {
@@ -58,9 +63,9 @@ export function connectTraffic(step: Step, context: Context): Traffic {
     );
   }
 
-  async function view(signal = context.signal): Promise<View> {
+  async function view(signal = context.signal): Promise<BalancerNodes> {
     let result = EMPTY;
-    await askUntilDone(
+    await retryUntilDone(
       { ...context, signal },
       { names: {}, appPort },
       async (_, send) => {
@@ -137,7 +142,7 @@ export function connectTraffic(step: Step, context: Context): Traffic {
 
 interface RollOptions {
   /** The containers to watch. */
-  ids?: Ids;
+  ids?: ContainerIds;
   /** Whether a failure restores the old version; see health/watch.ts. */
   isTrial?: boolean;
   /** Timeout for the arrived nodes. */

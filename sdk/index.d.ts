@@ -4,13 +4,13 @@ import * as pulumi from '@pulumi/pulumi';
 import { Input, Output } from '@pulumi/pulumi';
 
 interface HealthCheck {
-	/** Path of a GET. */
+	/** Path of the GET request. */
 	path: string;
 	/** The status codes of a healthy node, such as `200` or `200-299`. */
 	status: string;
 	/** Host name in the request; `localhost` if absent. */
 	host?: string;
-	/** Protocol that the request says the visitor has used; `http` if absent. */
+	/** Value of `X-Forwarded-Proto` in the request; `http` if absent. */
 	protocol?: "http" | "https";
 }
 interface Version {
@@ -21,7 +21,7 @@ interface Version {
 	/** Port on which the application listens. */
 	port: number;
 	health: HealthCheck;
-	/** The same for the services to which `routes` leads; absent if there are none. */
+	/** The versions of the services in `routes`; absent if there are none. */
 	services?: Record<string, Version>;
 }
 interface Setting<T> {
@@ -31,18 +31,18 @@ interface Setting<T> {
 	about: string;
 	/** The allowed values in Markdown, for the reference. */
 	allowed?: string;
-	/** No message shows the value, and the stack's file must have it encrypted. */
+	/** Whether the value is hidden in messages and must be encrypted in the stack file. */
 	isSecret?: boolean;
-	/** The value is usually in a file. */
+	/** Whether the value usually comes from a file. */
 	isFile?: boolean;
 	/**
-	 * Whose setting it is, if it is not the lab's: that of own applications and public sites, or that of a Swarm. Without a
-	 * Swarm, every value of the latter is allowed.
+	 * The feature that the setting belongs to, if not to the lab: hosting your application, or a Swarm. A Swarm setting
+	 * is validated only on a Swarm.
 	 */
 	owner?: "hosting" | "swarm";
-	/** Reads the value. Returns the text itself if it is not of the type, so that a message can show it. */
+	/** Parses the value. Returns the raw text if it has the wrong type, so that a message can show it. */
 	read: (text: string) => unknown;
-	/** If the value is not allowed, returns what is expected instead. */
+	/** Validates the value. Returns what is expected if the value is invalid. */
 	check: (value: unknown) => string | undefined;
 }
 declare const SETTINGS: {
@@ -112,14 +112,14 @@ declare const NOT_FOR_COMPONENTS: readonly [
 ];
 type Settings = Omit<typeof SETTINGS, (typeof NOT_FOR_COMPONENTS)[number]>;
 type SecretKey = "alertUrl" | "registryPassword" | "sitePassword" | "statsPassword" | "tlsCertificate";
-/** The settings in docs/reference.md. A preview has to know their values. */
+/** The settings in docs/reference.md. Their values must be known during a preview. */
 export type SiteSettings = {
 	[Key in keyof Settings]?: Key extends SecretKey ? Output<string> : Input<Settings[Key]["default"]>;
 };
 export interface SiteArgs {
-	/** Port of this machine for visitors. @default 80 */
+	/** Host port for visitors. @default 80 */
 	httpPort?: number;
-	/** Network of the site, such as `10.1.2.0/24`. @default one that the site's name decides */
+	/** Network of the site, such as `10.1.2.0/24`. @default derived from the site's name */
 	subnet?: string;
 	/** Other settings, such as `{ drainTimeout: 10, statsPassword: pulumi.secret("…") }`. */
 	settings?: SiteSettings;
@@ -127,7 +127,7 @@ export interface SiteArgs {
 export interface LoadBalancedSiteArgs extends SiteArgs {
 	/** Image of the application: a name such as `shop:1.4`, or the id of an image that this program builds. */
 	image: Input<string>;
-	/** Number of nodes. It is plain, because it decides how many resources there are. @default 2 */
+	/** Number of nodes. A plain number, because it decides how many resources exist. @default 2 */
 	replicas?: number;
 	/** Port on which the application listens. @default 3000 */
 	port?: number;
@@ -136,11 +136,11 @@ export interface LoadBalancedSiteArgs extends SiteArgs {
 	/** Host names of a public site. The balancer gets their certificates. */
 	domains?: string[];
 	environment?: Input<Record<string, Input<string>>>;
-	/** Files in `/run/secrets`, by their names. Pulumi's state has them encrypted. */
+	/** Content of files in `/run/secrets`, by file name. Pulumi's state stores it encrypted. */
 	secrets?: Input<Record<string, Input<string>>>;
-	/** Names of Docker volumes, by their paths in a node. All nodes have the same ones. */
+	/** Names of Docker volumes, by mount path. All nodes share them. */
 	volumes?: Record<string, Input<string>>;
-	/** Names of more networks for the nodes, such as that of a database. */
+	/** Names of additional networks for the nodes, such as a database's network. */
 	networks?: Input<Input<string>[]>;
 }
 export interface LabArgs extends SiteArgs {
@@ -161,7 +161,7 @@ export declare class LoadBalancedSite extends SiteComponent {
 export declare class Lab extends SiteComponent {
 	constructor(name: string, args?: LabArgs, opts?: pulumi.ComponentResourceOptions);
 }
-/** The program that the settings of the stack describe. The one that `npx scaling-lab init` writes hands over to it. */
+/** The program that the stack's settings describe. The index file that `npx scaling-lab init` writes calls it. */
 export declare const program: () => Promise<object>;
 
 export {};

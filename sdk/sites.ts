@@ -14,8 +14,14 @@ import { readRecorded } from "../lib/checks/readRecorded";
 import { isInline } from "../lib/checks/isInline";
 import { isMocked } from "../lib/checks/isMocked";
 import { checkKeys } from "../lib/settings/configKeys";
-import { DEFAULTS, KEYS, refusal, type Key, type LabConfig } from "../lib/settings/labConfig";
-import { checkConfig } from "../lib/settings/readConfig";
+import {
+  DEFAULTS,
+  KEYS,
+  formatInvalidSetting,
+  type Key,
+  type LabConfig,
+} from "../lib/settings/labConfig";
+import { validateLabConfig } from "../lib/settings/readConfig";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArguments } from "../lib/settings/siteArguments";
@@ -76,7 +82,7 @@ async function declareIn(
   { external, settings }: SiteDefinition,
 ) {
   try {
-    const config = checkConfig({
+    const config = validateLabConfig({
       ...DEFAULTS,
       // Two sites cannot have the same ports.
       adminPort: 0,
@@ -132,7 +138,9 @@ export function refuseTaken(config: LabConfig, run: object): void {
   const problems = keys.flatMap((key) => {
     const owner = taken.get(String(config[key]));
     taken.set(String(config[key]), owner ?? site!);
-    return owner ? [refusal(config, key, `a value that the site ${owner} does not have`)] : [];
+    return owner
+      ? [formatInvalidSetting(config, key, `a value that the site ${owner} does not have`)]
+      : [];
   });
   refuseIfAny(problems);
 }

@@ -2,18 +2,18 @@ import { setTimeout as delay } from "node:timers/promises";
 import { DEFAULTS } from "../lib/settings/labConfig";
 import { connectDocker } from "../lib/engine/connect";
 import { runInContainer } from "../lib/engine/exec";
-import { askConfigurator } from "../lib/haproxy/client";
-import { decide, type Moment } from "./autoscale/decide";
-import { readRule } from "./autoscale/options";
+import { callConfigurator } from "../lib/haproxy/client";
+import { decideNodeCount, type LoadSample } from "./autoscale/decide";
+import { parseScalingRule } from "./autoscale/options";
 import { isScalingStep } from "./autoscale/steps";
 import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import type { Lab } from "./site/inventory";
-import { findLab, NoLab, requireBalancer } from "./site/lab";
+import type { SiteInventory } from "./site/inventory";
+import { findLab, SiteNotRunning, requireBalancer } from "./site/lab";
 import { INTERRUPTIONS } from "../lib/engine/spawnAsync";
 import { applyLimited, previewLimited } from "./stack/limitedUpdate";
 import { chooseStack } from "./stack/stack";
-import { readConfig, writeConfig } from "./stack/stackConfig";
+import { readStackConfig, writeStackConfig } from "./stack/stackConfig";
 import { readAddresses, readState } from "./stack/state";
 
 const SAMPLE_EVERY_MS = 1000;
@@ -42,7 +42,7 @@ async function checkChanges(stack: string, site?: string): Promise<boolean> {
  *
  * @returns undefined if a balancer does not respond
  */
-async function readLoad(lab: Lab): Promise<number | undefined> {
+async function readLoad(lab: SiteInventory): Promise<number | undefined> {
   const options = ["-format=json", "-no-ack", "-timeout=1s", "-tag=role=balancer"];
   const balancer = connectDocker().getContainer(requireBalancer(lab).id);
   const { stdout } = await runInContainer(balancer, ["serf", "query", ...options, "load"]);
@@ -57,24 +57,24 @@ async function readLoad(lab: Lab): Promise<number | undefined> {
 }
 
 /** Scales the site to the number of nodes that `choose` returns, until the signal aborts. */
-export async function follow(
+export async function runAutoscaler(
   stack: string,
   key: string,
-  choose: (samples: Moment[]) => number,
+  choose: (samples: LoadSample[]) => number,
   isDryRun: boolean,
   signal: AbortSignal,
 ): Promise<void> {
   const { site } = await readState(stack);
-  let nodes = Number(readConfig(stack, key) ?? (await readAddresses(stack)).nodeNames.length);
+  let nodes = Number(readStackConfig(stack, key) ?? (await readAddresses(stack)).nodeNames.length);
   /** Whether the last update failed, possibly after changing some of the nodes. */
   let isIncomplete = false;
   const scale = async (count: number) => {
-    const before = writeConfig(stack, key, String(count));
+    const before = writeStackConfig(stack, key, String(count));
     try {
       const hasChanges = await checkChanges(stack, site);
       if (!hasChanges && !isIncomplete) throw new Error(`the program does not use ${key}`);
     } catch (error) {
-      writeConfig(stack, key, before);
+      writeStackConfig(stack, key, before);
       throw error;
     }
     nodes = count;
@@ -88,13 +88,13 @@ export async function follow(
     // Also shows the line on the live page.
     await findLab(stack)
       .then((lab) =>
-        askConfigurator(requireBalancer(lab).id, { do: "note", text: `autoscale: ${line}` }),
+        callConfigurator(requireBalancer(lab).id, { do: "note", text: `autoscale: ${line}` }),
       )
       .catch(() => undefined);
   };
   await checkChanges(stack, site);
   console.log(`The autoscaler starts with ${nodes} nodes.`);
-  const samples: Moment[] = [];
+  const samples: LoadSample[] = [];
   let lastSampleAt = Date.now();
   let retryAt = 0;
   let lastLogged = "";
@@ -105,7 +105,7 @@ export async function follow(
       .then(readLoad)
       .catch((error) => {
         // Other errors are ignored: while the engine restarts, it is unknown whether the site still exists.
-        if (error instanceof NoLab && at > lastSampleAt + GONE_AFTER_MS) throw error;
+        if (error instanceof SiteNotRunning && at > lastSampleAt + GONE_AFTER_MS) throw error;
       });
     if (load === undefined) continue;
     lastSampleAt = at;
@@ -158,10 +158,16 @@ export default command({
     const stack = chooseStack(values.stack);
     await findLab(stack);
     const { proxy = DEFAULTS } = await readState(stack);
-    const rule = readRule(values, proxy);
+    const rule = parseScalingRule(values, proxy);
     const interruption = new AbortController();
     for (const name of INTERRUPTIONS) process.on(name, () => interruption.abort());
-    const choose = (samples: Moment[]) => decide(samples, rule);
-    await follow(stack, values.key ?? "nodeCount", choose, values["dry-run"], interruption.signal);
+    const choose = (samples: LoadSample[]) => decideNodeCount(samples, rule);
+    await runAutoscaler(
+      stack,
+      values.key ?? "nodeCount",
+      choose,
+      values["dry-run"],
+      interruption.signal,
+    );
   },
 });

@@ -1,15 +1,15 @@
 import { resolve } from "node:path";
 import type Docker from "dockerode";
-import { listExternal } from "../hosting/compose/model";
+import { listExternalVolumes } from "../hosting/compose/model";
 import { findComposeFile, readCompose } from "../hosting/compose/read";
 import { runCompose } from "../hosting/compose/run";
 import { listContainers } from "../hosting/compose/stopped";
-import { listData, returnVolumes } from "../hosting/compose/anonymousVolumes";
+import { listProjectVolumes, returnVolumes } from "../hosting/compose/anonymousVolumes";
 import { connectDocker } from "../lib/engine/connect";
-import { endListed } from "../lib/engine/remove";
+import { stopAndRemoveMatching } from "../lib/engine/remove";
 import { certificateVolume } from "../lib/settings/certificate";
 import {
-  ENTRANCE_LABEL,
+  SHARED_PROXY_LABEL,
   LAB_LABEL,
   ROLE_LABEL,
   STACK_LABEL,
@@ -24,7 +24,7 @@ import { project as projectFolder } from "./setup/paths";
 import { listMarks } from "./site/imageMarks";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import { chooseStack } from "./stack/stack";
-import { readConfig, writeConfig } from "./stack/stackConfig";
+import { readStackConfig, writeStackConfig } from "./stack/stackConfig";
 import { readResources, readState } from "./stack/state";
 import { destroy } from "./stack/update";
 import { listRecordedTags } from "../rollout/release";
@@ -47,7 +47,7 @@ export async function clean(
   const { composeProject: project, ids, images, labId, services } = state;
   const removesData = flags.includes("--volumes");
   const findData = async () =>
-    removesData && project ? listData(project, state.externalVolumes) : [];
+    removesData && project ? listProjectVolumes(project, state.externalVolumes) : [];
   const knownData = await findData();
   if (project && services && !removesData) {
     await returnVolumes(project, services.web, "s1");
@@ -76,7 +76,7 @@ export async function clean(
   if (remaining.length > 0 && remaining.every(({ State }) => State !== "running"))
     await runCompose({ project: project!, folder: "/" }, "down");
   // The pinned version is among the images that are removed next.
-  if (readConfig(stack, "rollback")) writeConfig(stack, "rollback", undefined);
+  if (readStackConfig(stack, "rollback")) writeStackConfig(stack, "rollback", undefined);
   const { base, ha } = imageNames({ namePrefix: "", stack });
   // After a rollback, only the release resource records the application's images.
   const versions = await listVersionTags(stack, state);
@@ -106,11 +106,11 @@ export async function clean(
  * it.
  */
 async function warnAboutKeptData(stack: string): Promise<void> {
-  const read = (key: string) => (readConfig(stack, key) ?? "") as string;
+  const read = (key: string) => (readStackConfig(stack, key) ?? "") as string;
   const file = read("app") !== "" && findComposeFile(resolve(projectFolder, read("app")));
   if (!file) return;
   const { model } = readCompose(file, read("appProject"));
-  const names = await listData(model.name, listExternal(model));
+  const names = await listProjectVolumes(model.name, listExternalVolumes(model));
   if (names.length === 0) return;
   console.log(
     `Kept the data of the project ${model.name}, because stack ${stack} does not run it. To remove the data permanently, run:\n` +
@@ -127,7 +127,7 @@ async function listCertificates(docker: Docker, stack: string, { labels, mounts 
     .filter(([name]) => isBalancer(name))
     .flatMap(([, containerMounts]) => containerMounts.flatMap(({ source }) => source ?? []))
     .filter((source) => source.endsWith(certificateVolume("")));
-  const namePrefix = (readConfig(stack, "namePrefix") ?? "") as string;
+  const namePrefix = (readStackConfig(stack, "namePrefix") ?? "") as string;
   const { Volumes } = await docker.listVolumes({ filters: { label: [`${STACK_LABEL}=${stack}`] } });
   const labelled = Volumes.map(({ Name }) => Name).filter(
     (name) => name === certificateVolume(namePrefix),
@@ -161,10 +161,10 @@ async function removeUnrecorded(
   filters: { label: string[] },
   ids: Set<string>,
 ): Promise<void> {
-  await endListed(filters);
+  await stopAndRemoveMatching(filters);
   const networks = await docker.listNetworks({ filters });
   // The shared proxy is attached to the networks of several sites, so it is disconnected instead of removed.
-  const sharedProxies = { all: true, filters: { label: [ENTRANCE_LABEL] } };
+  const sharedProxies = { all: true, filters: { label: [SHARED_PROXY_LABEL] } };
   for (const { Id: Container, NetworkSettings } of await docker.listContainers(sharedProxies)) {
     const joined = networks.filter(({ Name }) => Name in NetworkSettings.Networks);
     for (const { Id } of joined) await docker.getNetwork(Id).disconnect({ Container });

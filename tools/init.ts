@@ -11,18 +11,18 @@ import { isLoopback } from "../lib/engine/address";
 import { DEFAULTS } from "../lib/settings/labConfig";
 import type { Sources } from "../hosting/compose/buildContexts";
 import { findFreePorts, findFreeSubnet, isFree } from "../lib/checks/freePorts";
-import { ask, command, confirm, PROGRAM, UsageError, type Values } from "./cli/command";
-import { readWhole } from "./cli/parseIntOption";
-import { chooseSite } from "./init/chooseSite";
-import { checkClone, continueLab } from "./init/continueLab";
-import { describeFiles, fold, listExposed, type Project } from "./init/files";
-import type { Settings } from "../hosting/migration/deriveSettings";
+import { promptUser, command, confirm, PROGRAM, UsageError, type Values } from "./cli/command";
+import { parseIntOption } from "./cli/parseIntOption";
+import { promptForWebService } from "./init/promptForWebService";
+import { checkClone, takeOverClone } from "./init/takeOverClone";
+import { buildProjectFiles, wrapForTerminal, listExposed, type Project } from "./init/files";
+import type { DerivedSettings } from "../hosting/migration/deriveSettings";
 import { completeIgnored, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
 import { runsPackageProgram } from "./stack/kind";
-import { replaceFile } from "./stack/replaceFile";
+import { replaceUserFile } from "./stack/replaceUserFile";
 import { setUp } from "./setup";
-import { isPackage, program } from "./setup/paths";
+import { isPackage, programFolder } from "./setup/paths";
 
 const OPTIONS = {
   from: {
@@ -43,7 +43,7 @@ async function init({
   const folder = process.cwd();
   if (!isPackage) {
     throw new UsageError(
-      `${program} is a project already: start it with npm start. To use the program in your project, ` +
+      `${programFolder} is a project already: start it with npm start. To use the program in your project, ` +
         `build a package with npm pack, and install it there: npm install --save-dev PACKAGE`,
     );
   }
@@ -75,20 +75,20 @@ async function init({
     for (const [key, service] of Object.entries(model?.services ?? {})) {
       service.allVolumes = await completeVolumes(service, imageOf(model!, key, service));
     }
-    const site = model && (await chooseSite(model, appService, yes));
+    const site = model && (await promptForWebService(model, appService, yes));
     if (model) sources = { compose: { model } };
     const freeSettings = await findFreeSettings(name, site?.settings);
     // `app` is spread again at the end, so that the user's port wins.
     writeProject({ name, settings: { ...app, ...freeSettings, ...site?.settings, ...app } });
-    if (site?.notes.length) console.log(`\n${fold(site.notes.join("\n"))}\n`);
+    if (site?.notes.length) console.log(`\n${wrapForTerminal(site.notes.join("\n"))}\n`);
   } else {
     const clone = resolve(from);
     writeProject({ name: checkClone(clone) });
-    const files = continueLab(clone, folder).join(", ");
+    const files = takeOverClone(clone, folder).join(", ");
     console.log(`Copied from ${clone}: ${files}\nFrom now on, use only one of the two folders.`);
   }
   for (const [file, lines] of listIgnored(sources)) await addLines(file, lines, "ignores", yes);
-  const setting = findMissingSetting(program);
+  const setting = findMissingSetting(programFolder);
   if (setting) {
     await addLines(setting.file, [setting.line], "lets npm 12 install from git with", yes);
   }
@@ -96,7 +96,7 @@ async function init({
 }
 
 /** Finds the application in the working directory. */
-async function detectApp(port: string | undefined): Promise<Settings> {
+async function detectApp(port: string | undefined): Promise<DerivedSettings> {
   const givenPort = port === undefined ? undefined : readPort(port);
   const dockerfile = existsSync("Dockerfile") ? decodeText(readFileSync("Dockerfile")) : undefined;
   const compose = findFileName(".");
@@ -114,10 +114,10 @@ async function detectApp(port: string | undefined): Promise<Settings> {
   return { app: ".", appPort: givenPort ?? onlyExposed ?? (await askPort()) };
 }
 
-const readPort = (text: string) => readWhole("port", text, 1, 65535);
+const readPort = (text: string) => parseIntOption("port", text, 1, 65535);
 
 async function askPort(): Promise<number> {
-  const answer = await ask("On which port does the application listen in its container? ");
+  const answer = await promptUser("On which port does the application listen in its container? ");
   if (answer !== undefined) return readPort(answer);
   throw new UsageError(
     `the Dockerfile does not say on which port the application listens; name it with: ${PROGRAM} init --port PORT`,
@@ -125,7 +125,10 @@ async function askPort(): Promise<number> {
 }
 
 /** Finds a name prefix, ports and a subnet that are unused on the engine's host. */
-async function findFreeSettings(name: string, site: Settings = {}): Promise<Settings> {
+async function findFreeSettings(
+  name: string,
+  site: DerivedSettings = {},
+): Promise<DerivedSettings> {
   const server = findServer();
   const prefix = name
     .toLowerCase()
@@ -159,8 +162,8 @@ async function findFreeSettings(name: string, site: Settings = {}): Promise<Sett
 }
 
 function writeProject(project: Project): void {
-  const { name } = JSON.parse(readFileSync(join(program, "package.json"), "utf8")) as Project;
-  const files = describeFiles(name, project);
+  const { name } = JSON.parse(readFileSync(join(programFolder, "package.json"), "utf8")) as Project;
+  const files = buildProjectFiles(name, project);
   const existing = files.filter(({ path }) => existsSync(path)).map(({ path }) => path);
   if (existing.length > 0) {
     throw new UsageError(`init would replace ${existing.join(", ")}; move it away`);
@@ -191,11 +194,12 @@ async function addLines(
   const question = added
     ? `Add ${added} to ${file}?`
     : `Convert ${file} to UTF-8, so that it works?`;
-  const isAllowed = before.length === 0 || isConfirmed || (await confirm(fold(question)));
-  if (isAllowed) replaceFile(file, completed.content);
+  const isAllowed =
+    before.length === 0 || isConfirmed || (await confirm(wrapForTerminal(question)));
+  if (isAllowed) replaceUserFile(file, completed.content);
   const done = added ? `${effect} ${added}` : "converted to UTF-8";
   const missing = added ? `add these lines yourself: ${added}` : "convert it to UTF-8 yourself";
-  console.log(fold(`${file}: ${isAllowed ? done : `unchanged; ${missing}`}`));
+  console.log(wrapForTerminal(`${file}: ${isAllowed ? done : `unchanged; ${missing}`}`));
 }
 
 export default command({

@@ -4,12 +4,12 @@ import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { describeAccess, describeThisComputer } from "./site/access";
+import { listAccessHints, detectThisComputer } from "./site/access";
 import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { readWhole } from "./cli/parseIntOption";
+import { parseIntOption } from "./cli/parseIntOption";
 import { sendDuring, type Exchange } from "./live/load";
-import type { Picture } from "./live/recorder";
+import type { LiveSnapshot } from "./live/recorder";
 import { followLab } from "./site/observe";
 import { chooseStack } from "./stack/stack";
 import { readAddresses } from "./stack/state";
@@ -91,7 +91,7 @@ export async function serveLive(
     throw new Error(`--port: got ${port}, expected a free port (${cause.message})`, { cause });
   });
   onReady(`http://127.0.0.1:${(server.address() as AddressInfo).port}/`);
-  const broadcast = (snapshot: Picture) => {
+  const broadcast = (snapshot: LiveSnapshot) => {
     const lost = visits.flatMap((visit) => visit.lost ?? []);
     const sent = { isSending, all: visits.length, lost: lost.length, why: lost.at(-1) };
     const message = `data: ${JSON.stringify({ ...snapshot, visits: sent })}\n\n`;
@@ -116,12 +116,12 @@ export default command({
     stack: STACK,
   },
   async run({ port: portText = "0", stack: name }) {
-    const port = readWhole("port", portText, 0, 65535);
+    const port = parseIntOption("port", portText, 0, 65535);
     const stack = chooseStack(name);
     const interruption = new AbortController();
     for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort());
     await serveLive(stack, port, interruption.signal, (url) => {
-      const access = describeAccess(url, "127.0.0.1", describeThisComputer());
+      const access = listAccessHints(url, "127.0.0.1", detectThisComputer());
       console.log([`Site of stack ${stack}: ${url}`, ...access].join("\n"));
     });
   },

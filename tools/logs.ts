@@ -2,17 +2,17 @@ import { setTimeout as delay } from "node:timers/promises";
 import { styleText } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker } from "../lib/engine/connect";
-import { describeStopped } from "../lib/engine/containerState";
+import { formatStoppedHint } from "../lib/engine/containerState";
 import { runInContainer } from "../lib/engine/exec";
 import { readTimedLines } from "../lib/engine/logs";
 import { isMap, type YAMLMap } from "yaml";
 import { suffixOf } from "../lib/settings/nodeName";
 import { command, STACK, UsageError, type Values } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import type { Lab, LabContainer } from "./site/inventory";
+import type { SiteInventory, LabContainer } from "./site/inventory";
 import { findLab } from "./site/lab";
 import { chooseStack } from "./stack/stack";
-import { readConfig } from "./stack/stackConfig";
+import { readStackConfig } from "./stack/stackConfig";
 
 const LINES = 200;
 
@@ -73,7 +73,7 @@ function format({ time, name, text }: LogLine, width: number): string {
 type LogSource = Pick<LabContainer, "id" | "name" | "state" | "task">;
 
 /** The site's containers, and the containers of the other compose services. */
-const listSources = ({ containers, services = [] }: Lab): LogSource[] => [
+const listSources = ({ containers, services = [] }: SiteInventory): LogSource[] => [
   ...containers,
   ...services,
 ];
@@ -107,7 +107,10 @@ export function parseCentralLines(output: string): LogLine[] {
  * @param since Unix time in seconds; if absent, only the last lines of each container are read
  * @throws Error with the command that helps, if the collector cannot be read
  */
-async function readCentralLines({ stack, collector }: Lab, since?: number): Promise<LogLine[]> {
+async function readCentralLines(
+  { stack, collector }: SiteInventory,
+  since?: number,
+): Promise<LogLine[]> {
   if (collector === undefined) {
     throw new Error(
       "the site has no log collector; create it with: " +
@@ -119,7 +122,7 @@ async function readCentralLines({ stack, collector }: Lab, since?: number): Prom
     throw new Error(`the log collector runs on ${engine}; set DOCKER_HOST to this engine`);
   }
   if (state !== "running") {
-    throw new Error(`the log collector ${describeStopped(containerName, state, stack)}`);
+    throw new Error(`the log collector ${formatStoppedHint(containerName, state, stack)}`);
   }
   const command = ["sh", "-c", READ_CENTRAL, "sh", since === undefined ? String(LINES) : "+1"];
   const { stdout } = await runInContainer(connectDocker().getContainer(id), command);
@@ -155,7 +158,7 @@ const isChosen = (name: string, nodes?: string[]) =>
   nodes?.some((node) => node === name || `.${node}` === suffixOf(name)) ?? true;
 
 /** @throws UsageError if the site has no node of this name */
-function chooseSources(lab: Lab, nodes: string[] | undefined): LogSource[] {
+function chooseSources(lab: SiteInventory, nodes: string[] | undefined): LogSource[] {
   const sources = listSources(lab);
   const names = sources.map(({ name }) => name);
   const unknown = nodes?.find((node) => !names.some((name) => isChosen(name, [node])));
@@ -238,7 +241,7 @@ async function showLogs(values: Values<typeof OPTIONS>): Promise<void> {
     throw new UsageError("--central shows only existing lines; use it without --follow");
   }
   // Each service can have a separate health path, such as `healthPath.api`.
-  const setting = readConfig(stack, "healthPath") as string | YAMLMap | undefined;
+  const setting = readStackConfig(stack, "healthPath") as string | YAMLMap | undefined;
   const healthPaths = isMap(setting) ? Object.values(setting.toJSON() as object) : [setting || "/"];
   const isWanted = (line: LogLine) =>
     !healthPaths.some((path) => isHealthCheck(line, String(path)));

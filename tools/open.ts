@@ -1,6 +1,6 @@
 import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { askBalancer } from "./close";
+import { sendControlRequest } from "./close";
 import { chooseStack } from "./stack/stack";
 
 export default command({
@@ -14,7 +14,7 @@ export default command({
   touches: ["balancer"],
   options: { stack: STACK },
   async run({ stack }) {
-    await askBalancer(chooseStack(stack), { do: "open" });
+    await sendControlRequest(chooseStack(stack), { do: "open" });
     console.log("The site is open.");
   },
 });

@@ -7,9 +7,9 @@ import { command } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { keepState, listLocks } from "./launcher/keepState";
 import { hasLogin, hasUserSetup } from "./launcher/userSetup";
-import { replaceFile } from "./stack/replaceFile";
-import { askPulumi } from "./stack/runPulumi";
-import { FIRST_STACK, hasOtherKey, hasPassphrase, project } from "./setup/paths";
+import { replaceUserFile } from "./stack/replaceUserFile";
+import { capturePulumi } from "./stack/runPulumi";
+import { FIRST_STACK, usesKeyService, hasPassphrase, project } from "./setup/paths";
 import { settingsOf, STATE } from "./setup/paths";
 import { createStack, listStacks } from "./stack/stack";
 
@@ -33,7 +33,7 @@ async function createPassphrase(): Promise<void> {
   const listed = listStacks();
   const stacks = listed
     // Pulumi Cloud encrypts secrets itself.
-    .filter(({ name, url }) => url === undefined && !hasOtherKey(name))
+    .filter(({ name, url }) => url === undefined && !usesKeyService(name))
     .map(({ name }) => name);
   if (stacks.length < listed.length && stacks.length === 0) {
     console.log("The secrets of all stacks have other keys, so no passphrase is necessary.");
@@ -77,15 +77,15 @@ async function encrypt(stack: string, passphrase: string, backups: string): Prom
   const salt = readStackFile(stack, project).encryptionsalt;
   if (existsSync(backup) && salt !== readStackFile(stack, backups).encryptionsalt) {
     // Pulumi changes the file first and the state second. If it stopped in between, the backup still matches the state.
-    if ((await askPulumi(["stack", "export", "--stack", stack])).includes(salt!)) return;
-    replaceFile(file, readFileSync(backup));
+    if ((await capturePulumi(["stack", "export", "--stack", stack])).includes(salt!)) return;
+    replaceUserFile(file, readFileSync(backup));
   } else {
     writeFileSync(`${backup}.new`, existsSync(file) ? readFileSync(file) : "");
     renameSync(`${backup}.new`, backup);
   }
   // Pulumi reads the new passphrase from stdin, and the old one from the environment.
   const change = ["stack", "change-secrets-provider", "passphrase", "--non-interactive"];
-  await askPulumi([...change, "--stack", stack], { input: `${passphrase}\n` });
+  await capturePulumi([...change, "--stack", stack], { input: `${passphrase}\n` });
 }
 
 export default command({

@@ -1,9 +1,9 @@
 import { hostname } from "node:os";
 import { command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { askPulumi, runPulumi } from "./stack/runPulumi";
+import { capturePulumi, runPulumi } from "./stack/runPulumi";
 import { chooseStack } from "./stack/stack";
-import { readState, requireOwnPending } from "./stack/state";
+import { readState, refuseForeignPending } from "./stack/state";
 
 /** How Pulumi's file backend names the process that has locked a stack. */
 const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
@@ -49,9 +49,9 @@ async function requireUnlockable(error: Error, stack: string, isForced: boolean)
 
 /** @returns what has changed in the state */
 async function refresh(stack: string): Promise<string> {
-  await requireOwnPending(stack);
+  await refuseForeignPending(stack);
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
-  const output = await askPulumi(["refresh", ...options, "--stack", stack]);
+  const output = await capturePulumi(["refresh", ...options, "--stack", stack]);
   const isUnchanged = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
   return isUnchanged ? "✓ Pulumi's state matches what Docker runs" : output;
 }

@@ -1,5 +1,5 @@
 import { writeFileSync } from "node:fs";
-import { describeReview } from "./review/markdown";
+import { formatReview } from "./review/markdown";
 import { previewOnBase } from "./review/preview";
 import { command, UsageError } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
@@ -26,7 +26,7 @@ export default command({
     if (base === undefined || extra.length > 0) throw new UsageError("expected one commit, BASE");
     const log = (line: string) => console.error(`→ ${line}`);
     const findings = await previewOnBase(base, head, log);
-    const markdown = describeReview(findings);
+    const markdown = formatReview(findings);
     if (output === undefined) process.stdout.write(markdown);
     else writeFileSync(output, markdown);
     return findings.steps.length > 0 ? 1 : 0;

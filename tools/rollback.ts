@@ -3,16 +3,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
-import { imagesOf, listChanged, type Images, type Version } from "../lib/settings/version";
-import { ask, command, confirm, STACK } from "./cli/command";
+import { imagesOf, listChanged, type ImagesByService, type Version } from "../lib/settings/version";
+import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { toShortId } from "./site/inventory";
 import { runPulumi } from "./stack/runPulumi";
 import { chooseStack } from "./stack/stack";
-import { changeSettings, readConfig, writeConfig } from "./stack/stackConfig";
+import { changeSettings, readStackConfig, writeStackConfig } from "./stack/stackConfig";
 import { readState } from "./stack/state";
 import { connectDocker } from "../lib/engine/connect";
-import { listEarlier, orderFrom } from "../rollout/release";
+import { listEarlierVersions, orderFrom } from "../rollout/release";
 import { formatTable } from "./cli/table";
 
 /** A change of a service's image. `service` is empty for the web service if nodes run no other service. */
@@ -31,9 +31,13 @@ interface Change {
 function listVersions({ deployed, release, services }: HostingState, pinned?: Version) {
   if (!release) return [];
   const last: Version = { ...release.__settings, image: release.image };
-  const current: Images = { ...imagesOf(last), ...deployed, ...(pinned && imagesOf(pinned)) };
+  const current: ImagesByService = {
+    ...imagesOf(last),
+    ...deployed,
+    ...(pinned && imagesOf(pinned)),
+  };
   const web = last.services ? services!.web : "";
-  const history = [last, ...listEarlier(release)];
+  const history = [last, ...listEarlierVersions(release)];
   return (pinned ? orderFrom(pinned, history) : history).flatMap((version) => {
     const images = imagesOf(version);
     const changes = listChanged(current, images).map((name): Change => ({
@@ -63,7 +67,7 @@ async function choose(versions: Choice[]): Promise<Choice> {
     }),
   );
   console.log(formatTable(["", "version", ""], await Promise.all(rows)).join("\n"));
-  const answer = (await ask("Roll back to which version? [1] ")) || "1";
+  const answer = (await promptUser("Roll back to which version? [1] ")) || "1";
   const chosen = versions[Number(answer) - 1];
   if (chosen) return chosen;
   throw new Error(`got ${answer}, expected a number from 1 to ${versions.length}`);
@@ -83,7 +87,7 @@ async function previewWith(settings: string, options: string[]): Promise<void> {
 
 async function rollBack(stack: string, isConfirmed: boolean): Promise<number> {
   const state = await readState(stack);
-  const pinned = readConfig(stack, "rollback") as string | undefined;
+  const pinned = readStackConfig(stack, "rollback") as string | undefined;
   const versions = listVersions(state, pinned ? (JSON.parse(pinned) as Version) : undefined);
   if (versions.length === 0) {
     throw new Error(`stack ${stack} has no previous version: only one version has served`);
@@ -103,7 +107,7 @@ async function rollBack(stack: string, isConfirmed: boolean): Promise<number> {
     );
     return 1;
   }
-  writeConfig(stack, "rollback", pin);
+  writeStackConfig(stack, "rollback", pin);
   await runPulumi("up", "--yes", "--skip-preview", "--suppress-outputs", ...options);
   const hint = commandToLeaveRollback(stack);
   console.log(

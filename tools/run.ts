@@ -7,7 +7,7 @@ import { chooseStack } from "./stack/stack";
 import { isServing } from "../lib/haproxy/protocol/control";
 import { withSharedLogin } from "../lib/engine/dockerCli";
 import { suffixOf } from "../lib/settings/nodeName";
-import type { Lab } from "./site/inventory";
+import type { SiteInventory } from "./site/inventory";
 
 /**
  * The suffix of the names of a service's nodes.
@@ -15,7 +15,10 @@ import type { Lab } from "./site/inventory";
  * @param service by default the web service
  * @throws UsageError if no nodes run this service
  */
-export function findSuffix({ containers, web }: Pick<Lab, "containers" | "web">, service = web) {
+export function findSuffix(
+  { containers, web }: Pick<SiteInventory, "containers" | "web">,
+  service = web,
+) {
   if (service === web) return "";
   const suffixes = new Set(containers.map(({ name }) => suffixOf(name)).filter(Boolean));
   if (suffixes.has(`.${service}`)) return `.${service}`;
@@ -25,7 +28,7 @@ export function findSuffix({ containers, web }: Pick<Lab, "containers" | "web">,
 }
 
 /** @throws Error if no node of this engine serves */
-async function findServing(lab: Lab, service?: string): Promise<string> {
+async function findServing(lab: SiteInventory, service?: string): Promise<string> {
   const suffix = findSuffix(lab, service);
   const { servers = [] } = await readCluster(requireBalancer(lab));
   const serving = servers.filter(isServing).map(({ name }) => name);

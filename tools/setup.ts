@@ -4,9 +4,9 @@ import { findCli } from "./launcher/findCli";
 import { cliPlugins } from "./setup/cliPlugins";
 import { dockerEngine } from "./setup/dockerEngine";
 import { provideDockerProvider } from "./setup/dockerProvider";
-import { buildEarly } from "./setup/earlyImages";
+import { prebuildImages } from "./setup/earlyImages";
 import { pulumiCli } from "./setup/pulumiCli";
-import { complete, type Step } from "./setup/step";
+import { completeSetupStep, type SetupStep } from "./setup/step";
 
 /**
  * Runs all setup steps. The engine and the base image come from different servers than the CLI, so the two sequences
@@ -16,10 +16,11 @@ import { complete, type Step } from "./setup/step";
  * @throws with the steps that failed and the command that helps
  */
 export async function setUp(stack?: string): Promise<void> {
-  const inOrder = async (...steps: Step[]) => {
-    for (const step of steps) await complete(step);
+  const inOrder = async (...steps: SetupStep[]) => {
+    for (const step of steps) await completeSetupStep(step);
   };
-  const buildImagesEarly = stack !== undefined && !findCli() ? () => buildEarly(stack) : undefined;
+  const buildImagesEarly =
+    stack !== undefined && !findCli() ? () => prebuildImages(stack) : undefined;
   const results = await Promise.allSettled([
     inOrder(dockerEngine, baseImage, cliPlugins).then(buildImagesEarly),
     inOrder(pulumiCli).then(provideDockerProvider),

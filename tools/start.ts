@@ -3,7 +3,7 @@ import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
 import { describeClosed } from "../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../lib/settings/labConfig";
-import { describeAccess, describeThisComputer } from "./site/access";
+import { listAccessHints, detectThisComputer } from "./site/access";
 import type { LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
 import { repair } from "./repair";
@@ -19,7 +19,7 @@ import { command, PROGRAM, STACK, type Values } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { update } from "./stack/update";
 import { chooseFrom, createStack, listStacks } from "./stack/stack";
-import { readConfig } from "./stack/stackConfig";
+import { readStackConfig } from "./stack/stackConfig";
 
 /**
  * Formats the summary that `start` prints at the end.
@@ -27,7 +27,7 @@ import { readConfig } from "./stack/stackConfig";
  * @param access hints on how other computers reach the URL
  * @param option ` --stack NAME` if the stack is not the selected one
  */
-export function describeResult(
+export function formatStartSummary(
   { balancers, closedSince, nodes }: LabModel,
   url: string,
   access: string[],
@@ -75,11 +75,11 @@ async function start({ stack: requested, verbose }: Values<typeof OPTIONS>): Pro
   else await update(stack, console.log).catch(explainFailure(stack));
   const { url } = await readAddresses(stack);
   const publishAddress =
-    (readConfig(stack, "publishAddress") as string | undefined) ?? DEFAULTS.publishAddress;
-  const server = findServer() ?? describeThisComputer();
-  const access = describeAccess(url, publishAddress, server);
+    (readStackConfig(stack, "publishAddress") as string | undefined) ?? DEFAULTS.publishAddress;
+  const server = findServer() ?? detectThisComputer();
+  const access = listAccessHints(url, publishAddress, server);
   const option = stack === selected ? "" : ` --stack ${stack}`;
-  console.log(`\n${describeResult(await readModel(stack), url, access, option)}`);
+  console.log(`\n${formatStartSummary(await readModel(stack), url, access, option)}`);
 }
 
 /** Returns an error handler that adds which nodes still serve, and what to do next. */

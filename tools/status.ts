@@ -6,7 +6,7 @@ import { EVERY_KIND } from "./cli/scope";
 import { NO_GOSSIP, type LabModel, type LabNode } from "./site/siteModel";
 import { followLab, readModel } from "./site/observe";
 import { chooseStack } from "./stack/stack";
-import { readConfig } from "./stack/stackConfig";
+import { readStackConfig } from "./stack/stackConfig";
 import { formatTable } from "./cli/table";
 
 const COULD_NOT_READ = 3;
@@ -68,7 +68,7 @@ function format(model: LabModel, hasDetails: boolean): string {
     );
   }
   if (closedSince) lines.push(describeClosed(closedSince));
-  if (readConfig(stack, "rollback")) lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack));
+  if (readStackConfig(stack, "rollback")) lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack));
   for (const { text, command } of problems) {
     lines.push(`${styleText("red", text)} Run:\n  ${command}`);
   }

@@ -8,13 +8,13 @@ import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
-import { inspectLab, type Lab } from "./site/inventory";
+import { inspectLab, type SiteInventory } from "./site/inventory";
 import { isLocked } from "./stack/lock";
 import { chooseStack } from "./stack/stack";
-import { readConfig } from "./stack/stackConfig";
+import { readStackConfig } from "./stack/stackConfig";
 import { readState } from "./stack/state";
 import { restartHung } from "./update/hungNodes";
-import { Busy, ImageUpdate } from "./update/images";
+import { StackBusy, ImageUpdate } from "./update/images";
 import { listStoppedByOwner } from "./update/plan";
 
 const NOTHING_UPDATED = "Nothing was updated.";
@@ -62,7 +62,7 @@ async function updateSite(stack: string, signal: AbortSignal): Promise<number> {
     if (skipReason) console.log(skipReason);
     else await new ImageUpdate(lab, state, services!.stopped, signal).run();
   } catch (error) {
-    if (error instanceof Busy) return unlock(stack).then(() => 0);
+    if (error instanceof StackBusy) return unlock(stack).then(() => 0);
     if (signal.aborted) throw error;
     console.error((error as Error).message);
     code = 1;
@@ -80,12 +80,12 @@ function skip(reason: string): number {
 
 /** Why the command does not check for newer images; undefined if it does. */
 function findReasonToSkipImages(
-  { containers, stack }: Lab,
+  { containers, stack }: SiteInventory,
   state: HostingState,
   { declared }: ClusterView,
 ) {
   if (!state.services) return NO_COMPOSE_FILE;
-  if (readConfig(stack, "rollback")) {
+  if (readStackConfig(stack, "rollback")) {
     return `No image is updated after a rollback. To leave it, run: ${commandToLeaveRollback(stack)}`;
   }
   // An update only succeeds if all nodes serve.

@@ -1,14 +1,14 @@
 import { join } from "node:path";
-import { findFreeRun } from "../lib/checks/freePorts";
+import { findFreePortRange } from "../lib/checks/freePorts";
 import { poll } from "../lib/engine/poll";
-import { runAside } from "../lib/engine/spawnAsync";
+import { spawnAsync } from "../lib/engine/spawnAsync";
 import { imageNames } from "../lib/plan/topology";
 import { command } from "../tools/cli/command";
 import { formatTable } from "../tools/cli/table";
 import { destroy } from "../tools/stack/update";
 import { quantile, sendDuring } from "../tools/live/load";
 import { timePreviews } from "./bench/previews";
-import { deploy, withSite } from "./temporarySite";
+import { deploy, withTemporarySite } from "./temporarySite";
 
 const STACK = "bench";
 const ROUNDS = 3;
@@ -40,7 +40,12 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
  *
  * @param target the highest acceptable ratio
  */
-export function compare(label: string, otherName: string, target: number, pairs: Pair[]): string[] {
+export function formatBenchmarkRow(
+  label: string,
+  otherName: string,
+  target: number,
+  pairs: Pair[],
+): string[] {
   const median = (select: (pair: Pair) => number) => quantile(pairs.map(select), 0.5);
   const ratio = median(([site, other]) => site / other);
   const siteSeconds = median(([site]) => site).toFixed(1);
@@ -85,12 +90,12 @@ async function measureUpdate(url: string, update: () => Promise<unknown>) {
 
 /** Compares the deployment times of this site and of Docker Compose, which runs the same images without s6 and Serf. */
 async function compareDeployments(url: string): Promise<string[][]> {
-  const port = await findFreeRun("bench-compose", 1);
+  const port = await findFreePortRange("bench-compose", 1);
   const composeUrl = `http://127.0.0.1:${port}/`;
   const { webapp, ha } = imageNames({ namePrefix: `${STACK}-`, stack: STACK });
   const env = { ...process.env, WEBAPP_IMAGE: webapp, HA_IMAGE: ha, HTTP_PORT: String(port) };
   const compose = (command: string, version = "1") =>
-    runAside(`docker compose --project-name bench ${command}`.split(" "), {
+    spawnAsync(`docker compose --project-name bench ${command}`.split(" "), {
       cwd: join(__dirname, "bench"),
       env: { ...env, VERSION: version },
     });
@@ -111,12 +116,12 @@ async function compareDeployments(url: string): Promise<string[][]> {
     compose("down --timeout 1"),
   );
   const versions = [
-    compare("a new version of 2 nodes", "Compose", 5, [[site.seconds, other.seconds]]),
+    formatBenchmarkRow("a new version of 2 nodes", "Compose", 5, [[site.seconds, other.seconds]]),
     [`lost requests, at ${REQUEST_RATE} per second`, site.lost, `Compose: ${other.lost}`, "", ""],
   ];
   const deployments = Object.entries(SCENARIOS).map(([scenario, [label, target]]) => {
     const pairs = rounds.map(({ site, other }): Pair => [site[scenario], other[scenario]]);
-    return compare(label, "Compose", target, pairs);
+    return formatBenchmarkRow(label, "Compose", target, pairs);
   });
   return [...deployments, ...versions];
 }
@@ -127,7 +132,12 @@ async function comparePreviews(): Promise<string[][]> {
   const commands = { plain: "pulumi", launcher: "npx pulumi" } as const;
   return (["plain", "launcher"] as const).map((variant) => {
     const pairs = rounds.map((round): Pair => [round[variant], round.empty]);
-    return compare(`${commands[variant]} preview, without a change`, "empty program", 1.3, pairs);
+    return formatBenchmarkRow(
+      `${commands[variant]} preview, without a change`,
+      "empty program",
+      1.3,
+      pairs,
+    );
   });
 }
 
@@ -140,7 +150,7 @@ export default command({
   options: {},
   async run() {
     // There are not enough free ports for all nodes.
-    await withSite(STACK, { nodePorts: 0 }, async ({ url }) => {
+    await withTemporarySite(STACK, { nodePorts: 0 }, async ({ url }) => {
       const header = ["", "this site", "compared with", "ratio", "target"];
       const rows = [...(await comparePreviews()), ...(await compareDeployments(url))];
       console.log(formatTable(header, rows).join("\n"));

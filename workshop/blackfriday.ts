@@ -2,20 +2,20 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { placeOf } from "../lib/checks/freePorts";
+import { searchOffsetOf } from "../lib/checks/freePorts";
 import { readTemplate } from "../lib/haproxy/template";
-import { follow } from "../tools/autoscale";
-import type { Moment } from "../tools/autoscale/decide";
+import { runAutoscaler } from "../tools/autoscale";
+import type { LoadSample } from "../tools/autoscale/decide";
 import { command } from "../tools/cli/command";
-import { readWhole } from "../tools/cli/parseIntOption";
+import { parseIntOption } from "../tools/cli/parseIntOption";
 import { sendDuring, type Exchange, type Rate } from "../tools/live/load";
-import { program } from "../tools/setup/paths";
+import { programFolder } from "../tools/setup/paths";
 import { escapeHtml, toPage } from "./reportPage";
-import { withSite } from "./temporarySite";
+import { withTemporarySite } from "./temporarySite";
 
 const STACK = "blackfriday";
 const RULE = join(__dirname, "rule.ts");
-const FOLDER = join(program, "report");
+const FOLDER = join(programFolder, "report");
 const MAX_NODES = 10;
 /** A node needs 200 ms for a response and handles 5 requests at a time, so it serves 25 requests per second. */
 const RESPONSE_MS = 200;
@@ -43,14 +43,15 @@ export interface Attempt {
 export const planDay =
   (seed: string): Rate =>
   (second) => {
-    const random = (name: string) => placeOf(`${seed} ${name} ${Math.floor(second / 90)}`) / 255;
+    const random = (name: string) =>
+      searchOffsetOf(`${seed} ${name} ${Math.floor(second / 90)}`) / 255;
     const sinceStart = (second % 90) - 45 * random("begin");
     // A sale ramps up for 30 s, stays at its peak for 10 s, and ramps down within 5 s.
     const intensity = Math.max(0, Math.min(1, sinceStart / 30, 9 - sinceStart / 5));
     return 20 + (40 + 120 * random("visitors")) * intensity;
   };
 
-export const count = (exchanges: Exchange[], seconds: number): Attempt["seconds"] =>
+export const countPerSecond = (exchanges: Exchange[], seconds: number): Attempt["seconds"] =>
   Array.from({ length: seconds }, (_, second) => {
     const sent = exchanges.filter(({ at }) => Math.floor(at / 1000) === second);
     const served = sent.filter(({ lost }) => !lost);
@@ -60,7 +61,7 @@ export const count = (exchanges: Exchange[], seconds: number): Attempt["seconds"
   });
 
 /** Formats the bill of an attempt, and what it consists of. */
-export function describe({ balance, seconds }: Attempt, index: number): string {
+export function formatAttempt({ balance, seconds }: Attempt, index: number): string {
   const total = (key: keyof Attempt["seconds"][number]) =>
     seconds.reduce((sum, second) => sum + second[key], 0);
   const sent = total("sent");
@@ -102,10 +103,10 @@ function plot({ seconds }: Attempt): string {
 const LEGEND =
   "Green requests were served in time, orange ones were late, and red ones were lost. The line is the capacity of the nodes.";
 
-export function toHtml(attempt: Attempt, index: number): string {
+export function renderAttempt(attempt: Attempt, index: number): string {
   const rule = escapeHtml(attempt.rule);
   const details = `<details><summary>The rule</summary><pre>${rule}</pre></details>`;
-  const [title, text] = describe(attempt, index).split(/\. (.*)/);
+  const [title, text] = formatAttempt(attempt, index).split(/\. (.*)/);
   return `<h2>${title}</h2><p>${text}</p>${plot(attempt)}${details}`;
 }
 
@@ -119,47 +120,53 @@ export default command({
     seed: { value: "TEXT", about: "a different seed gives different traffic; default 1" },
   },
   async run({ seconds: secondsOption = "180", seed = "1" }) {
-    const seconds = readWhole("seconds", secondsOption, 60, 3600);
+    const seconds = parseIntOption("seconds", secondsOption, 60, 3600);
     const { chooseNodes } = (await import(RULE)) as typeof import("./rule");
-    const choose = (moments: Moment[]) => {
+    const choose = (moments: LoadSample[]) => {
       const nodes = Math.ceil(chooseNodes(moments));
       if (nodes >= 1 && nodes <= MAX_NODES) return nodes;
       throw new Error(`workshop/rule.ts: got ${nodes}, expected 1 to ${MAX_NODES} nodes`);
     };
     const settings = {
       // Students who share a machine have different clones, and so get different container names.
-      namePrefix: `${STACK}-${createHash("sha256").update(program).digest("hex").slice(0, 6)}-`,
+      namePrefix: `${STACK}-${createHash("sha256").update(programFolder).digest("hex").slice(0, 6)}-`,
       nodeCapacity: CAPACITY,
       stickySessions: "false",
       appEnv: JSON.stringify({ DELAY_MS: String(RESPONSE_MS) }),
     };
-    const exchanges = await withSite(STACK, settings, async ({ url, nodeUrls }, signal) => {
-      const headers = { "content-type": "application/json" };
-      const body = JSON.stringify({ delay: SLOW_MS });
-      await fetch(`${nodeUrls[0]}/delay`, { method: "POST", headers, body });
-      console.log(`${seconds} s of traffic`);
-      const scalingController = new AbortController();
-      const scaling = follow(STACK, "nodeCount", choose, false, scalingController.signal);
-      const day = delay(1000 * seconds, undefined, { signal });
-      return sendDuring(url, planDay(seed), () => Promise.race([day, scaling])).finally(() => {
-        scalingController.abort();
-        return scaling;
-      });
-    });
+    const exchanges = await withTemporarySite(
+      STACK,
+      settings,
+      async ({ url, nodeUrls }, signal) => {
+        const headers = { "content-type": "application/json" };
+        const body = JSON.stringify({ delay: SLOW_MS });
+        await fetch(`${nodeUrls[0]}/delay`, { method: "POST", headers, body });
+        console.log(`${seconds} s of traffic`);
+        const scalingController = new AbortController();
+        const scaling = runAutoscaler(STACK, "nodeCount", choose, false, scalingController.signal);
+        const day = delay(1000 * seconds, undefined, { signal });
+        return sendDuring(url, planDay(seed), () => Promise.race([day, scaling])).finally(() => {
+          scalingController.abort();
+          return scaling;
+        });
+      },
+    );
     const attempt = {
       day: `${seed}, ${seconds} s`,
       rule: readFileSync(RULE, "utf8"),
       balance: /^ {2}balance (.+)$/m.exec(readTemplate())![1],
-      seconds: count(exchanges, seconds),
+      seconds: countPerSecond(exchanges, seconds),
     };
     const file = join(FOLDER, "blackfriday.json");
     const earlier = existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as Attempt[]) : [];
     mkdirSync(FOLDER, { recursive: true });
     writeFileSync(file, JSON.stringify([...earlier, attempt]));
     const comparable = [...earlier, attempt].filter(({ day }) => day === attempt.day);
-    const content = [`<p>${PRICES}</p><p>${LEGEND}</p>`, ...comparable.map(toHtml)].join("\n");
+    const content = [`<p>${PRICES}</p><p>${LEGEND}</p>`, ...comparable.map(renderAttempt)].join(
+      "\n",
+    );
     writeFileSync(join(FOLDER, "blackfriday.html"), toPage("Black Friday", content));
-    console.log(`\n${comparable.map(describe).join("\n")}\n\n${PRICES}`);
+    console.log(`\n${comparable.map(formatAttempt).join("\n")}\n\n${PRICES}`);
     console.log("The plots are in report/blackfriday.html.");
   },
 });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { chromium, type Browser } from "playwright-core";
 import { findSystem } from "../lib/engine/system";
 import { asRoot, findOnPath, installPackages } from "../tools/setup/programs";
-import type { Step } from "../tools/setup/step";
+import type { SetupStep } from "../tools/setup/step";
 
 /** Chrome comes first: on Ubuntu, AppArmor allows its sandbox, but not that of every Chromium. */
 const PROGRAMS = ["google-chrome", "google-chrome-stable", "chromium", "chromium-browser"];
@@ -17,13 +17,13 @@ const APPLICATIONS = ["Google Chrome", "Chromium", "Microsoft Edge"].flatMap((na
 const listBrowsers = () => [...PROGRAMS, ...APPLICATIONS].flatMap((name) => findOnPath(name) ?? []);
 
 /** Installs a browser if there is none. */
-export const browserStep: Step = {
+export const browserStep: SetupStep = {
   name: "Browser",
   check: async () => listBrowsers().at(0),
-  async ways() {
+  async methods() {
     if (!findOnPath("apt-get") || asRoot([]) === undefined) return [];
-    const does = "install Debian's package chromium, because screenshots need a browser";
-    return [{ does, run: () => installPackages("chromium") }];
+    const description = "install Debian's package chromium, because screenshots need a browser";
+    return [{ description, run: () => installPackages("chromium") }];
   },
   help:
     findSystem() === "macOS"
@@ -52,7 +52,7 @@ export async function openBrowser(): Promise<Browser> {
 }
 
 /** A screenshot of HAProxy's whole stats page as a PNG. */
-export async function shootStatsPage(browser: Browser, url: string): Promise<Buffer> {
+export async function screenshotStatsPage(browser: Browser, url: string): Promise<Buffer> {
   const page = await browser.newPage({ viewport: { width: 1440, height: 100 } });
   try {
     const status = (await page.goto(url))?.status();

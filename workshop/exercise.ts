@@ -1,8 +1,8 @@
 import { styleText } from "node:util";
-import { ask, command, STACK, UsageError } from "../tools/cli/command";
+import { promptUser, command, STACK, UsageError } from "../tools/cli/command";
 import { chooseStack } from "../tools/stack/stack";
 import { CLUSTER_FOLDER } from "./cluster/cluster";
-import { measure } from "./cluster/measure";
+import { measureClusterAndLab } from "./cluster/measure";
 import { checkStep, STEPS } from "./cluster/steps";
 import { EXERCISES, findExercise, type Exercise } from "./exercises/catalog";
 import { LAB_CHECKS } from "./exercises/checks";
@@ -32,7 +32,7 @@ interface Result {
 async function runCheck({ id, kind }: Exercise, stack: string): Promise<string> {
   if (kind === "step") return checkStep(STEPS.find((step) => step.id === id)!);
   const site = await RunningSite.find(stack);
-  return kind === "measurement" ? measure(site) : LAB_CHECKS[Number(id)].check(site);
+  return kind === "measurement" ? measureClusterAndLab(site) : LAB_CHECKS[Number(id)].check(site);
 }
 
 /** Checks an exercise, and records the result. */
@@ -144,7 +144,7 @@ async function checkAll(stack: string): Promise<boolean> {
 
 async function printHints({ hints }: Exercise): Promise<void> {
   for (const [i, hint] of hints.entries()) {
-    if (i > 0) await ask("\nTo see the next hint, press Enter. ");
+    if (i > 0) await promptUser("\nTo see the next hint, press Enter. ");
     console.log(`- ${hint}`);
   }
 }

@@ -9,7 +9,7 @@ import { formatTable } from "../tools/cli/table";
 import {
   connectMachine,
   listMachines,
-  MOST_MACHINES,
+  MAX_MACHINES,
   nameMachine,
   PASSWORD_FILE,
   REGISTRY,
@@ -17,7 +17,7 @@ import {
   REGISTRY_USER,
   removeMachines,
   startMachines,
-  type Machine,
+  type SwarmMachine,
 } from "./machines/project";
 
 const DEFAULT_COUNT = 3;
@@ -31,16 +31,16 @@ type Action = [name: keyof typeof ACTIONS, number: number];
  * @returns the action, with a machine's number or, for `up`, the number of machines
  * @throws UsageError if the operands are invalid
  */
-export function readOrder(words: string[]): Action {
+export function parseMachinesAction(words: string[]): Action {
   const line = words.join(" ") || "list";
   if (line === "list" || line === "down" || line === "up") return [line, DEFAULT_COUNT];
-  const match = new RegExp(`^(?:(kill|start) )?([1-${MOST_MACHINES}])$`).exec(line);
+  const match = new RegExp(`^(?:(kill|start) )?([1-${MAX_MACHINES}])$`).exec(line);
   if (match) {
     const [, action = "up", number] = match;
     return [action, Number(number)] as Action;
   }
   throw new UsageError(
-    `got "${line}", expected one of: N, up, kill N, start N, down, list; N is a number from 1 to ${MOST_MACHINES}`,
+    `got "${line}", expected one of: N, up, kill N, start N, down, list; N is a number from 1 to ${MAX_MACHINES}`,
   );
 }
 
@@ -50,7 +50,7 @@ export function readOrder(words: string[]): Action {
  *
  * @throws if the engine may be on another host, because the machines publish their ports on this host
  */
-export function chooseOuter(env: NodeJS.ProcessEnv): string {
+export function chooseHostEngine(env: NodeJS.ProcessEnv): string {
   const isLocal = (address = "") => /^(unix|npipe):/.test(address);
   const localEnv = isLocal(env.DOCKER_HOST) ? env : { ...env, DOCKER_HOST: undefined };
   const { address, source } = chooseEndpoint(localEnv);
@@ -64,7 +64,7 @@ export function chooseOuter(env: NodeJS.ProcessEnv): string {
 const say = (line: string) => console.log(line);
 
 /** Creates missing machines and starts stopped ones. @returns the machines, once they have joined the Swarm */
-async function start(numbers: number[]): Promise<Machine[]> {
+async function start(numbers: number[]): Promise<SwarmMachine[]> {
   const machines = await startMachines(numbers);
   const manager = connectMachine(machines[0]);
   // The site's images are built on the manager.
@@ -146,15 +146,15 @@ export default command({
   about: "Starts Docker engines in containers as a Swarm, with a registry.",
   details:
     "N or up creates missing machines and starts stopped ones. kill stops machine N at once, as in a power failure. " +
-    `start starts it again. down removes all machines. There can be up to ${MOST_MACHINES} machines.`,
+    `start starts it again. down removes all machines. There can be up to ${MAX_MACHINES} machines.`,
   supports: "independent",
   touches: ["temporary", "machine"],
   operands: "[N | up | kill N | start N | down | list]",
   options: {},
   async run(_, words) {
-    const [action, number] = readOrder(words);
+    const [action, number] = parseMachinesAction(words);
     const userHost = process.env.DOCKER_HOST;
-    const localHost = chooseOuter(process.env);
+    const localHost = chooseHostEngine(process.env);
     process.env.DOCKER_HOST = localHost;
     await ACTIONS[action](number);
     if (action === "down" && userHost && userHost !== localHost) {

@@ -5,18 +5,18 @@ import { sendDuring } from "../tools/live/load";
 import { command, STACK } from "../tools/cli/command";
 import { EVERY_KIND } from "../tools/cli/scope";
 import { serveLive } from "../tools/live";
-import { program } from "../tools/setup/paths";
-import { complete } from "../tools/setup/step";
+import { programFolder } from "../tools/setup/paths";
+import { completeSetupStep } from "../tools/setup/step";
 import { chooseStack } from "../tools/stack/stack";
 import { readAddresses } from "../tools/stack/state";
 
-const FOLDER = join(program, "docs", "images");
+const FOLDER = join(programFolder, "docs", "images");
 const VIEWPORT = { width: 1280, height: 760 };
 /** The page shows the last ten minutes. */
 const SECONDS = 600;
 
 async function takeScreenshots(stack: string): Promise<void> {
-  await complete(browserStep);
+  await completeSetupStep(browserStep);
   const { url } = await readAddresses(stack);
   const serverController = new AbortController();
   let serving: Promise<void> | undefined;

@@ -38,7 +38,7 @@ function replacePart(text: string, source: string, part: string): string {
 }
 
 /** Returns the document with regenerated tables. Prettier aligns their columns afterwards. */
-export function writeTables(text: string): string {
+export function regenerateTables(text: string): string {
   const formatKeyTable = (isSwarmOnly: boolean) =>
     toTable([
       ["Key", "Default", "Meaning"],
@@ -99,4 +99,4 @@ function formatDefault({ type, default: value }: Setting<unknown>): string {
 
 const toTable = ([head, ...rows]: string[][]) => formatMarkdownTable(head, rows);
 
-if (require.main === module) writeFileSync(FILE, writeTables(readFileSync(FILE, "utf8")));
+if (require.main === module) writeFileSync(FILE, regenerateTables(readFileSync(FILE, "utf8")));

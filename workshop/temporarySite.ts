@@ -9,8 +9,8 @@ import { clean } from "../tools/clean";
 import { PROGRAM } from "../tools/cli/command";
 import { setUp } from "../tools/setup";
 import { project, settingsOf, STATE } from "../tools/setup/paths";
-import { askPulumi, readPulumi } from "../tools/stack/runPulumi";
-import { writeConfig } from "../tools/stack/stackConfig";
+import { capturePulumi, readPulumi } from "../tools/stack/runPulumi";
+import { writeStackConfig } from "../tools/stack/stackConfig";
 import { update } from "../tools/stack/update";
 
 /** The stack outputs that the commands use. */
@@ -23,7 +23,7 @@ type Settings = Record<string, string | number>;
 
 /** Changes settings of a stack, and deploys it. */
 export function deploy(stack: string, settings: Settings): Promise<void> {
-  for (const [key, value] of Object.entries(settings)) writeConfig(stack, key, String(value));
+  for (const [key, value] of Object.entries(settings)) writeStackConfig(stack, key, String(value));
   return update(stack, () => undefined);
 }
 
@@ -33,7 +33,7 @@ export function deploy(stack: string, settings: Settings): Promise<void> {
  * @param stack name of the stack, from which the default `namePrefix` is derived
  * @param work gets a signal that aborts on Ctrl-C
  */
-export async function withSite<T>(
+export async function withTemporarySite<T>(
   stack: string,
   settings: Settings,
   work: (site: TemporarySite, signal: AbortSignal) => Promise<T>,
@@ -71,7 +71,7 @@ export async function withSite<T>(
   if (existsSync(folder)) await remove();
   mkdirSync(folder, { recursive: true });
   try {
-    await askPulumi(["stack", "init", stack, "--no-select"]);
+    await capturePulumi(["stack", "init", stack, "--no-select"]);
     const { namePrefix = `${stack}-` } = settings;
     const ports = await findFreePorts(String(namePrefix));
     const subnet = await findFreeSubnet(connectDocker(), String(namePrefix));

@@ -4,7 +4,7 @@ import type Docker from "dockerode";
 import type { DeclaredLab } from "../../lib/checks/host";
 import type { HostingHost } from "../state";
 import { nodeOf } from "../compose/containers";
-import { findOriginal, listUnnamed, nameVolume } from "../compose/anonymousVolumes";
+import { findOriginal, listAnonymousVolumes, nameVolume } from "../compose/anonymousVolumes";
 import {
   firstNodeOf,
   nameRecord,
@@ -15,7 +15,7 @@ import {
 import { nameOf } from "../../lib/engine/containerName";
 
 /** The containers and volumes of a project that exist on the engine. */
-export interface FoundProject {
+export interface ExistingProject {
   /** The containers of the user's project. */
   containers: Docker.ContainerInfo[];
   nodes: Docker.ContainerInfo[];
@@ -34,7 +34,7 @@ interface VolumePlan {
 export function planVolumes(
   lab: DeclaredLab,
   { recorded }: Pick<HostingHost, "recorded">,
-  existing: FoundProject,
+  existing: ExistingProject,
 ): VolumePlan {
   const { model, service: web } = lab.topology.app.compose!;
   const deployed = recorded.services?.project === model.name ? recorded.services : undefined;
@@ -83,7 +83,7 @@ interface Conflict {
  */
 function chooseVolumes(
   { config, topology }: DeclaredLab,
-  { containers, nodes, volumes }: FoundProject,
+  { containers, nodes, volumes }: ExistingProject,
   { service, node, hadNodes }: { service: string; node: string; hadNodes: boolean },
 ): { volumes: VolumeNames; conflicts: Conflict[] } {
   const project = topology.app.compose!.model.name;
@@ -94,10 +94,10 @@ function chooseVolumes(
     nodeOf(container, project) === node || nameOf(container) === containerName;
   const firstNode = nodes.find(isFirstNode);
   if (firstNode)
-    return { volumes: { ...record, ...listUnnamed(firstNode, volumes) }, conflicts: [] };
+    return { volumes: { ...record, ...listAnonymousVolumes(firstNode, volumes) }, conflicts: [] };
 
   const original = findOriginal(containers, project, service);
-  const mounted = listUnnamed(original, volumes);
+  const mounted = listAnonymousVolumes(original, volumes);
   if (hadNodes) {
     // Older nodes have no record, and some of them were started with new volumes instead of the original ones.
     const newest = Object.entries(mounted).map(([path, name]) => {

@@ -6,7 +6,7 @@ import { listWritable } from "../compose/sharedData";
 import { nameOf } from "../../lib/engine/containerName";
 import { containersOf } from "../../lib/plan/topology";
 import { collides, keyOf, type DeclaredLab, type Host } from "../../lib/checks/host";
-import { attribute, list } from "../../lib/checks/messages";
+import { formatWithStack, list } from "../../lib/checks/messages";
 import { findHolder } from "../../lib/checks/checkPorts";
 
 /** Host names of the site's own containers in the site's network. */
@@ -38,7 +38,7 @@ export function withoutProject(
   const release = (container: Host["containers"][number]) => {
     if (!serviceByContainer.has(container.name)) return container;
     const isService = Boolean(serviceByContainer.get(container.name));
-    return { ...container, own: container.own || isService, written: [] };
+    return { ...container, own: container.own || isService, writableSources: [] };
   };
   return { ...host, containers: host.containers.map(release) };
 }
@@ -64,7 +64,7 @@ function checkOwner(
   const other = containers.find(({ name, own }) => !own && nodes.includes(name));
   if (other === undefined) return [];
   return [
-    `appProject: ${attribute(other, config)} already uses the services of ${model.name}; ` +
+    `appProject: ${formatWithStack(other, config)} already uses the services of ${model.name}; ` +
       "for a copy with its own data, run: npx pulumi config set appProject NAME",
   ];
 }
@@ -78,9 +78,9 @@ function checkData({ config }: DeclaredLab, app: ComposeApp, { containers }: Hos
     .filter(([name]) => name !== web)
     .flatMap(([name, service]) =>
       listWritable(service, model).flatMap((source) => {
-        const writer = outside.find(({ written = [] }) => written.includes(source));
+        const writer = outside.find(({ writableSources = [] }) => writableSources.includes(source));
         if (writer === undefined) return [];
-        const holder = attribute(writer, config);
+        const holder = formatWithStack(writer, config);
         return [
           `app: ${name} would write to ${source} while ${holder} does; first run: docker stop ${writer.name}`,
         ];

@@ -4,7 +4,7 @@
  */
 import type { BackendFindings } from "../../lib/checks/host";
 import type { HostingHost } from "../state";
-import { countCopies } from "../compose/stopped";
+import { countReplicas } from "../compose/stopped";
 import { toMountPath } from "../compose/anonymousVolumes";
 import type { VolumeNames } from "../compose/volumeRecord";
 import type { Backend } from "../../lib/plan/topology";
@@ -13,7 +13,7 @@ import { isSet } from "../../lib/settings/labConfig";
 /** Whether the user has chosen the number of nodes explicitly. The default of `nodeCount` does not count. */
 function isCountChosen({ app, config }: Backend): boolean {
   const { model, service } = app.compose!;
-  return isSet(config, "nodeCount") || (countCopies(model.services[service]) ?? 1) > 1;
+  return isSet(config, "nodeCount") || (countReplicas(model.services[service]) ?? 1) > 1;
 }
 
 /**
@@ -38,7 +38,10 @@ export function listShareable(
 }
 
 /** Warns if nodes share a `VOLUME` although the user has not chosen the number of nodes. */
-export function mentionShared(backend: Backend, shareable: BackendFindings["shareable"]): string[] {
+export function listSharedVolumeWarnings(
+  backend: Backend,
+  shareable: BackendFindings["shareable"],
+): string[] {
   if (!Array.isArray(shareable) || isCountChosen(backend)) return [];
   const { model, service } = backend.app.compose!;
   const listed = (model.services[service].volumes ?? []).map(({ target }) => toMountPath(target));

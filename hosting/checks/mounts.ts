@@ -33,7 +33,7 @@ export const checkMounts: Check = ({ topology }, { engine, missing = [] }) =>
  *
  * @param nodes the containers of all nodes of the project
  */
-export function mentionLostMounts(
+export function listLostMountWarnings(
   project: string,
   nodes: Docker.ContainerInfo[],
   { running, spares }: BackendFindings,

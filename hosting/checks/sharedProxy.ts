@@ -1,9 +1,9 @@
 /** Checks the ports that several sites share; see hosting/sharedProxy.ts. */
 import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
-import { entranceOf, ENTRANCE_VERSION, LIST_SITES, parseSites } from "../sharedProxy";
+import { sharedProxyNameOf, SHARED_PROXY_VERSION, LIST_SITES, parseSites } from "../sharedProxy";
 import { listAddresses } from "../../lib/settings/publishAddress";
-import { refusal } from "../../lib/settings/labConfig";
+import { formatInvalidSetting } from "../../lib/settings/labConfig";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
 import { list } from "../../lib/checks/messages";
 
@@ -15,8 +15,10 @@ interface SharedProxyFindings {
 }
 
 /** Finds problems that keep the site from sharing its ports, and warns if the update interrupts other sites. */
-export async function checkEntrance(lab: DeclaredLab, host: Host): Promise<SharedProxyFindings> {
-  const names = listAddresses(lab.config.publishAddress).map((ip) => entranceOf(lab.config, ip));
+export async function checkSharedProxy(lab: DeclaredLab, host: Host): Promise<SharedProxyFindings> {
+  const names = listAddresses(lab.config.publishAddress).map((ip) =>
+    sharedProxyNameOf(lab.config, ip),
+  );
   const results = await Promise.all(names.map((name) => checkProxyContainer(name, lab, host)));
   return {
     available: results.flatMap(({ available }) => available),
@@ -33,7 +35,7 @@ async function checkProxyContainer(
 ): Promise<SharedProxyFindings> {
   const proxy = containers.find((container) => container.name === name);
   if (!proxy) return { available: [], problems: [], warnings: [] };
-  if (proxy.entrance === undefined) {
+  if (proxy.sharedProxyVersion === undefined) {
     const problem =
       `sharePorts: the shared proxy needs the name ${name}, which another container has; ` +
       `to rename that one: docker rename ${name} NAME`;
@@ -54,11 +56,11 @@ async function checkProxyContainer(
     names.filter((name) => hostNames.includes(name)).map((name) => `${name} leads to ${title}`),
   );
   const allowed = `names that lead to no other site on this server (${list(taken)})`;
-  const isOutdated = proxy.entrance < ENTRANCE_VERSION;
+  const isOutdated = proxy.sharedProxyVersion < SHARED_PROXY_VERSION;
   const interrupted = otherSites.flatMap(({ names }) => names);
   return {
     available: [name],
-    problems: taken.length > 0 ? [refusal(config, "domain", allowed)] : [],
+    problems: taken.length > 0 ? [formatInvalidSetting(config, "domain", allowed)] : [],
     warnings:
       isOutdated && interrupted.length > 0
         ? [

@@ -5,7 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, join, relative } from "node:path";
-import { listShared } from "../compose/sharedData";
+import { listSharedMounts } from "../compose/sharedData";
 import { decodeText } from "../../lib/text/decodeText";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
 import { isStray } from "../../lib/engine/strayFiles";
@@ -21,10 +21,10 @@ export interface WrittenFolder {
 }
 
 /** Skips folders that git tracks, which hold source files, and folders that the Dockerfile copies by name. */
-export function listWritten(app: Sources): WrittenFolder[] {
+export function listWrittenFolders(app: Sources): WrittenFolder[] {
   const mounts = Object.entries(app.compose?.model.services ?? {}).flatMap(
     ([service, definition]) =>
-      listShared(definition)
+      listSharedMounts(definition)
         .filter(({ type, source }) => type === "bind" && isFolder(source))
         .map(({ source }) => ({ service, source })),
   );
@@ -62,7 +62,7 @@ function isTracked(folder: string): boolean {
 }
 
 /** Whether a folder certainly has no source files: it is empty, or git ignores new files in it. */
-export function isData({ path, files }: WrittenFolder): boolean {
+export function isDataFolder({ path, files }: WrittenFolder): boolean {
   const folder = join(files.folder, path);
   try {
     if (readdirSync(folder).every((name) => name.startsWith(".") || isStray(name))) return true;
@@ -74,8 +74,10 @@ export function isData({ path, files }: WrittenFolder): boolean {
 }
 
 /** Warns about each such folder, and names the line that excludes it from the image. */
-export const mentionWritten = ({ topology: { app } }: Pick<DeclaredLab, "topology">): string[] =>
-  listWritten(app).map(
+export const listWrittenFolderWarnings = ({
+  topology: { app },
+}: Pick<DeclaredLab, "topology">): string[] =>
+  listWrittenFolders(app).map(
     ({ service, path, files }) =>
       `app: ${service} writes to ${path}, which is also in the image, so each new file there replaces all nodes; ` +
       `if the image does not need these files, add this line to ${findIgnoreFile(files)}: ${path}`,

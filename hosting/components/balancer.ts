@@ -2,7 +2,7 @@
 import { isIPv4 } from "node:net";
 import * as pulumi from "@pulumi/pulumi";
 import { HaproxyConfig, hashForHaproxy } from "../../components/haproxyConfig";
-import type { Identity } from "../../components/identity";
+import type { SiteIdentity } from "../../components/identity";
 import { LoadBalancer } from "../../components/loadBalancer";
 import type { LabNetwork } from "../../components/network";
 import type { Existing } from "../../lib/checks/planSite";
@@ -15,8 +15,8 @@ import { certificateVolume } from "../../lib/settings/certificate";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { LabResource } from "../../plugins/labResource";
 import type { DeclaredNodes } from "../../rollout/resources";
-import type { EntranceInputs } from "../resources/sharedProxy";
-import { ENTRANCE_VERSION, entranceOf } from "../sharedProxy";
+import type { SharedProxyInputs } from "../resources/sharedProxy";
+import { SHARED_PROXY_VERSION, sharedProxyNameOf } from "../sharedProxy";
 
 export interface PublicBalancerArgs {
   topology: Topology;
@@ -27,8 +27,8 @@ export interface PublicBalancerArgs {
   serviceChanges?: pulumi.Input<string | undefined>;
   nodes: DeclaredNodes;
   network: LabNetwork;
-  identity: Identity;
-  existing: Pick<Existing, "generations" | "leavesEntrance" | "mounts" | "waiting">;
+  identity: SiteIdentity;
+  existing: Pick<Existing, "generations" | "leavesSharedProxy" | "mounts" | "waiting">;
 }
 
 export function declareBalancer(
@@ -52,7 +52,8 @@ export function declareBalancer(
       image,
       mounts: config.domain ? [buildCertificateMount(config)] : [],
       // A site that stops sharing its ports gets them back from the shared proxy before the balancer needs them.
-      prepare: (parent) => (existing.leavesEntrance ? declareSharedProxies([], args, parent) : []),
+      prepare: (parent) =>
+        existing.leavesSharedProxy ? declareSharedProxies([], args, parent) : [],
       nodes,
       network,
       identity,
@@ -108,10 +109,10 @@ function declareSharedProxies(
   const { address, containerName, ports, proxy } = topology.balancer;
   return listVisitorPorts(ports, "http").map(({ ip }) => {
     const ipv6 = isIPv4(ip) ? undefined : proxy.ipv6;
-    const inputs: EntranceInputs = {
+    const inputs: SharedProxyInputs = {
       names,
-      container: entranceOf(topology.config, ip),
-      version: ENTRANCE_VERSION,
+      container: sharedProxyNameOf(topology.config, ip),
+      version: SHARED_PROXY_VERSION,
       title: `${containerName} of stack ${topology.stack}`,
       address,
       gateway: ipv6?.client || proxy.gateway,

@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { Existing } from "../../lib/checks/planSite";
 import type { ComposeApp } from "../compose/app";
-import { listBasesOf, nameContexts } from "../compose/bases";
+import { listBasesOf, resolveServiceContexts } from "../compose/bases";
 import { imageOf } from "../compose/model";
 import { LabResource } from "../../plugins/labResource";
 import { hideValues } from "./hideValues";
@@ -40,7 +40,7 @@ export function buildImages(
     // The image is already declared, or no service builds it.
     if (!key || !undeclared.delete(imageName)) return ids[imageName];
     const service = model.services[key];
-    const named = nameContexts(service.build!, model);
+    const named = resolveServiceContexts(service.build!, model);
     const bases = listBasesOf(named).flatMap((name) => {
       const short = name.replace(/:latest$/, "");
       return build(short) ?? build(`${short}:latest`) ?? [];

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Identity } from "../../components/identity";
+import type { SiteIdentity } from "../../components/identity";
 import type { LabNetwork } from "../../components/network";
 import type { FoundBackend } from "../../lib/checks/planSite";
 import { completeHealth } from "../../lib/haproxy/proxySettings";
@@ -11,9 +11,9 @@ import { declareRollout, type DeclaredNodes, type NodeFactory } from "../../roll
 import { listImageVolumes } from "../compose/anonymousVolumes";
 import type { Restarts } from "../compose/changes";
 import { mapValues, omit } from "../compose/model";
-import { describeNode, findHooks, type NodeModel } from "../compose/nodeModel";
-import { isScratch, listShared } from "../compose/sharedData";
-import type { Marks } from "../resources/composeNode";
+import { buildComposeNodeModel, findHooks, type ComposeNodeModel } from "../compose/nodeModel";
+import { isScratch, listSharedMounts } from "../compose/sharedData";
+import type { NodeUpdateInputs } from "../resources/composeNode";
 import { buildComposeNodeInputs, type ExternalInputs } from "./nodeInputs";
 import { createRelay } from "./relay";
 
@@ -32,7 +32,7 @@ export interface ComposeWebAppArgs {
   restarts?: pulumi.Input<Restarts>;
   external?: ExternalInputs;
   network: LabNetwork;
-  identity: Identity;
+  identity: SiteIdentity;
 }
 
 /** The nodes of one service, started by Docker Compose, and the relay through which other containers call them. */
@@ -51,7 +51,7 @@ export class ComposeWebApp extends LabComponent implements DeclaredNodes {
 
     // In older states, running nodes have the service's DNS names, so the relay has to start before they are replaced.
     // In a migration it comes last, because the original containers hold its names and ports.
-    const isRelayFirst = backend.running.size > 0 && backend.former.length === 0;
+    const isRelayFirst = backend.running.size > 0 && backend.originalContainers.length === 0;
     const earlyRelay = isRelayFirst ? declareRelay([]) : [];
     const factory = createFactory(args, this);
     const dependsOn = [network, ...after, ...earlyRelay];
@@ -72,7 +72,7 @@ export class ComposeWebApp extends LabComponent implements DeclaredNodes {
 function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFactory {
   const { backend, image, after, topology, balancerImage, external } = args;
   const { app, config, nodes, volumes } = backend;
-  const model: NodeModel = { ...app.node!, __volumes: volumes };
+  const model: ComposeNodeModel = { ...app.node!, __volumes: volumes };
   const hooks = findHooks(model.service);
   const restarts = selectRestarts(args);
   const version = pulumi
@@ -94,7 +94,10 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
   return {
     version,
     // A new port alone changes no container. It counts here so that spare nodes show whether the application listens there.
-    listFixedSettings: (node) => [describeNode(app.node!, node, topology.network.name), app.port],
+    listFixedSettings: (node) => [
+      buildComposeNodeModel(app.node!, node, topology.network.name),
+      app.port,
+    ],
     buildInputs: (node, isSpare) =>
       buildComposeNodeInputs(node, isSpare ? withoutAddresses(model) : model, args),
     adoptsTrial: true,
@@ -103,7 +106,7 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
 
     create(node, dependsOn, { tried }) {
       const isFirst = ifFirstStartsAlone && !first;
-      const marks: Marks = {
+      const marks: NodeUpdateInputs = {
         restarts,
         ...(tried && { __digest: tried.apply((versions) => versions[node.name]) }),
         ...(isFirst && { __first: ifFirstStartsAlone(firstCheck, undefined) }),
@@ -144,7 +147,7 @@ function planFirstStart(backend: FoundBackend, image: pulumi.Input<string>): Cho
   const { app, nodes, running, service, shareable } = backend;
   if (running.size > 0) return undefined;
 
-  const sharesData = nodes.length > 1 && listShared(app.node!.service).length > 0;
+  const sharesData = nodes.length > 1 && listSharedMounts(app.node!.service).length > 0;
   const isAwaited = service !== "" && app.compose?.isAwaited;
   if (sharesData || isAwaited) return (ifAlone) => ifAlone;
 
@@ -158,7 +161,7 @@ function planFirstStart(backend: FoundBackend, image: pulumi.Input<string>): Cho
 }
 
 /** A single node can have fixed addresses in the compose file. Its spare node runs at the same time, so it gets none. */
-function withoutAddresses({ service, ...model }: NodeModel): NodeModel {
+function withoutAddresses({ service, ...model }: ComposeNodeModel): ComposeNodeModel {
   const networks = mapValues(service.networks ?? {}, (network) => ({ aliases: network?.aliases }));
   return { ...model, service: { ...omit(service, "mac_address"), networks } };
 }

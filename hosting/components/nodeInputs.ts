@@ -1,11 +1,11 @@
 /** The inputs of a container that Docker Compose starts: a node, a spare node or a relay. */
 import * as pulumi from "@pulumi/pulumi";
-import type { Identity } from "../../components/identity";
+import type { SiteIdentity } from "../../components/identity";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { PROJECT_LABEL, ROLE_LABEL } from "../../lib/engine/labels";
 import type { Topology } from "../../lib/plan/topology";
 import { mapValues } from "../compose/model";
-import { describeNode, type NodeModel } from "../compose/nodeModel";
+import { buildComposeNodeModel, type ComposeNodeModel } from "../compose/nodeModel";
 import { isLabelled } from "../compose/webService";
 import { hideValues } from "./hideValues";
 
@@ -25,13 +25,13 @@ export interface ExternalInputs {
 interface Args {
   image: pulumi.Input<string>;
   topology: Pick<Topology, "app" | "network">;
-  identity: Identity;
+  identity: SiteIdentity;
   external?: ExternalInputs;
 }
 
 export function buildComposeNodeInputs(
   container: ContainerPlan,
-  model: NodeModel,
+  model: ComposeNodeModel,
   { image, topology, identity, external }: Args,
 ) {
   const { compose } = topology.app;
@@ -40,7 +40,7 @@ export function buildComposeNodeInputs(
     service,
     configs,
     ...parts
-  } = describeNode(model, container, topology.network.name);
+  } = buildComposeNodeModel(model, container, topology.network.name);
   // Traefik has to route to the relay, not to the nodes.
   const isHiddenFromTraefik =
     compose?.hasCallers && container.role === "backend" && isLabelled(service);

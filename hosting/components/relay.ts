@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { Identity } from "../../components/identity";
-import { describeRelay, listPorts, type RelayPlan } from "../compose/relay";
+import type { SiteIdentity } from "../../components/identity";
+import { buildRelayModel, listPorts, type RelayPlan } from "../compose/relay";
 import { matchNodes } from "../frontProxy/visitorPaths";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import type { Backend, Topology } from "../../lib/plan/topology";
@@ -15,7 +15,7 @@ export function planRelay(
   const { address, proxy } = balancer;
   const { kept, model, port, service } = app.compose!;
   const hasVisitors = proxy.callers?.relays.includes(service);
-  const node = describeRelay(model, service, kept, hasVisitors);
+  const node = buildRelayModel(model, service, kept, hasVisitors);
   const http = route === "" ? PROXY_PORTS.http : undefined;
   const plan: RelayPlan = {
     port,
@@ -36,7 +36,7 @@ export interface RelayArgs {
   /** Id of the image `ha`, which the relay runs. */
   balancerImage: pulumi.Input<string>;
   topology: Pick<Topology, "app" | "balancer" | "config" | "network">;
-  identity: Identity;
+  identity: SiteIdentity;
 }
 
 /** Creates the container through which the other containers of a compose file call the nodes. */

@@ -4,9 +4,15 @@ import { readUnattended } from "../../lib/plan/unattended";
 import { LabComponent, LabResource } from "../../plugins/labResource";
 import type { ComposeApp } from "../compose/app";
 import type { Restarts } from "../compose/changes";
-import { imageOf, listExternal, listOthers, omit, type ComposeModel } from "../compose/model";
+import {
+  imageOf,
+  listExternalVolumes,
+  pickOtherSections,
+  omit,
+  type ComposeModel,
+} from "../compose/model";
 import { splitProject } from "../compose/split";
-import { findEnded } from "../compose/stopped";
+import { listCompletedServices } from "../compose/stopped";
 import { buildImages } from "./composeImages";
 import { hideOptions, hideValues } from "./hideValues";
 
@@ -51,7 +57,7 @@ export class ComposeServices extends LabComponent {
     this.builtByName = buildImages({ compose, isRolledBack, existing }, this);
     this.built = Object.values(this.builtByName);
 
-    const externalVolumes = listExternal(model);
+    const externalVolumes = listExternalVolumes(model);
     this.project = new LabResource(
       "ComposeProject",
       "project",
@@ -94,7 +100,7 @@ export class ComposeServices extends LabComponent {
     const leftStopped = readUnattended() ? existing.stopped : [];
     const ended = pulumi
       .all([haproxyConfig.id, dependents?.id])
-      .apply(() => findEnded(compose.model.name))
+      .apply(() => listCompletedServices(compose.model.name))
       .apply((names) => names.filter((name) => !leftStopped.includes(name)));
     this.registerOutputs({ ended });
   }
@@ -113,7 +119,7 @@ export class ComposeServices extends LabComponent {
   ) {
     const { compose, existing, isRollback } = this.args;
     const { folder, model, service: web } = compose;
-    const others = listOthers(model);
+    const others = pickOtherSections(model);
     const images = Object.keys(group.services).flatMap((service) => {
       const id = this.findBuilt(service);
       return id ? [[service, id] as const] : [];

@@ -27,11 +27,11 @@ export const nameVolume = (project: string, node: string, path: string) =>
 export const toMountPath = (path: string) => posix.resolve("/", path);
 
 /** Names of all volumes that a model declares. */
-export const listDeclared = ({ volumes = {} }: Pick<ComposeModel, "volumes">) =>
+export const listDeclaredVolumes = ({ volumes = {} }: Pick<ComposeModel, "volumes">) =>
   Object.values(volumes).map(({ name }) => name);
 
 /** The anonymous volumes of a container, except those for caches and temporary files. */
-export function listUnnamed(
+export function listAnonymousVolumes(
   container: Pick<Docker.ContainerInfo, "Mounts"> | undefined,
   { anonymous }: Pick<ProjectVolumes, "anonymous">,
 ): VolumeNames {
@@ -53,7 +53,10 @@ export const listNodes = (project: string) =>
  *
  * @param external names of the volumes that the compose file declares as external
  */
-export async function listData(project: string, external: string[] = []): Promise<string[]> {
+export async function listProjectVolumes(
+  project: string,
+  external: string[] = [],
+): Promise<string[]> {
   const [volumes, projectContainers, nodes] = await Promise.all([
     readVolumes(project, external),
     listContainers(project),
@@ -63,7 +66,7 @@ export async function listData(project: string, external: string[] = []): Promis
   const services = projectContainers.filter((container) => serviceOf(container, project));
   const anonymous = [
     ...Object.values(volumes.records),
-    ...[...services, ...nodes].map((container) => listUnnamed(container, volumes)),
+    ...[...services, ...nodes].map((container) => listAnonymousVolumes(container, volumes)),
   ];
   return [...new Set([...volumes.labelled, ...anonymous.flatMap((names) => Object.values(names))])];
 }
@@ -94,8 +97,11 @@ export async function returnVolumes(
   ]);
   const firstNode = nodes.find((container) => nodeOf(container, project) === node);
   const original = findOriginal(containers, project, service);
-  const wanted = { ...projectVolumes.records[node], ...listUnnamed(firstNode, projectVolumes) };
-  const current = listUnnamed(original, projectVolumes);
+  const wanted = {
+    ...projectVolumes.records[node],
+    ...listAnonymousVolumes(firstNode, projectVolumes),
+  };
+  const current = listAnonymousVolumes(original, projectVolumes);
   if (isDeepStrictEqual({ ...current, ...wanted }, current)) return;
   // A running container may have newer data than the recorded volumes.
   if (!firstNode && original?.State === "running") return;

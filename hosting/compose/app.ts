@@ -1,12 +1,12 @@
 /** Turns a compose file into the application that the nodes run. */
 import { statSync } from "node:fs";
-import { mentionFiles, separate } from "./copy";
+import { listReadOnlyFileWarnings, isolateCopy } from "./copy";
 import { isSet, type LabConfig } from "../../lib/settings/labConfig";
 import { commandToSet } from "../../lib/settings/nodeName";
 import { refuse, refuseIfAny } from "../../lib/settings/refuseIfAny";
 import type { ComposeModel, Port, Service } from "./model";
-import { describeWebService, hasCallers, type NodeModel } from "./nodeModel";
-import { findRivals, withoutReplaced } from "../frontProxy/detect";
+import { buildSharedNodeModel, hasCallers, type ComposeNodeModel } from "./nodeModel";
+import { findFrontProxies, withoutReplacedProxies } from "../frontProxy/detect";
 import { readCompose, readVariables, type ComposeFile } from "./read";
 import { chooseWebService, findWebPort, isTcp, isTls, listOtherPorts } from "./webService";
 
@@ -16,7 +16,7 @@ declare module "../../lib/plan/app" {
     /** The compose file that describes the application, if there is one. */
     compose?: ComposeApp;
     /** What Docker Compose runs as a node. It contains secrets. Undefined on a Swarm, and for the lab's base image. */
-    node?: NodeModel;
+    node?: ComposeNodeModel;
   }
 }
 
@@ -30,7 +30,7 @@ export interface ComposeApp {
   kept: Port[];
   /** Whether the site needs a relay, because other containers can call the web service or it has further ports. */
   hasCallers: boolean;
-  /** See {@link findRivals}. A proxy that only forwards requests is not started. */
+  /** See {@link findFrontProxies}. A proxy that only forwards requests is not started. */
   frontProxies?: Record<string, string[]>;
   /** The services whose replacement restarts this service's nodes. */
   restartsWith: string[];
@@ -54,28 +54,28 @@ export function openComposeFile(file: ComposeFile, project: string) {
  * @param isRouted whether this is a service in `routes` rather than the web service
  * @throws pulumi.RunError with the reasons why nodes cannot run the service
  */
-export function describeComposeApp(
+export function buildComposeApp(
   { file, model: fullModel, warnings: fileWarnings }: ReturnType<typeof openComposeFile>,
   config: LabConfig,
   isRouted: boolean,
-): { app: ComposeApp; node: NodeModel } {
+): { app: ComposeApp; node: ComposeNodeModel } {
   // Only explicit settings override the compose file; defaults do not.
   const appPort = isSet(config, "appPort") ? config.appPort : undefined;
   const nodeMemory = isSet(config, "nodeMemory") ? config.nodeMemory : undefined;
   const name = findService(fullModel, config.appService);
-  const frontProxies = findRivals(fullModel, name, config.httpPort, config.replacedProxy);
-  const original = withoutReplaced(fullModel, frontProxies);
+  const frontProxies = findFrontProxies(fullModel, name, config.httpPort, config.replacedProxy);
+  const original = withoutReplacedProxies(fullModel, frontProxies);
   const warnings = [...fileWarnings];
   const countKey = isRouted ? `${name}: deploy.replicas` : "nodeCount";
-  const model = config.appProject ? separate(original, kindOf) : original;
-  warnings.push(...mentionFiles(original, model));
+  const model = config.appProject ? isolateCopy(original, kindOf) : original;
+  warnings.push(...listReadOnlyFileWarnings(original, model));
   const service = model.services[name];
   warnings.push(...listPreStartWarnings(name, service, config.nodeCount));
 
   const { texts, missing } = readSecretVariables(file, model, service);
   const problems = [
-    ...[...refuseKeys(service, config), ...missing].map((text) => `${name}: ${text}`),
-    ...refuseSharing(model, name),
+    ...[...checkServiceKeys(service, config), ...missing].map((text) => `${name}: ${text}`),
+    ...checkWebServiceSharing(model, name),
   ];
   const database = findDatabaseFolder(model, name);
   if (database && config.nodeCount > 1) {
@@ -123,7 +123,7 @@ export function describeComposeApp(
   };
   return {
     app: { ...app, hasCallers: hasCallers(model, name) || kept.length > 0 },
-    node: describeWebService(model, name, { ...config, nodeMemory }, texts),
+    node: buildSharedNodeModel(model, name, { ...config, nodeMemory }, texts),
   };
 }
 
@@ -156,7 +156,7 @@ function findService(model: ComposeModel, wanted: string): string {
 }
 
 /** Lists the keys of a service that cannot work for replicas behind a balancer. */
-export function refuseKeys(
+export function checkServiceKeys(
   { network_mode, mac_address, networks, read_only }: Service,
   { appSecrets, nodeCount }: Pick<LabConfig, "appSecrets" | "nodeCount">,
 ): string[] {
@@ -192,7 +192,7 @@ function listPreStartWarnings(name: string, { pre_start }: Service, nodeCount: n
 }
 
 /** Lists the services that share a namespace or volumes with the web service, which has no single container here. */
-export function refuseSharing({ services }: ComposeModel, web: string): string[] {
+export function checkWebServiceSharing({ services }: ComposeModel, web: string): string[] {
   const uses = (value: unknown) =>
     value === `service:${web}` ||
     (Array.isArray(value) && value.some((source) => String(source).split(":", 1)[0] === web));

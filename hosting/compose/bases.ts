@@ -30,7 +30,7 @@ export function listBasesOf(build: Build): string[] {
 }
 
 /** Replaces `service:` contexts with the services' images, because the model of a build has only one service. */
-export function nameContexts(build: Build, model: ComposeModel): Build {
+export function resolveServiceContexts(build: Build, model: ComposeModel): Build {
   const { additional_contexts: contexts } = build;
   if (contexts === undefined) return build;
   const rename = (source: string) => {

@@ -4,7 +4,7 @@ import type { ComposeModel, NamedPart, Service } from "./model";
 import { listChangedNetworks, listMembers, listNetworksOf } from "./networks";
 
 /** Names of the volumes whose settings have changed. Compose does not recreate them, because that would lose data. */
-export const listKept = (
+export const listChangedVolumes = (
   olds: ComposeModel["volumes"] = {},
   news: ComposeModel["volumes"] = {},
 ): string[] => {

@@ -2,7 +2,7 @@
 import type Docker from "dockerode";
 import { nameOf } from "../../lib/engine/containerName";
 import { PREVIOUS } from "../../lib/engine/labels";
-import { COMPOSE_LABEL, nodesOf } from "./nodeModel";
+import { COMPOSE_LABEL, nodesProjectOf } from "./nodeModel";
 
 export const COMPOSE_SERVICE_LABEL = "com.docker.compose.service";
 export const ONE_OFF_LABEL = "com.docker.compose.oneoff";
@@ -44,7 +44,8 @@ const alternateOf = (nodesProject: string) => `${nodesProject}-alternate`;
  * @param project the user's project
  */
 export const nodeOf = (container: Pick<Docker.ContainerInfo, "Labels">, project: string) =>
-  serviceOf(container, nodesOf(project)) ?? serviceOf(container, alternateOf(nodesOf(project)));
+  serviceOf(container, nodesProjectOf(project)) ??
+  serviceOf(container, alternateOf(nodesProjectOf(project)));
 
 /**
  * Chooses the project in which Compose starts a node. Compose starts or replaces all containers of a service, so a node

@@ -7,7 +7,7 @@ import {
   type Service,
   type Volume,
 } from "./model";
-import { hasSettings } from "./sharedData";
+import { isConfigMount } from "./sharedData";
 
 /** What a host path points to. An example of "other" is a socket, which holds no data. */
 type PathKind = "folder" | "file" | "other";
@@ -19,7 +19,7 @@ type PathKind = "folder" | "file" | "other";
  * @param model read with the copy's project name
  * @param kindOf has to report a missing path as a folder
  */
-export function separate(model: ComposeModel, kindOf: (path: string) => PathKind): ComposeModel {
+export function isolateCopy(model: ComposeModel, kindOf: (path: string) => PathKind): ComposeModel {
   const { name } = model;
   const addedVolumes: string[] = [];
   // The copy builds under different image names, so that it does not overwrite the original's images.
@@ -34,7 +34,7 @@ export function separate(model: ComposeModel, kindOf: (path: string) => PathKind
     const kind = kindOf(source!);
     if (kind === "other") return volume;
     // The copy needs the original's configuration, but must not change it.
-    if (kind === "file" || hasSettings(volume)) return { ...volume, read_only: true };
+    if (kind === "file" || isConfigMount(volume)) return { ...volume, read_only: true };
     const key = `${service}${target.replace(/\W+/g, "-")}`;
     addedVolumes.push(key);
     return { type: "volume", source: key, target };
@@ -73,11 +73,11 @@ export function separate(model: ComposeModel, kindOf: (path: string) => PathKind
 }
 
 /** Warns about files that are read-only in the copy, except configuration files, which services rarely write. */
-export function mentionFiles(model: ComposeModel, copy: ComposeModel): string[] {
+export function listReadOnlyFileWarnings(model: ComposeModel, copy: ComposeModel): string[] {
   return Object.entries(copy.services).flatMap(([name, { volumes = [] }]) =>
     volumes
       .filter(({ read_only }, i) => read_only && !model.services[name].volumes![i].read_only)
-      .filter((volume) => !hasSettings(volume))
+      .filter((volume) => !isConfigMount(volume))
       .map(
         ({ source, target }) =>
           `appProject: ${name} can only read ${target} in this copy, because ${source} belongs to the original. ` +

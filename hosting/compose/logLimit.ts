@@ -17,7 +17,7 @@ export async function limitLogs(
   project: string,
   last: Services,
 ): Promise<Services> {
-  const addLimit = await limitLog();
+  const addLimit = await createLogLimiter();
   const docker = connectDocker();
   const containers = await docker.listContainers({ all: true, filters: ofProject(project) });
   const unlimited = new Set<string | undefined>();
@@ -35,7 +35,7 @@ export async function limitLogs(
 }
 
 /** @returns a function that adds the log limit to a service, if the engine's log driver is the unlimited `json-file` */
-export async function limitLog(): Promise<(service: Service) => Service> {
+export async function createLogLimiter(): Promise<(service: Service) => Service> {
   const { LoggingDriver } = (await connectDocker().info()) as { LoggingDriver?: string };
   const logging = LoggingDriver === "json-file" ? { logging: LOGGING } : {};
   return (service) => ({ ...logging, ...service });

@@ -125,18 +125,21 @@ export const mapValues = <T, U>(parts: Record<string, T>, change: (part: T, key:
   Object.fromEntries(Object.entries(parts).map(([key, part]) => [key, change(part, key)]));
 
 /** The top-level sections that only Compose reads, such as `models`. Extensions (`x-`) have no effect. */
-export const listOthers = (model: ComposeModel): object => {
+export const pickOtherSections = (model: ComposeModel): object => {
   const known = ["name", "services", "networks", "volumes", "secrets", "configs"];
   const parts = Object.entries(model).filter(([key]) => !known.includes(key) && !/^x-/.test(key));
   return Object.fromEntries(parts);
 };
 
 /** Names of the volumes that a project uses, but does not own. */
-export const listExternal = ({ volumes = {} }: Pick<ComposeModel, "volumes">): string[] =>
+export const listExternalVolumes = ({ volumes = {} }: Pick<ComposeModel, "volumes">): string[] =>
   Object.values(volumes).flatMap(({ external, name }) => (external ? [name] : []));
 
 /** The direct and transitive dependencies of a service. */
-export function listNeeded({ services }: Pick<ComposeModel, "services">, name: string): string[] {
+export function listServiceDependencies(
+  { services }: Pick<ComposeModel, "services">,
+  name: string,
+): string[] {
   const dependencies = new Set<string>();
   const visit = (service: string) => {
     for (const needed of listDirectlyNeeded(services[service])) {

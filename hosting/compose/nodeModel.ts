@@ -25,10 +25,10 @@ export const LAB_NETWORK = "dynamic-scaling-lab";
 export const aliasOfNodes = (node: string) => `nodes${suffixOf(node)}.${LAB_NETWORK}`;
 
 /** Name of the Compose project that holds the nodes of the user's project. */
-export const nodesOf = (project: string) => `${project}-nodes`;
+export const nodesProjectOf = (project: string) => `${project}-nodes`;
 
 /** One service, and the parts of the model that it uses. */
-export interface NodeModel extends Omit<ComposeModel, "services"> {
+export interface ComposeNodeModel extends Omit<ComposeModel, "services"> {
   service: Service;
   /** Names of the service's existing anonymous volumes, by mount path. */
   __volumes?: Record<string, string>;
@@ -56,12 +56,12 @@ const SERVICE_LEVEL_KEYS = [
  * @param config overrides the compose file
  * @param texts values of the variables that provide secrets or configs
  */
-export function describeWebService(
+export function buildSharedNodeModel(
   model: ComposeModel,
   web: string,
   { appEnv, appSecrets, nodeMemory }: Partial<LabConfig> & Pick<LabConfig, "appEnv" | "appSecrets">,
   texts: Record<string, string>,
-): NodeModel {
+): ComposeNodeModel {
   const { secrets = [], configs = [], networks = {}, ...service } = model.services[web];
   const textOf = ({ source }: FileReference) => texts[model.secrets![source].environment ?? ""];
   const files = secrets.filter((secret) => textOf(secret) === undefined);
@@ -78,8 +78,8 @@ export function describeWebService(
   const names = listNames(model, web);
   const isServiceName = names.includes(service.hostname as string);
   const hasRelay = hasCallers(model, web);
-  const common: NodeModel = {
-    name: nodesOf(model.name),
+  const common: ComposeNodeModel = {
+    name: nodesProjectOf(model.name),
     service: {
       ...omit(service, ...SERVICE_LEVEL_KEYS, ...(isServiceName ? ["hostname"] : [])),
       ...withoutEmpty({
@@ -113,11 +113,11 @@ export function describeWebService(
 }
 
 /** Builds the model of one node. */
-export function describeNode(
-  { service, ...model }: NodeModel,
+export function buildComposeNodeModel(
+  { service, ...model }: ComposeNodeModel,
   { address, containerName, name, ports, role }: ContainerPlan,
   network: string,
-): NodeModel {
+): ComposeNodeModel {
   const endpoint = {
     ...(address && { ipv4_address: address }),
     ...(role === "backend" && { aliases: [aliasOfNodes(name)] }),

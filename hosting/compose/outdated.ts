@@ -1,8 +1,8 @@
 /** Finds the services for which the engine has a newer image, for example after `docker compose pull`. */
 import type Docker from "dockerode";
-import { connectDocker, connectTo, orGone } from "../../lib/engine/connect";
+import { connectDocker, connectTo, ignoreNotFound } from "../../lib/engine/connect";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
-import { isPretended } from "../../lib/engine/pretend";
+import { isReviewDryRun } from "../../lib/engine/pretend";
 import { serviceOf } from "./containers";
 import { imageOf, mapValues, type ComposeModel } from "./model";
 
@@ -12,7 +12,7 @@ const IMAGE_LABEL = "com.docker.compose.image";
 type ContainerSummary = Pick<Docker.ContainerInfo, "ImageID" | "Labels">;
 
 /** The prebuilt images, by service. Images that the program builds are compared by their own resources. */
-export function listReadyMade(model: ComposeModel): Record<string, string> {
+export function listPrebuiltImages(model: ComposeModel): Record<string, string> {
   const images = mapValues(model.services, (service, name) => imageOf(model, name, service));
   const built = Object.keys(images).filter((name) => model.services[name].build);
   const builtImages = new Set(built.map((name) => images[name]));
@@ -35,7 +35,7 @@ export function listOutdated(
   { containers, nodes }: Running,
   digests: Record<string, string[]>,
 ): string[] {
-  return Object.entries(listReadyMade(model)).flatMap(([name, image]) => {
+  return Object.entries(listPrebuiltImages(model)).flatMap(([name, image]) => {
     const current = digests[image] ?? [];
     const replicas =
       nodes[name] ?? containers.filter((container) => serviceOf(container, model.name) === name);
@@ -58,7 +58,7 @@ export async function readDigests(images: string[]): Promise<Record<string, stri
   const docker = connectTo(chooseEndpoint(process.env), API_WITH_MANIFESTS);
   const digests: Record<string, string[]> = {};
   for (const name of new Set(images)) {
-    const image = await inspectWithManifests(docker, name).catch(orGone);
+    const image = await inspectWithManifests(docker, name).catch(ignoreNotFound);
     digests[name] = image ? [image.Id, ...(image.Manifests ?? []).map(({ ID }) => ID)] : [];
   }
   return digests;
@@ -75,13 +75,17 @@ function inspectWithManifests({ modem }: Docker, name: string): Promise<Docker.I
 }
 
 /** The ids of the images that the engine has, by name. */
-export async function readIds(images: string[]): Promise<Record<string, string | undefined>> {
-  const ids = [...new Set(images)].map(async (name) => [name, await readId(name)] as const);
+export async function readLocalImageIds(
+  images: string[],
+): Promise<Record<string, string | undefined>> {
+  const ids = [...new Set(images)].map(
+    async (name) => [name, await readLocalImageId(name)] as const,
+  );
   return Object.fromEntries(await Promise.all(ids));
 }
 
 /** @returns undefined if the engine does not have the image */
-export async function readId(image: string): Promise<string | undefined> {
-  if (isPretended) return image;
-  return (await connectDocker().getImage(image).inspect().catch(orGone))?.Id;
+export async function readLocalImageId(image: string): Promise<string | undefined> {
+  if (isReviewDryRun) return image;
+  return (await connectDocker().getImage(image).inspect().catch(ignoreNotFound))?.Id;
 }

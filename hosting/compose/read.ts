@@ -45,7 +45,7 @@ export function findComposeFile(app: string): ComposeFile | undefined {
 }
 
 /** Warns that a compose file next to a Dockerfile is ignored, and says how to use it. */
-export function mentionComposeFile(app: string): string[] {
+export function listUnusedComposeFileWarnings(app: string): string[] {
   const name = findFileName(app);
   if (app === "" || !name || !existsSync(join(app, "Dockerfile"))) return [];
   return [
@@ -63,7 +63,7 @@ export function mentionComposeFile(app: string): string[] {
  */
 export function readCompose(file: ComposeFile, project = "") {
   const { stdout, stderr } = runComposeConfig(file, project);
-  const warnings = [...listShellWarnings(file), ...listWarnings(stderr)];
+  const warnings = [...listShellWarnings(file), ...parseComposeWarnings(stderr)];
   return { model: parseModel(stdout), warnings: [...new Set(warnings)] };
 }
 
@@ -122,7 +122,7 @@ export const composeEnv = (folder = process.cwd()): NodeJS.ProcessEnv => {
 };
 
 /** Compose writes its warnings as `time="…" level=warning msg="…"`. */
-export function listWarnings(stderr: string): string[] {
+export function parseComposeWarnings(stderr: string): string[] {
   const messages = [...stderr.matchAll(/level=warning msg=("(?:[^"\\]|\\.)*")/g)];
   return (
     messages

@@ -9,7 +9,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { LOGGING } from "../../lib/engine/containerPlan";
 import { mapValues, type ComposeModel, type Port, type Service } from "./model";
-import { aliasOfNodes, listNames, nodesOf, toExternal, type NodeModel } from "./nodeModel";
+import {
+  aliasOfNodes,
+  listNames,
+  nodesProjectOf,
+  toExternal,
+  type ComposeNodeModel,
+} from "./nodeModel";
 import { findWebPort, isLabelled } from "./webService";
 
 /** What the relay has to know about the site. */
@@ -42,17 +48,17 @@ const SCRIPT = { source: "nameCaller.lua", target: "/etc/nameCaller.lua" };
  * @param web name of the service that the nodes run
  * @param published the host ports that the relay publishes
  */
-export function describeRelay(
+export function buildRelayModel(
   model: ComposeModel,
   web: string,
   published: Port[],
   hasVisitors = false,
-): NodeModel {
+): ComposeNodeModel {
   const { labels = {}, networks = {} } = model.services[web];
   const names = listNames(model, web);
   const [network, ...otherNetworks] = Object.keys(networks).map((key) => model.networks![key].name);
   return {
-    name: nodesOf(model.name),
+    name: nodesProjectOf(model.name),
     service: {
       entrypoint: ["haproxy", "-f", CONFIG.target],
       // The user `nobody`. Docker Compose 2.40.1 copies a config into a container only if the user is numeric.

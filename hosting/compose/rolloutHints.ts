@@ -1,7 +1,7 @@
 /** Reads what a service of a compose file says about its updates. */
 import type { RolloutHints } from "../../lib/plan/app";
 import { readDuration } from "../../lib/text/duration";
-import type { NodeModel } from "./nodeModel";
+import type { ComposeNodeModel } from "./nodeModel";
 import { listWritable } from "./sharedData";
 
 /** The part of a service's `healthcheck` that says how long the service may need for its start. */
@@ -13,7 +13,7 @@ interface ServiceCheck {
   retries?: number;
 }
 
-export function readRolloutHints(node: NodeModel): RolloutHints {
+export function readRolloutHints(node: ComposeNodeModel): RolloutHints {
   const { deploy, healthcheck } = node.service;
   return {
     order: deploy?.update_config?.order,

@@ -8,7 +8,7 @@ const SETTINGS_FOLDER =
   /(^|\/)(etc(?!\/(pihole|dnsmasq\.d|gitlab|openvpn|wireguard)(\/|$))|docker-entrypoint-initdb\.d)(\/|$)/;
 
 /** Whether a mount holds configuration that the user edits. Only bind mounts do; volumes are filled by programs. */
-export const hasSettings = ({ type, target }: Volume): boolean =>
+export const isConfigMount = ({ type, target }: Volume): boolean =>
   type === "bind" && SETTINGS_FOLDER.test(target);
 
 /** Whether a path holds disposable data, such as a cache. */
@@ -19,10 +19,10 @@ export const isScratch = (path: string): boolean =>
  * The mounts through which several containers of a service would corrupt data, or see different data. Sockets hold no
  * data. For an anonymous volume, `source` is its mount path.
  */
-export const listShared = ({ allVolumes, volumes = [] }: Service) =>
+export const listSharedMounts = ({ allVolumes, volumes = [] }: Service) =>
   (allVolumes ?? volumes).flatMap((volume) => {
     const { read_only, source = volume.target, target, type } = volume;
-    const isData = volume.source ? !hasSettings(volume) : !isScratch(target);
+    const isData = volume.source ? !isConfigMount(volume) : !isScratch(target);
     const isShared = ["bind", "volume"].includes(type) && !source.endsWith(".sock");
     return isData && isShared && !read_only ? [{ ...volume, source }] : [];
   });

@@ -1,5 +1,5 @@
 /** Splits a project into the services that start before the nodes and the services that start after them. */
-import { listNeeded, omit, type ComposeModel, type Service } from "./model";
+import { listServiceDependencies, omit, type ComposeModel, type Service } from "./model";
 
 export interface Split {
   /** The services that run on nodes, their dependencies, and all services that do not depend on them. */
@@ -12,7 +12,7 @@ export interface Split {
 export function splitProject(model: ComposeModel, nodeServices: string[]): Split {
   const needsNodes = (name: string) =>
     !nodeServices.includes(name) &&
-    listNeeded(model, name).some((needed) => nodeServices.includes(needed));
+    listServiceDependencies(model, name).some((needed) => nodeServices.includes(needed));
   const selectServices = (isChosen: (name: string) => boolean): ComposeModel => ({
     ...model,
     services: Object.fromEntries(

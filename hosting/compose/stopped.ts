@@ -51,13 +51,13 @@ export function listStopped(recorded: RecordedServices, containers: ContainerSum
     .filter((name) => {
       const replicas = containers.filter((container) => serviceOf(container, project) === name);
       // `docker container prune` also removes the containers of jobs.
-      if (replicas.length === 0) return !jobs.has(name) && countCopies(services[name]) !== 0;
+      if (replicas.length === 0) return !jobs.has(name) && countReplicas(services[name]) !== 0;
       return replicas.some((container) => isStopped(container, jobs.has(name)));
     });
 }
 
 /** The number of replicas that the compose file sets for a service, if any. */
-export const countCopies = ({ scale, deploy }: Service): number | undefined =>
+export const countReplicas = ({ scale, deploy }: Service): number | undefined =>
   (scale as number | undefined) ?? deploy?.replicas;
 
 /** The containers of a Compose project, including stopped ones and those of `docker compose run`. */
@@ -68,7 +68,7 @@ export const listContainers = (project: string) =>
   });
 
 /** The services that have exited with code 0. */
-export async function findEnded(project: string): Promise<string[]> {
+export async function listCompletedServices(project: string): Promise<string[]> {
   const containers = await listContainers(project);
   return containers
     .filter(hasCompleted)

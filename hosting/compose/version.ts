@@ -1,5 +1,5 @@
 /** The versions of Docker Compose and the other plugins of Docker's CLI. */
-import { runAside } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { composeEnv } from "./read";
 
 /** The first version of Compose that supports inline `content` for configs. */
@@ -22,7 +22,7 @@ export const isOlder = (version: string, other: string): boolean =>
 export const isTooOld = (version: string): boolean => isOlder(version, MIN_VERSION);
 
 /** @returns a problem if Docker Compose is missing (an empty version) or too old to run the site */
-export function refuseVersion(version: string): string[] {
+export function checkComposeVersion(version: string): string[] {
   if (!isTooOld(version)) return [];
   const problem = version ? `${version} is too old` : "is missing";
   const reason = `app: Docker Compose ${problem}, expected ${MIN_VERSION} or newer`;
@@ -33,5 +33,5 @@ export function refuseVersion(version: string): string[] {
 export function readVersion(plugin: "compose" | "buildx" = "compose"): Promise<string> {
   const command = ["docker", plugin, "version"];
   // Ctrl-C must stop this process too: an interrupted plugin would count as missing.
-  return runAside(command, { env: composeEnv(), detached: false }).then(parseVersion, () => "");
+  return spawnAsync(command, { env: composeEnv(), detached: false }).then(parseVersion, () => "");
 }

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
-import { connectDocker, orGone } from "../../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../lib/engine/labels";
 import { COMPOSE_LABEL } from "./nodeModel";
 
@@ -87,7 +87,7 @@ export async function writeRecord(
   const docker = connectDocker();
   const name = nameRecord(project, node);
   // The labels of a volume cannot change.
-  if (node in records) await docker.getVolume(name).remove().catch(orGone);
+  if (node in records) await docker.getVolume(name).remove().catch(ignoreNotFound);
   if (Object.keys(volumes).length === 0) return;
   const labels = {
     [COMPOSE_LABEL]: project,

@@ -1,7 +1,7 @@
 /** Finds the service that visitors open, and its port. */
 import { isLoopback } from "../../lib/engine/address";
 import { listBasesOf } from "./bases";
-import { listNeeded, type ComposeModel, type Port, type Service } from "./model";
+import { listServiceDependencies, type ComposeModel, type Port, type Service } from "./model";
 import { startsProxy } from "../frontProxy/startsProxy";
 
 /** Builds a pattern for the last part of an image name, without the tag. */
@@ -39,14 +39,17 @@ const NON_WEB_PORTS = new Set([
 const TLS_PORTS = [443, 8443];
 
 /** The service that visitors open, or those among which the user has to choose. */
-export type Choice = { service: string } | { candidates: string[] };
+export type WebServiceChoice = { service: string } | { candidates: string[] };
 
 /**
  * Chooses the web service from the ports, dependencies and images of the services.
  *
  * @param isNew enables further rules. Only a new site records the choice, so they could change it for existing sites.
  */
-export function chooseWebService(model: Pick<ComposeModel, "services">, isNew = false): Choice {
+export function chooseWebService(
+  model: Pick<ComposeModel, "services">,
+  isNew = false,
+): WebServiceChoice {
   const { services } = model;
   const names = isNew
     ? listCandidates(model)
@@ -61,7 +64,8 @@ export function chooseWebService(model: Pick<ComposeModel, "services">, isNew = 
   const candidates = builtOrProxy.length > 0 ? builtOrProxy : possible;
   if (candidates.length === 1) return { service: candidates[0] };
 
-  const needs = (name: string, other: string) => listNeeded(model, name).includes(other);
+  const needs = (name: string, other: string) =>
+    listServiceDependencies(model, name).includes(other);
   const roots = candidates.filter((name) => !candidates.some((other) => needs(other, name)));
   const rules: ((name: string) => boolean)[] = [
     // A frontend needs its API, and a proxy the application behind it.
@@ -82,7 +86,7 @@ function listCandidates(model: Pick<ComposeModel, "services">): string[] {
   const { services } = model;
   // A helper, such as a worker, runs a different command in the application's image.
   const isHelper = (name: string) =>
-    listNeeded(model, name).some((needed) => {
+    listServiceDependencies(model, name).some((needed) => {
       const { command, image, ...other } = services[needed];
       return image && image === services[name].image && !command && listWebPorts(other).length > 0;
     });
@@ -147,7 +151,7 @@ export const isAuxiliary = (name: string, service: Service) =>
   DATA_STORE.test(baseOf(service)) ||
   [ADMIN_TOOL, NOT_PROPOSED].some((kind) => kind.test(baseOf(service)) || kind.test(name));
 
-export const isFront = (service: Service) =>
+export const isFrontProxy = (service: Service) =>
   FRONT_PROXY.test(baseOf(service)) || startsProxy(service);
 
 /** The image of a service without its tag; for a build, its base image. Empty if a build has several base images. */

@@ -2,7 +2,13 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
-import { listNeeded, omit, type Build, type ComposeModel, type Service } from "../compose/model";
+import {
+  listServiceDependencies,
+  omit,
+  type Build,
+  type ComposeModel,
+  type Service,
+} from "../compose/model";
 import { listNames } from "../compose/nodeModel";
 import { isStray } from "../../lib/engine/strayFiles";
 import {
@@ -15,9 +21,15 @@ import {
   PATH,
   RULES,
 } from "./rules";
-import { baseOf, findPublished, findWebPort, isFront, isLabelled } from "../compose/webService";
+import {
+  baseOf,
+  findPublished,
+  findWebPort,
+  isFrontProxy,
+  isLabelled,
+} from "../compose/webService";
 
-export interface Proxy {
+export interface DetectedProxy {
   /** The service to which the proxy forwards requests; undefined if it is unknown. */
   service?: string;
   /** What the proxy does besides forwarding, such as `nginx.conf:12 auth_basic`. */
@@ -25,13 +37,13 @@ export interface Proxy {
 }
 
 /** A statement, an instruction, a flag, a label or a mounted path. */
-export interface Line {
+export interface ProxyLine {
   place: string;
   text: string;
 }
 
 /** A file of the proxy's container. */
-export interface File extends Line {
+export interface ProxyFile extends ProxyLine {
   path: string;
 }
 
@@ -40,7 +52,12 @@ export interface File extends Line {
  *
  * @param replaced the proxy that `init` chose to replace; it stays replaced even if the balancer's port changes
  */
-export const findRivals = (model: ComposeModel, web: string, httpPort: number, replaced = "") =>
+export const findFrontProxies = (
+  model: ComposeModel,
+  web: string,
+  httpPort: number,
+  replaced = "",
+) =>
   Object.fromEntries(
     Object.entries(model.services).flatMap(([name, service]): [string, string[]][] => {
       if (name === replaced) return [[name, []]];
@@ -51,24 +68,25 @@ export const findRivals = (model: ComposeModel, web: string, httpPort: number, r
   );
 
 /** The model without the proxies that only forward requests. They are not started: the balancer does their job. */
-export function withoutReplaced(
+export function withoutReplacedProxies(
   model: ComposeModel,
-  frontProxies: ReturnType<typeof findRivals>,
+  frontProxies: ReturnType<typeof findFrontProxies>,
 ): ComposeModel {
   const replaced = Object.keys(frontProxies).filter((name) => frontProxies[name].length === 0);
   return { ...model, services: omit(model.services, ...replaced) };
 }
 
 /** Returns undefined if the service is not a known proxy. */
-export function readProxy(model: ComposeModel, name: string): Proxy | undefined {
+export function readProxy(model: ComposeModel, name: string): DetectedProxy | undefined {
   const service = model.services[name];
   const steps = listSteps(service);
   const image = baseOf(service);
   const rules = RULES.find((rule) => rule.image.test(image));
   if (!rules) return undefined;
 
-  const match = ({ text }: Line) => rules.known.map((pattern) => pattern.exec(text)).find(Boolean);
-  const isRead = ({ path }: File) => rules.files.test(path);
+  const match = ({ text }: ProxyLine) =>
+    rules.known.map((pattern) => pattern.exec(text)).find(Boolean);
+  const isRead = ({ path }: ProxyFile) => rules.files.test(path);
   const files = listFiles(model, name).filter(isRead);
   const hasPage = image.includes("nginx") && showsImagePage(model, name);
   const lines = [
@@ -105,7 +123,7 @@ export function readProxy(model: ComposeModel, name: string): Proxy | undefined 
  */
 export function listTargets(model: ComposeModel, name: string) {
   const { [name]: proxy, ...others } = model.services;
-  if (!isFront(proxy)) return [];
+  if (!isFrontProxy(proxy)) return [];
   const lines = [...listFiles(model, name), ...listLabels(model, name)];
   let text = lines.map((line) => line.text.replace(COMMENT, "$1")).join("\n");
   // Replace the names of nginx's `upstream` groups with their first server.
@@ -120,7 +138,7 @@ export function listTargets(model: ComposeModel, name: string) {
 }
 
 /** Whether nginx forwards all paths of every `server` block. */
-function passesAll(lines: Line[]): boolean {
+function passesAll(lines: ProxyLine[]): boolean {
   const count = (start: RegExp) => lines.filter(({ text }) => start.test(text)).length;
   return (
     count(/^server \{/) === count(/^location \/ \{/) &&
@@ -129,13 +147,15 @@ function passesAll(lines: Line[]): boolean {
 }
 
 /** What the compose file itself says about the proxy. */
-function listComposeOptions(model: ComposeModel, name: string): Line[] {
+function listComposeOptions(model: ComposeModel, name: string): ProxyLine[] {
   const { [name]: service, ...others } = model.services;
   const { command, configs = [], entrypoint, environment = {}, networks = {}, volumes } = service;
   const mounts = [...(volumes ?? []), ...configs].map(({ target = "" }) => target);
   const address = new RegExp(`//${name}(?![\\w.-])`);
   const callers = Object.keys(others).filter(
-    (key) => listNeeded(model, key).includes(name) || address.test(JSON.stringify(others[key])),
+    (key) =>
+      listServiceDependencies(model, key).includes(name) ||
+      address.test(JSON.stringify(others[key])),
   );
   return [
     ...(command?.join(" ").split(/ (?=--)/) ?? []),
@@ -151,7 +171,7 @@ function listComposeOptions(model: ComposeModel, name: string): Line[] {
 }
 
 /** Traefik's labels on all services, and a line `labels to SERVICE:PORT` for each service that asks to be proxied. */
-export const listLabels = ({ services }: ComposeModel, name: string): Line[] =>
+export const listLabels = ({ services }: ComposeModel, name: string): ProxyLine[] =>
   Object.entries(services).flatMap(([key, service]) => {
     const labels = Object.entries(service.labels ?? {}).map(
       ([label, value]) => `${label}=${value}`,
@@ -167,7 +187,7 @@ export const listLabels = ({ services }: ComposeModel, name: string): Line[] =>
 const listSteps = ({ build }: Service) => (build ? readDockerfile(build) : []);
 
 /** The files that the Dockerfile of a proxy copies. */
-const listCopied = (service: Service): File[] =>
+const listCopied = (service: Service): ProxyFile[] =>
   listSteps(service).flatMap(({ text }) => {
     const [, source, target] = /^(?:COPY|ADD) (?:--\S+ )*(\S+) (\/\S+)$/i.exec(text) ?? [];
     const isFile = /(\.conf|\.template|file)$/.test(target);
@@ -179,7 +199,7 @@ const listCopied = (service: Service): File[] =>
       : [];
   });
 
-export function listFiles(model: ComposeModel, name: string): File[] {
+export function listFiles(model: ComposeModel, name: string): ProxyFile[] {
   const { configs = [], volumes = [] } = model.services[name];
   return [
     ...listCopied(model.services[name]),
@@ -206,7 +226,7 @@ export function showsImagePage(model: ComposeModel, name: string): boolean {
 export const UNREADABLE = "unreadable";
 
 /** The files of a mounted file or folder. */
-function readFiles(source: string, path: string): File[] {
+function readFiles(source: string, path: string): ProxyFile[] {
   const place = relative("", source);
   if (!CONFIGURATION.test(path)) return [];
   try {
@@ -223,7 +243,10 @@ const COMMENT = new RegExp(`(${QUOTED})|(?<![^\\s;{}])#.*`, "g");
 const STATEMENT = new RegExp(`((?:${QUOTED}|\\{[\\w.$]+\\}|[^;{}"'])*)([;{}]|["'][^]*)`, "g");
 
 /** Splits a configuration into statements. Only the first line of an unknown block is kept: the rest can be secret. */
-function splitStatements({ path, place, text }: File, isKnown: (line: Line) => boolean): Line[] {
+function splitStatements(
+  { path, place, text }: ProxyFile,
+  isKnown: (line: ProxyLine) => boolean,
+): ProxyLine[] {
   const plain = `${text.replace(COMMENT, "$1")};`;
   // Caddy's statements end with their line.
   const terminated = path.endsWith("file") ? plain.replace(/(?<=[^\s{}])[ \t\r]*$/gm, ";") : plain;
@@ -244,7 +267,11 @@ function splitStatements({ path, place, text }: File, isKnown: (line: Line) => b
 const countLines = (text: string, end: number) => text.slice(0, end).split("\n").length;
 
 /** The instructions of a Dockerfile. */
-function readDockerfile({ context, dockerfile = "Dockerfile", dockerfile_inline }: Build): Line[] {
+function readDockerfile({
+  context,
+  dockerfile = "Dockerfile",
+  dockerfile_inline,
+}: Build): ProxyLine[] {
   const [file] = readFiles(resolve(context, dockerfile), "/etc/nginx/");
   const text = dockerfile_inline ?? file.text;
   return [...text.matchAll(/^[ \t]*([a-z]+[ \t]+(?:\\\r?\n|.)*)/gim)].map((match) => ({

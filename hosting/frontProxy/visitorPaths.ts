@@ -10,14 +10,21 @@ import type { Callers } from "../../lib/haproxy/proxySettings";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { listAddresses } from "../../lib/settings/publishAddress";
 import type { ComposeApp } from "../compose/app";
-import { readFront } from "./config";
+import { readFrontProxyConfig } from "./config";
 import type { Upstream } from "./config/directives";
 import type { ComposeModel, Port, Service } from "../compose/model";
 import { listNames } from "../compose/nodeModel";
-import { baseOf, findWebPort, isFront, isLabelled, isPublic, isTcp } from "../compose/webService";
+import {
+  baseOf,
+  findWebPort,
+  isFrontProxy,
+  isLabelled,
+  isPublic,
+  isTcp,
+} from "../compose/webService";
 
 /** A service that nodes run. */
-export type Served = Pick<ComposeApp, "service" | "port" | "kept" | "hasCallers">;
+export type ServedService = Pick<ComposeApp, "service" | "port" | "kept" | "hasCallers">;
 type SiteSettings = Pick<LabConfig, "httpPort" | "namePrefix" | "publishAddress">;
 
 export interface VisitorPaths {
@@ -31,9 +38,9 @@ const TUNNEL = /(^|[/-])(cloudflared|ngrok|tailscale|frpc|newt|playit-agent|loca
 const HOST_NAMES = ["127.0.0.1", "localhost", "host.docker.internal"];
 
 /** Whether visitors can enter the project at a service. */
-export const canLeadVisitors = (service: Service): boolean =>
+export const canReceiveVisitors = (service: Service): boolean =>
   (service.ports ?? []).some(({ target }) => isWebPort(service, target)) ||
-  isFront(service) ||
+  isFrontProxy(service) ||
   isLabelled(service) ||
   TUNNEL.test(baseOf(service));
 
@@ -43,7 +50,7 @@ export const canLeadVisitors = (service: Service): boolean =>
  */
 export function findVisitorPaths(
   model: ComposeModel,
-  served: Served[],
+  served: ServedService[],
   config: SiteSettings,
   isGuarded = false,
 ): VisitorPaths {
@@ -51,7 +58,7 @@ export function findVisitorPaths(
   const others = Object.keys(services).filter(
     (name) => !served.some((app) => app.service === name),
   );
-  const proxies = others.filter((name) => isFront(services[name]));
+  const proxies = others.filter((name) => isFrontProxy(services[name]));
   const tunnels = others.filter((name) => TUNNEL.test(baseOf(services[name])));
   const isShared = (name: string) =>
     Object.keys(services[name].networks ?? {}).some((key) => model.networks![key].external);
@@ -69,7 +76,7 @@ export function findVisitorPaths(
     ...(hasTraefik ? [] : listLabelGaps(model, served)),
     ...listPortGaps(model, served, [...fronts.keys()], config),
   ];
-  const hasVisitors = ({ kept, port, service }: Served) =>
+  const hasVisitors = ({ kept, port, service }: ServedService) =>
     fronts.size + tunnels.length > 0 ||
     isShared(service) ||
     isLabelled(services[service]) ||
@@ -107,14 +114,14 @@ function followProxies(
   model: ComposeModel,
   entries: string[],
   proxies: string[],
-  served: Served[],
+  served: ServedService[],
   config: SiteSettings,
 ): Map<string, Gap[]> {
   const fronts = new Map<string, Gap[]>();
   const behindOthers = new Set<string>();
   const reached = new Set(entries);
   for (const name of reached) {
-    const gaps = readFront(model, name).flatMap((finding): Gap[] => {
+    const gaps = readFrontProxyConfig(model, name).flatMap((finding): Gap[] => {
       const formatGap = (what: string) => `the proxy ${name} ${what} (${finding.place})`;
       if ("kind" in finding) return [{ kind: finding.kind, text: formatGap(finding.what) }];
       const target = findService(model, finding.host);
@@ -146,7 +153,7 @@ const findService = (model: ComposeModel, host: string) =>
 function checkUpstream(
   { host, isPlain, port }: Upstream,
   target: string | undefined,
-  served: Served[],
+  served: ServedService[],
   { httpPort }: SiteSettings,
 ): { kind: Gap["kind"]; what: string; hint?: string } | undefined {
   const app = served.find(({ service }) => service === target);
@@ -172,7 +179,7 @@ const listExternalProxyGaps = (proxy: string): Gap[] =>
   }));
 
 /** The gaps that labels and variables open for a proxy with service discovery, such as Traefik in another project. */
-function listLabelGaps({ services }: ComposeModel, served: Served[]): Gap[] {
+function listLabelGaps({ services }: ComposeModel, served: ServedService[]): Gap[] {
   const labelled = Object.entries(services).filter(([, service]) => isLabelled(service));
   return labelled.flatMap(([name, { environment, labels = {} }]): Gap[] => {
     const app = served.find(({ service }) => service === name);
@@ -190,7 +197,7 @@ function listLabelGaps({ services }: ComposeModel, served: Served[]): Gap[] {
 /** The gaps from web ports that services publish directly. */
 function listPortGaps(
   { services }: ComposeModel,
-  served: Served[],
+  served: ServedService[],
   fronts: string[],
   { publishAddress }: SiteSettings,
 ): Gap[] {

@@ -1,7 +1,7 @@
 /** Finds the application among the services behind a proxy of the compose file. */
 import type { ComposeModel } from "../compose/model";
 import { listTargets, readProxy } from "../frontProxy/detect";
-import { API_NAME, isAuxiliary, type Choice } from "../compose/webService";
+import { API_NAME, isAuxiliary, type WebServiceChoice } from "../compose/webService";
 
 /** Only whole names count, because tools often end in `-ui` or `-web`. */
 const APPLICATION_NAME = /^(app|web|webapp|frontend|front|client|www|site|website)$/;
@@ -16,7 +16,7 @@ const isTool = ({ services }: ComposeModel, name: string) =>
  *
  * @param entry the service whose port visitors connect to; also the result if it forwards to no other service
  */
-export function chooseBehind(model: ComposeModel, entry: string): Choice {
+export function chooseBehindProxy(model: ComposeModel, entry: string): WebServiceChoice {
   const { services } = model;
   const targets = listTargets(model, entry);
   if (targets.length === 0) return { service: entry };

@@ -2,8 +2,8 @@
 import { relative } from "node:path";
 import { findDatabaseFolder } from "../compose/app";
 import type { ComposeModel } from "../compose/model";
-import { listShared } from "../compose/sharedData";
-import { countCopies } from "../compose/stopped";
+import { listSharedMounts } from "../compose/sharedData";
+import { countReplicas } from "../compose/stopped";
 import { listTargets, readProxy } from "../frontProxy/detect";
 import {
   chooseWebService,
@@ -19,14 +19,14 @@ import {
 import { isLoopback } from "../../lib/engine/address";
 import { ALL_ADDRESSES } from "../../lib/settings/publishAddress";
 import { joinAddresses } from "./addresses";
-import { chooseBehind, findProxyOf } from "./behindProxy";
+import { chooseBehindProxy, findProxyOf } from "./behindProxy";
 
 /** Settings that differ from the defaults. */
-export type Settings = Record<string, string | number | boolean>;
+export type DerivedSettings = Record<string, string | number | boolean>;
 
-export interface Site {
+export interface DerivedSite {
   /** The settings with which the first `up` changes nothing for visitors. */
-  settings: Settings;
+  settings: DerivedSettings;
   /** Explanations to show to the user. */
   notes: string[];
   /** The services among which the user has to choose. */
@@ -39,11 +39,11 @@ export interface Site {
  * @param chosenService the web service that the user has chosen
  * @param defaultAddress where the engine publishes a port that has no explicit address
  */
-export function describeSite(
+export function deriveSiteSettings(
   model: ComposeModel,
   chosenService?: string,
   defaultAddress = ALL_ADDRESSES,
-): Site {
+): DerivedSite {
   if (chosenService)
     return deriveServiceSettings(
       model,
@@ -53,13 +53,13 @@ export function describeSite(
     );
   const entry = chooseWebService(model, true);
   if ("candidates" in entry) {
-    const choices = entry.candidates.map((name) => chooseBehind(model, name));
+    const choices = entry.candidates.map((name) => chooseBehindProxy(model, name));
     const candidates = choices.flatMap((choice) =>
       "service" in choice ? choice.service : choice.candidates,
     );
     return proposeChoice(model, [...new Set(candidates)], defaultAddress);
   }
-  const chosen = chooseBehind(model, entry.service);
+  const chosen = chooseBehindProxy(model, entry.service);
   if ("service" in chosen)
     return deriveServiceSettings(model, entry.service, chosen.service, defaultAddress);
   return { settings: {}, notes: [], candidates: chosen.candidates, proxy: entry.service };
@@ -74,7 +74,7 @@ function deriveServiceSettings(
   entry: string,
   name: string,
   defaultAddress: string,
-): Site {
+): DerivedSite {
   const proxy = readProxy(model, entry);
   const targets = listTargets(model, entry);
   const behind = targets.find(({ service }) => service === name);
@@ -144,11 +144,15 @@ function deriveServiceSettings(
 }
 
 /** The result if the user still has to choose among the candidates. */
-function proposeChoice(model: ComposeModel, candidates: string[], defaultAddress: string): Site {
+function proposeChoice(
+  model: ComposeModel,
+  candidates: string[],
+  defaultAddress: string,
+): DerivedSite {
   const { notes, settings } = deriveNodeCount(model, candidates);
   const [first] = candidates;
   if (!first) return { notes, settings };
-  const commands = Object.entries(describeSite(model, first, defaultAddress).settings).map(
+  const commands = Object.entries(deriveSiteSettings(model, first, defaultAddress).settings).map(
     ([key, value]) => `  npx pulumi config set ${key} ${value}`,
   );
   const choice = `Several services can be the one that visitors open: ${candidates.join(", ")}. To choose ${first}:`;
@@ -181,12 +185,12 @@ Choose a path that the service knows, or a host name such as api.example.com:`,
 }
 
 /** Chooses one node if a service writes to data that nodes would share, unless the compose file sets replicas. */
-function deriveNodeCount(model: ComposeModel, names: string[]): Site {
+function deriveNodeCount(model: ComposeModel, names: string[]): DerivedSite {
   const isDatabase = names.some((name) => findDatabaseFolder(model, name));
-  const replicas = names.length === 1 && !isDatabase && countCopies(model.services[names[0]]);
+  const replicas = names.length === 1 && !isDatabase && countReplicas(model.services[names[0]]);
   if (replicas) return { settings: { nodeCount: replicas }, notes: [] };
   const [written] = names.flatMap((name) =>
-    listShared(model.services[name]).map(({ type, source }) => {
+    listSharedMounts(model.services[name]).map(({ type, source }) => {
       const location = type === "volume" ? `the volume ${source}` : `./${relative("", source)}`;
       return `${name} writes to ${location}`;
     }),

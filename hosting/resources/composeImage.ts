@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { listBasesOf } from "../compose/bases";
-import { readId } from "../compose/outdated";
+import { readLocalImageId } from "../compose/outdated";
 import type { ComposeModel, Service } from "../compose/model";
 import { runCompose } from "../compose/run";
 import { pullAgain } from "../../lib/engine/baseImages";
@@ -43,9 +43,9 @@ export const composeImage: ResourceType<Inputs, { repoDigest: string }> = {
 
   async diff(last, news, _id, { repoDigest: recordedId } = {}) {
     // The image was removed, or the state belongs to another server.
-    if (!(await readId(news.imageName))) return { imageName: "update" };
+    if (!(await readLocalImageId(news.imageName))) return { imageName: "update" };
     // With the containerd image store, another build with this name deletes the recorded image.
-    if (recordedId && !(await readId(recordedId))) return { imageName: "update" };
+    if (recordedId && !(await readLocalImageId(recordedId))) return { imageName: "update" };
     // In older states, the Docker provider built the image. Reporting no change avoids restarting a database.
     const { contextDigest, args, target } = last.build!;
     const current = [news.files![0], news.build!.args, news.build!.target];

@@ -10,7 +10,7 @@ import { listDetached, listMembers, listOwnNetworks } from "../compose/networks"
 import { runCompose, type ComposeRun } from "../compose/run";
 import { selectForStart } from "../compose/split";
 import { listContainers } from "../compose/stopped";
-import { connectDocker, orGone } from "../../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 
 type Run = ComposeRun & { model: ComposeModel };
 type Warn = (message: string) => void;
@@ -107,7 +107,7 @@ async function findDiverged(run: Run): Promise<string[]> {
 
 async function removeNetworks(project: string, names: string[]): Promise<void> {
   const docker = connectDocker();
-  const results = await Promise.all(names.map((name) => takeSnapshot(name).catch(orGone)));
+  const results = await Promise.all(names.map((name) => takeSnapshot(name).catch(ignoreNotFound)));
   const snapshots = results.filter((snapshot) => snapshot !== undefined);
   const Labels = { [SNAPSHOT_LABEL]: JSON.stringify(snapshots) };
   await docker.createVolume({ Name: nameSnapshotVolume(project), Labels });
@@ -126,7 +126,7 @@ async function takeSnapshot(Name: string): Promise<Snapshot> {
   const members: Snapshot["members"] = [];
   // Stopped containers are included, because they could not start with the id of the old network.
   for (const { Id } of await docker.listContainers({ all: true, filters: { network: [Name] } })) {
-    const container = await docker.getContainer(Id).inspect().catch(orGone);
+    const container = await docker.getContainer(Id).inspect().catch(ignoreNotFound);
     const settings: Docker.EndpointSettings | undefined = container?.NetworkSettings.Networks[Name];
     if (settings === undefined) continue;
     const { Aliases, DriverOpts, IPAMConfig, Links } = settings;
@@ -140,10 +140,10 @@ async function takeSnapshot(Name: string): Promise<Snapshot> {
 export async function reconnectMembers(project: string, warn: Warn): Promise<void> {
   const docker = connectDocker();
   const volume = docker.getVolume(nameSnapshotVolume(project));
-  const text = (await volume.inspect().catch(orGone))?.Labels?.[SNAPSHOT_LABEL];
+  const text = (await volume.inspect().catch(ignoreNotFound))?.Labels?.[SNAPSHOT_LABEL];
   if (text === undefined) return;
   for (const { network, members } of JSON.parse(text) as Snapshot[]) {
-    const exists = await docker.getNetwork(network.Name).inspect().catch(orGone);
+    const exists = await docker.getNetwork(network.Name).inspect().catch(ignoreNotFound);
     if (!exists) await restore(network);
     for (const member of members) await reconnect(network.Name, member, warn);
   }
@@ -160,7 +160,7 @@ async function restore(network: Docker.NetworkCreateOptions): Promise<void> {
 
 async function reconnect(name: string, { id, endpoint }: Snapshot["members"][number], warn: Warn) {
   const docker = connectDocker();
-  const container = await docker.getContainer(id).inspect().catch(orGone);
+  const container = await docker.getContainer(id).inspect().catch(ignoreNotFound);
   if (container === undefined || name in container.NetworkSettings.Networks) return;
   const connect = (EndpointConfig: Docker.EndpointSettings) =>
     docker.getNetwork(name).connect({ Container: id, EndpointConfig });

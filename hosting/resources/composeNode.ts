@@ -2,24 +2,24 @@ import { setTimeout as delay } from "node:timers/promises";
 import type * as pulumi from "@pulumi/pulumi";
 import { omit, type ComposeModel } from "../compose/model";
 import { chooseProject, ofHooks } from "../compose/containers";
-import { findHooks, type NodeModel } from "../compose/nodeModel";
-import { limitLog } from "../compose/logLimit";
+import { findHooks, type ComposeNodeModel } from "../compose/nodeModel";
+import { createLogLimiter } from "../compose/logLimit";
 import { runCompose } from "../compose/run";
 import { connectDocker } from "../../lib/engine/connect";
 import { formatHookFailure, runHook } from "../../lib/engine/lifecycle";
-import { endContainer, endListed } from "../../lib/engine/remove";
+import { stopAndRemoveContainer, stopAndRemoveMatching } from "../../lib/engine/remove";
 import { HOOKS_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 import type { HealthCheck } from "../../lib/settings/version";
 import type { Restarts } from "../compose/changes";
 import {
   isUnknown,
-  warnIn,
+  toWarnOptions,
   type Changes,
   type Context,
   type DiffKind,
   type ResourceType,
 } from "../../plugins/resourceType";
-import { findTried, isGone } from "../../rollout/existingContainers";
+import { findAdoptableContainer, isGone } from "../../rollout/existingContainers";
 import { diffParts } from "../../plugins/diff";
 import { nameVolumes } from "./nodeVolumes";
 import { probeNodes } from "../../rollout/health/probe";
@@ -32,7 +32,7 @@ interface FirstCheck {
 }
 
 /** Extra inputs that an update needs for a node. Pulumi does not show properties that begin with two underscores. */
-export interface Marks {
+export interface NodeUpdateInputs {
   /** Digest of the version that the update has tried in this container. */
   __digest?: pulumi.Input<string>;
   /** The health check that has to pass before other nodes start, and the image that runs the check. */
@@ -41,7 +41,7 @@ export interface Marks {
   restarts?: pulumi.Input<Restarts | undefined>;
 }
 
-export interface ComposeNode extends NodeModel, pulumi.Unwrap<Marks> {
+export interface ComposeNode extends ComposeNodeModel, pulumi.Unwrap<NodeUpdateInputs> {
   labels: Label[];
   __service: string;
   __project: string;
@@ -79,7 +79,8 @@ export const composeNode: ResourceType<ComposeNode, Outputs> = {
 
   async apply(inputs, context) {
     const id =
-      (await findTried(inputs.name, inputs.__digest)) ?? (await startNode(inputs, context));
+      (await findAdoptableContainer(inputs.name, inputs.__digest)) ??
+      (await startNode(inputs, context));
     if (inputs.__first) {
       const { address, health, image, port } = inputs.__first;
       const { log, name } = context;
@@ -96,7 +97,7 @@ export const composeNode: ResourceType<ComposeNode, Outputs> = {
   },
 
   delete: (_last, context) =>
-    endContainer(connectDocker().getContainer(context.id), warnIn(context)),
+    stopAndRemoveContainer(connectDocker().getContainer(context.id), toWarnOptions(context)),
 };
 
 /** How long a batch waits for more nodes. Pulumi starts all nodes of a group at nearly the same time. */
@@ -170,7 +171,7 @@ async function startBatch({ nodes, contexts }: Batch): Promise<void> {
       await runCompose(run, "up", "--detach", "--no-build", "--force-recreate");
     } catch (error) {
       // Compose keeps the container of a failed `pre_start`, which would block removing the volumes and the image.
-      for (const { __service } of members) await endListed(ofHooks(project, __service));
+      for (const { __service } of members) await stopAndRemoveMatching(ofHooks(project, __service));
       throw new Error((error as Error).message.replace(HOOK_RETAINED, ""), { cause: error });
     }
   });
@@ -193,7 +194,7 @@ const DEFAULT_GRACE_PERIOD = "10s";
 async function buildCompleteModel(node: ComposeNode): Promise<Omit<ComposeModel, "name">> {
   const { labels, service, volumes, networks, secrets, configs, models } = node;
   const siteLabels = toLabelMap(labels);
-  const [mounts, addLogLimit] = await Promise.all([nameVolumes(node), limitLog()]);
+  const [mounts, addLogLimit] = await Promise.all([nameVolumes(node), createLogLimiter()]);
   const hooks = findHooks(service);
   const definition = {
     stop_grace_period: DEFAULT_GRACE_PERIOD,

@@ -1,6 +1,6 @@
 import { serviceOf } from "../compose/containers";
 import { listContainers } from "../compose/stopped";
-import { listData, listUnnamed } from "../compose/anonymousVolumes";
+import { listProjectVolumes, listAnonymousVolumes } from "../compose/anonymousVolumes";
 import { runCompose } from "../compose/run";
 import { readVolumes, writeRecord, type VolumeRecords } from "../compose/volumeRecord";
 import type { ResourceType } from "../../plugins/resourceType";
@@ -49,10 +49,10 @@ export const composeProject: ResourceType<ComposeProjectProperties> = {
     // Docker Compose finds anonymous volumes only through their containers, so such containers are only stopped.
     const volumes = await readVolumes(name, externalVolumes);
     const hasAnonymousVolumes = containers.some(
-      (container) => Object.keys(listUnnamed(container, volumes)).length > 0,
+      (container) => Object.keys(listAnonymousVolumes(container, volumes)).length > 0,
     );
     await runCompose({ project: name, folder: "/", signal }, hasAnonymousVolumes ? "stop" : "down");
-    const names = await listData(name, externalVolumes);
+    const names = await listProjectVolumes(name, externalVolumes);
     const suffix = hasAnonymousVolumes ? ", and the stopped containers" : "";
     if (names.length > 0) log("info", `kept the data in the volumes ${names.join(", ")}${suffix}`);
   },

@@ -1,5 +1,5 @@
 import { renderConfigs, type RelayPlan } from "../compose/relay";
-import { connectDocker, orGone } from "../../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { isUnknown, type ResourceType } from "../../plugins/resourceType";
 import { composeNode, type ComposeNode } from "./composeNode";
 import { reloadProxies } from "./reloadProxies";
@@ -32,7 +32,7 @@ export const composeRelay: ResourceType<ComposeRelay> = {
 
 /** @returns undefined if the image has been removed */
 async function listExposed(image: string): Promise<number[] | undefined> {
-  const details = await connectDocker().getImage(image).inspect().catch(orGone);
+  const details = await connectDocker().getImage(image).inspect().catch(ignoreNotFound);
   const ports = details && Object.keys(details.Config.ExposedPorts ?? {});
   return ports?.filter((port) => port.endsWith("/tcp")).map((port) => parseInt(port));
 }

@@ -1,16 +1,16 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { nodeOf, serviceOf } from "../compose/containers";
-import { countRestarts, listKept, type Restarts } from "../compose/changes";
+import { countRestarts, listChangedVolumes, type Restarts } from "../compose/changes";
 import { limitLogs } from "../compose/logLimit";
 import { runCompose } from "../compose/run";
 import { listNodes } from "../compose/anonymousVolumes";
 import { imageOf, mapValues, omit, type ComposeModel } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
-import { readId } from "../compose/outdated";
+import { readLocalImageId } from "../compose/outdated";
 import { withoutContainers } from "../compose/split";
 import { listContainers } from "../compose/stopped";
-import { endContainer } from "../../lib/engine/remove";
+import { stopAndRemoveContainer } from "../../lib/engine/remove";
 import { RELAY_NAME } from "../../lib/plan/topology";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { connectDocker } from "../../lib/engine/connect";
@@ -127,7 +127,9 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   async apply(news, context, last) {
     if (news.__selected) return upSelected(news, last, context);
     if (last === undefined) return up(news, undefined, context);
-    for (const name of startsBeforeNodes(news) ? listKept(last.volumes, news.volumes) : []) {
+    for (const name of startsBeforeNodes(news)
+      ? listChangedVolumes(last.volumes, news.volumes)
+      : []) {
       const hint = `save its data, remove it with \`docker volume rm ${name}\`, and update again`;
       context.log("warning", `volume ${name} keeps its old settings; to use the new ones, ${hint}`);
     }
@@ -190,7 +192,7 @@ const isPrebuilt = ({ services }: ComposeServicesInputs, name: string) =>
 async function findPrebuiltImageId(inputs: ComposeServicesInputs, name: string) {
   const { image, pull_policy: policy = "missing" } = inputs.services[name] ?? {};
   const isKept = ["missing", "if_not_present", "never"].includes(policy);
-  return isPrebuilt(inputs, name) && isKept ? readId(image!) : undefined;
+  return isPrebuilt(inputs, name) && isKept ? readLocalImageId(image!) : undefined;
 }
 
 async function mapNames<T>(names: string[], find: (name: string) => Promise<T>) {
@@ -262,7 +264,7 @@ async function up(
   await checkImageVolumes(inputs);
   if (inputs.__balancer) await awaitServing(inputs.__balancer, context);
   const readPulled = async (name: string) =>
-    isPrebuilt(inputs, name) ? (await readId(imageNameOf(name)))! : "";
+    isPrebuilt(inputs, name) ? (await readLocalImageId(imageNameOf(name)))! : "";
   return {
     webImage: await readPulled(web),
     ...(inputs.__others && { otherImages: await mapNames(inputs.__others, readPulled) }),
@@ -309,7 +311,9 @@ async function removeServiceNodes(project: string, service: string): Promise<voi
     const name = nodeOf(node, project) ?? "";
     return suffixOf(name) === `.${service}` || name === `${RELAY_NAME}.${service}`;
   });
-  await Promise.all(nodes.map(({ Id }) => endContainer(connectDocker().getContainer(Id))));
+  await Promise.all(
+    nodes.map(({ Id }) => stopAndRemoveContainer(connectDocker().getContainer(Id))),
+  );
 }
 
 /** Adds the last log lines of the container that Compose's message names. */

@@ -4,9 +4,9 @@ import { isScratch } from "../compose/sharedData";
 import { listContainers } from "../compose/stopped";
 import {
   findOriginal,
-  listDeclared,
+  listDeclaredVolumes,
   listImageVolumes,
-  listUnnamed,
+  listAnonymousVolumes,
   returnVolumes,
   toMountPath,
 } from "../compose/anonymousVolumes";
@@ -58,7 +58,7 @@ export function returnToCompose(inputs: VolumeInputs, name: string): Promise<voi
 /** Removes declared volumes from a service's record. A node's container alone does not show which are declared. */
 export async function trimRecord(inputs: VolumeInputs, name: string): Promise<void> {
   const { __project: project, __web: web } = inputs;
-  const { records } = await readVolumes(project, listDeclared(inputs));
+  const { records } = await readVolumes(project, listDeclaredVolumes(inputs));
   const node = firstNodeOf(name, web);
   await writeRecord(project, node, records[node] ?? {});
 }
@@ -80,9 +80,9 @@ export async function restoreVolumes(inputs: VolumeInputs, names: string[]): Pro
 export async function recordVolumes(inputs: VolumeInputs, names: string[]): Promise<void> {
   const { __project: project, __web: web } = inputs;
   const containers = await listContainers(project);
-  const volumes = await readVolumes(project, listDeclared(inputs));
+  const volumes = await readVolumes(project, listDeclaredVolumes(inputs));
   for (const name of names) {
-    const mounted = listUnnamed(findOriginal(containers, project, name), volumes);
+    const mounted = listAnonymousVolumes(findOriginal(containers, project, name), volumes);
     if (Object.keys(mounted).length === 0) continue;
     const node = firstNodeOf(name, web);
     await writeRecord(project, node, { ...volumes.records[node], ...mounted });

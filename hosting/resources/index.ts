@@ -4,7 +4,7 @@ import { composeNode } from "./composeNode";
 import { composeProject } from "./composeProject";
 import { composeRelay } from "./composeRelay";
 import { composeServices } from "./composeServices";
-import { entrance } from "./sharedProxy";
+import { sharedProxyResource } from "./sharedProxy";
 import { siteImage } from "./siteImage";
 
 export const HOSTING_RESOURCES = {
@@ -13,7 +13,7 @@ export const HOSTING_RESOURCES = {
   "lab:index:ComposeProject": composeProject,
   "lab:index:ComposeRelay": composeRelay,
   "lab:index:ComposeServices": composeServices,
-  "lab:index:Entrance": entrance,
+  "lab:index:Entrance": sharedProxyResource,
   // Only older states have this resource.
   "lab:index:FormerSite": {},
   "lab:index:SiteImage": siteImage,

@@ -2,12 +2,12 @@
 import type Docker from "dockerode";
 import { nodeOf } from "../compose/containers";
 import type { NamedPart, Volume } from "../compose/model";
-import { COMPOSE_LABEL, toExternal, type NodeModel } from "../compose/nodeModel";
+import { COMPOSE_LABEL, toExternal, type ComposeNodeModel } from "../compose/nodeModel";
 import { isScratch } from "../compose/sharedData";
 import {
   completeVolumes,
   listNodes,
-  listUnnamed,
+  listAnonymousVolumes,
   nameVolume,
   toMountPath,
 } from "../compose/anonymousVolumes";
@@ -16,7 +16,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { keepsVolumes, PROJECT_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 
 /** `name` is the container's name, and `__service` is the node's name in the site. */
-type Node = NodeModel & { labels: Label[]; __service: string };
+type Node = ComposeNodeModel & { labels: Label[]; __service: string };
 
 /** Turns the name of a node or of its container into that of the service's first node. */
 const toFirstNodeName = (name: string) => name.replace(/\d+$/, "1");
@@ -89,7 +89,7 @@ export async function recordNodes(containers: Docker.ContainerInfo[]): Promise<v
     if (!name || !ownsRecord(name, container.Labels)) continue;
     const volumes = await readVolumes(project);
     await writeRecord(project, name, {
-      ...listUnnamed(container, volumes),
+      ...listAnonymousVolumes(container, volumes),
       ...volumes.records[name],
     });
   }

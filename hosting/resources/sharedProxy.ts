@@ -2,26 +2,26 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { archiveOf } from "../../lib/engine/archive";
-import { connectDocker, isNotFound, orGone } from "../../lib/engine/connect";
+import { connectDocker, isNotFound, ignoreNotFound } from "../../lib/engine/connect";
 import { LOGGING, type PublishedPort } from "../../lib/engine/containerPlan";
 import { runInContainer } from "../../lib/engine/exec";
-import { ENTRANCE_LABEL, LAB_LABEL, STACK_LABEL } from "../../lib/engine/labels";
+import { SHARED_PROXY_LABEL, LAB_LABEL, STACK_LABEL } from "../../lib/engine/labels";
 import { poll } from "../../lib/engine/poll";
 import { removeContainer } from "../../lib/engine/remove";
 import {
-  ENTRANCE_VERSION,
+  SHARED_PROXY_VERSION,
   LIST_SITES,
-  networkOf,
+  sharedProxyNetworkOf,
   parseSites,
   renderSite,
-  SITES,
+  SITES_FOLDER,
   type SharedSite,
 } from "../sharedProxy";
 import type { ResourceType } from "../../plugins/resourceType";
 import { diffParts } from "../../plugins/diff";
 
 /** One site's entry in the shared proxy. */
-export interface EntranceInputs extends Omit<SharedSite, "network"> {
+export interface SharedProxyInputs extends Omit<SharedSite, "network"> {
   /** Name of the container. */
   container: string;
   version: number;
@@ -33,9 +33,9 @@ export interface EntranceInputs extends Omit<SharedSite, "network"> {
   __image: pulumi.Input<string>;
 }
 
-type Inputs = pulumi.Unwrap<EntranceInputs>;
+type Inputs = pulumi.Unwrap<SharedProxyInputs>;
 
-export const entrance: ResourceType<Inputs> = {
+export const sharedProxyResource: ResourceType<Inputs> = {
   diff(last, news) {
     // A replacement deletes first: the site has to leave the old proxy before it gets the ports of the new one, and
     // the proxy has to leave the site's network before that network is deleted.
@@ -68,9 +68,9 @@ export const entrance: ResourceType<Inputs> = {
 async function removeSite(site: Inputs, signal: AbortSignal): Promise<void> {
   const docker = connectDocker();
   const container = docker.getContainer(site.container);
-  const existing = await container.inspect().catch(orGone);
+  const existing = await container.inspect().catch(ignoreNotFound);
   // An unrelated container may have taken the name.
-  if (existing && !(ENTRANCE_LABEL in existing.Config.Labels)) return;
+  if (existing && !(SHARED_PROXY_LABEL in existing.Config.Labels)) return;
   if (existing) {
     await container.start();
     await connectSites(site, signal);
@@ -82,17 +82,18 @@ async function removeSite(site: Inputs, signal: AbortSignal): Promise<void> {
     await removeContainer(container);
   }
   // If the balancer still runs on the image, only the tag is removed.
-  await docker.getImage(site.container).remove({ force: true }).catch(orGone);
-  await docker.getVolume(site.container).remove().catch(orGone);
-  await docker.getNetwork(networkOf(site.container)).remove().catch(orGone);
+  await docker.getImage(site.container).remove({ force: true }).catch(ignoreNotFound);
+  await docker.getVolume(site.container).remove().catch(ignoreNotFound);
+  await docker.getNetwork(sharedProxyNetworkOf(site.container)).remove().catch(ignoreNotFound);
 }
 
 /** Creates and starts the container if necessary, and replaces it if its version is outdated. */
 async function ensureRunning(site: Inputs, signal: AbortSignal): Promise<void> {
   const docker = connectDocker();
   const container = docker.getContainer(site.container);
-  const existing = await container.inspect().catch(orGone);
-  const isOutdated = existing && Number(existing.Config.Labels[ENTRANCE_LABEL]) < ENTRANCE_VERSION;
+  const existing = await container.inspect().catch(ignoreNotFound);
+  const isOutdated =
+    existing && Number(existing.Config.Labels[SHARED_PROXY_LABEL]) < SHARED_PROXY_VERSION;
   if (existing && !isOutdated) {
     // Another site's update may have just created the container. In that case, give that update time to start it.
     const withinMs = existing.State.Status === "created" ? 5000 : 0;
@@ -113,7 +114,7 @@ async function ensureRunning(site: Inputs, signal: AbortSignal): Promise<void> {
 async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
   const { container: name, __balancer, __image, __ports } = site;
   const docker = connectDocker();
-  const network = networkOf(name);
+  const network = sharedProxyNetworkOf(name);
   await docker.createNetwork({ Name: network, CheckDuplicate: true }).catch(ignoreConflict);
   const { IPAM }: Docker.NetworkInspectInfo = await docker.getNetwork(network).inspect();
   const keys = __ports.map((port) => [`${port.internal}/tcp`, port] as const);
@@ -130,7 +131,7 @@ async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
     Env: [`GATEWAY=${IPAM!.Config![0].Gateway}`],
     // The container is neither a node nor part of any one site.
     Labels: {
-      [ENTRANCE_LABEL]: String(ENTRANCE_VERSION),
+      [SHARED_PROXY_LABEL]: String(SHARED_PROXY_VERSION),
       [LAB_LABEL]: "shared",
       [STACK_LABEL]: "",
     },
@@ -139,7 +140,7 @@ async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
       NetworkMode: network,
       PortBindings: Object.fromEntries(bindings) as object,
       RestartPolicy: { Name: "unless-stopped" },
-      Mounts: [{ Type: "volume", Source: name, Target: SITES }],
+      Mounts: [{ Type: "volume", Source: name, Target: SITES_FOLDER }],
       Memory: 2 ** 30,
       MemorySwap: 2 ** 30,
       CapDrop: ["ALL"],
@@ -151,10 +152,10 @@ async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
     },
   });
   // Add the site before the start, so that the very first visitors reach it.
-  const file = `${SITES}/${site.network.name}.cfg`;
+  const file = `${SITES_FOLDER}/${site.network.name}.cfg`;
   await created.putArchive(archiveOf(file, renderSite(site)), { path: "/" });
   const isHeld = async () => {
-    const balancer = await docker.getContainer(__balancer).inspect().catch(orGone);
+    const balancer = await docker.getContainer(__balancer).inspect().catch(ignoreNotFound);
     const held = Object.values((balancer?.HostConfig.PortBindings ?? {}) as Docker.PortMap).flat();
     return __ports.some(({ external }) =>
       held.some((binding) => binding?.HostPort === String(external)),

@@ -1,4 +1,4 @@
-import { readId } from "../compose/outdated";
+import { readLocalImageId } from "../compose/outdated";
 import { isImageId } from "../../lib/engine/image";
 import { isUnknown, type ResourceType } from "../../plugins/resourceType";
 import { pullMissing } from "../../plugins/containers/remoteImage";
@@ -15,7 +15,7 @@ interface Inputs {
 export const siteImage: ResourceType<Inputs, { imageId: string }> = {
   async check({ name }) {
     if (isUnknown(name)) return { name };
-    const imageId = await readId(name);
+    const imageId = await readLocalImageId(name);
     if (imageId === undefined && isImageId(name)) {
       throw new Error(
         `image: got ${name}, expected a name, or the id of an image that the engine has. If a docker.Image of this program ` +
@@ -29,7 +29,7 @@ export const siteImage: ResourceType<Inputs, { imageId: string }> = {
 
   async apply({ name }, { signal }) {
     await pullMissing({ name }, signal);
-    return { imageId: (await readId(name))! };
+    return { imageId: (await readLocalImageId(name))! };
   },
 
   // No `delete`: other stacks and containers can use the image.

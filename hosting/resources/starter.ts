@@ -1,4 +1,4 @@
-import { markTried } from "../../rollout/existingContainers";
+import { addVersionLabel } from "../../rollout/existingContainers";
 import { dockerStarter, type NodeStarter } from "../../rollout/starter";
 import { startNode, type ComposeNode } from "./composeNode";
 
@@ -11,6 +11,6 @@ export const composeStarter: NodeStarter = {
 
   start(inputs, context, version) {
     if (!isComposeNode(inputs)) return dockerStarter.start(inputs, context);
-    return startNode(version ? markTried(inputs, version) : inputs, context);
+    return startNode(version ? addVersionLabel(inputs, version) : inputs, context);
   },
 };

@@ -8,7 +8,10 @@ import type { Check } from "./host";
  * Warns if the site is not at the address or port that its visitors use. With `domain`, a local proxy can be the only
  * client, so only the update that changes the address or port warns.
  */
-export const mentionAddress: Check = ({ config, topology }, { containers, engine, networks }) => {
+export const listAddressWarnings: Check = (
+  { config, topology },
+  { containers, engine, networks },
+) => {
   const { server } = engine;
   const { domain, httpPort, httpsPort, publishAddress, stack } = config;
   const { containerName, ports } = topology.balancer;

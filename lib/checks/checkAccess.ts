@@ -1,11 +1,11 @@
 /** Refuses a password or a custom rule that would not apply on every path by which visitors arrive. */
-import { classifyRules, listIneffective, listNeeds } from "../haproxy/customRules";
-import { formatGaps, type Hidden } from "../haproxy/accessGaps";
+import { classifyRules, listIneffective, listRuleDependencies } from "../haproxy/customRules";
+import { formatGaps, type HiddenRequestPart } from "../haproxy/accessGaps";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import type { Recorded } from "../plan/recorded";
-import { refusal, type LabConfig } from "../settings/labConfig";
+import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 
-const DEPENDENCY_NAMES: Record<Hidden, string> = {
+const DEPENDENCY_NAMES: Record<HiddenRequestPart, string> = {
   address: "the client's address",
   host: "the host name",
   path: "the path",
@@ -21,11 +21,11 @@ export function checkAccess(
   config: LabConfig,
   { gaps = [], ownLines }: Pick<ProxySettings, "gaps" | "ownLines">,
 ): { problems: string[]; warnings: string[] } {
-  const refuseLines = (expected: string) => refusal(config, "haproxyLines", expected);
+  const refuseLines = (expected: string) => formatInvalidSetting(config, "haproxyLines", expected);
   const bypasses = formatGaps(gaps, "bypass");
   const rules = bypasses ? classifyRules(ownLines) : "none";
   const because = `because visitors can bypass the balancer:${bypasses}`;
-  const unmetNeeds = listNeeds(ownLines).flatMap(([need, line]) => {
+  const unmetNeeds = listRuleDependencies(ownLines).flatMap(([need, line]) => {
     const paths = formatGaps(gaps, need);
     const expected = `no rule on ${DEPENDENCY_NAMES[need]}, such as ${redactRule(line)}, because it would not hold for all visitors:`;
     return paths ? refuseLines(expected + paths) : [];
@@ -45,7 +45,8 @@ export function checkAccess(
   }
   if (config.sitePassword) {
     const logins = formatGaps(gaps, "login");
-    if (bypasses) problems.unshift(refusal(config, "sitePassword", `nothing, ${because}`));
+    if (bypasses)
+      problems.unshift(formatInvalidSetting(config, "sitePassword", `nothing, ${because}`));
     if (logins) warnings.push(`sitePassword: visitors may be unable to log in:${logins}`);
   }
   return { problems, warnings };

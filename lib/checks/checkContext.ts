@@ -46,7 +46,7 @@ export function checkContext(contexts: BuildFiles[], stack: string) {
 }
 
 /** Warns if each commit would be a new version of the application. */
-export function mentionGit(contexts: BuildFiles[]): string[] {
+export function listGitWarnings(contexts: BuildFiles[]): string[] {
   return contexts
     .filter((files) => existsSync(join(files.folder, ".git")))
     .filter((files) => !readIgnored(files).has(".git"))

@@ -1,6 +1,6 @@
 import { containersOf } from "../plan/topology";
 import type { Check } from "./host";
-import { refuseHeld } from "./messages";
+import { listConflictErrors } from "./messages";
 
 /** The keys whose value can conflict with a manually added node, and what is allowed instead. */
 const ALLOWED = {
@@ -13,23 +13,26 @@ const ALLOWED = {
  * An update must not take the name, address or network of a manually added node. Any other foreign container on the
  * network, such as a database, would block the network's replacement after the site has already stopped.
  */
-export const checkHandMade: Check = ({ config, topology }, { containers, networks }) => {
+export const checkManualNodes: Check = ({ config, topology }, { containers, networks }) => {
   // Docker chooses the address of a route's relay, so the plan has none.
   const planned = containersOf(topology)
     .flatMap(({ name, address }) => [name, address])
     .filter(Boolean);
-  const nodes = containers.flatMap(({ addresses = {}, entrance, hand, name, own }) => {
-    const network = networks.find((network) => network.own && network.name in addresses);
-    if (network === undefined || entrance || (own && hand === undefined)) return [];
-    const address = addresses[network.name];
-    const isPlanned = planned.includes(hand ?? "") || planned.includes(address);
-    let key: keyof typeof ALLOWED | undefined;
-    if (network.name !== topology.network.name) key = "namePrefix";
-    else if (!network.subnets.includes(config.subnet)) key = "subnet";
-    else if (isPlanned) key = "nodeCount";
-    const disconnect = own ? undefined : `docker network disconnect ${network.name} ${name}`;
-    return [{ name: hand ?? name, address, key, disconnect }];
-  });
+  const nodes = containers.flatMap(
+    ({ addresses = {}, sharedProxyVersion, manualNodeName, name, own }) => {
+      const network = networks.find((network) => network.own && network.name in addresses);
+      if (network === undefined || sharedProxyVersion || (own && manualNodeName === undefined))
+        return [];
+      const address = addresses[network.name];
+      const isPlanned = planned.includes(manualNodeName ?? "") || planned.includes(address);
+      let key: keyof typeof ALLOWED | undefined;
+      if (network.name !== topology.network.name) key = "namePrefix";
+      else if (!network.subnets.includes(config.subnet)) key = "subnet";
+      else if (isPlanned) key = "nodeCount";
+      const disconnect = own ? undefined : `docker network disconnect ${network.name} ${name}`;
+      return [{ name: manualNodeName ?? name, address, key, disconnect }];
+    },
+  );
   return (["nodeCount", "subnet", "namePrefix"] as const).flatMap((key) => {
     const affected = nodes.filter((node) => node.key === key);
     const holders = affected.map(({ name, address }) => `${name} at ${address}`);
@@ -38,6 +41,12 @@ export const checkHandMade: Check = ({ config, topology }, { containers, network
       ...(names ? [`npx scaling-lab node remove ${names} --stack ${config.stack}`] : []),
       ...affected.flatMap(({ disconnect }) => disconnect ?? []),
     ];
-    return refuseHeld(config, key, ALLOWED[key], holders, `, or run: ${commands.join(" && ")}`);
+    return listConflictErrors(
+      config,
+      key,
+      ALLOWED[key],
+      holders,
+      `, or run: ${commands.join(" && ")}`,
+    );
   });
 };

@@ -1,6 +1,6 @@
 import { listVisitorPorts } from "../haproxy/ipv6";
 import { PROXY_PORTS } from "../haproxy/ports";
-import { refusal, type LabConfig } from "../settings/labConfig";
+import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 import { ALL_IPV6, formatHostPort } from "../settings/publishAddress";
 import type { PublishedPort } from "../engine/containerPlan";
 import {
@@ -12,7 +12,7 @@ import {
   type HostContainer,
   type HostPort,
 } from "./host";
-import { attribute, list } from "./messages";
+import { formatWithStack, list } from "./messages";
 
 const PROGRAM = "another program on this host";
 
@@ -33,7 +33,8 @@ export const checkPorts: Check = ({ config, topology }, host) => {
   ];
   return wanted.flatMap(([key, ports, allowed]) => {
     const tooLow = ports.find((port) => isTooLow({ ip: port.ip, port: port.external }, host));
-    if (tooLow) return [refusal(config, key, formatRootlessLimit(host, tooLow.external))];
+    if (tooLow)
+      return [formatInvalidSetting(config, key, formatRootlessLimit(host, tooLow.external))];
     const forbidden = ports.find(({ ip, external }) => isForbidden({ ip, port: external }, host));
     if (forbidden) return [refuseForbidden(config, key, forbidden)];
     const holders = ports
@@ -44,14 +45,14 @@ export const checkPorts: Check = ({ config, topology }, host) => {
       const owner = ports.map((port) => findOwner(port, host)).find(Boolean);
       if (owner) {
         const hint = explainSharing(owner, config);
-        return [refusal(config, key, `${allowed} (${list(holders)}); ${hint}`)];
+        return [formatInvalidSetting(config, key, `${allowed} (${list(holders)}); ${hint}`)];
       }
     }
     const help = holders.some((holder) => holder.startsWith(PROGRAM))
       ? `; to see it: ${formatListCommand(host)}`
       : "";
     const hint = config.site ? "" : `; to choose another: npx pulumi config set ${key} PORT`;
-    return [refusal(config, key, `${allowed} (${list(holders)}${help})${hint}`)];
+    return [formatInvalidSetting(config, key, `${allowed} (${list(holders)}${help})${hint}`)];
   });
 };
 
@@ -74,7 +75,7 @@ function refuseForbidden(config: LabConfig, key: keyof LabConfig, port: Publishe
   const hint = config.site
     ? ""
     : `; to choose another: npx pulumi config set ${key} ${suggestedPort}`;
-  return refusal(
+  return formatInvalidSetting(
     config,
     key,
     `another port (Docker may not open ${formatHostPort(ip, external)} here)${hint}`,
@@ -84,19 +85,22 @@ function refuseForbidden(config: LabConfig, key: keyof LabConfig, port: Publishe
 /** Finds the balancer of another site, or the shared proxy, that publishes a port. */
 const findOwner = ({ ip, external: port }: PublishedPort, { containers }: Host) =>
   containers.find(
-    ({ entrance, name, own, ports, stack }) =>
+    ({ sharedProxyVersion, name, own, ports, stack }) =>
       !own &&
-      (entrance || (stack && name.endsWith("ha"))) &&
+      (sharedProxyVersion || (stack && name.endsWith("ha"))) &&
       ports.some((published) => collides(published, { ip, port })),
   );
 
 /** Explains how this site can share the ports with their current owner. */
-function explainSharing({ entrance, stack }: HostContainer, { sharePorts }: LabConfig): string {
+function explainSharing(
+  { sharedProxyVersion, stack }: HostContainer,
+  { sharePorts }: LabConfig,
+): string {
   const enableSharing = "npx pulumi config set sharePorts true";
-  if (entrance && sharePorts) {
+  if (sharedProxyVersion && sharePorts) {
     return "other sites share it; to use it too, set httpPort, httpsPort and publishAddress as they do";
   }
-  if (entrance) return `other sites share it; to use it too: ${enableSharing}`;
+  if (sharedProxyVersion) return `other sites share it; to use it too: ${enableSharing}`;
   return (
     `to share it, run in the folder of that site: ${enableSharing} --stack ${stack} && ` +
     `npx pulumi up --stack ${stack}; then here: ${enableSharing}`
@@ -123,7 +127,7 @@ export function findHolder(wanted: HostPort, config: LabConfig, host: Host): str
     ports.some((port) => collides(port, wanted)),
   );
   const foreign = holders.find(({ own }) => !own);
-  if (foreign) return `container ${attribute(foreign, config)} publishes ${keyOf(wanted)}`;
+  if (foreign) return `container ${formatWithStack(foreign, config)} publishes ${keyOf(wanted)}`;
   // A port that the lab already publishes is no conflict, even if it moves to another of the lab's containers.
   if (holders.length > 0) return undefined;
   if (isForbidden(wanted, host)) return `Docker may not open ${keyOf(wanted)} here`;

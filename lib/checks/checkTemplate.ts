@@ -37,7 +37,9 @@ export async function checkTemplate(
     // The user list comes last, which keeps the line numbers in HAProxy's messages correct.
     stdin: `${text.replace(/ (ssl crt|file \/var\/lib\/configurator).*/g, "")}\n${renderUsers()}`,
   }).catch(skipCheck);
-  return exitCode === 1 ? [complaintOf(stderr, config.haproxyLines, locateLines(render))] : [];
+  return exitCode === 1
+    ? [formatHaproxyErrors(stderr, config.haproxyLines, locateLines(render))]
+    : [];
 }
 
 const withoutNodes = (text: string) => text.replace(/^ +server s\d+ .*\n/gm, "");
@@ -46,7 +48,7 @@ const withoutNodes = (text: string) => text.replace(/^ +server s\d+ .*\n/gm, "")
 const skipCheck = () => ({ exitCode: 0, stderr: "" });
 
 /** Combines HAProxy's error messages into one problem, without the closing summary. */
-export function complaintOf(
+export function formatHaproxyErrors(
   stderr: string,
   customRulesFile = "",
   locations: (string | undefined)[] = [],

@@ -18,7 +18,7 @@ const FIRST_PORT = 21_000;
  * @throws if none are free
  */
 export async function findFreePorts(name: string) {
-  const httpPort = await findFreeRun(name, 3 + NODE_PORTS);
+  const httpPort = await findFreePortRange(name, 3 + NODE_PORTS);
   return { httpPort, statsPort: httpPort + 1, adminPort: httpPort + 2, nodePorts: httpPort + 3 };
 }
 
@@ -30,9 +30,9 @@ export async function findFreePorts(name: string) {
  * @returns the first port
  * @throws if none are free
  */
-export async function findFreeRun(name: string, count: number): Promise<number> {
+export async function findFreePortRange(name: string, count: number): Promise<number> {
   for (let i = 0; i < 256; i++) {
-    const first = FIRST_PORT + count * ((placeOf(name) + i) % 256);
+    const first = FIRST_PORT + count * ((searchOffsetOf(name) + i) % 256);
     if (await isFree(Array.from({ length: count }, (_, offset) => first + offset))) return first;
   }
   const last = FIRST_PORT + 256 * count - 1;
@@ -40,7 +40,7 @@ export async function findFreeRun(name: string, count: number): Promise<number> 
 }
 
 /** Hashes a name to a number from 0 to 255, so that concurrent searches start at different offsets. */
-export function placeOf(name: string): number {
+export function searchOffsetOf(name: string): number {
   return createHash("sha256").update(name).digest()[0];
 }
 
@@ -72,7 +72,10 @@ export async function findFreeSubnet(
   const taken = networks.flatMap(({ IPAM }) =>
     (IPAM?.Config ?? []).flatMap(({ Subnet }) => Subnet ?? []),
   );
-  const others = Array.from({ length: 256 }, (_, i) => `10.213.${(placeOf(name) + i) % 256}.0/24`);
+  const others = Array.from(
+    { length: 256 },
+    (_, i) => `10.213.${(searchOffsetOf(name) + i) % 256}.0/24`,
+  );
   const isUnused = (subnet: string) => !taken.some((cidr) => overlaps(subnet, cidr));
   const free = [...preferred, ...others].find(isUnused);
   if (free === undefined) throw new Error("no free subnet in 10.213.0.0/16");

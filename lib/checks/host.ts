@@ -41,7 +41,7 @@ export interface Host {
   /** Error codes of the ports on which the engine cannot listen, by {@link keyOf}. */
   refused: Record<string, string>;
   /** Addresses and routes of the host; undefined if they are unknown. */
-  routes?: Route[];
+  routes?: HostRoute[];
   /** Size of the neighbour table in the host's kernel, see neighbours.ts; undefined if it is unknown. */
   neighbours?: number;
   /** Mounted paths that exist on this computer, but not on the engine's host. */
@@ -59,19 +59,19 @@ export interface HostContainer {
   state: string;
   ports: HostPort[];
   /** For a manually added node: its name in the lab. */
-  hand?: string;
+  manualNodeName?: string;
   /** Whether the container is a spare node, which only runs during an update. */
   spare?: boolean;
   /** For the shared proxy: its version. */
-  entrance?: number;
+  sharedProxyVersion?: number;
   /** The volume names and host paths to which the container can write. */
-  written?: string[];
+  writableSources?: string[];
   /** Addresses by network name. A stopped container keeps a static address. */
   addresses?: Record<string, string>;
 }
 
 /** A route of the host. Each address of the host also counts as a route, to a /32. */
-export interface Route {
+export interface HostRoute {
   /** In CIDR form. */
   network: string;
   interface: string;
@@ -112,11 +112,11 @@ export interface Program {
   /** Turns the settings into names, addresses and ports. */
   plan: (config: LabConfig, recorded: Recorded) => Topology;
   /** Checks the files of your application. */
-  readFiles?: (lab: DeclaredLab) => { problems: string[]; warnings: string[] };
+  checkFiles?: (lab: DeclaredLab) => { problems: string[]; warnings: string[] };
   /** Host ports and paths to inspect, in addition to the ports of the site's planned containers. */
-  listWanted?: (topology: Topology) => { ports: HostPort[]; paths: string[] };
+  listRequirements?: (topology: Topology) => { ports: HostPort[]; paths: string[] };
   /** Compares the plan with what runs. */
-  inspect: (lab: DeclaredLab, host: Host) => Promise<Findings>;
+  inspect: (lab: DeclaredLab, host: Host) => Promise<EngineFindings>;
 }
 
 /** What exists on the engine for one service that runs on nodes. */
@@ -124,10 +124,10 @@ export interface BackendFindings {
   /** Names of the declared nodes that run. Only these have clients that an update could interrupt. */
   running: ReadonlySet<string>;
   /** The service's original containers: from `docker compose up`, or from before it was added to `routes`. */
-  former: string[];
+  originalContainers: string[];
   /** The spare nodes of an update. A Swarm has none. */
   spares: SparePlan;
-  /** See `volumes` of NodeModel. */
+  /** See `volumes` of ComposeNodeModel. */
   volumes?: Record<string, string>;
   /** Paths at which the nodes of a compose file may share a `VOLUME` of their image; undefined for other nodes. */
   shareable?: string[] | "all";
@@ -136,16 +136,16 @@ export interface BackendFindings {
 /** The findings for a service before its first update. */
 export const NO_NODES: BackendFindings = {
   running: new Set(),
-  former: [],
+  originalContainers: [],
   spares: { nodes: [], left: [] },
 };
 
 /** What an orchestrator finds on its engines. */
-export interface Findings {
+export interface EngineFindings {
   problems: string[];
   warnings?: string[];
   /** Whether the site stops using the shared proxy with this update. */
-  leavesEntrance?: boolean;
+  leavesSharedProxy?: boolean;
   /** As in `engine` of {@link Host}. */
   isOpenToLocalNetwork?: boolean;
   /** Whether the kernel of the engine's machine has no IPv6; see ipv6.ts. */
@@ -169,7 +169,7 @@ export interface Findings {
 }
 
 /** The findings on an empty engine. */
-export const NOTHING: Findings = {
+export const NO_FINDINGS: EngineFindings = {
   problems: [],
   stopped: [],
   waiting: {},

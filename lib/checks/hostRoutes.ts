@@ -5,11 +5,11 @@
 import { long2ip } from "netmask";
 import { isPrivate } from "../settings/addressPlan";
 import { overlaps, parseCidr } from "../settings/subnet";
-import type { Check, Host, Route } from "./host";
-import { refuseHeld } from "./messages";
+import type { Check, Host, HostRoute } from "./host";
+import { listConflictErrors } from "./messages";
 
 /** @param text content of /proc/net/route, whose addresses are little-endian hexadecimal numbers */
-export function parseRoutes(text: string): Route[] {
+export function parseRouteTable(text: string): HostRoute[] {
   const addressOf = (hex: string) => long2ip(Buffer.from(hex, "hex").readUInt32LE());
   return text
     .trim()
@@ -55,7 +55,13 @@ export const checkRoutes: Check = ({ config }, host) => {
   ]);
   const free = candidates.flat().find((cidr) => !taken.some((other) => overlaps(cidr, other)));
   const help = `; to use a free one: npx pulumi config set subnet ${free ?? "in 172.16.0.0/12"}`;
-  return refuseHeld(config, "subnet", "a subnet that this host does not use", holders, help);
+  return listConflictErrors(
+    config,
+    "subnet",
+    "a subnet that this host does not use",
+    holders,
+    help,
+  );
 };
 
 /** Warns about larger private networks, such as a VPN's, that the site's subnet partly shadows. */

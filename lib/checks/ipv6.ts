@@ -3,7 +3,7 @@ import { isIPv4 } from "node:net";
 import { listVisitorPorts } from "../haproxy/ipv6";
 import { isLoopback } from "../engine/address";
 import type { Topology } from "../plan/topology";
-import { refusal, type LabConfig } from "../settings/labConfig";
+import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 import { ALL_IPV6, parsePublishAddress } from "../settings/publishAddress";
 import { keyOf, type Check, type Host } from "./host";
 
@@ -28,12 +28,16 @@ export function checkIpv6(config: LabConfig, refused: Host["refused"]): string[]
   const command = `npx pulumi config set publishAddress ${ipv4 ?? "127.0.0.1"} --stack ${config.stack}`;
   const help = config.site ? "" : `; to use only IPv4: ${command}`;
   return [
-    refusal(config, "publishAddress", `addresses of this host, which has no ${lacking}${help}`),
+    formatInvalidSetting(
+      config,
+      "publishAddress",
+      `addresses of this host, which has no ${lacking}${help}`,
+    ),
   ];
 }
 
 /** Warns if the update leaves the site unreachable over IPv6, although it is configured or published there now. */
-export const mentionIpv6: Check = ({ config, topology }, { containers, refused }) => {
+export const listIpv6Warnings: Check = ({ config, topology }, { containers, refused }) => {
   const { ipv4, ipv6 } = parsePublishAddress(config.publishAddress);
   if (config.orchestrator === "swarm") return [];
   if (ipv6 !== undefined) {
@@ -46,8 +50,8 @@ export const mentionIpv6: Check = ({ config, topology }, { containers, refused }
     .map(({ external }) => external);
   const closing = containers
     .filter(
-      ({ entrance, ports }) =>
-        !entrance && ports.some(({ ip, port }) => isIPv4(ip) && planned.includes(port)),
+      ({ sharedProxyVersion, ports }) =>
+        !sharedProxyVersion && ports.some(({ ip, port }) => isIPv4(ip) && planned.includes(port)),
     )
     .flatMap(({ ports }) => ports)
     .find(({ ip, port }) => !isIPv4(ip) && planned.includes(port));

@@ -4,17 +4,17 @@ import { isIPv4 } from "node:net";
 import { withSharedLogin } from "../engine/dockerCli";
 import { BASE_IMAGE } from "../engine/image";
 import { parseListeners } from "../engine/listeners";
-import { runAside } from "../engine/spawnAsync";
+import { spawnAsync } from "../engine/spawnAsync";
 import { findServer } from "../engine/server";
 import { findSystem } from "../engine/system";
 import { isLoopback } from "../engine/address";
 import { ALL_IPV4, ALL_IPV6, parsePublishAddress } from "../settings/publishAddress";
 import { isInNetwork } from "../settings/subnet";
 import { collides, IN_USE_ON_IPV6, keyOf, type Host, type HostPort } from "./host";
-import { parseRoutes } from "./hostRoutes";
+import { parseRouteTable } from "./hostRoutes";
 import { findListeners } from "./tryPorts";
 
-export type Machine = Pick<Host, "refused" | "routes" | "neighbours" | "missing">;
+export type MachineFacts = Pick<Host, "refused" | "routes" | "neighbours" | "missing">;
 
 /** The kernel tables to read. Only Linux has these files. */
 const TABLES = [
@@ -41,28 +41,31 @@ print join "\\0", join("\\n", grep { !-e } @ARGV), @tables;`;
  * @param files paths that containers mount
  * @throws if the engine cannot run the container
  */
-export async function inspectMachine(ports: HostPort[], files: string[] = []): Promise<Machine> {
+export async function inspectMachine(
+  ports: HostPort[],
+  files: string[] = [],
+): Promise<MachineFacts> {
   if (findServer() === undefined) {
     return findSystem() === "macOS" ? { refused: await findListeners(ports) } : readKernel(ports);
   }
   const options = ["--rm", "--network=host", "--userns=host", "--volume=/:/machine:ro"];
   const env = withSharedLogin(process.env);
   const run = ["docker", "run", ...options, BASE_IMAGE, "perl", "-e", SCRIPT, "--", ...files];
-  return parseAnswer(await runAside(run, { env }), ports);
+  return parseMachineFacts(await spawnAsync(run, { env }), ports);
 }
 
 /** Reads the kernel tables of this computer. */
-export function readKernel(ports: HostPort[] = []): Machine {
+export function readKernel(ports: HostPort[] = []): MachineFacts {
   const tables = TABLES.map((file) => (existsSync(file) ? readFileSync(file, "utf8") : ""));
-  return parseAnswer(["", ...tables].join("\0"), ports);
+  return parseMachineFacts(["", ...tables].join("\0"), ports);
 }
 
 /** @param output output of {@link SCRIPT} */
-export function parseAnswer(output: string, ports: HostPort[]): Machine {
+export function parseMachineFacts(output: string, ports: HostPort[]): MachineFacts {
   const [missing, routeTable, addresses, neighbours, nonlocalBind, tcp, ...ipv6Tables] =
     output.split("\0");
   const [tcp6 = "", addresses6 = "", nonlocalBind6] = ipv6Tables;
-  const routes = parseRoutes(routeTable);
+  const routes = parseRouteTable(routeTable);
   const local = [...addresses.matchAll(/\|-- (\S+)\n +\/32 host LOCAL/g)];
   const localAddresses = [...new Set(local.map(([, address]) => address))];
   const localAddresses6 = parseIpv6Addresses(addresses6);

@@ -1,8 +1,8 @@
 /** Shared parts of the checks' messages. */
-import { refusal, type LabConfig } from "../settings/labConfig";
+import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 
 /** Names a container or network that does not belong to this lab, with its stack. */
-export function attribute(
+export function formatWithStack(
   { name, stack }: { name: string; stack?: string },
   config: LabConfig,
 ): string {
@@ -27,10 +27,13 @@ export const FREE_PREFIX = "a prefix that nothing else uses, or remove what uses
  * @param holders what has taken it; without any, there is no problem
  * @param help text to append after the holders
  */
-export const refuseHeld = (
+export const listConflictErrors = (
   config: LabConfig,
   key: keyof LabConfig,
   allowed: string,
   holders: string[],
   help = "",
-) => (holders.length > 0 ? [refusal(config, key, `${allowed} (${list(holders)})${help}`)] : []);
+) =>
+  holders.length > 0
+    ? [formatInvalidSetting(config, key, `${allowed} (${list(holders)})${help}`)]
+    : [];

@@ -4,15 +4,15 @@
  * packets to new neighbours are lost. From gc_thresh2 on, the kernel removes old entries whenever it adds one. If a
  * removed entry is needed again, the kernel sends a broadcast to all members.
  */
-import { refusal } from "../settings/labConfig";
+import { formatInvalidSetting } from "../settings/labConfig";
 import type { Check } from "./host";
 
 export const checkNeighbours: Check = ({ config }, { neighbours = Infinity }) => {
   const { nodeCount } = config;
-  const maxNodes = countAllowed(neighbours);
+  const maxNodes = maxNodesForNeighbours(neighbours);
   if (nodeCount <= maxNodes) return [];
   return [
-    refusal(
+    formatInvalidSetting(
       config,
       "nodeCount",
       `at most ${maxNodes}, ${explainNeighbours(neighbours, nodeCount)}`,
@@ -21,7 +21,7 @@ export const checkNeighbours: Check = ({ config }, { neighbours = Infinity }) =>
 };
 
 /** The number of nodes for which the table has room. */
-export const countAllowed = (neighbours: number) => Math.floor(Math.sqrt(neighbours)) - 1;
+export const maxNodesForNeighbours = (neighbours: number) => Math.floor(Math.sqrt(neighbours)) - 1;
 
 export function explainNeighbours(neighbours: number, nodes: number): string {
   const needed = 2 * (nodes + 1) ** 2;

@@ -1,27 +1,39 @@
 import * as pulumi from "@pulumi/pulumi";
-import { isPretended } from "../engine/pretend";
-import { listWarnings } from "../settings/readConfig";
+import { isReviewDryRun } from "../engine/pretend";
+import { listConfigWarnings } from "../settings/readConfig";
 import { refuseIfAny } from "../settings/refuseIfAny";
 import { nameArguments } from "../settings/siteArguments";
 import { checkAccess, checkClosed } from "./checkAccess";
 import { checkConflicts } from "./checkConflicts";
 import { checkDockerProvider } from "./checkDockerProvider";
 import { checkEngine } from "./checkEngine";
-import { checkHandMade } from "./checkManualNodes";
-import { mentionAddress } from "./addressWarnings";
+import { checkManualNodes } from "./checkManualNodes";
+import { listAddressWarnings } from "./addressWarnings";
 import { checkTemplate } from "./checkTemplate";
 import { planImageGenerations } from "./generations";
-import { NOTHING, type Check, type DeclaredLab, type Findings, type Program } from "./host";
+import {
+  NO_FINDINGS,
+  type Check,
+  type DeclaredLab,
+  type EngineFindings,
+  type Program,
+} from "./host";
 import type { Recorded } from "../plan/recorded";
 import { inspectHost } from "./inspectHost";
-import { lacksIpv6, mentionIpv6 } from "./ipv6";
+import { lacksIpv6, listIpv6Warnings } from "./ipv6";
 import { isMocked } from "./isMocked";
 import { checkNeighbours } from "./neighbours";
 import { checkRoutes, listHiddenRoutes } from "./hostRoutes";
 import { listLostImages } from "./userImages";
 
 /** The common checks, in the order of their messages. */
-const CHECKS: Check[] = [checkEngine, checkConflicts, checkRoutes, checkHandMade, checkNeighbours];
+const CHECKS: Check[] = [
+  checkEngine,
+  checkConflicts,
+  checkRoutes,
+  checkManualNodes,
+  checkNeighbours,
+];
 
 /**
  * Finds conflicts that would make an update fail halfway. It runs before the program declares its first resource, also
@@ -36,26 +48,26 @@ export async function preflight(
   recorded: Recorded,
   program: Program,
   parent?: pulumi.Resource,
-): Promise<Omit<Findings, "problems">> {
+): Promise<Omit<EngineFindings, "problems">> {
   const problems: string[] = [];
-  const warnings = listWarnings(lab.config);
-  let findings = NOTHING;
+  const warnings = listConfigWarnings(lab.config);
+  let findings = NO_FINDINGS;
   try {
     const { proxy } = lab.topology.balancer;
     const access = checkAccess(lab.config, proxy);
     problems.push(...access.problems);
     warnings.push(...access.warnings);
-    const files = program.readFiles?.(lab);
+    const files = program.checkFiles?.(lab);
     problems.push(...(files?.problems ?? []));
     warnings.push(...(files?.warnings ?? []));
-    if (isPretended || isMocked()) {
+    if (isReviewDryRun || isMocked()) {
       problems.push(...(await checkTemplate(lab)));
     } else {
       // The provider starts in parallel. If the engine does not respond, that error is the more useful one.
       const providerProblems = checkDockerProvider(recorded.dockerProvider, parent).catch(
         ({ message }: Error) => [message],
       );
-      const host = await inspectHost(lab, recorded, program.listWanted?.(lab.topology));
+      const host = await inspectHost(lab, recorded, program.listRequirements?.(lab.topology));
       const [inspected, templateProblems, imageGenerations] = await Promise.all([
         program.inspect(lab, host),
         checkTemplate(lab, host),
@@ -71,7 +83,7 @@ export async function preflight(
       };
       warnings.push(...(findings.warnings ?? []));
       warnings.push(...listHiddenRoutes(lab.config.subnet, host));
-      warnings.push(...mentionAddress(lab, host), ...mentionIpv6(lab, host));
+      warnings.push(...listAddressWarnings(lab, host), ...listIpv6Warnings(lab, host));
       warnings.push(...(await listLostImages(recorded)));
       const hint = "To remove the build cache, which all projects share: docker builder prune";
       const diskWarning = (await host.cluster)?.disk;

@@ -1,4 +1,4 @@
-import { askConfigurator } from "../haproxy/client";
+import { callConfigurator } from "../haproxy/client";
 import type { ClusterView } from "../haproxy/protocol/control";
 
 const TIMEOUT_MS = 10_000;
@@ -13,10 +13,12 @@ export async function readCluster({
   containerName,
 }: Record<"id" | "containerName", string>): Promise<ClusterView> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const outcome = await askConfigurator(id, { do: "cluster" }, { signal }).catch((error: Error) => {
-    if (!signal.aborted) throw error;
-    return { unavailable: `nothing within ${TIMEOUT_MS / 1000} s` };
-  });
+  const outcome = await callConfigurator(id, { do: "cluster" }, { signal }).catch(
+    (error: Error) => {
+      if (!signal.aborted) throw error;
+      return { unavailable: `nothing within ${TIMEOUT_MS / 1000} s` };
+    },
+  );
   if ("done" in outcome && outcome.cluster) return outcome.cluster;
   let reason = "a response without nodes";
   if ("unavailable" in outcome) reason = outcome.unavailable;

@@ -5,7 +5,7 @@ import { networkInterfaces } from "node:os";
 import { isLoopback } from "../engine/address";
 import { withSharedLogin } from "../engine/dockerCli";
 import { BASE_IMAGE } from "../engine/image";
-import { runAside } from "../engine/spawnAsync";
+import { spawnAsync } from "../engine/spawnAsync";
 import { chooseHost } from "../settings/publishAddress";
 import { keyOf, type Host, type HostPort } from "./host";
 
@@ -59,7 +59,7 @@ export async function tryToPublish(ports: HostPort[]): Promise<Refused> {
   if (ports.length === 0) return {};
   const options = ports.map((port) => `--publish=${keyOf(port)}:${port.port}`);
   try {
-    await runAside(["docker", "run", "--rm", ...options, BASE_IMAGE, "true"], {
+    await spawnAsync(["docker", "run", "--rm", ...options, BASE_IMAGE, "true"], {
       env: withSharedLogin(process.env),
     });
     return {};

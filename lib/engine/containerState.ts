@@ -17,7 +17,7 @@ export function commandToStart(name: string, state: string, stack: string): stri
  * @param stack the lab's stack
  * @returns the problem and the commands that solve it, as the end of a sentence
  */
-export function describeStopped(name: string, state: string, stack: string): string {
+export function formatStoppedHint(name: string, state: string, stack: string): string {
   const alternative =
     state === "paused" ? "" : ` (or, to start it unchanged: docker start ${name})`;
   const commands = commandToStart(name, state, stack) + alternative;

@@ -1,6 +1,6 @@
 /** Runs Docker's CLI, for operations that the engine's API does not offer. */
 import { delimiter, join } from "node:path";
-import { runAside, type AsideOptions } from "./spawnAsync";
+import { spawnAsync, type SpawnAsyncOptions } from "./spawnAsync";
 
 /** How many lines of the output an error shows. */
 const OUTPUT_LINES = 25;
@@ -21,7 +21,7 @@ const HINTS = {
   EALLOWGIT: OMIT_DEV,
 };
 
-export interface DockerCommand extends Pick<AsideOptions, "cwd" | "env" | "input" | "signal"> {
+export interface DockerCommand extends Pick<SpawnAsyncOptions, "cwd" | "env" | "input" | "signal"> {
   /** Possibly secret values, by name. The output shows `$NAME` instead. */
   hidden?: Record<string, string>;
   /** Called with each non-empty line of the output, trimmed. */
@@ -33,12 +33,12 @@ export async function runDocker(
   args: string[],
   { env = process.env, hidden = {}, onLine, ...options }: DockerCommand = {},
 ): Promise<void> {
-  const take = (text: string) => {
+  const onOutputLine = (text: string) => {
     const line = hideValues(text, hidden).trim();
     if (line) onLine?.(line);
   };
-  const command = { ...options, env: withSharedLogin(env), take };
-  await runAside(["docker", ...args], command).catch(({ message }: Error) => {
+  const command = { ...options, env: withSharedLogin(env), onOutputLine };
+  await spawnAsync(["docker", ...args], command).catch(({ message }: Error) => {
     options.signal?.throwIfAborted();
     const lines = hideValues(message, hidden)
       .split("\n")

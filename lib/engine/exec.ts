@@ -1,7 +1,7 @@
 /** Runs commands in containers. */
 import { addAbortSignal } from "node:stream";
 import type Docker from "dockerode";
-import { Lines, readPieces } from "./output";
+import { Lines, readOutputChunks } from "./output";
 
 export interface ExecOptions {
   /** User name or id in the container; by default the image's user. */
@@ -54,7 +54,7 @@ export async function runInContainer(
   else if (stdin !== undefined) stream.end(stdin);
   const texts = ["", ""];
   const lines = onLine && new Lines(onLine);
-  for await (const { stream: streamId, text } of readPieces(stream)) {
+  for await (const { stream: streamId, text } of readOutputChunks(stream)) {
     if (streamId === 1 && lines) lines.take(text);
     else texts[streamId - 1] += text;
   }

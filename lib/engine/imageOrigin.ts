@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cache } from "./cache";
 import { runDocker, withSharedLogin } from "./dockerCli";
-import { runAside } from "./spawnAsync";
+import { spawnAsync } from "./spawnAsync";
 
 /**
  * Folder with an empty file for each image that is known to come from its registry. A registry can delete an old
@@ -20,7 +20,7 @@ interface Inspected {
 /** Uses Docker's CLI, because the API version of this program's client has no `Identity`. */
 async function inspect(name: string, signal?: AbortSignal): Promise<Inspected> {
   const env = withSharedLogin(process.env);
-  const output = await runAside(["docker", "image", "inspect", name], { env, signal });
+  const output = await spawnAsync(["docker", "image", "inspect", name], { env, signal });
   return (JSON.parse(output) as Inspected[])[0];
 }
 

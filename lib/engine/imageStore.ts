@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
-import { connectDocker, orGone } from "./connect";
+import { connectDocker, ignoreNotFound } from "./connect";
 
 /** Keeps an image tagged during a build, because the store deletes an image that loses its last tag. */
 const HOLDING_REPOSITORY = "dynamic-scaling-lab-held";
@@ -20,7 +20,7 @@ export async function hasContainerdStore(): Promise<boolean> {
  */
 export async function keepImageIfUnchanged(name: string, build: () => Promise<void>) {
   const docker = connectDocker();
-  const previous = await docker.getImage(name).inspect().catch(orGone);
+  const previous = await docker.getImage(name).inspect().catch(ignoreNotFound);
   const containers = await docker.listContainers({ all: true });
   const isInUse = containers.some(({ ImageID }) => ImageID === previous?.Id);
   if (!previous || !isInUse || !(await hasContainerdStore())) return build();

@@ -8,7 +8,7 @@ export const LAB_LABEL = "dynamic-scaling-lab.id";
 /** Keys of human-readable labels: the stack's name, the role, and the name of a manually added node. */
 export const STACK_LABEL = "dynamic-scaling-lab.stack";
 export const ROLE_LABEL = "dynamic-scaling-lab.role";
-export const HAND_LABEL = "dynamic-scaling-lab.hand";
+export const MANUAL_NODE_LABEL = "dynamic-scaling-lab.hand";
 /** Key of the label on a spare node, which also has the label of a manually added node. */
 export const SPARE_LABEL = "dynamic-scaling-lab.spare";
 /** Key of a node's label with the name of the user's Compose project. The nodes belong to a separate project. */
@@ -20,7 +20,7 @@ export const GENERATION_LABEL = "dynamic-scaling-lab.generation";
 /** Key of the label on the image for `docker run`, with the id of the same image without the gossip key. */
 export const IMAGE_LABEL = "dynamic-scaling-lab.image";
 /** Key of the label with the version of the shared proxy. */
-export const ENTRANCE_LABEL = "dynamic-scaling-lab.entrance";
+export const SHARED_PROXY_LABEL = "dynamic-scaling-lab.entrance";
 /** Key of the label on a node with the hooks of its compose file, as JSON; see lifecycle.ts. */
 export const HOOKS_LABEL = "dynamic-scaling-lab.hooks";
 /** Keys of the labels on a record of anonymous volumes: their owner, and their names as JSON; see volumeRecord.ts. */

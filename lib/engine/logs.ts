@@ -1,6 +1,6 @@
 /** Reads container logs, as `docker logs` does. */
 import type Docker from "dockerode";
-import { Lines, readPieces } from "./output";
+import { Lines, readOutputChunks } from "./output";
 
 interface LogOptions {
   /** A number of lines. */
@@ -17,7 +17,9 @@ async function* readOutput(container: Docker.Container, options: LogOptions) {
   const query = { stdout: true, stderr: true, ...options };
   // dockerode's overloads need a constant `follow`.
   const response: unknown = await container.logs(query as typeof query & { follow: true });
-  yield* readPieces(Buffer.isBuffer(response) ? [response] : (response as NodeJS.ReadableStream));
+  yield* readOutputChunks(
+    Buffer.isBuffer(response) ? [response] : (response as NodeJS.ReadableStream),
+  );
 }
 
 /**
@@ -32,7 +34,7 @@ export async function readTimedLines(
 ): Promise<void> {
   const splitters = [0, 1, 2].map(() => new Lines(onLine));
   for await (const { stream, text } of readOutput(container, { ...options, timestamps: true })) {
-    const isNextPart = stream > 0 && splitters[stream].isInside;
+    const isNextPart = stream > 0 && splitters[stream].hasPartialLine;
     splitters[stream].take(isNextPart ? text.slice(text.indexOf(" ") + 1) : text);
   }
   for (const splitter of splitters) splitter.end();
@@ -78,7 +80,7 @@ export async function readLastLines(
 }
 
 /** The last error that a process in a node has logged, or its last line. */
-export async function readLastWords(
+export async function readLastLoggedError(
   container: Docker.Container,
   process?: Process,
 ): Promise<string | undefined> {

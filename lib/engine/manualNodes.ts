@@ -1,10 +1,10 @@
 /** Manually added nodes, from `npx scaling-lab node add` or a plain `docker run`. */
-import { HAND_LABEL, LAB_LABEL, STACK_LABEL } from "./labels";
+import { MANUAL_NODE_LABEL, LAB_LABEL, STACK_LABEL } from "./labels";
 import { SERVICE_LABEL } from "./tasks";
 
 /** A container from `docker run` has only its image's labels, whereas a Swarm task also has Docker's service label. */
-export const isByHand = (labels: Record<string, string>): boolean =>
-  HAND_LABEL in labels ||
+export const isManuallyAdded = (labels: Record<string, string>): boolean =>
+  MANUAL_NODE_LABEL in labels ||
   (STACK_LABEL in labels && !(LAB_LABEL in labels || SERVICE_LABEL in labels));
 
 /** The node's name in the site. A container from `docker run` computes the same with `own-name` in images/base. */
@@ -15,7 +15,7 @@ export function toNodeName(
 ): string {
   const hasPrefix = containerName.startsWith(namePrefix);
   const name = hasPrefix ? containerName.slice(namePrefix.length) : containerName;
-  if (!isByHand(labels)) return name;
+  if (!isManuallyAdded(labels)) return name;
   const sanitized = name.toLowerCase().replaceAll(/[^a-z0-9]/g, "-");
-  return labels[HAND_LABEL] ?? sanitized.replace(/-*$/, "");
+  return labels[MANUAL_NODE_LABEL] ?? sanitized.replace(/-*$/, "");
 }

@@ -8,7 +8,7 @@ type Container = Pick<Docker.ContainerInfo, "Labels" | "Mounts">;
 const DESKTOP_TARGET = /^(desktop\.docker\.io\/(?:binds|mounts)\/\d+\/)Target$/;
 
 /** The volume names and host paths to which a container can write. Sockets are left out: they hold no data. */
-export const listWritten = ({ Labels, Mounts }: Container): string[] =>
+export const listWritableMounts = ({ Labels, Mounts }: Container): string[] =>
   Mounts.filter(({ RW }) => RW)
     .map(
       ({ Destination, Name, Source }) =>

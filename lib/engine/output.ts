@@ -1,15 +1,15 @@
 /** Decodes container output as the engine sends it. */
 
 /** `stream` is 1 for stdout and 2 for stderr. A TTY merges both into stream 0. */
-export interface Piece {
+export interface OutputChunk {
   stream: number;
   text: string;
 }
 
 /** Demultiplexes a response. Without a TTY, each frame has an 8-byte header with the stream and the length. */
-export async function* readPieces(
+export async function* readOutputChunks(
   response: Iterable<Buffer> | NodeJS.ReadableStream,
-): AsyncGenerator<Piece> {
+): AsyncGenerator<OutputChunk> {
   // A multi-byte character can span two frames.
   const decoders = [0, 1, 2].map(() => new TextDecoder());
   const decode = (stream: number, data: Buffer) => {
@@ -40,7 +40,7 @@ export class Lines {
   constructor(private readonly onLine: (line: string) => void) {}
 
   /** Whether the last line has no line feed yet. */
-  get isInside(): boolean {
+  get hasPartialLine(): boolean {
     return this.rest !== "";
   }
 
@@ -52,6 +52,6 @@ export class Lines {
 
   /** Emits the last line if it has no line feed. */
   end(): void {
-    if (this.isInside) this.take("\n");
+    if (this.hasPartialLine) this.take("\n");
   }
 }

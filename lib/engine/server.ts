@@ -22,10 +22,10 @@ export function findServer(
   const isSsh = protocol === "ssh:";
   const host = isSsh ? resolveSshAlias(hostname) : hostname;
   if (isLoopback(host)) return undefined;
-  return { host, login: describeLogin(hostname, isSsh ? port : "", username) };
+  return { host, login: formatSshLogin(hostname, isSsh ? port : "", username) };
 }
 
-export const describeLogin = (host: string, port: string, user: string) =>
+export const formatSshLogin = (host: string, port: string, user: string) =>
   (port && port !== "22" ? `-p ${port} ` : "") + (user ? `${user}@${host}` : host);
 
 /** Resolves a host alias from the ssh configuration, which a browser would not know. */

@@ -11,13 +11,13 @@ export class Interruption extends Error {
   override message = "interrupted";
 }
 
-export interface AsideOptions extends Pick<SpawnOptions, "cwd" | "env" | "detached"> {
+export interface SpawnAsyncOptions extends Pick<SpawnOptions, "cwd" | "env" | "detached"> {
   /** Standard input. Unlike the arguments, other users cannot see it. */
   input?: string;
   /** Aborting sends the program SIGINT. Without a signal, each interruption of this process is forwarded as SIGINT. */
   signal?: AbortSignal;
   /** Called with each line of the output as it arrives. */
-  take?: (line: string) => void;
+  onOutputLine?: (line: string) => void;
 }
 
 /**
@@ -26,9 +26,9 @@ export interface AsideOptions extends Pick<SpawnOptions, "cwd" | "env" | "detach
  * @returns its standard output
  * @throws with the program's output if it fails, the signal's reason, or an {@link Interruption}
  */
-export async function runAside(
+export async function spawnAsync(
   [program, ...args]: string[],
-  { input, signal, take, detached = true, ...options }: AsideOptions = {},
+  { input, signal, onOutputLine, detached = true, ...options }: SpawnAsyncOptions = {},
 ): Promise<string> {
   signal?.throwIfAborted();
   const child = spawn(program, args, { ...options, detached, stdio: "pipe" });
@@ -51,7 +51,7 @@ export async function runAside(
     stream.setEncoding("utf8").on("data", (text: string) => {
       output += text;
     });
-    if (take) createInterface(stream).on("line", take);
+    if (onOutputLine) createInterface(stream).on("line", onOutputLine);
   }
   // The program can exit before it has read all its input. Its exit code then gives the reason.
   child.stdin.on("error", () => undefined).end(input);

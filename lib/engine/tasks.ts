@@ -111,7 +111,7 @@ export async function readServices(names: string[]): Promise<ServiceTasks[]> {
 }
 
 /** Id of the service's running container on the connected engine; undefined if there is none. */
-export async function findHere(service: string): Promise<string | undefined> {
+export async function findLocalTaskContainer(service: string): Promise<string | undefined> {
   const filters = { label: [`${SERVICE_NAME_LABEL}=${service}`] };
   const [container] = await connectDocker().listContainers({ filters });
   return container?.Id;

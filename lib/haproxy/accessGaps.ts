@@ -8,14 +8,14 @@ import { planIpv6 } from "./ipv6";
  * The parts of a request that a proxy can hide from the balancer. `connection` and `session` are HAProxy's terms for a
  * connection before and after the PROXY protocol header.
  */
-export type Hidden = "address" | "host" | "path" | "tls" | "connection" | "session";
+export type HiddenRequestPart = "address" | "host" | "path" | "tls" | "connection" | "session";
 
 export interface Gap {
   /**
    * `bypass`: requests do not pass through the balancer. `page`: a proxy replaces the balancer's error pages. `login`:
    * a proxy can lock everybody out of a site with a password.
    */
-  kind: "bypass" | "page" | "login" | Hidden;
+  kind: "bypass" | "page" | "login" | HiddenRequestPart;
   /** Names the path and the remedy. This text is stored in the state, so it must not contain a secret. */
   text: string;
 }

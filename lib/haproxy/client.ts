@@ -10,14 +10,14 @@ const USER = "haproxy";
 const PRINT_DRAIN_TIMEOUT = "require('/var/lib/configurator/declaration.json').drainTimeout";
 
 /** The result of a request to the configurator. */
-export type Outcome =
+export type ControlOutcome =
   | Extract<ControlReply, { done: true }>
   /** The configurator has refused the request, for this reason. */
   | { refused: string }
   /** There was no response, because the container or the configurator is not running or has stopped. */
   | { unavailable: string };
 
-export interface AskOptions {
+export interface ControlCallOptions {
   /** Called with each progress message, and with the names of the nodes that do not serve yet. */
   onProgress?: (line: string, waitingFor: string[]) => void;
   /** Stops waiting. */
@@ -30,12 +30,12 @@ export interface AskOptions {
  * @param balancer name or id of the balancer's container
  * @throws Error if there is no such container or no engine, or if the signal aborts
  */
-export async function askConfigurator(
+export async function callConfigurator(
   balancer: string,
   request: ControlRequest,
-  { onProgress, signal }: AskOptions = {},
-): Promise<Outcome> {
-  let outcome: Outcome | undefined;
+  { onProgress, signal }: ControlCallOptions = {},
+): Promise<ControlOutcome> {
+  let outcome: ControlOutcome | undefined;
   const onReply = (reply: ControlReply) => {
     if ("progress" in reply) onProgress?.(reply.progress, reply.waitingFor);
     else outcome = "error" in reply ? { refused: reply.error } : reply;

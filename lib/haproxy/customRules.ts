@@ -1,9 +1,9 @@
 /** Classifies the custom rules of `haproxyLines`, and places them so that they apply to all visitors. */
-import type { Hidden } from "./accessGaps";
-import type { OwnLines } from "./customSections";
+import type { HiddenRequestPart } from "./accessGaps";
+import type { CustomSections } from "./customSections";
 
 /** The lines for each position in the template. Only `frontend`, `backend` and `others` are always present. */
-export interface ArrangedLines extends OwnLines {
+export interface ArrangedLines extends CustomSections {
   /** The frontend's rules up to its last `http-request allow`, which run before the password check. */
   exemptions?: string;
   /** Settings that apply to the balancer's published ports, and not to the frontend of a relay. */
@@ -21,7 +21,7 @@ const ALLOW = /^\s*http-request\s+allow\b/;
 const splitLines = (text: string) =>
   text.split("\n").map((line) => line.replace(/^(\s*)(?=redirect\s)/, "$1http-request "));
 
-export function arrangeLines(sections: OwnLines, hasPassword: boolean): ArrangedLines {
+export function arrangeLines(sections: CustomSections, hasPassword: boolean): ArrangedLines {
   const frontend = splitLines(sections.frontend);
   const backend = splitLines(sections.backend);
   const rules = frontend.filter((line) => !FRONTEND_SETTING.test(line));
@@ -65,7 +65,7 @@ export function classifyRules(lines: ArrangedLines): "none" | "harmless" | "rest
 const sampleFetchPattern = (names: string) =>
   new RegExp(`(?<=[\\s\\[])(${names})(?![\\w./-])`, "i");
 
-const DEPENDENCY_PATTERNS: Record<Hidden, RegExp> = {
+const DEPENDENCY_PATTERNS: Record<HiddenRequestPart, RegExp> = {
   address: sampleFetchPattern("(fc_)?src(_\\w+)?|base32\\+src|url32\\+src"),
   host: sampleFetchPattern("(req\\.)?f?hdr(_\\w+)?\\(host(,-?\\d+)?\\)|base(32|_\\w+)?q?"),
   path: sampleFetchPattern(
@@ -77,9 +77,11 @@ const DEPENDENCY_PATTERNS: Record<Hidden, RegExp> = {
 };
 
 /** For each part of a request that a proxy can hide, the first line that depends on it. */
-export function listNeeds(lines: ArrangedLines): [need: Hidden, line: string][] {
+export function listRuleDependencies(
+  lines: ArrangedLines,
+): [need: HiddenRequestPart, line: string][] {
   const statements = [...listMainStatements(lines), ...listStatements(lines.others)];
-  return (Object.keys(DEPENDENCY_PATTERNS) as Hidden[]).flatMap((need) => {
+  return (Object.keys(DEPENDENCY_PATTERNS) as HiddenRequestPart[]).flatMap((need) => {
     const line = statements.find((statement) => DEPENDENCY_PATTERNS[need].test(statement));
     return line ? [[need, line]] : [];
   });

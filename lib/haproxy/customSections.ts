@@ -1,5 +1,5 @@
 /** The user's custom rules for haproxy.cfg, by section. */
-export type OwnLines = ReturnType<typeof splitOwnLines>;
+export type CustomSections = ReturnType<typeof splitCustomSections>;
 
 /**
  * Splits the `haproxyLines` file. Lines after a bare `frontend` or `backend` go into the balancer's built-in sections,
@@ -7,7 +7,7 @@ export type OwnLines = ReturnType<typeof splitOwnLines>;
  *
  * @throws Error that says what is expected instead
  */
-export function splitOwnLines(text: string) {
+export function splitCustomSections(text: string) {
   // Lines for the end of the frontend, lines for the nodes' backend, and complete sections.
   const sections = { frontend: "", backend: "", others: "" };
   let current: keyof typeof sections | undefined;

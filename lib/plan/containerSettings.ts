@@ -1,5 +1,5 @@
 import type { App } from "./app";
-import { HAND_LABEL, ROLE_LABEL } from "../engine/labels";
+import { MANUAL_NODE_LABEL, ROLE_LABEL } from "../engine/labels";
 import { LOGGING, type ContainerPlan } from "../engine/containerPlan";
 
 /** Who created a container: the Pulumi program, or a user with `npx scaling-lab node`. Also sent as a gossip tag. */
@@ -32,7 +32,7 @@ export const aliasesOf = ({ name, role }: Pick<ContainerPlan, "name" | "role">) 
  * components/container.ts, swarm/components/service.ts and tools/site/manualNodes.ts build containers and services from
  * these settings.
  */
-export function describeSettings(
+export function buildContainerSettings(
   { name, role, forwardsLogs }: Pick<ContainerPlan, "name" | "role" | "forwardsLogs">,
   origin: Origin,
   app: Pick<App, "env" | "hasAgent" | "memory">,
@@ -47,7 +47,7 @@ export function describeSettings(
     /** In addition to the site's labels. */
     labels: [
       { label: ROLE_LABEL, value: role },
-      ...(origin === "hand" ? [{ label: HAND_LABEL, value: name }] : []),
+      ...(origin === "hand" ? [{ label: MANUAL_NODE_LABEL, value: name }] : []),
     ],
     restart: "unless-stopped" as const,
     memory,

@@ -5,10 +5,10 @@ import { readTemplate } from "../haproxy/template";
 
 /** Builds the declaration from which the configurator in the balancer writes haproxy.cfg. */
 export function declare(
-  { app, balancer, config, drainTimeout, handMadeRange }: Topology,
+  { app, balancer, config, drainTimeout, manualNodeRange }: Topology,
   servers: ProxyNode[],
 ): Declaration {
-  const handMade = { range: handMadeRange, port: app.port };
+  const handMade = { range: manualNodeRange, port: app.port };
   const { proxy: settings } = balancer;
   const nodes = servers.map((server) => ({ ...server, hasAgent: app.hasAgent }));
   // On a Swarm, a node receives its stop signal first, and closes its streams itself.

@@ -1,6 +1,6 @@
 /** Which keys a stack sets. */
 import { resolve } from "node:path";
-import { OF_SERVICE } from "./serviceSettings";
+import { PER_SERVICE_KEYS } from "./serviceSettings";
 import { readStackFile } from "./pulumiFiles";
 
 /** In a clone, Pulumi.yaml has the defaults of all keys. */
@@ -12,7 +12,11 @@ const isClone = () => process.cwd() === resolve(__dirname, "../..");
  *
  * @param passed the keys that the program gets from Pulumi
  */
-export function listSet(passed: string[], stack: string, hasDefaults = isClone()): Set<string> {
+export function listExplicitKeys(
+  passed: string[],
+  stack: string,
+  hasDefaults = isClone(),
+): Set<string> {
   if (!hasDefaults) return new Set(passed);
   const { config } = readStackFile(stack, process.cwd());
   const keys = Object.keys(config ?? {}).map((key) => key.slice(key.indexOf(":") + 1));
@@ -46,7 +50,7 @@ export function checkKeys(set: string[], known: string[]) {
 }
 
 /** The keys that accept a nested path, such as `routes.api`. */
-const NESTED_KEYS: string[] = ["routes", ...OF_SERVICE];
+const NESTED_KEYS: string[] = ["routes", ...PER_SERVICE_KEYS];
 
 function formatUnknownKey(key: string, known: string[]): string {
   const remove = `npx pulumi config rm ${key}`;

@@ -16,7 +16,7 @@ export function hasPublicPassphrase(
 }
 
 /** Pulumi's local state is world-readable. With the empty passphrase, any user could decrypt the gossip key in it. */
-export function closeStateFolder(project: string): void {
+export function protectStateFolder(project: string): void {
   const folder = join(project, STATE);
   try {
     if (existsSync(folder)) chmodSync(folder, 0o700);

@@ -1,5 +1,5 @@
 /** A route by which visitors reach another service: `/api`, `api.example.com` or `example.com/api`. */
-export interface Place {
+export interface Route {
   /** Host name in lower case; empty for all. */
   host: string;
   /** Path prefix, without a trailing slash; empty for all. */
@@ -9,7 +9,7 @@ export interface Place {
 }
 
 /** What is expected of a value in `routes`. */
-export const PLACES =
+export const EXPECTED_ROUTES =
   "a path such as /api, or `/api -> /` for a service that expects paths without it, or a host name such as api.example.com; " +
   "several with commas";
 
@@ -19,14 +19,14 @@ export const HOST = /^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z]([a-z0-9-]*[a-
 const PATH = /^(\/[\w.~%@:+!;=&*-]+)*$/;
 
 /** @returns undefined if the text is invalid */
-export function readPlaces(text: string): Place[] | undefined {
+export function parseRoutes(text: string): Route[] | undefined {
   const matches = [...text.matchAll(/([^\s,]+)(?:\s+->\s+([^\s,]+))?/g)];
   const routes = matches.map(([, from, to]) => parseRoute(from, to));
   const isComplete = routes.length > 0 && routes.every((route) => route !== undefined);
   return isComplete ? routes : undefined;
 }
 
-function parseRoute(text: string, target?: string): Place | undefined {
+function parseRoute(text: string, target?: string): Route | undefined {
   const hasHost = !text.startsWith("/");
   const full = `http://${hasHost ? "" : "all.test"}${text}`;
   if (!URL.canParse(full)) return undefined;
@@ -39,10 +39,10 @@ function parseRoute(text: string, target?: string): Place | undefined {
   return isAllowed && (route.host || route.path) ? { ...route, to } : undefined;
 }
 
-export const printPlace = ({ host, path }: Place) => host + path;
+export const formatRoute = ({ host, path }: Route) => host + path;
 
 /** Sorts the more specific route first: one with a host name, then the one with the longer path. */
-export const compareExactness = (a: Place, b: Place): number =>
+export const compareSpecificity = (a: Route, b: Route): number =>
   Number(!a.host) - Number(!b.host) ||
   b.path.length - a.path.length ||
-  (printPlace(a) < printPlace(b) ? -1 : 1);
+  (formatRoute(a) < formatRoute(b) ? -1 : 1);

@@ -4,7 +4,7 @@ import { readObject } from "./settingKinds";
 import { SETTINGS } from "./settings";
 
 /** The keys that describe what a node runs. Without a service name, they apply to the web service. */
-export const OF_SERVICE = [
+export const PER_SERVICE_KEYS = [
   "appPort",
   "appEnv",
   "appSecrets",
@@ -16,18 +16,18 @@ export const OF_SERVICE = [
 ] satisfies Key[];
 
 /** Raw values by service and key. */
-export type Divided = Record<string, Map<string, string>>;
+export type ValuesByService = Record<string, Map<string, string>>;
 
 /**
  * Moves the per-service settings out of the configuration.
  *
  * @param passed raw values by key; modified so that only the web service's values remain
  */
-export function divide(passed: Map<string, string>): Divided {
+export function extractServiceValues(passed: Map<string, string>): ValuesByService {
   const services = Object.keys(readObject(passed.get("routes")) ?? {});
-  const byService: Divided = Object.fromEntries(services.map((name) => [name, new Map()]));
+  const byService: ValuesByService = Object.fromEntries(services.map((name) => [name, new Map()]));
   const webService = passed.get("appService") ?? "";
-  for (const key of OF_SERVICE) {
+  for (const key of PER_SERVICE_KEYS) {
     const value = readObject(passed.get(key));
     if (!value) continue;
     const webValue = value[webService] ?? value[""];
@@ -55,9 +55,9 @@ const stringify = (value: unknown) => (typeof value === "string" ? value : JSON.
 /** The effective configuration for the nodes of a service in `routes`. */
 export function configOf(config: LabConfig, service: string, nodeCount: number): LabConfig {
   const overrides = config.services?.[service] ?? {};
-  const defaults = Object.fromEntries(OF_SERVICE.map((key) => [key, DEFAULTS[key]]));
+  const defaults = Object.fromEntries(PER_SERVICE_KEYS.map((key) => [key, DEFAULTS[key]]));
   const common = [...(config.set ?? [])].filter(
-    (key) => !OF_SERVICE.some((serviceKey) => serviceKey === key),
+    (key) => !PER_SERVICE_KEYS.some((serviceKey) => serviceKey === key),
   );
   return {
     ...config,

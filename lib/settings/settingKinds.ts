@@ -34,7 +34,7 @@ interface Range {
 }
 
 /** An integer. Without a range, `lib/settings/readConfig.ts` validates it together with other keys. */
-export const integer = ({
+export const integerSetting = ({
   range,
   ...options
 }: CommonOptions & { default: number; range?: Range }): Setting<number> => ({
@@ -42,18 +42,20 @@ export const integer = ({
   type: "integer",
   allowed: range && `${range.from} to ${range.to}`,
   read: (text) => (text.trim() === "" || isNaN(Number(text)) ? text : Number(text)),
-  check: (value) => (range && !isInRange(value, range) ? describeRange(range) : undefined),
+  check: (value) => (range && !isInRange(value, range) ? formatAllowedRange(range) : undefined),
 });
 
 export const isInRange = (value: unknown, { from, to }: Omit<Range, "of">) =>
   Number.isInteger(value) && (value as number) >= from && (value as number) <= to;
-export const describeRange = ({ from, to, of }: Range) => `${of} from ${from} to ${to}`;
+export const formatAllowedRange = ({ from, to, of }: Range) => `${of} from ${from} to ${to}`;
 
 /** A port of the host or of a container. */
-export const port = (options: CommonOptions & { default: number }) =>
-  integer({ ...options, range: { from: 1, to: 65535, of: "a port" } });
+export const portSetting = (options: CommonOptions & { default: number }) =>
+  integerSetting({ ...options, range: { from: 1, to: 65535, of: "a port" } });
 
-export const yesOrNo = (options: CommonOptions & { default: boolean }): Setting<boolean> => ({
+export const booleanSetting = (
+  options: CommonOptions & { default: boolean },
+): Setting<boolean> => ({
   ...options,
   type: "boolean",
   read: (text) => (["true", "false"].includes(text) ? text === "true" : text),
@@ -64,7 +66,7 @@ export const yesOrNo = (options: CommonOptions & { default: boolean }): Setting<
  * @param options.read normalizes the value
  * @param options.expects returns what is expected if the value is invalid
  */
-export const text = (
+export const stringSetting = (
   options: CommonOptions & {
     default?: string;
     read?: (value: string) => string;
@@ -78,11 +80,11 @@ export const text = (
   check: (value) => options.expects?.(value as string) || undefined,
 });
 
-/** What is expected of a {@link password}. */
+/** What is expected of a {@link passwordSetting}. */
 export const PASSWORD = "8 to 72 printable ASCII characters";
 
-export const password = (options: CommonOptions) =>
-  text({
+export const passwordSetting = (options: CommonOptions) =>
+  stringSetting({
     ...options,
     isSecret: true,
     // bcrypt reads at most 72 bytes. HTTP headers have no reliable encoding for non-ASCII characters.
@@ -90,7 +92,7 @@ export const password = (options: CommonOptions) =>
   });
 
 /** One of a fixed set of strings. */
-export const word = <const Choice extends string>(
+export const enumSetting = <const Choice extends string>(
   options: CommonOptions & { default: NoInfer<Choice>; of: readonly Choice[] },
 ): Setting<Choice> => ({
   ...options,
@@ -106,7 +108,7 @@ export const word = <const Choice extends string>(
  *
  * @param options.expects returns what is expected if one of the strings is invalid
  */
-export const texts = (
+export const stringMapSetting = (
   options: CommonOptions & {
     names: RegExp;
     expected: string;
@@ -134,7 +136,9 @@ export const texts = (
 });
 
 /** An object that a command writes, not the user. */
-export const record = <T extends object>(options: CommonOptions): Setting<T | undefined> => ({
+export const objectSetting = <T extends object>(
+  options: CommonOptions,
+): Setting<T | undefined> => ({
   ...options,
   type: "object",
   default: undefined,

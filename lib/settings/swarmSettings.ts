@@ -1,32 +1,32 @@
 /** The config keys that only a Docker Swarm has; see settings.ts. */
-import { text, word } from "./settingKinds";
+import { stringSetting, enumSetting } from "./settingKinds";
 
 export const SWARM_SETTINGS = {
-  registry: text({
+  registry: stringSetting({
     owner: "swarm",
     about:
       "Registry that every engine can reach, with a path if required: `10.0.0.5:5000`, `ghcr.io/OWNER`, `docker.io/ACCOUNT`.",
     expects: expectRegistry,
   }),
-  registryUser: text({
+  registryUser: stringSetting({
     owner: "swarm",
     about: "User with push and pull access to `registry`.",
     expects: (user) => user === "" && "the user who may push to the registry",
   }),
-  registryPassword: text({
+  registryPassword: stringSetting({
     owner: "swarm",
     isSecret: true,
     about: "Password of `registryUser`.",
     expects: (password) => password === "" && "that user's password",
   }),
-  placement: text({
+  placement: stringSetting({
     owner: "swarm",
     about: "Constraint for the engines that run nodes, such as `node.labels.disk==ssd`.",
     expects: (constraint) =>
       !/^((node|engine)\.[\w.-]+ *[!=]= *[\w.-]+)?$/.test(constraint) &&
       "nothing, or a constraint such as node.labels.disk==ssd",
   }),
-  publishMode: word({
+  publishMode: enumSetting({
     owner: "swarm",
     default: "host",
     of: ["host", "ingress"],

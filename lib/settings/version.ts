@@ -24,9 +24,9 @@ export interface Version {
 }
 
 /** Images by service name. The web service has the empty name. */
-export type Images = Record<string, string>;
+export type ImagesByService = Record<string, string>;
 
-export const imagesOf = ({ image, services = {} }: Version): Images => ({
+export const imagesOf = ({ image, services = {} }: Version): ImagesByService => ({
   "": image,
   ...Object.fromEntries(Object.entries(services).map(([name, version]) => [name, version.image])),
 });
@@ -35,5 +35,5 @@ export const imagesOf = ({ image, services = {} }: Version): Images => ({
  * The services whose image differs between two versions. A service that only one version has does not count, because
  * it may have been added to `routes` in between.
  */
-export const listChanged = (from: Images, to: Images): string[] =>
+export const listChanged = (from: ImagesByService, to: ImagesByService): string[] =>
   Object.keys(to).filter((name) => from[name] !== undefined && from[name] !== to[name]);

@@ -2,27 +2,36 @@ import { readFileSync } from "node:fs";
 import type Docker from "dockerode";
 import { archiveOf } from "../../lib/engine/archive";
 import { connectDocker } from "../../lib/engine/connect";
-import { readLastWords } from "../../lib/engine/logs";
+import { readLastLoggedError } from "../../lib/engine/logs";
 import { poll } from "../../lib/engine/poll";
 import { removeContainer } from "../../lib/engine/remove";
 import type { ResourceType } from "../resourceType";
-import { describeContainer } from "./outputs";
-import { compared, ENDPOINT, LIMITS, MEBIBYTE, PROPERTIES, type Inputs } from "./properties";
+import { toContainerOutputs } from "./outputs";
+import {
+  containerCheckAndDiff,
+  ENDPOINT,
+  LIMITS,
+  MEBIBYTE,
+  PROPERTIES,
+  type Inputs,
+} from "./properties";
 import { pullMissing } from "./remoteImage";
 import { toApi } from "./inputs";
 
 export const container: ResourceType<Inputs> = {
-  ...compared,
+  ...containerCheckAndDiff,
 
   diff(last, news) {
     // After a refresh, the official provider records the container's first network instead of the default mode.
     const isDefault =
       news.networkMode === "bridge" && last.networkMode === last.networksAdvanced?.[0]?.name;
-    return compared.diff(isDefault ? { ...last, networkMode: "bridge" } : last, news);
+    return containerCheckAndDiff.diff(isDefault ? { ...last, networkMode: "bridge" } : last, news);
   },
 
   async apply(inputs, { id, signal }, last) {
-    const target = last ? connectDocker().getContainer(id) : await create(inputs, signal);
+    const target = last
+      ? connectDocker().getContainer(id)
+      : await createContainerFromInputs(inputs, signal);
     if (last) {
       await target.update(toApi(inputs, LIMITS).HostConfig as object);
       if (inputs.start && inputs.mustRun) await target.start();
@@ -58,11 +67,14 @@ function toOutputs(inputs: Inputs, info: Docker.ContainerInspectInfo): object {
     const hostPort = info.NetworkSettings.Ports?.[keyOf(port)]?.[0].HostPort ?? 0;
     return { ...port, external: port.external ?? Number(hostPort) };
   });
-  return { ...describeContainer(info), ...inputs, ports };
+  return { ...toContainerOutputs(info), ...inputs, ports };
 }
 
 /** @param signal aborts the wait for an image pull or a health check */
-export async function create(inputs: Inputs, signal?: AbortSignal): Promise<Docker.Container> {
+export async function createContainerFromInputs(
+  inputs: Inputs,
+  signal?: AbortSignal,
+): Promise<Docker.Container> {
   const docker = connectDocker();
   const { image, name, platform, networksAdvanced = [], uploads = [] } = inputs;
   await pullMissing({ name: image, platform }, signal);
@@ -96,7 +108,7 @@ async function waitUntilHealthy(created: Docker.Container, seconds: number, sign
   const status = await poll(read, isSettled, { everyMs: 200, withinMs: seconds * 1000, signal });
   if (status === "healthy") return;
   if (!status) throw new Error("wait: got true, expected also a healthcheck");
-  const logTail = (await readLastWords(created)) ?? "";
+  const logTail = (await readLastLoggedError(created)) ?? "";
   throw new Error(`waitTimeout: the container is ${status} after ${seconds} seconds. ${logTail}`);
 }
 

@@ -11,13 +11,13 @@ interface Rule {
   /** The property's path in Docker's API, such as `HostConfig.Dns`. */
   to?: string;
   /** The nested properties of the value, or of each element of a list. If absent, any property is allowed. */
-  of?: Table;
+  of?: PropertyTable;
   /** Translates the value, if `of` is not enough. */
   as?: (value: never) => unknown;
 }
 
 /** The supported properties, each with its path in Docker's API or with a rule. */
-export type Table = Record<string, string | Rule>;
+export type PropertyTable = Record<string, string | Rule>;
 
 /**
  * Builds a table from a list of names, such as `dns command:Cmd`. Docker's name follows the colon, unless it is just
@@ -25,8 +25,8 @@ export type Table = Record<string, string | Rule>;
  *
  * @param prefix common start of the paths in Docker's API, such as `HostConfig.`
  */
-export function named(names: string, prefix = ""): Table {
-  const table: Table = {};
+export function buildPropertyTable(names: string, prefix = ""): PropertyTable {
+  const table: PropertyTable = {};
   for (const entry of names.split(/\s+/)) {
     const [name, apiName = name[0].toUpperCase() + name.slice(1)] = entry.split(":");
     table[name] = prefix + apiName;
@@ -34,14 +34,19 @@ export function named(names: string, prefix = ""): Table {
   return table;
 }
 
-export const LABELS: Rule = { to: "Labels", of: named("label value"), as: toLabelMap };
+export const LABELS: Rule = { to: "Labels", of: buildPropertyTable("label value"), as: toLabelMap };
 
 /**
  * Translates inputs into the format of Docker's API.
  *
  * @param refused collects the path of each property that is not in the table
  */
-export function toApi(inputs: object, table: Table, refused: string[] = [], path = ""): Values {
+export function toApi(
+  inputs: object,
+  table: PropertyTable,
+  refused: string[] = [],
+  path = "",
+): Values {
   const result: Values = {};
   for (const [name, value] of Object.entries(inputs)) {
     const rule = table[name] ?? {};
@@ -94,7 +99,7 @@ type ChooseAction = (
 
 /** Builds `check` and `diff` of a resource type from its table. By default, every change replaces the resource. */
 export function compareInputs<Inputs extends object>(
-  table: Table,
+  table: PropertyTable,
   chooseAction: ChooseAction = () => "replace",
   defaults: Defaults = {},
 ) {

@@ -22,7 +22,7 @@ interface StopSettings {
 }
 
 /** Declared inputs override these values. A value is `null` where the official provider has none either. */
-export function describeContainer(info: Docker.ContainerInspectInfo): RequiredOutputs<Container> {
+export function toContainerOutputs(info: Docker.ContainerInspectInfo): RequiredOutputs<Container> {
   const { Config, HostConfig, NetworkSettings } = info;
   const { StopSignal = "", StopTimeout = 0 } = Config as StopSettings;
   return {
@@ -59,7 +59,7 @@ export function describeContainer(info: Docker.ContainerInspectInfo): RequiredOu
   };
 }
 
-export const describeNetwork = (info: Docker.NetworkInspectInfo): RequiredOutputs<Network> => ({
+export const toNetworkOutputs = (info: Docker.NetworkInspectInfo): RequiredOutputs<Network> => ({
   driver: info.Driver,
   internal: info.Internal,
   ipamConfigs: (info.IPAM?.Config ?? []).map((range) => ({
@@ -73,7 +73,7 @@ export const describeNetwork = (info: Docker.NetworkInspectInfo): RequiredOutput
   scope: info.Scope,
 });
 
-export const describeVolume = (info: Docker.VolumeInspectInfo): RequiredOutputs<Volume> => ({
+export const toVolumeOutputs = (info: Docker.VolumeInspectInfo): RequiredOutputs<Volume> => ({
   driver: info.Driver,
   mountpoint: info.Mountpoint,
   name: info.Name,

@@ -2,7 +2,7 @@
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { readDuration } from "../../lib/text/duration";
-import { compareInputs, LABELS, named, type Table } from "./inputs";
+import { compareInputs, LABELS, buildPropertyTable, type PropertyTable } from "./inputs";
 
 export type Inputs = Unwrap<ContainerArgs>;
 
@@ -21,16 +21,19 @@ const time = (to: string) => ({
 });
 
 /** What Docker can change while the container runs. */
-export const LIMITS: Table = {
-  ...named("cpuPeriod cpuQuota cpuShares cpuSet:CpusetCpus", "HostConfig."),
-  ...named("restart:Name maxRetryCount:MaximumRetryCount", "HostConfig.RestartPolicy."),
+export const LIMITS: PropertyTable = {
+  ...buildPropertyTable("cpuPeriod cpuQuota cpuShares cpuSet:CpusetCpus", "HostConfig."),
+  ...buildPropertyTable(
+    "restart:Name maxRetryCount:MaximumRetryCount",
+    "HostConfig.RestartPolicy.",
+  ),
   memory: size("HostConfig.Memory"),
   memoryReservation: size("HostConfig.MemoryReservation"),
   memorySwap: size("HostConfig.MemorySwap"),
 };
 
 /** Properties that only control the provider, and are not sent to Docker. */
-const PROVIDER_ONLY: Table = {
+const PROVIDER_ONLY: PropertyTable = {
   start: {},
   mustRun: {},
   wait: {},
@@ -41,20 +44,20 @@ const PROVIDER_ONLY: Table = {
 };
 
 /** The settings of a container in one of its networks. */
-export const ENDPOINT: Table = {
-  ...named("aliases macAddress gwPriority"),
-  ...named("ipv4Address:IPv4Address ipv6Address:IPv6Address", "IPAMConfig."),
+export const ENDPOINT: PropertyTable = {
+  ...buildPropertyTable("aliases macAddress gwPriority"),
+  ...buildPropertyTable("ipv4Address:IPv4Address ipv6Address:IPv6Address", "IPAMConfig."),
   name: {},
 };
 
-export const PROPERTIES: Table = {
+export const PROPERTIES: PropertyTable = {
   ...LIMITS,
   ...PROVIDER_ONLY,
   name: {},
   platform: {},
-  ...named("image hostname domainname user workingDir tty stopSignal stopTimeout"),
-  ...named("command:Cmd entrypoints:Entrypoint envs:Env stdinOpen:OpenStdin"),
-  ...named(
+  ...buildPropertyTable("image hostname domainname user workingDir tty stopSignal stopTimeout"),
+  ...buildPropertyTable("command:Cmd entrypoints:Entrypoint envs:Env stdinOpen:OpenStdin"),
+  ...buildPropertyTable(
     `cgroupParent cgroupnsMode deviceCgroupRules dns dnsOpts:DnsOptions dnsSearches:DnsSearch groupAdds:GroupAdd init
      ipcMode logDriver:LogConfig.Type logOpts:LogConfig.Config networkMode pidMode privileged publishAllPorts
      readOnly:ReadonlyRootfs runtime securityOpts:SecurityOpt storageOpts:StorageOpt sysctls tmpfs usernsMode`,
@@ -66,33 +69,35 @@ export const PROPERTIES: Table = {
   healthcheck: {
     to: "Healthcheck",
     of: {
-      ...named("tests:Test retries"),
+      ...buildPropertyTable("tests:Test retries"),
       interval: time("Interval"),
       timeout: time("Timeout"),
       startPeriod: time("StartPeriod"),
       startInterval: time("StartInterval"),
     },
   },
-  ulimits: { to: "HostConfig.Ulimits", of: named("name soft hard") },
+  ulimits: { to: "HostConfig.Ulimits", of: buildPropertyTable("name soft hard") },
   hosts: {
     to: "HostConfig.ExtraHosts",
-    of: named("host ip"),
+    of: buildPropertyTable("host ip"),
     as: (hosts: NonNullable<Inputs["hosts"]>) => hosts.map(({ host, ip }) => `${host}:${ip}`),
   },
   devices: {
     to: "HostConfig.Devices",
-    of: named("hostPath:PathOnHost containerPath:PathInContainer permissions:CgroupPermissions"),
+    of: buildPropertyTable(
+      "hostPath:PathOnHost containerPath:PathInContainer permissions:CgroupPermissions",
+    ),
   },
   mounts: {
     to: "HostConfig.Mounts",
     of: {
-      ...named("target source type readOnly"),
-      bindOptions: { to: "BindOptions", of: named("propagation") },
-      tmpfsOptions: { to: "TmpfsOptions", of: named("mode sizeBytes") },
+      ...buildPropertyTable("target source type readOnly"),
+      bindOptions: { to: "BindOptions", of: buildPropertyTable("propagation") },
+      tmpfsOptions: { to: "TmpfsOptions", of: buildPropertyTable("mode sizeBytes") },
       volumeOptions: {
         to: "VolumeOptions",
         of: {
-          ...named(
+          ...buildPropertyTable(
             "noCopy subpath driverName:DriverConfig.Name driverOptions:DriverConfig.Options",
           ),
           labels: LABELS,
@@ -101,16 +106,20 @@ export const PROPERTIES: Table = {
     },
   },
   // Each of the following maps to several fields of Docker's API: see container.ts.
-  capabilities: { of: named("adds drops") },
+  capabilities: { of: buildPropertyTable("adds drops") },
   networksAdvanced: { of: ENDPOINT },
-  ports: { of: named("internal external ip protocol") },
-  uploads: { of: named("file content contentBase64 source sourceHash executable permissions") },
+  ports: { of: buildPropertyTable("internal external ip protocol") },
+  uploads: {
+    of: buildPropertyTable("file content contentBase64 source sourceHash executable permissions"),
+  },
   volumes: {
-    of: named("containerPath fromContainer hostPath readOnly selinuxRelabel volumeName"),
+    of: buildPropertyTable(
+      "containerPath fromContainer hostPath readOnly selinuxRelabel volumeName",
+    ),
   },
 };
 
-export const compared = compareInputs<Inputs>(
+export const containerCheckAndDiff = compareInputs<Inputs>(
   PROPERTIES,
   (property) => (property in PROVIDER_ONLY || property in LIMITS ? "update" : "replace"),
   // The defaults that the official provider adds to the inputs.

@@ -1,8 +1,8 @@
 import { buildImage } from "../../lib/engine/build";
-import { connectDocker, orGone } from "../../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { runDocker } from "../../lib/engine/dockerCli";
 import { IMAGE_LABEL } from "../../lib/engine/labels";
-import { isPretended } from "../../lib/engine/pretend";
+import { isReviewDryRun } from "../../lib/engine/pretend";
 import { KEY_SECRET } from "../../lib/plan/containerSettings";
 import type { ResourceType } from "../resourceType";
 import { diffParts } from "../diff";
@@ -25,9 +25,9 @@ export interface GossipImageInputs {
 export const gossipImage: ResourceType<GossipImageInputs, { repoDigest: string }> = {
   async diff(last, news) {
     const changes = diffParts(["name", "image", "__gossipKey"], last, news);
-    if (Object.keys(changes).length > 0 || isPretended) return changes;
+    if (Object.keys(changes).length > 0 || isReviewDryRun) return changes;
     // Every build of the image without the key moves the tag to that image.
-    const tagged = await connectDocker().getImage(news.name).inspect().catch(orGone);
+    const tagged = await connectDocker().getImage(news.name).inspect().catch(ignoreNotFound);
     return tagged?.Config.Labels?.[IMAGE_LABEL] === news.image ? {} : { name: "update" };
   },
 

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { secret, type ResourceType } from "../resourceType";
+import { markAsSecret, type ResourceType } from "../resourceType";
 
 const ID_BYTES = 8;
 
@@ -16,6 +16,6 @@ export const identity: ResourceType<object, State> = {
   async apply() {
     const labId = randomBytes(ID_BYTES);
     const gossipKey = randomBytes(KEY_BYTES);
-    return { labId: labId.toString("hex"), gossipKey: secret(gossipKey.toString("base64")) };
+    return { labId: labId.toString("hex"), gossipKey: markAsSecret(gossipKey.toString("base64")) };
   },
 };

@@ -2,13 +2,13 @@ import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
 import { hasProcesses } from "../../lib/engine/containerState";
-import { isByHand } from "../../lib/engine/manualNodes";
-import { endContainer, removeContainer } from "../../lib/engine/remove";
-import { runAside } from "../../lib/engine/spawnAsync";
+import { isManuallyAdded } from "../../lib/engine/manualNodes";
+import { stopAndRemoveContainer, removeContainer } from "../../lib/engine/remove";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { certificateVolume } from "../../lib/settings/certificate";
 import { LAB_LABEL } from "../../lib/engine/labels";
 import { parseUrn } from "../protocol";
-import { isUnknown, warnIn, type ResourceType } from "../resourceType";
+import { isUnknown, toWarnOptions, type ResourceType } from "../resourceType";
 import { diffParts } from "../diff";
 
 /** The inputs, which are also the state. */
@@ -55,7 +55,8 @@ export const defineManualNodes = (
       await checkForeignContainers(containers.filter(isOnNetwork), network, parseUrn(urn).stack);
     }
     const manualNodes = containers.filter(
-      (container) => isByHand(container.Labels) && (hasLabId(container) || isOnNetwork(container)),
+      (container) =>
+        isManuallyAdded(container.Labels) && (hasLabId(container) || isOnNetwork(container)),
     );
     await Promise.all(
       manualNodes.map(async (node) => {
@@ -66,11 +67,13 @@ export const defineManualNodes = (
     // Pulumi would stop the groups of nodes one by one, and wait 10 s for each program that ignores SIGTERM. It would
     // also leave behind containers that are not in the state, after an interrupted update or with an older state.
     const managed = containers.filter(
-      (container) => hasLabId(container) && !isByHand(container.Labels),
+      (container) => hasLabId(container) && !isManuallyAdded(container.Labels),
     );
     await beforeRemoval(managed);
     await Promise.all(
-      managed.map(({ Id }) => endContainer(docker.getContainer(Id), warnIn({ log }))),
+      managed.map(({ Id }) =>
+        stopAndRemoveContainer(docker.getContainer(Id), toWarnOptions({ log })),
+      ),
     );
     const certificates = network && certificateVolume(prefixOf(network));
     const { Volumes } = await docker.listVolumes();
@@ -88,7 +91,7 @@ const KNOWN_LABEL = /^(dynamic-scaling-lab|com\.docker\.swarm)\./;
 
 /** Ids of a stack's resources; empty on an error. A provider sees only its own resource, so this runs the CLI. */
 async function readRecordedIds(stack: string): Promise<(string | undefined)[]> {
-  const exported = await runAside(["pulumi", "stack", "export", "--stack", stack]).catch(
+  const exported = await spawnAsync(["pulumi", "stack", "export", "--stack", stack]).catch(
     () => "{}",
   );
   const { deployment } = JSON.parse(exported) as { deployment?: { resources?: { id?: string }[] } };

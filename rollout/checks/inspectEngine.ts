@@ -4,9 +4,14 @@ import { backendsOf } from "../../lib/plan/topology";
 import { readUnattended } from "../../lib/plan/unattended";
 import { commandToLeaveRollback } from "../../lib/settings/labConfig";
 import { planContainerGenerations } from "../../lib/checks/generations";
-import { NOTHING, type DeclaredLab, type Findings, type Host } from "../../lib/checks/host";
+import {
+  NO_FINDINGS,
+  type DeclaredLab,
+  type EngineFindings,
+  type Host,
+} from "../../lib/checks/host";
 import { checkPorts } from "../../lib/checks/checkPorts";
-import { listRunning, planSpares } from "./planSpares";
+import { listRunningNodes, planSpares } from "./planSpares";
 import { findWaiting } from "./waiting";
 
 /**
@@ -18,17 +23,17 @@ export async function inspectEngine(
   lab: DeclaredLab,
   host: Host,
   hostForPorts = host,
-): Promise<Findings> {
+): Promise<EngineFindings> {
   return {
-    ...NOTHING,
+    ...NO_FINDINGS,
     problems: [...checkPorts(lab, hostForPorts), ...(await checkRollback(lab))],
     ...findWaiting(lab, host, await host.cluster),
     // The owner may have stopped these containers on purpose.
     ...(readUnattended() && { waiting: {} }),
     generations: planContainerGenerations(lab.topology, host),
     backends: backendsOf(lab.topology).map((backend) => ({
-      running: listRunning(backend, host),
-      former: [],
+      running: listRunningNodes(backend, host),
+      originalContainers: [],
       spares: planSpares(lab.topology, backend, host),
     })),
   };

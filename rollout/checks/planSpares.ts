@@ -7,10 +7,10 @@ import { containersOf, type Backend, type Topology } from "../../lib/plan/topolo
 import { commandToSet } from "../../lib/settings/nodeName";
 import { planAddresses } from "../../lib/settings/addressPlan";
 import type { Host, SparePlan } from "../../lib/checks/host";
-import { countAllowed, explainNeighbours } from "../../lib/checks/neighbours";
+import { maxNodesForNeighbours, explainNeighbours } from "../../lib/checks/neighbours";
 
 /** Names of the declared nodes whose containers run. */
-export function listRunning({ nodes }: Backend, { containers }: Host): Set<string> {
+export function listRunningNodes({ nodes }: Backend, { containers }: Host): Set<string> {
   const ownRunning = containers.filter(({ own, state }) => own && state === "running");
   const names = new Set(ownRunning.map(({ name }) => name));
   const running = nodes.filter(({ containerName }) => names.has(containerName));
@@ -26,11 +26,11 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
   const { config, nodes: replaced, service } = backend;
   const { containers, neighbours = Infinity } = host;
   const base = service ? `${service}.spare` : "spare";
-  const left = containers.flatMap(({ own, spare, hand }) =>
-    own && spare && hand?.startsWith(base) ? [hand] : [],
+  const left = containers.flatMap(({ own, spare, manualNodeName }) =>
+    own && spare && manualNodeName?.startsWith(base) ? [manualNodeName] : [],
   );
   // Without running nodes, there are no clients that an update could interrupt.
-  if (listRunning(backend, host).size === 0) return { nodes: [], left };
+  if (listRunningNodes(backend, host).size === 0) return { nodes: [], left };
 
   const { nodeCount, namePrefix, rollingSteps, subnet } = config;
   const wanted = splitIntoGroups(replaced, rollingSteps)[0].length;
@@ -45,7 +45,7 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
   const [limit] = [
     { max: noSparesReason ? 0 : wanted, reason: noSparesReason },
     {
-      max: Math.max(0, countAllowed(neighbours) - nodeCount),
+      max: Math.max(0, maxNodesForNeighbours(neighbours) - nodeCount),
       reason: explainNeighbours(neighbours, nodeCount + wanted),
     },
     { max: addresses.length, reason: `because ${subnet} has too few free addresses` },
@@ -77,7 +77,7 @@ function explainNoSpares(backend: Backend, host: Host): string | undefined {
   // An application with several nodes already shares its volumes between containers.
   if (!rollout || others.length > 0) return undefined;
   const current = host.containers.find((container) => container.name === containerName);
-  const written = rollout.writableMounts[0] ?? current?.written?.[0];
+  const written = rollout.writableMounts[0] ?? current?.writableSources?.[0];
   const help = `if two containers may do this at once, run: ${commandToSet("updateOrder", name)} start-first`;
   return written && `because ${name} writes to ${written}; ${help}`;
 }

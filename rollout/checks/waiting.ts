@@ -1,9 +1,9 @@
 /** Finds what an update must repair although no setting has changed: containers that do not serve or are undeclared. */
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { backendsOf, containersOf } from "../../lib/plan/topology";
-import type { ContainerNames, DeclaredLab, Findings, Host } from "../../lib/checks/host";
+import type { ContainerNames, DeclaredLab, EngineFindings, Host } from "../../lib/checks/host";
 
-type Repairs = Pick<Findings, "waiting" | "surplus" | "unrecorded">;
+type Repairs = Pick<EngineFindings, "waiting" | "surplus" | "unrecorded">;
 
 export function findWaiting(
   { config: { namePrefix }, topology }: DeclaredLab,
@@ -11,7 +11,9 @@ export function findWaiting(
   cluster?: ClusterView,
 ): Repairs {
   const declared = containersOf(topology);
-  const managed = containers.filter(({ own, hand }) => own && hand === undefined);
+  const managed = containers.filter(
+    ({ own, manualNodeName }) => own && manualNodeName === undefined,
+  );
   const names = declared.map(({ containerName }) => containerName);
   const isUp = (name: string) =>
     cluster?.servers?.some((server) => server.name === name && server.status.startsWith("UP")) ??

@@ -4,7 +4,7 @@ import { readLogs } from "../../lib/engine/logs";
 import { removeContainer } from "../../lib/engine/remove";
 import { PROBE_EXIT, type Probe } from "../../lib/haproxy/protocol/probe";
 import type { Context } from "../../plugins/resourceType";
-import { askUntilDone, nameById } from "../balancer";
+import { retryUntilDone, nameById } from "../balancer";
 
 /**
  * Runs images/ha/src/probe.ts in the network of the first node.
@@ -39,5 +39,5 @@ export async function probeNodes(
     }
   };
   const awaited = { names: nameById(ids), appPort: first.port, waitingFor: Object.keys(ids) };
-  await askUntilDone(context, awaited, runProbe);
+  await retryUntilDone(context, awaited, runProbe);
 }

@@ -3,9 +3,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker } from "../../lib/engine/connect";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { restartContainer, startAgain } from "../../lib/engine/lifecycle";
-import { askConfigurator } from "../../lib/haproxy/client";
+import { callConfigurator } from "../../lib/haproxy/client";
 import { isHeld } from "../../lib/haproxy/protocol/control";
-import { warnIn, type Context } from "../../plugins/resourceType";
+import { toWarnOptions, type Context } from "../../plugins/resourceType";
 
 const POLL_INTERVAL_MS = 1000;
 /** Many applications need a moment to reconnect to their database. */
@@ -26,7 +26,7 @@ export async function startStopped(containers: Record<string, string>, { log }: 
     const { State } = await container.inspect();
     if (State.Running && !State.Paused) return;
     if (State.Paused) await container.unpause();
-    else await startAgain(container, warnIn({ log }));
+    else await startAgain(container, toWarnOptions({ log }));
     log("info", `started ${name}, which was ${State.Status}`);
   };
   await Promise.all(Object.entries(containers).map(start));
@@ -52,7 +52,7 @@ export async function restartFailing(
   let restarted = { name: "", until: 0 };
   while (candidates.size > 0) {
     await delay(POLL_INTERVAL_MS, undefined, { signal });
-    const outcome = await askConfigurator(balancer, { do: "cluster" }, { signal });
+    const outcome = await callConfigurator(balancer, { do: "cluster" }, { signal });
     const servers = ("done" in outcome && outcome.cluster?.servers) || [];
     const isUp = ({ status }: (typeof servers)[number]) => status.startsWith("UP");
     const hasRecovered = servers.some((server) => server.name === restarted.name && isUp(server));
@@ -71,7 +71,7 @@ export async function restartFailing(
       candidates.delete(name);
       log("info", `restarts ${name}, because it no longer responds`);
       restarting.add(container.id);
-      await restartContainer(container, warnIn({ log })).finally(() =>
+      await restartContainer(container, toWarnOptions({ log })).finally(() =>
         restarting.delete(container.id),
       );
       restarted = { name, until: Date.now() + RECOVERY_TIMEOUT_MS };

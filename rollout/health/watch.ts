@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
-import { describeStopped, STOPPED_STATES } from "../../lib/engine/containerState";
+import { formatStoppedHint, STOPPED_STATES } from "../../lib/engine/containerState";
 import { runInContainer } from "../../lib/engine/exec";
 import { PROCESSES, readLastLines, type Process } from "../../lib/engine/logs";
 import { commandToSet } from "../../lib/settings/nodeName";
@@ -25,7 +25,7 @@ const MEBIBYTE = 2 ** 20;
 const LIST_EXITS = 'for it in app serf; do s6-svdt /etc/s6/$it | sed "s/$/ $it/"; done | sort';
 
 /** What an update waits for. The caller can change these values during the wait. */
-export interface Awaited {
+export interface WatchTargets {
   /** Names in the lab by container id. */
   names: Record<string, string>;
   /** Port on which the application in a node listens. */
@@ -43,7 +43,7 @@ export interface Awaited {
 }
 
 /** Monitors the containers while an update waits for them. Many applications need several attempts to start. */
-export class Watch {
+export class StartupWatcher {
   private readonly stoppedAt = new Map<string, number>();
   /** Exit records from s6, by container id. The first entry dates from before the wait. */
   private readonly exitRecords = new Map<string, string[]>();
@@ -54,7 +54,7 @@ export class Watch {
   private lastLine = "";
 
   constructor(
-    private readonly awaited: Awaited,
+    private readonly awaited: WatchTargets,
     private readonly context: Pick<Context, "log" | "urn">,
   ) {}
 
@@ -108,7 +108,7 @@ export class Watch {
       // The rollout removes this container, so no command would help.
       if (this.awaited.isTrial) throw new Error(`${name} has stopped: ${info.Status}`);
       const { stack } = parseUrn(this.context.urn);
-      throw new Error(`${name} ${describeStopped(nameOf(info), State, stack)}`);
+      throw new Error(`${name} ${formatStoppedHint(nameOf(info), State, stack)}`);
     }
     const { RestartCount, State: current } = await connectDocker().getContainer(Id).inspect();
     // The container may be up again by now. Docker also sets `Running` between restarts, so check `Restarting`.

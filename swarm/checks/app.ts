@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { askConfigurator } from "../../lib/haproxy/client";
-import { findHere } from "../../lib/engine/tasks";
-import { OWN_HEALTH } from "../../lib/plan/app";
-import { refusal } from "../../lib/settings/labConfig";
+import { callConfigurator } from "../../lib/haproxy/client";
+import { findLocalTaskContainer } from "../../lib/engine/tasks";
+import { EXAMPLE_APP_HEALTH } from "../../lib/plan/app";
+import { formatInvalidSetting } from "../../lib/settings/labConfig";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
 
 const RECREATE_HINT = "interrupt the service: npx pulumi destroy && npx pulumi up";
@@ -26,23 +26,26 @@ export async function checkApp(
     const allowed =
       `port ${deployed.port}, because the balancers of a Swarm use one port for all nodes; ` +
       `let the application listen on the port in its variable PORT, or ${RECREATE_HINT}`;
-    return [refusal(config, config.rollback ? "rollback" : "appPort", allowed)];
+    return [formatInvalidSetting(config, config.rollback ? "rollback" : "appPort", allowed)];
   }
   if (isDeepStrictEqual(deployed.health, app.health)) return [];
-  if (isDeepStrictEqual(deployed.health, OWN_HEALTH) && app.folder !== undefined) {
+  if (isDeepStrictEqual(deployed.health, EXAMPLE_APP_HEALTH) && app.folder !== undefined) {
     const allowed = `"", because a Swarm cannot replace the example application group by group`;
-    return [refusal(config, "app", `${allowed}; to replace it, ${RECREATE_HINT}`)];
+    return [formatInvalidSetting(config, "app", `${allowed}; to replace it, ${RECREATE_HINT}`)];
   }
   const problem = await tryHealth(balancer.containerName, app.health);
   if (problem === undefined) return [];
   const allowed = `a path at which the running nodes are healthy (${problem})`;
   const hint = "first deploy a version that has the path, then set healthPath";
-  return [refusal(config, "healthPath", `${allowed}; ${hint}`)];
+  return [formatInvalidSetting(config, "healthPath", `${allowed}; ${hint}`)];
 }
 
 /** Why the running nodes do not pass a health check, if the balancer on this engine says so. */
-async function tryHealth(balancer: string, health: typeof OWN_HEALTH): Promise<string | undefined> {
-  const container = await findHere(balancer);
-  const outcome = container && (await askConfigurator(container, { do: "check", health }));
+async function tryHealth(
+  balancer: string,
+  health: typeof EXAMPLE_APP_HEALTH,
+): Promise<string | undefined> {
+  const container = await findLocalTaskContainer(balancer);
+  const outcome = container && (await callConfigurator(container, { do: "check", health }));
   return outcome && "refused" in outcome ? outcome.refused : undefined;
 }

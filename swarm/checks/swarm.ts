@@ -1,9 +1,9 @@
 import { connectDocker } from "../../lib/engine/connect";
-import { refusal } from "../../lib/settings/labConfig";
+import { formatInvalidSetting } from "../../lib/settings/labConfig";
 import { containersOf } from "../../lib/plan/topology";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
-import { isOwnOf } from "../../lib/checks/inspectHost";
-import { FREE_PREFIX, list, refuseHeld } from "../../lib/checks/messages";
+import { createOwnershipTest } from "../../lib/checks/inspectHost";
+import { FREE_PREFIX, list, listConflictErrors } from "../../lib/checks/messages";
 
 /** The facts about the Swarm that can conflict with the lab. */
 export interface Swarm {
@@ -27,7 +27,7 @@ interface EngineInfo {
 export async function inspectSwarm({ topology }: DeclaredLab, { recorded }: Host): Promise<Swarm> {
   const docker = connectDocker();
   const { Swarm } = (await docker.info()) as EngineInfo;
-  const isOwn = isOwnOf(recorded);
+  const isOwn = createOwnershipTest(recorded);
   const { server: serveraddress, username, password } = topology.registry!;
   const messageOf = (error: Error) => error.message;
   const [services, node, registryError] = await Promise.all([
@@ -75,16 +75,20 @@ export function checkSwarm(
   const holders = services
     .filter(({ name, own }) => wanted.has(name) && !own)
     .map(({ name }) => `service ${name}`);
-  problems.push(...refuseHeld(config, "namePrefix", FREE_PREFIX, holders));
+  problems.push(...listConflictErrors(config, "namePrefix", FREE_PREFIX, holders));
   if (registryError !== undefined) {
     const allowed = `a registry that ${where} may push to (it says: ${registryError})`;
-    problems.push(refusal(config, "registry", allowed));
+    problems.push(formatInvalidSetting(config, "registry", allowed));
   }
   return problems;
 }
 
 /** Names of the declared nodes whose services exist. */
-export function listRunning({ topology }: DeclaredLab, { recorded }: Host, { services }: Swarm) {
+export function listRunningSwarmNodes(
+  { topology }: DeclaredLab,
+  { recorded }: Host,
+  { services }: Swarm,
+) {
   // If no update has succeeded yet, the balancers may need this update before they can use a node.
   const ownServices = recorded.release
     ? services.filter((service) => service.own).map(({ name }) => name)

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import type { Identity } from "../../components/identity";
+import type { SiteIdentity } from "../../components/identity";
 import type { LabNetwork } from "../../components/network";
 
 export interface SecretArgs {
@@ -9,7 +9,7 @@ export interface SecretArgs {
   /** The text whose digest goes into the name. Set it if the content could be guessed from its digest. */
   version?: pulumi.Output<string>;
   network: LabNetwork;
-  identity: Identity;
+  identity: SiteIdentity;
 }
 
 /** Creates a Swarm secret. Its name changes with its content, because Docker can neither change a secret nor remove one in use. */

@@ -1,15 +1,15 @@
 import type * as docker from "@pulumi/docker";
 import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
-import type { Identity } from "../../components/identity";
+import type { SiteIdentity } from "../../components/identity";
 import { buildLogMount } from "../../components/logCollector";
 import type { LabNetwork } from "../../components/network";
 import type { App } from "../../lib/plan/app";
 import type { ContainerPlan, Role } from "../../lib/engine/containerPlan";
-import { aliasesOf, describeSettings, KEY_FILE } from "../../lib/plan/containerSettings";
+import { aliasesOf, buildContainerSettings, KEY_FILE } from "../../lib/plan/containerSettings";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { LabResource } from "../../plugins/labResource";
-import type { Deep, SwarmServiceInputs, ServiceSpec } from "../resources/service";
+import type { DeepInput, SwarmServiceInputs, ServiceSpec } from "../resources/service";
 import { secretFile } from "./secret";
 
 /** What all services of a site have in common. */
@@ -18,7 +18,7 @@ export interface SwarmContext {
   /** Such as `linux/amd64`. */
   platform: string;
   network: LabNetwork;
-  identity: Identity;
+  identity: SiteIdentity;
   /** Placement constraints of the nodes. */
   constraints: string[];
   /** How the balancer publishes its ports: `host` or `ingress`. */
@@ -35,8 +35,8 @@ export interface ServiceArgs {
   /** Name of the image in the registry, with its digest. */
   image: pulumi.Input<string>;
   /** Secrets in addition to the gossip key. */
-  secrets?: Deep<Docker.SecretReference>[];
-  configs?: Deep<Docker.ConfigReference>[];
+  secrets?: DeepInput<Docker.SecretReference>[];
+  configs?: DeepInput<Docker.ConfigReference>[];
 }
 
 export class SwarmService extends LabResource {
@@ -52,7 +52,7 @@ const SECOND = 1e9;
 export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOptions): SwarmService {
   const { container, image, secrets = [], configs, swarm } = args;
   const { app, identity, network, publishMode } = swarm;
-  const settings = describeSettings(container, "pulumi", app);
+  const settings = buildContainerSettings(container, "pulumi", app);
   const [OS, Architecture] = swarm.platform.split("/");
   const isBalancer = container.role === "balancer";
   const hasAgent = isBalancer || (container.role === "backend" && app.hasAgent);
@@ -61,7 +61,7 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
     // `npx scaling-lab logs --central` reads the files through a manager.
     logs: ["node.role==manager"],
   };
-  const spec: Deep<ServiceSpec> = {
+  const spec: DeepInput<ServiceSpec> = {
     Mode: isBalancer ? { Global: {} } : { Replicated: { Replicas: 1 } },
     EndpointSpec: {
       Mode: isBalancer && publishMode === "ingress" ? "vip" : "dnsrr",
@@ -131,5 +131,5 @@ function toLogMount(swarm: SwarmContext) {
   const Labels = Object.fromEntries(volumeOptions.labels.map(({ label, value }) => [label, value]));
   // dockerode's type requires fields that Docker does not need.
   const mount: object = { Type: type, Source: source, Target: target, VolumeOptions: { Labels } };
-  return mount as Deep<Docker.MountSettings>;
+  return mount as DeepInput<Docker.MountSettings>;
 }

@@ -14,7 +14,7 @@ import type { ResourceType } from "../../plugins/resourceType";
 const REMOVAL_MS = 10_000;
 
 /** Plain data in which each part can come from a resource. */
-export type Deep<T> = pulumi.Input<T extends object ? { [K in keyof T]: Deep<T[K]> } : T>;
+export type DeepInput<T> = pulumi.Input<T extends object ? { [K in keyof T]: DeepInput<T[K]> } : T>;
 
 /** What a service runs, in the terms of Docker's API. */
 export interface ServiceSpec extends Docker.ServiceSpec {
@@ -24,8 +24,8 @@ export interface ServiceSpec extends Docker.ServiceSpec {
 /** A Swarm service. The `lab` provider manages it, because the Docker provider cannot update its registry login. */
 export interface SwarmServiceInputs {
   name: string;
-  labels: Deep<Label[]>;
-  spec: Deep<ServiceSpec>;
+  labels: DeepInput<Label[]>;
+  spec: DeepInput<ServiceSpec>;
   /** The registry login. Swarm stores it, because an engine can get a task at any later time. */
   login: pulumi.Input<Docker.AuthConfig>;
 }

@@ -1,15 +1,15 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { findHere, readServices } from "../../lib/engine/tasks";
-import { askConfigurator } from "../../lib/haproxy/client";
+import { findLocalTaskContainer, readServices } from "../../lib/engine/tasks";
+import { callConfigurator } from "../../lib/haproxy/client";
 import { isServing } from "../../lib/haproxy/protocol/control";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import type { ContainerNames } from "../../lib/checks/host";
 import type { ProxySettings } from "../../lib/haproxy/proxySettings";
 import type { ResourceType } from "../../plugins/resourceType";
-import { askUntilDone, LOOK_EVERY_MS } from "../../rollout/balancer";
-import { diffParts, diffRuns, listReplaced } from "../../plugins/diff";
+import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/balancer";
+import { diffParts, diffReplacedNodes, listReplaced } from "../../plugins/diff";
 import { isUp, listWaiting } from "./waiting";
-import type { Awaited } from "../../rollout/health/watch";
+import type { WatchTargets } from "../../rollout/health/watch";
 
 /**
  * The inputs of the two `lab` resources that wait on a Swarm. `SwarmNodesReady` completes one step of a rolling update
@@ -38,7 +38,7 @@ const REPLACED_WITHIN_S = 40;
 export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
   diff: (last, news) => ({
     ...diffParts(["text", "balancerRun", "__proxy"], last, news),
-    ...diffRuns("runs", last.runs, news.runs),
+    ...diffReplacedNodes("runs", last.runs, news.runs),
     ...(news.waiting ? { waiting: "add" } : {}),
   }),
 
@@ -61,7 +61,7 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
       : 0;
     const seconds = context.timeoutSeconds + REPLACED_WITHIN_S * replacedCount;
     const idOf = (name: string) => runs[name].split(" ")[0];
-    const awaited: Awaited = { names: {}, appPort: 0, isOnSwarm: true };
+    const awaited: WatchTargets = { names: {}, appPort: 0, isOnSwarm: true };
     let hasServed = false;
     const checkServing = async () => {
       const services = await readServices([balancer, ...names.map(idOf)]);
@@ -79,7 +79,7 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
         waitingFor: failing.map(({ name }) => name),
       });
       const waiting = listWaiting(
-        { nodes, balancers: find(balancer), answer: localReply },
+        { nodes, balancers: find(balancer), response: localReply },
         isLastStep,
       );
       // One check is not enough, because it can show the health status of a task that has just exited.
@@ -87,7 +87,10 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
       hasServed = waiting.length === 0;
       return { unavailable: waiting.join("; ") || "a second check" };
     };
-    await askUntilDone(context, awaited, checkServing, { everyMs: LOOK_EVERY_MS, seconds });
+    await retryUntilDone(context, awaited, checkServing, {
+      everyMs: SLOW_POLL_INTERVAL_MS,
+      seconds,
+    });
   },
 
   /**
@@ -107,7 +110,7 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
 
 /** What the balancer on this engine reports about all balancers; undefined if it does not respond. */
 async function queryLocalBalancer(balancer: string, signal: AbortSignal) {
-  const container = await findHere(balancer);
-  const outcome = container && (await askConfigurator(container, { do: "balancers" }, { signal }));
+  const container = await findLocalTaskContainer(balancer);
+  const outcome = container && (await callConfigurator(container, { do: "balancers" }, { signal }));
   return outcome && "done" in outcome ? outcome : undefined;
 }

@@ -8,12 +8,12 @@ import {
 } from "../../lib/haproxy/protocol/control";
 
 /** State of the Swarm and its balancers at one moment. */
-export interface Seen {
+export interface SwarmSnapshot {
   /** The awaited nodes, by their names; undefined for one without a service. */
   nodes: Record<string, ServiceTasks | undefined>;
   balancers: ServiceTasks | undefined;
   /** Response of the balancer on this engine; undefined if there is none. */
-  answer?: Extract<ControlReply, { done: true }>;
+  response?: Extract<ControlReply, { done: true }>;
 }
 
 /** Whether a task runs the current version of its service. */
@@ -25,13 +25,16 @@ export const isUp = ({ isWanted, isCurrent, state }: Task) =>
  *
  * @param isLastStep whether this is the last step of the update, which also waits for new balancers
  */
-export function listWaiting({ nodes, balancers, answer }: Seen, isLastStep: boolean): string[] {
+export function listWaiting(
+  { nodes, balancers, response }: SwarmSnapshot,
+  isLastStep: boolean,
+): string[] {
   const services = isLastStep ? { ...nodes, "the balancer": balancers } : nodes;
   const lines = Object.entries(services).flatMap(([name, service]) =>
     listTaskProblems(name, service),
   );
-  if (answer?.cluster === undefined) return [...lines, "the balancer on this engine"];
-  const { cluster, status, balancers: views = [] } = answer;
+  if (response?.cluster === undefined) return [...lines, "the balancer on this engine"];
+  const { cluster, status, balancers: views = [] } = response;
   for (const [name, service] of Object.entries(nodes)) {
     const task = service?.tasks.find(isUp);
     if (task === undefined) continue;

@@ -2,7 +2,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { LabCheckout, engine } from "../support/checkout";
-import { configOnDisk, listAnswering, identity, previewed } from "../support/observe";
+import {
+  configOnDisk,
+  listRespondingNodes,
+  identity,
+  renderPreviewedConfig,
+} from "../support/observe";
 
 const MEMBERS = ["ha", "s1", "s2"];
 
@@ -55,7 +60,7 @@ async function refusedUpdate(dockerHost?: string): Promise<string[]> {
 
 async function expectUntouched(): Promise<void> {
   expect(await observe()).toEqual(before);
-  expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
+  expect(await listRespondingNodes(lab, 2)).toEqual(["s1", "s2"]);
 }
 
 test("one error message lists all invalid values", async () => {
@@ -82,7 +87,7 @@ test("a template that renders an invalid haproxy.cfg is refused", async () => {
   const template = "lib/haproxy/haproxy.cfg.hbs";
   const findBalanceLine = (text: string) =>
     text.slice(0, text.indexOf("balance roundrobin")).split("\n").length;
-  const line = findBalanceLine(previewed(lab, 2));
+  const line = findBalanceLine(renderPreviewedConfig(lab, 2));
   const place = findBalanceLine(readFileSync(template, "utf8"));
   const undo = lab.edit(template, "balance roundrobin", "balanc roundrobin");
   const problems = await refusedUpdate();

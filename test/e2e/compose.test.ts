@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findComposeFile, readCompose } from "../../hosting/compose/read";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
-import { complete } from "../../tools/setup/step";
+import { completeSetupStep } from "../../tools/setup/step";
 import { findFreeSubnet } from "../../lib/checks/freePorts";
 import { removeContainer } from "../../lib/engine/remove";
-import { runAside } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { addressAt } from "../../lib/settings/subnet";
 import { engine, LabCheckout, removeObjects } from "../support/checkout";
 import { get, inContainer, portOf } from "../support/observe";
@@ -17,7 +17,7 @@ const NEXT_PROJECT = "e2e-compose-next";
 let lab: LabCheckout;
 beforeAll(async () => {
   // This takes half a minute on a machine without the plugin.
-  await complete(cliPlugins);
+  await completeSetupStep(cliPlugins);
   lab = await LabCheckout.create("e2e-compose");
   await lab.configure("app", "test/support/notes/compose.yaml");
   await lab.configure("appProject", PROJECT);
@@ -126,7 +126,7 @@ test("`docker compose up` finds no difference in a service that the update has s
   await lab.up();
   const command = ["docker", "compose", "config", "--hash", "archive"];
   const { Config } = await engine.getContainer(`${NEXT_PROJECT}-archive-1`).inspect();
-  const expected = await runAside(command, { cwd: folder });
+  const expected = await spawnAsync(command, { cwd: folder });
   expect(`archive ${Config.Labels["com.docker.compose.config-hash"]}`).toBe(expected.trim());
 });
 

@@ -5,7 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findFreeSubnet } from "../../lib/checks/freePorts";
 import type { ComposeModel, Service } from "../../hosting/compose/model";
-import { describeNode, describeWebService, findHooks } from "../../hosting/compose/nodeModel";
+import {
+  buildComposeNodeModel,
+  buildSharedNodeModel,
+  findHooks,
+} from "../../hosting/compose/nodeModel";
 import { runCompose } from "../../hosting/compose/run";
 import { listNodes } from "../../hosting/compose/anonymousVolumes";
 import { nodeOf } from "../../hosting/compose/containers";
@@ -19,13 +23,13 @@ import { composeStarter } from "../../hosting/resources/starter";
 import { startStopped } from "../../rollout/health/restart";
 import type { Context } from "../../plugins/resourceType";
 import { connectContainers } from "../../rollout/containers";
-import type { Step } from "../../rollout/inputs";
+import type { StepProperties } from "../../rollout/inputs";
 import { connectOriginals } from "../../rollout/originals";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
-import { complete } from "../../tools/setup/step";
+import { completeSetupStep } from "../../tools/setup/step";
 
 const SITE = "e2e-compose-node";
-const STEP = { balancer: `${SITE}-ha`, __labId: SITE } as Step;
+const STEP = { balancer: `${SITE}-ha`, __labId: SITE } as StepProperties;
 const IDLE = { image: "debian:trixie-slim", command: ["sleep", "infinity"], init: true };
 
 const engine = connectDocker();
@@ -38,7 +42,7 @@ let address: string;
 const listContainers = () => engine.listContainers({ all: true, filters: { network: [SITE] } });
 
 beforeAll(async () => {
-  await complete(cliPlugins);
+  await completeSetupStep(cliPlugins);
   const subnet = await findFreeSubnet(engine, "e2e-compose-node");
   address = subnet.replace(/0\/24$/, "11");
   await engine.createNetwork({ Name: SITE, IPAM: { Config: [{ Subnet: subnet }] } });
@@ -63,9 +67,9 @@ function buildNodeInputs(version: string, keys: Service = {}): ComposeNode {
     configs: { page: { content: version } },
   };
   const config = { appEnv: { VERSION: version }, appSecrets: { database: version } };
-  const common = describeWebService(model, "web", config, { TOKEN: version });
+  const common = buildSharedNodeModel(model, "web", config, { TOKEN: version });
   const plan = { name: "s1", containerName: s1.id, address, role: "backend", ports: [] };
-  const node = describeNode(common, plan as unknown as ContainerPlan, SITE);
+  const node = buildComposeNodeModel(common, plan as unknown as ContainerPlan, SITE);
   const labels = [LAB_LABEL, PROJECT_LABEL].map((label) => ({ label, value: SITE }));
   return { ...node, name: s1.id, labels, __service: "s1", __project: node.name, __folder: folder };
 }

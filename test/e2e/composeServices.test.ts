@@ -10,7 +10,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { composeServices } from "../../hosting/resources/composeServices";
 import type { Context } from "../../plugins/resourceType";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
-import { complete } from "../../tools/setup/step";
+import { completeSetupStep } from "../../tools/setup/step";
 
 const PROJECT = "e2e-services";
 const NETWORK = `${PROJECT}_default`;
@@ -99,7 +99,7 @@ function removeAll(): void {
   ]);
 }
 
-beforeAll(() => complete(cliPlugins));
+beforeAll(() => completeSetupStep(cliPlugins));
 beforeEach(async () => {
   removeAll();
   folder = mkdtempSync(join(tmpdir(), "services-"));

@@ -1,17 +1,17 @@
 import { STACK_LABEL } from "../../lib/engine/labels";
-import { Watch } from "../../rollout/health/watch";
+import { StartupWatcher } from "../../rollout/health/watch";
 import { engine, LabCheckout } from "../support/checkout";
 import { LONG } from "../support/long";
 import {
-  askHaproxy,
+  runHaproxyCommand,
   CONFIG_PATH,
   configOnDisk,
-  countAnswers,
+  countResponsesByNode,
   eventually,
   inContainer,
-  listAnswering,
+  listRespondingNodes,
   names,
-  previewed,
+  renderPreviewedConfig,
   runningServers,
 } from "../support/observe";
 
@@ -33,8 +33,8 @@ const repair = () =>
 async function expectServing(nodeCount: number): Promise<void> {
   const expected = Object.fromEntries(names(nodeCount).map((name) => [name, "UP L7OK"]));
   await eventually(async () => expect(await runningServers(lab)).toEqual(expected));
-  expect(await configOnDisk(lab)).toBe(previewed(lab, nodeCount));
-  expect(await listAnswering(lab, nodeCount)).toEqual(names(nodeCount));
+  expect(await configOnDisk(lab)).toBe(renderPreviewedConfig(lab, nodeCount));
+  expect(await listRespondingNodes(lab, nodeCount)).toEqual(names(nodeCount));
 }
 
 const expectNothingToDo = () =>
@@ -48,7 +48,7 @@ test("a refresh shows all drift, and up --refresh repairs it", async () => {
   const script = `sed -i 's/retries 1/retries 7/' ${CONFIG_PATH}`;
   // Only the owner, haproxy, can write the file. Root in the container lacks the capability.
   await inContainer(lab, "ha", "s6-setuidgid", "haproxy", "sh", "-c", script);
-  await askHaproxy(lab, "set weight nodes/s3 0; shutdown frontend localnodes");
+  await runHaproxyCommand(lab, "set weight nodes/s3 0; shutdown frontend localnodes");
 
   const refreshed = await refresh();
   expect(refreshed).toMatch(/~ lab:index:HaproxyConfig: \(update\)\n[^]*\+ {3}retries 7\n/);
@@ -93,7 +93,7 @@ test("a failed update names the cause, and the next update completes the change"
       /error: not serving at the deadline: s2 \([\d.]+:3000 refused the connection \[L4CON\]\)/,
     );
     // s1 continues to serve, and the removed node gets no requests.
-    expect(Object.keys(await countAnswers(lab, 6))).toEqual(["s1"]);
+    expect(Object.keys(await countResponsesByNode(lab, 6))).toEqual(["s1"]);
     expect(Object.keys(await runningServers(lab))).not.toContain(removed);
   }
   await inNode("rm", "/etc/s6/app/down");
@@ -144,7 +144,7 @@ test("for a container in a restart loop, the error message has its last log line
   try {
     await looping.start();
     const awaited = { names: { [looping.id]: "s1" }, appPort: 3000, waitingFor: ["s1"] };
-    const watch = new Watch(awaited, { urn: "", log: () => undefined });
+    const watch = new StartupWatcher(awaited, { urn: "", log: () => undefined });
     watch.follow(watching.signal).catch(() => undefined);
     await eventually(async () =>
       expect(watch.explain()).toMatch(

@@ -5,8 +5,8 @@ import { archiveOf } from "../../lib/engine/archive";
 import { buildImage } from "../../lib/engine/build";
 import { runInContainer } from "../../lib/engine/exec";
 import { removeContainer } from "../../lib/engine/remove";
-import { runAside } from "../../lib/engine/spawnAsync";
-import { splitOwnLines } from "../../lib/haproxy/customSections";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
+import { splitCustomSections } from "../../lib/haproxy/customSections";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import { renderHaproxyConfig, renderUsers } from "../../lib/haproxy/render";
 import { hashPassword } from "../../lib/haproxy/statsPassword";
@@ -26,7 +26,7 @@ const FILES = ["-f", "/users.cfg", "-f", "/haproxy.cfg"];
 /** HAProxy itself stands in for the nodes, and for the configurator, which serves the page of a closed site. */
 const NODE = { address: "127.0.0.1", port: 3000 };
 const CLOSED = 503;
-const APP = splitOwnLines(`frontend app
+const APP = splitCustomSections(`frontend app
   bind :${NODE.port}
   http-request return status 200
 frontend page
@@ -125,7 +125,7 @@ describe.each([
   /** Connects to the published port on the engine's own machine. */
   async function sendFromHost(): Promise<string> {
     const command = buildClientCommand("0.0.0.0", `127.0.0.1:${await findPublishedPort(port)}`);
-    return runAside(["docker", "run", "--rm", "--network=host", NAME, ...command]);
+    return spawnAsync(["docker", "run", "--rm", "--network=host", NAME, ...command]);
   }
 
   /** Simulates another computer. Docker preserves its address, so HAProxy sees a client outside all its networks. */

@@ -8,14 +8,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planImageGenerations } from "../../lib/checks/generations";
 import { listLostImages } from "../../lib/checks/userImages";
-import { nodesOf } from "../../hosting/compose/nodeModel";
-import { readId } from "../../hosting/compose/outdated";
+import { nodesProjectOf } from "../../hosting/compose/nodeModel";
+import { readLocalImageId } from "../../hosting/compose/outdated";
 import { returnVolumes } from "../../hosting/compose/anonymousVolumes";
 import { pullAgain } from "../../lib/engine/baseImages";
 import { readPlatform } from "../../lib/engine/connect";
 import { PROJECT_LABEL } from "../../lib/engine/labels";
 import { planTopology } from "../../lib/plan/planTopology";
-import { describeRecorded } from "../../lib/plan/recorded";
+import { parseRecorded } from "../../lib/plan/recorded";
 import { image as dockerImage } from "../../tools/offline/docker-provider/image";
 import { composeImage } from "../../hosting/resources/composeImage";
 import { gossipImage } from "../../plugins/lab/gossipImage";
@@ -49,13 +49,13 @@ afterEach(() => {
 /** Builds the folder as a user does. @returns the image's id */
 async function buildManually(name: string, ...options: string[]): Promise<string> {
   docker("build", "--quiet", "--tag", name, ...options, folder);
-  return (await readId(name))!;
+  return (await readLocalImageId(name))!;
 }
 
 /** Moves the tag to another image and deletes the previous one, which the classic store would keep until a prune. */
 async function loseImage(name: string, id: string): Promise<void> {
   await buildManually(name, "--label=manual=true");
-  if (await readId(id)) docker("rmi", id);
+  if (await readLocalImageId(id)) docker("rmi", id);
 }
 
 test("the image with the gossip key takes over the tag, and the nodes' image is kept", async () => {
@@ -65,8 +65,8 @@ test("the image with the gossip key takes over the tag, and the nodes' image is 
   const __build = { context: folder, dockerfile, platform: await readPlatform(), args: {} };
   const inputs = { name, image, __build, __labId: NAME, __gossipKey: "a key" };
   const outputs = await gossipImage.apply!(inputs, context);
-  expect(await readId(image)).toBe(image);
-  expect(await readId(name)).toBe(outputs!.repoDigest);
+  expect(await readLocalImageId(image)).toBe(image);
+  expect(await readLocalImageId(name)).toBe(outputs!.repoDigest);
   expect(docker("images", "--format={{.Tag}}", NAME)).toBe("dev");
   expect(await gossipImage.diff!(inputs, inputs)).toEqual({});
 });
@@ -134,7 +134,7 @@ describe("after a manual build has taken over the tag of an image in the state",
   let id: string;
   const readState = (site?: string) => {
     const outputs = { imageName: name, repoDigest: id };
-    return describeRecorded([{ urn, type: "docker:index/image:Image", outputs }], "dev", site);
+    return parseRecorded([{ urn, type: "docker:index/image:Image", outputs }], "dev", site);
   };
   beforeEach(async () => {
     id = await buildManually(name);
@@ -158,7 +158,7 @@ describe("after a manual build has taken over the tag of an image in the state",
   test("a node's anonymous volumes are still handed back to Docker Compose", async () => {
     const labels = [
       `--label=${PROJECT_LABEL}=${NAME}`,
-      `--label=com.docker.compose.project=${nodesOf(NAME)}`,
+      `--label=com.docker.compose.project=${nodesProjectOf(NAME)}`,
       "--label=com.docker.compose.service=s1",
     ];
     const node = docker("create", ...labels, "--volume=/data", id);
@@ -201,7 +201,7 @@ describe("with a registry", () => {
   beforeAll(async () => {
     registry = await Registry.start(NAME);
   });
-  afterAll(() => registry.end());
+  afterAll(() => registry.remove());
 
   test("a push returns the digest reference with which other engines pull this version", async () => {
     const imageName = `${registry.address}/pushed:dev`;
@@ -211,7 +211,7 @@ describe("with a registry", () => {
     const { repoDigest } = (await dockerImage.apply!(inputs, context)) as { repoDigest: string };
     expect(repoDigest).toMatch(/^127\.0\.0\.1:\d+\/pushed@sha256:\w{64}$/);
     docker("pull", repoDigest);
-    expect(await readId(repoDigest)).toBe(await readId(imageName));
+    expect(await readLocalImageId(repoDigest)).toBe(await readLocalImageId(imageName));
   });
 
   test("a pulled image is updated to each newer version", async () => {
@@ -238,10 +238,10 @@ describe("with a registry", () => {
         execFileSync("tar", ["--create", "--file=files.tar", "app.txt"], { cwd: folder });
         docker("import", `--change=LABEL test=${NAME}`, join(folder, "files.tar"), name);
       }
-      const id = await readId(name);
+      const id = await readLocalImageId(name);
       const warn = jest.fn();
       await pullAgain([name], { warn });
-      expect(await readId(name)).toBe(id);
+      expect(await readLocalImageId(name)).toBe(id);
       expect(JSON.stringify(warn.mock.calls)).not.toContain("docker pull");
     },
   );

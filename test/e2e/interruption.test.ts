@@ -1,7 +1,7 @@
 import { poll } from "../../lib/engine/poll";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { LabCheckout, engine } from "../support/checkout";
-import { identity, listAnswering, names } from "../support/observe";
+import { identity, listRespondingNodes, names } from "../support/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -42,7 +42,7 @@ async function expectNodes(count: number): Promise<void> {
   const containers = await engine.listContainers({ all: true, filters });
   const expected = ["ha", ...names(count)].map((name) => `/${lab.config.namePrefix}${name}`);
   expect(containers.flatMap(({ Names }) => Names).sort()).toEqual(expected.sort());
-  expect(await listAnswering(lab, count)).toEqual(names(count));
+  expect(await listRespondingNodes(lab, count)).toEqual(names(count));
   await lab.succeed("preview", "--refresh", "--expect-no-changes", "--stack", lab.stack);
 }
 

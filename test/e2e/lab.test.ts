@@ -12,9 +12,9 @@ import {
   get,
   identity,
   inContainer,
-  listAnswering,
+  listRespondingNodes,
   names,
-  PATIENCE_MS,
+  EVENTUALLY_TIMEOUT_MS,
   portOf,
   runningServers,
 } from "../support/observe";
@@ -92,7 +92,7 @@ test.each(SERVICES)("in %s, user %s: process %s restarts after kill -9", async (
 
 test("after these kills, the lab serves as before", async () => {
   // The last killed processes may still be starting.
-  await eventually(async () => expect(await listAnswering(lab, 3)).toEqual(names(3)));
+  await eventually(async () => expect(await listRespondingNodes(lab, 3)).toEqual(names(3)));
   await expectConfig(lab, 3);
 });
 
@@ -144,7 +144,7 @@ function sendRaw(
   targetPort: number,
   bytes: string,
   silenceMs = 0,
-  timeoutMs = PATIENCE_MS,
+  timeoutMs = EVENTUALLY_TIMEOUT_MS,
 ): Promise<string> {
   return new Promise((resolve) => {
     let response = "";

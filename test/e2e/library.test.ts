@@ -1,7 +1,7 @@
 /** The installed package in your Pulumi program. Each test has a project in a subfolder, and all share node_modules. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { findFreeRun } from "../../lib/checks/freePorts";
+import { findFreePortRange } from "../../lib/checks/freePorts";
 import { engine, removeObjects } from "../support/checkout";
 import { UserProject } from "../support/userProject";
 
@@ -122,14 +122,14 @@ test("a project with its own CLI and login keeps its stacks, also in npm scripts
 
 test("an inline program of the Automation API deploys a site, and its outputs resolve only once usable", async () => {
   user.installPulumi();
-  const port = await findFreeRun("e2e-inline", 1);
+  const port = await findFreePortRange("e2e-inline", 1);
   const run = createProject("inline", {
     "package.json": '{ "scripts": { "start": "node main.cjs" } }',
     "main.cjs": `const { execSync } = require("node:child_process");
 const { dirname, join } = require("node:path");
 const { automation, runtime } = require("@pulumi/pulumi");
 const { Lab } = require("dynamic-scaling-lab");
-const plugins = join(dirname(require.resolve("dynamic-scaling-lab/plugins/lab/pulumi-resource-lab")), "..");
+const plugins = join(dirname(require.resolve("dynamic-scaling-lab")), "plugins");
 const providers = [{ name: "lab", path: plugins + "/lab" }, { name: "docker", path: plugins + "/docker-auto" }];
 const projectSettings = { name: "inline", runtime: "nodejs", backend: { url: "file://" + __dirname }, plugins: { providers } };
 const declare = () => new Lab("e2e-inline", { httpPort: ${port}, nodeCount: 1 });
@@ -175,7 +175,7 @@ test("a site is refused if its Docker provider points to another engine", async 
     "index.js": `const docker = require("@pulumi/docker");
 const { Lab } = require("dynamic-scaling-lab");
 const provider = new docker.Provider("other", { host: "tcp://127.0.0.1:1", disableDockerDaemonCheck: true });
-new Lab("e2e-other", { httpPort: ${await findFreeRun("e2e-other", 1)} }, { providers: [provider] });
+new Lab("e2e-other", { httpPort: ${await findFreePortRange("e2e-other", 1)} }, { providers: [provider] });
 `,
   });
   await expect(run("npx pulumi preview")).rejects.toThrow(

@@ -5,10 +5,10 @@ import { get as request } from "node:http";
 import { createInterface } from "node:readline";
 import type { Browser, Page } from "playwright-core";
 import { browserStep, openBrowser } from "../../workshop/browser";
-import type { Picture } from "../../tools/live/recorder";
-import { complete } from "../../tools/setup/step";
+import type { LiveSnapshot } from "../../tools/live/recorder";
+import { completeSetupStep } from "../../tools/setup/step";
 import { LabCheckout } from "../support/checkout";
-import { addByHand } from "../support/cluster";
+import { startManualTestNode } from "../support/cluster";
 import { eventually, get, portOf } from "../support/observe";
 
 const PHONE = { width: 360, height: 740 };
@@ -20,7 +20,7 @@ let browser: Browser;
 let page: Page;
 
 beforeAll(async () => {
-  await complete(browserStep);
+  await completeSetupStep(browserStep);
   lab = await LabCheckout.create("e2e-live");
   await lab.up();
   const command = ["tools/pulumi/bin/scaling-lab", "live", "--stack", lab.stack];
@@ -53,14 +53,14 @@ const awaitText = (part: string, text: string | RegExp): Promise<string> =>
   });
 
 /** Reads the current data of the page. */
-async function readSnapshot(): Promise<Picture> {
+async function readSnapshot(): Promise<LiveSnapshot> {
   const { body } = await fetch(`${url}events`);
   let text = "";
   for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
     text += chunk;
     if (text.includes("\n\n")) break;
   }
-  return JSON.parse(text.slice("data: ".length, text.indexOf("\n\n"))) as Picture;
+  return JSON.parse(text.slice("data: ".length, text.indexOf("\n\n"))) as LiveSnapshot;
 }
 
 test("the page shows the nodes and the traffic", async () => {
@@ -85,7 +85,7 @@ test("a page that is opened later also shows the earlier traffic and updates", a
 });
 
 test("a new node appears on the page when the balancer has added it", async () => {
-  await addByHand(lab, "s9");
+  await startManualTestNode(lab, "s9");
   await awaitText("#nodes", "s9");
   await awaitText("#events", /The balancer added s9 \(Runtime API, \d+ ms\)\.\n\+ server s9 /);
   await awaitText("#headline", "3 of 3 nodes serve");

@@ -4,9 +4,9 @@ import { LabCheckout } from "../support/checkout";
 import { expectConfig } from "../support/expectConfig";
 import { underLoad } from "../support/load";
 import {
-  askHaproxy,
+  runHaproxyCommand,
   CONFIG_PATH,
-  countAnswers,
+  countResponsesByNode,
   eventually,
   get,
   identity,
@@ -27,7 +27,7 @@ const port = (key: string) => portOf(lab, key);
 /** Expects that all nodes get an equal share of the requests, soon after the last change of the servers. */
 const expectEvenDistribution = (nodeCount: number) =>
   eventually(async () => {
-    const counts = await countAnswers(lab, 10 * nodeCount);
+    const counts = await countResponsesByNode(lab, 10 * nodeCount);
     expect(Object.keys(counts).sort()).toEqual(names(nodeCount));
     for (const count of Object.values(counts)) expect(Math.abs(count - 10)).toBeLessThanOrEqual(1);
   });
@@ -85,7 +85,9 @@ test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers h
   expect({ ha: await identity(lab, "ha"), s1: await identity(lab, "s1") }).toEqual(before);
   await expectEvenDistribution(3);
   // s3 was added through the Runtime API. The sixth column is the timeout for idle connections, in ms.
-  const [, ...servers] = (await askHaproxy(lab, "show servers conn nodes")).trim().split("\n");
+  const [, ...servers] = (await runHaproxyCommand(lab, "show servers conn nodes"))
+    .trim()
+    .split("\n");
   expect(servers.map((row) => row.split(" ")[5])).toEqual(["200", "200", "200"]);
 });
 

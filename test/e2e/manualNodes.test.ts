@@ -1,12 +1,12 @@
 import { readLogs } from "../../lib/engine/logs";
-import { HAND_LABEL, LAB_LABEL, ROLE_LABEL } from "../../lib/engine/labels";
+import { MANUAL_NODE_LABEL, LAB_LABEL, ROLE_LABEL } from "../../lib/engine/labels";
 import { LabCheckout, engine } from "../support/checkout";
-import { addByHand, expectAgreement } from "../support/cluster";
+import { startManualTestNode, expectAgreement } from "../support/cluster";
 import {
   eventually,
   identity,
   inContainer,
-  listAnswering,
+  listRespondingNodes,
   runningServers,
 } from "../support/observe";
 
@@ -19,7 +19,7 @@ afterAll(() => lab.remove());
 
 async function expectServing(...nodes: string[]): Promise<void> {
   expect(await expectAgreement(lab)).toEqual(nodes);
-  expect(await listAnswering(lab, nodes.length)).toEqual(nodes.sort());
+  expect(await listRespondingNodes(lab, nodes.length)).toEqual(nodes.sort());
 }
 
 /** Creates a container from the image of the nodes, but does not start it. */
@@ -35,7 +35,7 @@ async function createContainer(name: string, labels: Record<string, string>): Pr
 
 test("when `node add` returns, the new node serves and has the same privileges as a declared node", async () => {
   expect(await lab.run("node", "add", "s9")).toMatchObject({ code: 0 });
-  expect(await listAnswering(lab, 3)).toEqual(["s1", "s2", "s9"]);
+  expect(await listRespondingNodes(lab, 3)).toEqual(["s1", "s2", "s9"]);
   await expectServing("s1", "s2", "s9");
 
   const readPrivileges = async (name: string) => {
@@ -66,7 +66,7 @@ test("up and repair keep manually added nodes, even if they recreate the balance
 
 test("a container from a plain docker run is a node, until it stops", async () => {
   // The names that Docker generates have this form.
-  const node = await addByHand(lab, "Happy_Curie");
+  const node = await startManualTestNode(lab, "Happy_Curie");
   try {
     await expectServing("happy-curie", "s1", "s2", "s3", "s9");
     expect((await lab.run("node", "list")).output).toMatch(
@@ -83,7 +83,7 @@ test("a container from a plain docker run is a node, until it stops", async () =
 });
 
 test("a container without the site's gossip key gets no requests, and its log names the fix", async () => {
-  const stranger = await addByHand(lab, "s7", "base");
+  const stranger = await startManualTestNode(lab, "s7", "base");
   try {
     await eventually(async () =>
       expect(await readLogs(stranger)).toContain("npx scaling-lab node add s7"),
@@ -114,7 +114,7 @@ test("a manually added node leaves when it stops, rejoins when it starts, and ca
 
 test("clean removes the lab and all manually added nodes, even if they never started", async () => {
   expect(await lab.run("node", "add", "s9")).toMatchObject({ code: 0 });
-  await createContainer("s10", { [ROLE_LABEL]: "backend", [HAND_LABEL]: "s10" });
+  await createContainer("s10", { [ROLE_LABEL]: "backend", [MANUAL_NODE_LABEL]: "s10" });
   expect(await lab.run("clean", "--yes")).toMatchObject({ code: 0 });
   expect(await lab.leftovers()).toEqual([]);
   const { namePrefix } = lab.config;

@@ -2,14 +2,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { buildFirewallImage, runIptables, signalProcess } from "../support/asRoot";
 import { configuratorLog } from "../support/balancer";
 import { LabCheckout } from "../support/checkout";
-import { addByHand, expectAgreement } from "../support/cluster";
+import { startManualTestNode, expectAgreement } from "../support/cluster";
 import { underLoad } from "../support/load";
 import { LONG } from "../support/long";
 import {
   identity,
   inContainer,
-  listAnswering,
-  previewed,
+  listRespondingNodes,
+  renderPreviewedConfig,
   configOnDisk,
   eventually,
   get,
@@ -48,7 +48,7 @@ const listApplies = async () =>
 /** Expects only the declared nodes in all parts of the lab, and the haproxy.cfg of the preview. */
 async function expectDeclared(nodeCount: number): Promise<void> {
   expect(await expectAgreement(lab)).toEqual(names(nodeCount));
-  expect(await configOnDisk(lab)).toBe(previewed(lab, nodeCount));
+  expect(await configOnDisk(lab)).toBe(renderPreviewedConfig(lab, nodeCount));
 }
 
 describe("any start order ends in the same membership", () => {
@@ -81,7 +81,7 @@ describe("any start order ends in the same membership", () => {
 });
 
 describe("any restart ends in the same membership, also for a manually added node", () => {
-  beforeAll(() => addByHand(lab, "s9"));
+  beforeAll(() => startManualTestNode(lab, "s9"));
   afterAll(() => lab.container("s9").remove({ force: true }));
 
   const expectAll = async () => expect(await expectAgreement(lab)).toEqual(["s1", "s2", "s9"]);
@@ -112,19 +112,19 @@ describe("any restart ends in the same membership, also for a manually added nod
 test("add s3 and s4, stop both, add s5: all parts of the lab agree after each step", async () => {
   const expectNodes = async (nodes: string[]) => {
     expect(await expectAgreement(lab)).toEqual(nodes);
-    expect(await listAnswering(lab, nodes.length)).toEqual(nodes);
+    expect(await listRespondingNodes(lab, nodes.length)).toEqual(nodes);
   };
   const first = "s3";
   const second = "s4";
   const third = "s5";
   try {
     await expectNodes(["s1", "s2"]);
-    await addByHand(lab, first);
-    await addByHand(lab, second);
+    await startManualTestNode(lab, first);
+    await startManualTestNode(lab, second);
     await expectNodes(["s1", "s2", "s3", "s4"]);
     await Promise.all([first, second].map((name) => lab.container(name).stop({ t: 10 })));
     await expectNodes(["s1", "s2"]);
-    await addByHand(lab, third);
+    await startManualTestNode(lab, third);
     await expectNodes(["s1", "s2", "s5"]);
   } finally {
     for (const name of [first, second, third]) {
@@ -283,5 +283,5 @@ test("Docker restarts a node that died, and the node serves again", async () => 
   await eventually(async () => expect((await get(portOf(lab, "nodePorts") + 1)).status).toBe(200));
   await expectDeclared(2);
   expect((await identity(lab, "s2")).Id).toBe(Id);
-  expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
+  expect(await listRespondingNodes(lab, 2)).toEqual(["s1", "s2"]);
 });

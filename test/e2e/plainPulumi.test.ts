@@ -3,12 +3,12 @@ import { readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { findStateWriter } from "../../lib/plan/dockerProvider";
 import type { RecordedResource } from "../../lib/plan/recorded";
-import { findOfficial } from "../../tools/setup/officialProvider";
+import { findOfficialProvider } from "../../tools/setup/officialProvider";
 import { engine, LabCheckout } from "../support/checkout";
 import { expectAgreement } from "../support/cluster";
 import { commandsIn } from "../support/commandsIn";
 import { underLoad } from "../support/load";
-import { identity, listAnswering, names } from "../support/observe";
+import { identity, listRespondingNodes, names } from "../support/observe";
 
 let lab: LabCheckout;
 let firstOutput: string;
@@ -43,7 +43,7 @@ beforeAll(async () => {
 afterAll(() => lab.remove());
 
 test("the README's commands deploy the lab, and only the owner can read the state", async () => {
-  expect(await listAnswering(lab, 2)).toEqual(names(2));
+  expect(await listRespondingNodes(lab, 2)).toEqual(names(2));
   expect(statSync(join(lab.folder, ".pulumi-state")).mode & 0o777).toBe(0o700);
 });
 
@@ -51,7 +51,7 @@ test("the official provider manages the stack if it is installed; otherwise the 
   const { deployment } = JSON.parse(await run("pulumi stack export")) as {
     deployment: { resources: RecordedResource[] };
   };
-  const isOfficial = findOfficial() !== undefined;
+  const isOfficial = findOfficialProvider() !== undefined;
   expect(findStateWriter(deployment.resources)).toBe(isOfficial ? "official" : "fallback");
   const countNotes = (output: string) =>
     output.split("Diagnostics:").slice(1).join().split("a fallback with").length - 1;
@@ -108,7 +108,7 @@ test("removed containers and images are recreated as previewed, and the next pre
     await engine.getImage(imageName("webapp")).remove();
     expect(await run("pulumi preview")).toMatch(/Container +s2 +replace/);
     await up();
-    expect(await listAnswering(lab, 2)).toEqual(names(2));
+    expect(await listRespondingNodes(lab, 2)).toEqual(names(2));
     await expectNoChanges();
   }
   expect(await identity(lab, "s1")).toEqual(kept);
@@ -151,7 +151,7 @@ test("`--replace` builds the images without the cache, for security updates", as
   await up("--replace '**Image::*'");
   // The third layer installs Debian's packages.
   for (const name of ["s1", "ha"]) expect((await readLayers(name))[2]).not.toBe(before[2]);
-  expect(await listAnswering(lab, 2)).toEqual(names(2));
+  expect(await listRespondingNodes(lab, 2)).toEqual(names(2));
   await expectNoChanges();
 });
 

@@ -5,7 +5,7 @@ import type Docker from "dockerode";
 import { runInContainer } from "../../lib/engine/exec";
 import { readLogs } from "../../lib/engine/logs";
 import { archiveOf } from "../../lib/engine/archive";
-import { askConfigurator } from "../../lib/haproxy/client";
+import { callConfigurator } from "../../lib/haproxy/client";
 import { awaitReconciliation, balancerName } from "../support/balancer";
 import { LabCheckout } from "../support/checkout";
 import { addressIn, expectAgreement, pauseNode } from "../support/cluster";
@@ -14,9 +14,9 @@ import {
   configOnDisk,
   eventually,
   inContainer,
-  listAnswering,
+  listRespondingNodes,
   names,
-  previewed,
+  renderPreviewedConfig,
   runningServers,
 } from "../support/observe";
 
@@ -63,13 +63,13 @@ async function membersOfHa(): Promise<string[]> {
 const asBackend = { role: "backend", origin: "hand" };
 
 async function expectUntouched(): Promise<void> {
-  expect(await configOnDisk(lab)).toBe(previewed(lab, 2));
+  expect(await configOnDisk(lab)).toBe(renderPreviewedConfig(lab, 2));
   expect((await inContainer(lab, "ha", "ls", "/nodes")).split("\n")).toEqual([
     "s1.yaml",
     "s2.yaml",
     "",
   ]);
-  expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
+  expect(await listRespondingNodes(lab, 2)).toEqual(["s1", "s2"]);
 }
 
 test.each([
@@ -125,7 +125,7 @@ test("members with the gossip key and invalid data do not become nodes", async (
   );
   try {
     await eventually(async () => {
-      const outcome = await askConfigurator(balancerName(lab), { do: "cluster" });
+      const outcome = await callConfigurator(balancerName(lab), { do: "cluster" });
       const members = "done" in outcome ? (outcome.cluster?.members ?? []) : [];
       const memberNames = members.map(({ name }) => name);
       expect(memberNames).toEqual(expect.arrayContaining(rogues.map(({ node_name }) => node_name)));
@@ -242,7 +242,7 @@ test("if a process uses too much memory, only that process is killed, and the no
   const result = await asWebapp("node", "-e", takeMebibytes);
   expect(result).toEqual({ exitCode: 137, stdout: "", stderr: "" });
   expect(await expectAgreement(lab)).toEqual(["s1", "s2"]);
-  expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
+  expect(await listRespondingNodes(lab, 2)).toEqual(["s1", "s2"]);
   expect(await startedAt()).toBe(before);
 });
 

@@ -10,15 +10,15 @@ import { Netmask } from "netmask";
 import { runInContainer } from "../../lib/engine/exec";
 import { readLogs } from "../../lib/engine/logs";
 import { removeContainer } from "../../lib/engine/remove";
-import { entranceOf, networkOf } from "../../hosting/sharedProxy";
-import { makeCertificate } from "../support/certificate";
+import { sharedProxyNameOf, sharedProxyNetworkOf } from "../../hosting/sharedProxy";
+import { createTestCertificate } from "../support/certificate";
 import { engine, LabCheckout } from "../support/checkout";
 import { addressIn } from "../support/cluster";
 import { longestGap, underLoads, type LoadResult } from "../support/load";
 import { LONG } from "../support/long";
 import { readStateFile } from "../support/balancer";
 import { configOf, configOnDisk, eventually, inContainer, portOf } from "../support/observe";
-import { expectOneInterruption } from "../support/release";
+import { expectLossesInOneShortOutage } from "../support/release";
 
 const PROJECT = "e2e-sharing-notes";
 /** Responds with its name, and with the request's X-Forwarded-For and Authorization headers. */
@@ -53,9 +53,9 @@ beforeAll(async () => {
     const settings = { ...ports, domain, publishAddress: host, nodeCount: 1 };
     for (const [key, value] of Object.entries(settings)) await lab.configure(key, value);
     Object.assign(lab.config, settings);
-    await lab.configureSecret("tlsCertificate", makeCertificate(domain));
+    await lab.configureSecret("tlsCertificate", createTestCertificate(domain));
   }
-  sharedProxy = entranceOf(configOf(shop, 1));
+  sharedProxy = sharedProxyNameOf(configOf(shop, 1));
   await removeSharedProxy();
   writeBlog("blog");
   await blog.configure("app", join(folder, "compose.yaml"));
@@ -74,7 +74,7 @@ async function removeSharedProxy(): Promise<void> {
   await removeContainer(engine.getContainer(sharedProxy));
   const ignore = () => undefined;
   await engine.getVolume(sharedProxy).remove().catch(ignore);
-  await engine.getNetwork(networkOf(sharedProxy)).remove().catch(ignore);
+  await engine.getNetwork(sharedProxyNetworkOf(sharedProxy)).remove().catch(ignore);
 }
 
 /** Writes the compose file of a version. */
@@ -150,7 +150,8 @@ test("a second site on the same ports is refused, and the error names the comman
 
 test("the first site has one short interruption when it starts sharing its ports", async () => {
   await shop.configure("sharePorts", "true");
-  for (const load of await underHttpAndHttpsLoad(() => shop.up())) expectOneInterruption(load);
+  for (const load of await underHttpAndHttpsLoad(() => shop.up()))
+    expectLossesInOneShortOutage(load);
 });
 
 test("a domain that another site uses is refused", async () => {
@@ -295,7 +296,7 @@ test("a site leaves without interrupting the other one, and the last one gets it
     engine.getContainer(sharedProxy),
     engine.getImage(sharedProxy),
     engine.getVolume(sharedProxy),
-    engine.getNetwork(networkOf(sharedProxy)),
+    engine.getNetwork(sharedProxyNetworkOf(sharedProxy)),
   ].map((object) =>
     (object.inspect() as Promise<unknown>).catch(({ statusCode }) => statusCode as number),
   );

@@ -9,7 +9,7 @@ import { LabCheckout } from "../support/checkout";
 import { call, EXCHANGES } from "../support/exchanges";
 import { LONG } from "../support/long";
 import {
-  askHaproxy,
+  runHaproxyCommand,
   eventually,
   get,
   inContainer,
@@ -84,7 +84,8 @@ test("a client that keeps the balancer's cookie stays on one node", async () => 
 
 test("while no node can serve, a request waits", async () => {
   const setAll = async (state: string) => {
-    for (const name of names(3)) await askHaproxy(lab, `set server nodes/${name} state ${state}`);
+    for (const name of names(3))
+      await runHaproxyCommand(lab, `set server nodes/${name} state ${state}`);
   };
   await setAll("maint");
   const response = get(portOf(lab, "httpPort"), "/health");
@@ -153,7 +154,7 @@ test("every exchange has the same result, directly and through the balancer", as
   // Some exchanges need more than one request to the same node.
   const setOthers = async (state: string) => {
     for (const name of ["s2", "s3"])
-      await askHaproxy(lab, `set server nodes/${name} state ${state}`);
+      await runHaproxyCommand(lab, `set server nodes/${name} state ${state}`);
   };
   await setOthers("maint");
   const direct = portOf(lab, "nodePorts");

@@ -1,24 +1,24 @@
 /** Upgrades a site from the last release to this version. test/e2e/slow/releases.test.ts covers all releases. */
-import { makeCertificate } from "../support/certificate";
+import { createTestCertificate } from "../support/certificate";
 import { LabCheckout } from "../support/checkout";
 import { compareInterface, listPaths } from "../support/interface";
-import { get, listAnswering, portOf } from "../support/observe";
-import { asReleased, expectShortInterruption, RELEASES } from "../support/release";
+import { get, listRespondingNodes, portOf } from "../support/observe";
+import { asReleased, expectNoLossUnlessBalancerReplaced, RELEASES } from "../support/release";
 
 let lab: LabCheckout;
 beforeAll(async () => {
   lab = await LabCheckout.create("e2e-update");
   // The last of the free ports that the lab has for its nodes.
   await lab.configure("httpsPort", portOf(lab, "nodePorts") + 19);
-  await lab.configureSecret("tlsCertificate", makeCertificate());
+  await lab.configureSecret("tlsCertificate", createTestCertificate());
   await asReleased(lab, RELEASES.at(-1)!).up();
 });
 afterAll(() => lab.remove());
 
 test("this version takes over a site of the last release, and rolls out a new version through its balancer", async () => {
   lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "updated"');
-  await expectShortInterruption(lab, () => lab.up());
-  expect(await listAnswering(lab, 2)).toEqual(["s1", "s2"]);
+  await expectNoLossUnlessBalancerReplaced(lab, () => lab.up());
+  expect(await listRespondingNodes(lab, 2)).toEqual(["s1", "s2"]);
   expect((await get(portOf(lab, "httpPort"))).body).toContain("updated");
 });
 

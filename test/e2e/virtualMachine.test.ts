@@ -1,11 +1,11 @@
 /** The checks on a real engine whose host name differs from this computer's, as with Docker Desktop. */
 import { once } from "node:events";
 import { createServer } from "node:net";
-import { findFreeRun } from "../../lib/checks/freePorts";
+import { findFreePortRange } from "../../lib/checks/freePorts";
 import { inspectHost } from "../../lib/checks/inspectHost";
 import { checkPorts } from "../../lib/checks/checkPorts";
 import { planTopology } from "../../lib/plan/planTopology";
-import { describeRecorded } from "../../lib/plan/recorded";
+import { parseRecorded } from "../../lib/plan/recorded";
 import { LAB } from "../support/labConfig";
 
 jest.mock("node:os", () => ({
@@ -14,7 +14,7 @@ jest.mock("node:os", () => ({
 }));
 
 test("ports that other programs use are refused before the update", async () => {
-  const httpPort = await findFreeRun("e2e-virtual-machine", 5);
+  const httpPort = await findFreePortRange("e2e-virtual-machine", 5);
   const ports = {
     httpPort,
     statsPort: httpPort + 1,
@@ -23,7 +23,7 @@ test("ports that other programs use are refused before the update", async () => 
   };
   const config = { ...LAB, ...ports, adminAddress: "127.0.0.1", namePrefix: "e2e-vm-" };
   const lab = { config, topology: planTopology(config) };
-  const check = async () => checkPorts(lab, await inspectHost(lab, describeRecorded([], "test")));
+  const check = async () => checkPorts(lab, await inspectHost(lab, parseRecorded([], "test")));
   expect(await check()).toEqual([]);
 
   const used = [ports.httpPort, ports.nodePorts + 1];

@@ -1,7 +1,7 @@
 /** Operations that need root on the engine's host. They run in containers, so any Docker user can run the tests. */
 import { execFileSync } from "node:child_process";
 import { BASE_IMAGE } from "../../lib/engine/image";
-import { runAside } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 
 const FIREWALL_IMAGE = "dynamic-scaling-lab-iptables";
 const FIREWALL_DOCKERFILE = `FROM ${BASE_IMAGE}
@@ -11,7 +11,15 @@ RUN apt-get update && apt-get install -y --no-install-recommends iptables
 /** Signals a container's process from the host's PID namespace, so that even the container's PID 1 cannot ignore it. */
 export async function signalProcess(pid: number, signal: "KILL" | "STOP"): Promise<void> {
   const options = ["--rm", "--pid=host", "--network=none"];
-  await runAside(["docker", "run", ...options, BASE_IMAGE, "sh", "-c", `kill -s ${signal} ${pid}`]);
+  await spawnAsync([
+    "docker",
+    "run",
+    ...options,
+    BASE_IMAGE,
+    "sh",
+    "-c",
+    `kill -s ${signal} ${pid}`,
+  ]);
 }
 
 /** Builds the image for {@link runIptables}. This is quick after the first time. */
@@ -24,5 +32,5 @@ export function buildFirewallImage(): void {
 export async function runIptables(container: string, lines: string[]): Promise<void> {
   const options = ["--rm", "--cap-add=NET_ADMIN", `--network=container:${container}`];
   const script = lines.map((line) => `iptables ${line}`).join("\n");
-  await runAside(["docker", "run", ...options, FIREWALL_IMAGE, "sh", "-ec", script]);
+  await spawnAsync(["docker", "run", ...options, FIREWALL_IMAGE, "sh", "-ec", script]);
 }

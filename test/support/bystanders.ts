@@ -1,6 +1,6 @@
 /** Docker objects that belong to no site, although their names resemble those of a site's objects. */
 import type Docker from "dockerode";
-import { orGone } from "../../lib/engine/connect";
+import { ignoreNotFound } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
 import { BASE_IMAGE } from "../../lib/engine/image";
 
@@ -11,7 +11,7 @@ export type Inventory = Record<string, string>;
 export async function readInventory(engine: Docker, text: string): Promise<Inventory> {
   const inventory: Inventory = {};
   for (const listed of await engine.listContainers({ all: true, filters: { name: [text] } })) {
-    const container = await engine.getContainer(listed.Id).inspect().catch(orGone);
+    const container = await engine.getContainer(listed.Id).inspect().catch(ignoreNotFound);
     if (!container) continue;
     const { Status, StartedAt } = container.State;
     inventory[`container ${nameOf(listed)}`] = `${listed.Id} ${Status} since ${StartedAt}`;
@@ -45,8 +45,8 @@ export async function createBystanders(engine: Docker, name: string) {
   const tag = `${name}.previous.backup`;
   await engine.getImage(BASE_IMAGE).tag({ repo, tag });
   return async () => {
-    await container.remove({ force: true }).catch(orGone);
-    for (const volume of volumes) await engine.getVolume(volume).remove().catch(orGone);
-    await engine.getImage(`${repo}:${tag}`).remove().catch(orGone);
+    await container.remove({ force: true }).catch(ignoreNotFound);
+    for (const volume of volumes) await engine.getVolume(volume).remove().catch(ignoreNotFound);
+    await engine.getImage(`${repo}:${tag}`).remove().catch(ignoreNotFound);
   };
 }

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 
 /** Creates a self-signed certificate and its key, in PEM format. */
-export function makeCertificate(name = "localhost"): string {
+export function createTestCertificate(name = "localhost"): string {
   const request = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", `/CN=${name}`];
   const args = [...request, "-keyout", "-"];
   const pem = execFileSync("openssl", args, { encoding: "utf8", stdio: "pipe" });

@@ -18,9 +18,9 @@ import { STACK_LABEL } from "../../lib/engine/labels";
 import { connectDocker } from "../../lib/engine/connect";
 import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePorts";
 import { isOpenToLocalNetwork, type EngineKind } from "../../lib/checks/localNetwork";
-import { listData } from "../../hosting/compose/anonymousVolumes";
+import { listProjectVolumes } from "../../hosting/compose/anonymousVolumes";
 import { PUBLIC_SALT } from "../../lib/settings/passphrase";
-import { writeConfig } from "../../tools/stack/stackConfig";
+import { writeStackConfig } from "../../tools/stack/stackConfig";
 import { pathWithCli } from "./userEnvironment";
 
 const original = resolve(__dirname, "../..");
@@ -106,7 +106,7 @@ export class LabCheckout {
   }
 
   /** Changes the prefix, subnet and ports of the lab to values that no other lab uses. */
-  async moveAside(): Promise<void> {
+  async useSeparateNamesAndPorts(): Promise<void> {
     const name = `${this.stack}-aside`;
     const subnet = await findFreeSubnet(this.host.engine, name);
     const settings = { namePrefix: `${name}-`, subnet, ...(await findFreePorts(name)) };
@@ -117,7 +117,7 @@ export class LabCheckout {
   /** Sets a config key. Writes the file directly, except for secrets, which need the slower CLI. */
   async configure(key: string, value: string | number): Promise<void> {
     if (/Password$/.test(key)) await this.configureSecret(key, String(value));
-    else writeConfig(this.stack, key, String(value), this.folder);
+    else writeStackConfig(this.stack, key, String(value), this.folder);
   }
 
   /**
@@ -227,7 +227,7 @@ export class LabCheckout {
    * @param projects Compose projects that the lab has run; their volumes are removed too
    */
   async remove(...projects: string[]): Promise<void> {
-    const volumes = await Promise.all(projects.map((project) => listData(project)));
+    const volumes = await Promise.all(projects.map((project) => listProjectVolumes(project)));
     try {
       // `removeObjects` covers neither a Swarm's services, secrets and configs nor the services of a compose file.
       if (this.host.dockerHost || projects.length > 0) {

@@ -10,12 +10,18 @@ import { renderHaproxyConfig, sortNodes, type ProxyNode } from "../../lib/haprox
 import { readTemplate } from "../../lib/haproxy/template";
 import { poll } from "../../lib/engine/poll";
 import type { LabCheckout } from "./checkout";
-import { CONFIG_PATH, configOf, inContainer, PATIENCE_MS, runningServers } from "./observe";
+import {
+  CONFIG_PATH,
+  configOf,
+  inContainer,
+  EVENTUALLY_TIMEOUT_MS,
+  runningServers,
+} from "./observe";
 
 const POLL_INTERVAL_MS = 200;
 
 /** The nodes of a lab according to each source. `running` determines all other values. */
-export interface Picture {
+export interface NodesBySource {
   /** Nodes whose containers run and are not paused. */
   running: string[];
   members: string[];
@@ -26,9 +32,9 @@ export interface Picture {
 }
 
 interface Comparison {
-  actual: Picture;
+  actual: NodesBySource;
   /** The correct values for the running containers. */
-  wanted: Picture;
+  wanted: NodesBySource;
 }
 
 /** Lists the running nodes on the engine, both declared and manually added. */
@@ -60,7 +66,7 @@ const sorted = (names: string[]) =>
 const SEPARATOR = "\0";
 const READ_STATE = `serf members -status=alive -format=json; printf '\\0'; ls /nodes; printf '\\0'; cat ${CONFIG_PATH}`;
 
-async function readBalancerState(lab: LabCheckout): Promise<Omit<Picture, "running">> {
+async function readBalancerState(lab: LabCheckout): Promise<Omit<NodesBySource, "running">> {
   const output = await inContainer(lab, "ha", "sh", "-c", READ_STATE);
   const [serf, folder, file] = output.split(SEPARATOR);
   const { members } = JSON.parse(serf) as { members: { name: string }[] };
@@ -104,7 +110,7 @@ export async function awaitAgreement(lab: LabCheckout): Promise<Comparison> {
     // Reading fails while the balancer restarts. The error is wrapped, because Node's errors fail `instanceof` in Jest.
     () => compareWithContainers(lab).catch((error: unknown) => ({ error })),
     (result) => !("error" in result) && isDeepStrictEqual(result.actual, result.wanted),
-    { everyMs: POLL_INTERVAL_MS, withinMs: PATIENCE_MS },
+    { everyMs: POLL_INTERVAL_MS, withinMs: EVENTUALLY_TIMEOUT_MS },
   );
   if ("error" in last) throw last.error;
   return last;
@@ -123,7 +129,7 @@ export function addressIn(lab: LabCheckout, host: number): string {
 }
 
 /** Adds a node as `docker run --network heig --name NAME IMAGE` does. @param image which of the lab's images to run */
-export async function addByHand(lab: LabCheckout, name: string, image = "webapp") {
+export async function startManualTestNode(lab: LabCheckout, name: string, image = "webapp") {
   const { namePrefix } = lab.config;
   const container = await lab.host.engine.createContainer({
     name: `${namePrefix}${name}`,

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type Docker from "dockerode";
-import { findFreeRun } from "../../lib/checks/freePorts";
+import { findFreePortRange } from "../../lib/checks/freePorts";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import type { Kind } from "../../tools/cli/scope";
 import { listMachines } from "../../workshop/machines/project";
@@ -22,7 +22,7 @@ export interface Project {
   /** The executable that `npx scaling-lab` runs. */
   program: string;
   /** Arguments that a command needs in this project, in addition to those in the table. */
-  moreArguments: (command: string) => string[];
+  extraArguments: (command: string) => string[];
   engine: Docker;
   /** Port of this host on which the site serves. */
   port: number;
@@ -103,7 +103,7 @@ async function createClone(host?: LabHost, files?: Record<string, string>) {
     folder: lab.folder,
     env: { ...process.env, ...(host && { DOCKER_HOST: host.dockerHost }) },
     program: inFolder("tools/pulumi/bin/scaling-lab"),
-    moreArguments: () => [],
+    extraArguments: () => [],
     engine: lab.host.engine,
     port: lab.config.httpPort as number,
     otherLog,
@@ -142,12 +142,12 @@ async function createSwarm(): Promise<Project> {
 }
 
 /** Resources that the user's program declares next to the site. Their names resemble those of the site's objects. */
-export const BESIDE_THE_SITE = [`${NAME}-blog`, `${NAME}-db-s3`, `${NAME}-keep`];
+export const UNRELATED_RESOURCES = [`${NAME}-blog`, `${NAME}-db-s3`, `${NAME}-keep`];
 
 async function createProgram(): Promise<Project> {
   const user = new UserProject();
-  const [blog, container, volume] = BESIDE_THE_SITE;
-  const port = await findFreeRun(NAME, 2);
+  const [blog, container, volume] = UNRELATED_RESOURCES;
+  const port = await findFreePortRange(NAME, 2);
   const otherLog = join(user.home, "other.log");
   user.env = { PATH: withOtherProvider(userEnvironment(user.home).PATH) };
   user.write({
@@ -178,7 +178,7 @@ ${declareOther(otherLog)}`,
     folder: user.folder,
     env: { ...userEnvironment(user.home), ...user.env },
     program: join(user.folder, "node_modules/.bin/scaling-lab"),
-    moreArguments: (command) => (command === "autoscale" ? ["--key", "replicas"] : []),
+    extraArguments: (command) => (command === "autoscale" ? ["--key", "replicas"] : []),
     engine,
     port,
     otherLog,

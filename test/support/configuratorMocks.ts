@@ -10,6 +10,6 @@ export function childProcess() {
 }
 
 /** A copy of the configurator's paths, which a test can change. */
-export const places = () => ({
+export const mockablePaths = () => ({
   paths: { ...jest.requireActual<{ paths: typeof paths }>("../../images/ha/src/paths").paths },
 });

@@ -35,7 +35,7 @@ export class FakeHaproxy {
    * Called for each command. Returns the response, `die` to make the worker exit, or undefined for the default. With
    * `{ last }`, the connection closes after that response, without the terminating empty line.
    */
-  answer: (command: string) => string | { last: string } | undefined = () => undefined;
+  onCommand: (command: string) => string | { last: string } | undefined = () => undefined;
 
   private readonly server: Server;
 
@@ -86,7 +86,7 @@ export class FakeHaproxy {
       for (const command of line.trim().split("; ")) {
         const plain = command.replace(/^@1 /, "");
         this.commands.push(plain);
-        const scripted = this.answer(plain);
+        const scripted = this.onCommand(plain);
         if (scripted === "die") {
           this.servers = undefined;
           socket.destroy();

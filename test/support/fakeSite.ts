@@ -4,8 +4,8 @@ import {
   namesOf,
   type Containers,
   type Originals,
-  type Tools,
-  type Traffic,
+  type RolloutTools,
+  type TrafficControl,
 } from "../../rollout/rollout";
 
 export interface FakeContainer {
@@ -61,11 +61,11 @@ export class FakeSite {
   }
 
   /** Creates the tools of a rollout. Their waits fail once the signal has aborted. */
-  connect = (signal: AbortSignal): Tools => ({
+  connect = (signal: AbortSignal): RolloutTools => ({
     traffic: this.withChangeHook(this.traffic(signal)),
     containers: this.withChangeHook(this.engine()),
     originals: this.withChangeHook(this.originals()),
-    say: () => undefined,
+    logInfo: () => undefined,
   });
 
   private withChangeHook<T extends object>(tool: T): T {
@@ -83,7 +83,7 @@ export class FakeSite {
     if (unhealthy.length > 0) throw new Error(`not serving: ${unhealthy.join(", ")}`);
   }
 
-  private traffic(signal: AbortSignal): Traffic {
+  private traffic(signal: AbortSignal): TrafficControl {
     const admit = async (nodes: DeclaredNode[]) => {
       for (const { name } of nodes) this.declared.add(name);
       signal.throwIfAborted();

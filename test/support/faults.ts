@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { LabCheckout } from "./checkout";
-import { addByHand, awaitAgreement, pauseNode } from "./cluster";
+import { startManualTestNode, awaitAgreement, pauseNode } from "./cluster";
 import { eventually, get, inContainer, names, portOf, runningServers } from "./observe";
 import { fc } from "./random";
 
@@ -190,7 +190,7 @@ export const FAULTS: Fault[] = [
     name: "nodes added and removed manually",
     nodes: 2,
     async inject(lab) {
-      await together(addByHand(lab, "s8"), addByHand(lab, "s9"));
+      await together(startManualTestNode(lab, "s8"), startManualTestNode(lab, "s9"));
       await settle(lab);
     },
     async heal(lab) {

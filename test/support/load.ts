@@ -131,7 +131,7 @@ export function summarize(
 }
 
 /** Formats the results, with one line for each shape. */
-export function describeLoad(result: LoadResult): string {
+export function formatLoadResult(result: LoadResult): string {
   const lines = SHAPES.map((shape) => {
     const { sent, lost, reasons, p50, p99, slowest } = summarize(result, shape);
     const posts = summarize(result, shape, "POST");
@@ -280,7 +280,7 @@ class Load {
 }
 
 /** Times of the first and the last lost request, in ms since the load began. */
-export function whenClosed({ exchanges }: Pick<LoadResult, "exchanges">): {
+export function findOutageWindow({ exchanges }: Pick<LoadResult, "exchanges">): {
   from: number;
   until: number;
 } {

@@ -3,7 +3,7 @@ import { execFile } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { promisify } from "node:util";
 import type Docker from "dockerode";
-import { program } from "../../tools/setup/paths";
+import { programFolder } from "../../tools/setup/paths";
 import {
   connectMachine,
   listMachines,
@@ -11,17 +11,17 @@ import {
   REGISTRY,
   REGISTRY_USER,
   startMachines,
-  type Machine,
+  type SwarmMachine,
 } from "../../workshop/machines/project";
 import type { LabHost } from "./checkout";
 
 export const portOf = (url: string) => Number(new URL(url).port);
 
 /** Runs `npx scaling-lab machines` with the first machine as DOCKER_HOST, and returns the output. */
-export async function runMachines(machines: Machine[], ...args: string[]): Promise<string> {
+export async function runMachines(machines: SwarmMachine[], ...args: string[]): Promise<string> {
   const script = ["tools/pulumi/bin/scaling-lab", "machines", ...args];
   const DOCKER_HOST = machines[0]?.dockerHost ?? "";
-  const options = { cwd: program, env: { ...process.env, DOCKER_HOST } };
+  const options = { cwd: programFolder, env: { ...process.env, DOCKER_HOST } };
   return (await promisify(execFile)(process.execPath, script, options)).stdout;
 }
 
@@ -43,7 +43,7 @@ export async function renewRegistryPassword(): Promise<string> {
 }
 
 /** Engine and config keys for a lab on the Swarm of these machines. The first machine is the manager. */
-export function onSwarm([manager]: Machine[]): LabHost {
+export function onSwarm([manager]: SwarmMachine[]): LabHost {
   return {
     engine: connectMachine(manager),
     dockerHost: manager.dockerHost,
@@ -64,7 +64,7 @@ export function onSwarm([manager]: Machine[]): LabHost {
 
 /** Finds the running container of a service on a machine. */
 export async function findTask(
-  machine: Machine,
+  machine: SwarmMachine,
   service: string,
 ): Promise<Docker.Container | undefined> {
   const engine = connectMachine(machine);

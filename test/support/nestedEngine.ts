@@ -9,11 +9,11 @@ import { connectTo } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
 import { BASE_IMAGE, copyImage } from "../../lib/engine/image";
 import { removeContainer } from "../../lib/engine/remove";
-import { runAside } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { awaitEngine, buildEngineImage, ENGINE } from "../../workshop/machines/engine";
 import { findOnPath } from "../../tools/setup/programs";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
-import { complete } from "../../tools/setup/step";
+import { completeSetupStep } from "../../tools/setup/step";
 import { findFreePorts, NODE_PORTS } from "../../lib/checks/freePorts";
 import { engine as outer, type LabHost } from "./checkout";
 
@@ -35,7 +35,7 @@ const START_HOST_ENGINE = `exec dockerd --host unix://${SOCKET_FOLDER}/docker.so
  * - `reboot`: the engine stops its containers, and the whole machine restarts
  * - `power`: all processes are killed at once, as in a power failure
  */
-export type Ending = "graceful" | "kill" | "reboot" | "power";
+export type EngineRestartMode = "graceful" | "kill" | "reboot" | "power";
 
 /** A Docker engine for the lab of one test. `LabCheckout.create` accepts it as the host. */
 export class NestedEngine implements LabHost {
@@ -96,7 +96,7 @@ export class NestedEngine implements LabHost {
       ...(runsHostEngine && { entrypoint: ["sh", "-c", START_HOST_ENGINE] }),
     };
     const model = { name: containerName, services: { engine } };
-    await complete(cliPlugins);
+    await completeSetupStep(cliPlugins);
     await runCompose({ project: model.name, folder, model }, "create");
     const container = outer.getContainer(containerName);
     const nested = new NestedEngine(container, containerName, folder, {
@@ -117,7 +117,7 @@ export class NestedEngine implements LabHost {
   }
 
   /** Takes the engine down, starts it again with the same data, and waits until it responds. */
-  async restart(mode: Ending): Promise<void> {
+  async restart(mode: EngineRestartMode): Promise<void> {
     await this.restartActions[mode]();
     await this.waitUntilReady();
   }
@@ -157,7 +157,7 @@ export class NestedEngine implements LabHost {
    */
   runOnMachine(command: string[], env: NodeJS.ProcessEnv): Promise<string> {
     const variables = Object.entries({ ...env, DOCKER_HOST: this.dockerHost });
-    return runAside([
+    return spawnAsync([
       "docker",
       "run",
       "--rm",
@@ -185,7 +185,7 @@ export class NestedEngine implements LabHost {
   }
 
   /** `graceful` and `kill` restart only the engine. The others restart its container. */
-  private readonly restartActions: Record<Ending, () => Promise<unknown>> = {
+  private readonly restartActions: Record<EngineRestartMode, () => Promise<unknown>> = {
     graceful: () => this.run("s6-svc", "-wr", "-r", "/etc/s6/dockerd"),
     // The kernel also kills containerd.
     kill: () => this.run("s6-svc", "-wr", "-k", "/etc/s6/dockerd"),

@@ -52,7 +52,7 @@ export const visit = (port: number, name: string, path = "/", headers = {}, host
   });
 
 /** Sends requests to the balancer and counts the responses of each node. */
-export async function countAnswers(
+export async function countResponsesByNode(
   lab: LabCheckout,
   requests: number,
 ): Promise<Record<string, number>> {
@@ -68,8 +68,8 @@ export async function countAnswers(
  * Lists the nodes that serve requests through the balancer. After servers were added or were DOWN, HAProxy's round
  * robin can send many requests to one node before it moves on, so this sends 20 requests per node.
  */
-export async function listAnswering(lab: LabCheckout, nodeCount: number): Promise<string[]> {
-  return Object.keys(await countAnswers(lab, 20 * nodeCount)).sort();
+export async function listRespondingNodes(lab: LabCheckout, nodeCount: number): Promise<string[]> {
+  return Object.keys(await countResponsesByNode(lab, 20 * nodeCount)).sort();
 }
 
 /** Runs a command in a container and returns its output. @throws if the command fails */
@@ -88,7 +88,7 @@ export const CONFIG_PATH = "/usr/local/etc/haproxy/haproxy.cfg";
 export const configOnDisk = (lab: LabCheckout) => inContainer(lab, "ha", "cat", CONFIG_PATH);
 
 /** haproxy.cfg as `pulumi preview` shows it for this number of nodes. */
-export function previewed(lab: LabCheckout, nodeCount: number): string {
+export function renderPreviewedConfig(lab: LabCheckout, nodeCount: number): string {
   return renderFor(configOf(lab, nodeCount), lab.isEngineOpen);
 }
 
@@ -115,7 +115,7 @@ export function parseStats(csv: string): Map<string, Record<string, string>> {
 }
 
 /** Sends a command to HAProxy's admin CLI through the host port and returns the response. */
-export async function askHaproxy(lab: LabCheckout, command: string): Promise<string> {
+export async function runHaproxyCommand(lab: LabCheckout, command: string): Promise<string> {
   const cli = connect(portOf(lab, "adminPort"), "127.0.0.1");
   cli.write(`${command}\n`);
   return text(cli);
@@ -123,7 +123,7 @@ export async function askHaproxy(lab: LabCheckout, command: string): Promise<str
 
 /** State of each server in the running HAProxy, such as `UP L7OK`. */
 export async function runningServers(lab: LabCheckout): Promise<Record<string, string>> {
-  const rows = [...parseStats(await askHaproxy(lab, "show stat nodes 4 -1")).values()];
+  const rows = [...parseStats(await runHaproxyCommand(lab, "show stat nodes 4 -1")).values()];
   return Object.fromEntries(
     rows.map(({ svname, status, check_status }) => [svname, `${status} ${check_status}`]),
   );
@@ -139,7 +139,7 @@ export async function identity(lab: LabCheckout, name: string) {
  * Timeout for every condition that a test waits for. It only fails tests whose lab hangs, so it is longer than anything
  * that a busy machine needs. No promise of the product depends on it.
  */
-export const PATIENCE_MS = 180_000;
+export const EVENTUALLY_TIMEOUT_MS = 180_000;
 
 /**
  * Lists the containers of a site and of the compose file of a {@link Shop}. Each gets its short name: that of the lab,
@@ -159,7 +159,7 @@ export async function listContainers({ config, host, stack }: LabCheckout, engin
   });
 }
 
-/** Repeats an attempt until it succeeds. @throws the error of the last attempt after {@link PATIENCE_MS} */
+/** Repeats an attempt until it succeeds. @throws the error of the last attempt after {@link EVENTUALLY_TIMEOUT_MS} */
 export async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
   const tryOnce = async () => {
     try {
@@ -170,7 +170,7 @@ export async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
   };
   const last = await poll(tryOnce, (result) => result.error === undefined, {
     everyMs: 150,
-    withinMs: PATIENCE_MS,
+    withinMs: EVENTUALLY_TIMEOUT_MS,
   });
   if (last.error !== undefined) throw last.error;
   return last.value;

@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { MockMonitor } from "@pulumi/pulumi/runtime/mocks";
-import type { BackendFindings, DeclaredLab, Findings } from "../../lib/checks/host";
+import type { BackendFindings, DeclaredLab, EngineFindings } from "../../lib/checks/host";
 import { backendsOf, type Backend } from "../../lib/plan/topology";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import declareLab from "../../index";
@@ -10,13 +10,13 @@ import declareLab from "../../index";
 /** What the checks find on the machine: for each service, and for the whole site. */
 export interface Found {
   nodes: (backend: Backend) => BackendFindings;
-  site?: Partial<Findings>;
+  site?: Partial<EngineFindings>;
 }
 
 export const RUNNING: Found = {
   nodes: () => ({
     running: new Set(["s1"]),
-    former: [],
+    originalContainers: [],
     spares: { nodes: [], left: ["spare1"] },
   }),
 };
@@ -45,7 +45,7 @@ jest.mock("../../lib/checks/readRecorded", () => ({
     Promise.resolve({
       buildArgs: new Map(),
       mounts: new Map(),
-      resources: mockFound.site?.leavesEntrance ? [mockSharedProxy] : [],
+      resources: mockFound.site?.leavesSharedProxy ? [mockSharedProxy] : [],
     }),
 }));
 
@@ -60,7 +60,7 @@ export interface Registered {
   type: string;
   name: string;
   inputs: Record<string, unknown>;
-  /** Those that decide how Pulumi finds the resource in its state, and when and how it changes it. */
+  /** The options that decide how Pulumi finds the resource in its state, and when and how it changes it. */
   options: Partial<RegisterResourceRequest.AsObject>;
 }
 

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runAside } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 
 /** Debian has no Traefik package, and not every machine has micromamba to install it from conda-forge. */
 export const hasTraefik = spawnSync("micromamba", ["--version"]).status === 0;
@@ -28,13 +28,13 @@ export async function buildProxies(
   try {
     if (needsTraefik) {
       const options = ["--prefix", join(folder, "conda"), "--channel", "conda-forge"];
-      await runAside(["micromamba", "create", "--yes", ...options, "traefik"]);
+      await spawnAsync(["micromamba", "create", "--yes", ...options, "traefik"]);
     }
     const traefik = needsTraefik ? "COPY conda/bin/traefik /usr/bin/\n" : "";
     writeFileSync(join(folder, "Dockerfile"), DOCKERFILE + traefik);
-    await runAside(["docker", "build", ...names.map((name) => `--tag=${name}`), folder]);
+    await spawnAsync(["docker", "build", ...names.map((name) => `--tag=${name}`), folder]);
   } finally {
     rmSync(folder, { recursive: true });
   }
-  return () => runAside(["docker", "rmi", ...names]);
+  return () => spawnAsync(["docker", "rmi", ...names]);
 }

@@ -89,7 +89,7 @@ export class Registry {
     await poll(responds, (ok) => ok === true, { everyMs: 200, withinMs: 60_000 });
   }
 
-  end(): void {
+  remove(): void {
     docker("rm", "--force", "--volumes", this.name);
     const images = docker("images", "--quiet", `${this.address}/*`).split("\n").filter(Boolean);
     docker("rmi", "--force", this.name, ...new Set(images));

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import type { LabCheckout } from "./checkout";
-import { longestGap, underLoad, whenClosed, type LoadOptions, type LoadResult } from "./load";
+import { longestGap, underLoad, findOutageWindow, type LoadOptions, type LoadResult } from "./load";
 import { LONG } from "./long";
 import { listContainers } from "./observe";
 import { previewUpdate } from "./shopPreview";
@@ -73,8 +73,8 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
  *
  * @param relays number of relays that are replaced before the balancer, if requests depend on calls between services
  */
-export function expectOneInterruption(load: LoadResult, relays = 0): void {
-  const { from, until } = whenClosed(load);
+export function expectLossesInOneShortOutage(load: LoadResult, relays = 0): void {
+  const { from, until } = findOutageWindow(load);
   const interrupted = Math.round(Math.max(longestGap(load), until - from) - load.stalled);
   const duration = Math.round(load.exchanges.at(-1)!.at);
   console.log(
@@ -85,7 +85,7 @@ export function expectOneInterruption(load: LoadResult, relays = 0): void {
 }
 
 /** Updates a lab under load. No request may be lost, unless the update replaces the balancer. */
-export async function expectShortInterruption(
+export async function expectNoLossUnlessBalancerReplaced(
   lab: LabCheckout,
   update: () => Promise<unknown>,
   { relays, ...options }: LoadOptions & { relays?: number } = {},
@@ -97,7 +97,7 @@ export async function expectShortInterruption(
   };
   const load = await underLoad(lab, work, options);
   if ((await readBalancerId()) === before) expect(load.lost).toEqual([]);
-  else expectOneInterruption(load, relays);
+  else expectLossesInOneShortOutage(load, relays);
 }
 
 /**

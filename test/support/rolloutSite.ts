@@ -8,7 +8,7 @@ import { stringify } from "yaml";
 import { nameOf } from "../../lib/engine/containerName";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
-import { complete } from "../../tools/setup/step";
+import { completeSetupStep } from "../../tools/setup/step";
 import { engine, LabCheckout, type Outcome } from "./checkout";
 import { underLoad, type LoadOptions } from "./load";
 import { get, portOf } from "./observe";
@@ -36,7 +36,7 @@ export class RolloutSite {
 
   /** Writes the compose file, and deploys nothing. */
   static async create(lab: LabCheckout): Promise<RolloutSite> {
-    await complete(cliPlugins);
+    await completeSetupStep(cliPlugins);
     const site = new RolloutSite(lab);
     mkdirSync(site.outside, { recursive: true });
     site.change();
@@ -134,7 +134,7 @@ export class RolloutSite {
   }
 
   /** Expects that a failed update reports the true version of each node it names, and that one of them responds. */
-  async expectTrueReport(output: string): Promise<void> {
+  async expectAccurateReport(output: string): Promise<void> {
     const [, report] = /Serving now: (.*)\.$/m.exec(output) ?? [];
     if (!report) throw new Error(`the update does not say what serves:\n${output}`);
     const versions = await this.readVersions();

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { mapValues } from "../../hosting/compose/model";
-import { makeCertificate } from "./certificate";
+import { createTestCertificate } from "./certificate";
 import type { Registry } from "./registry";
 
 /** The ways in which shops differ. A trait that is not set is off. */
@@ -53,8 +53,8 @@ export interface Traits {
 }
 
 /** The services other than the web service. */
-export const OTHERS = ["store", "worker"] as const;
-export type Other = (typeof OTHERS)[number];
+export const OTHER_SERVICES = ["store", "worker"] as const;
+export type OtherService = (typeof OTHER_SERVICES)[number];
 
 /** Ways in which a version of the web service can be broken. */
 export const FAULTS = ["ends", "silent", "500"] as const;
@@ -92,7 +92,7 @@ while (1) {
 /** The folder of a project. Changes reach its files at once, and the site with the next update. */
 export class Shop {
   folder: string;
-  readonly others: Other[];
+  readonly others: OtherService[];
   /** Whether the project has the name of its folder. */
   isUnnamed: boolean;
   /** The version of each service in the project's files. */
@@ -112,7 +112,7 @@ export class Shop {
     readonly traits: Traits,
     private readonly proxyPort = 0,
   ) {
-    this.others = OTHERS.filter((other) => traits[other]);
+    this.others = OTHER_SERVICES.filter((other) => traits[other]);
     this.isUnnamed = traits.isUnnamed ?? false;
     this.hasImageVolume = traits.data === "image";
     this.folder = join(mkdtempSync(join(tmpdir(), "shop-")), name);
@@ -182,7 +182,7 @@ export class Shop {
     this.write();
   }
 
-  change(service: "web" | Other, version: string): void {
+  change(service: "web" | OtherService, version: string): void {
     this.versions[service] = version;
     if (service === "web" && this.registry) {
       this.publish(version);
@@ -192,7 +192,7 @@ export class Shop {
   }
 
   remove(): void {
-    this.registry?.end();
+    this.registry?.remove();
     const parent = dirname(this.folder);
     // If `docker restart` starts a container after its folder was moved, Docker creates the missing path as root.
     const asRoot = ["run", "--rm", "--network=none", `--volume=${parent}:/shop`, IMAGE];
@@ -240,7 +240,7 @@ export class Shop {
     return this.traits.isPulled && { pull_policy: "never" };
   }
 
-  private buildService(service: "web" | Other, environment = {}) {
+  private buildService(service: "web" | OtherService, environment = {}) {
     const isBuilt = service === "web" && this.traits.isBuilt;
     const isInImage = isBuilt || (service === "web" && this.traits.isPulled);
     const version = isInImage ? {} : { VERSION: this.versions[service] };
@@ -297,7 +297,7 @@ export class Shop {
     const site = `server { listen ${listen}; location / { proxy_pass http://web:8000; } }`;
     writeFileSync(join(this.folder, "site.conf"), site);
     const certificate = join(this.folder, "site.pem");
-    if (isSecure && !existsSync(certificate)) writeFileSync(certificate, makeCertificate());
+    if (isSecure && !existsSync(certificate)) writeFileSync(certificate, createTestCertificate());
     return {
       image: this.nginx,
       ...this.pullPolicy,

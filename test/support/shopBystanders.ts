@@ -2,7 +2,7 @@
 import { deepStrictEqual } from "node:assert";
 import { execFileSync, spawnSync } from "node:child_process";
 import { COMPOSE_LABEL } from "../../hosting/compose/nodeModel";
-import { orGone } from "../../lib/engine/connect";
+import { ignoreNotFound } from "../../lib/engine/connect";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { engine } from "./checkout";
 import type { Shop } from "./shop";
@@ -58,14 +58,17 @@ export class Bystanders {
   }
 
   private async inspect(): Promise<object> {
-    const container = await engine.getContainer(this.container).inspect().catch(orGone);
+    const container = await engine.getContainer(this.container).inspect().catch(ignoreNotFound);
     const volumes = Object.keys(this.volumes).map(async (name) => {
-      return [name, (await engine.getVolume(name).inspect().catch(orGone))?.Labels] as const;
+      return [
+        name,
+        (await engine.getVolume(name).inspect().catch(ignoreNotFound))?.Labels,
+      ] as const;
     });
     return {
       container: [container?.Id, container?.State.Status, container?.State.StartedAt],
-      network: (await engine.getNetwork(this.network).inspect().catch(orGone))?.Id,
-      image: (await engine.getImage(this.image).inspect().catch(orGone))?.Id,
+      network: (await engine.getNetwork(this.network).inspect().catch(ignoreNotFound))?.Id,
+      image: (await engine.getImage(this.image).inspect().catch(ignoreNotFound))?.Id,
       ...Object.fromEntries(await Promise.all(volumes)),
     };
   }

@@ -2,7 +2,7 @@
 import { deepStrictEqual, match } from "node:assert";
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { listData } from "../../hosting/compose/anonymousVolumes";
+import { listProjectVolumes } from "../../hosting/compose/anonymousVolumes";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { engine } from "./checkout";
 import { eventually } from "./observe";
@@ -10,28 +10,28 @@ import type { Shop } from "./shop";
 
 const run = promisify(execFile);
 
-export type Storing = "web" | "store";
+export type ServiceWithData = "web" | "store";
 
 export class ShopData {
   /** Whether `docker compose up` has given a service a new anonymous volume, because its container was gone. */
   hasDiverged = false;
-  private readonly marks: Partial<Record<Storing, string>> = {};
+  private readonly marks: Partial<Record<ServiceWithData, string>> = {};
   /** The volumes at /data of the containers that ran after the last successful update. */
   private volumes: string[] = [];
 
   constructor(private readonly shop: Shop) {}
 
   /** The services that have data. */
-  get services(): Storing[] {
+  get services(): ServiceWithData[] {
     const { hasImageVolume, traits } = this.shop;
-    const services: Storing[] = [];
+    const services: ServiceWithData[] = [];
     if (hasImageVolume || traits.data) services.push("web");
     if (traits.store) services.push("store");
     return services;
   }
 
   /** Expects the mark that a service had before, if it had one. */
-  expectMark(service: Storing, mark: string): void {
+  expectMark(service: ServiceWithData, mark: string): void {
     if (!this.services.includes(service)) return;
     match(mark, /^\d+\.$/, `${service} has no data, or several containers have filled it: ${mark}`);
     this.marks[service] ??= mark;
@@ -39,7 +39,7 @@ export class ShopData {
   }
 
   /** Expects that the container of a service in the user's project has its data. */
-  async expectInOriginal(service: Storing): Promise<void> {
+  async expectInOriginal(service: ServiceWithData): Promise<void> {
     const options = ["--rm", "--network=none", `--volumes-from=${this.shop.containerOf(service)}`];
     const read = async () => {
       const { stdout } = await run("docker", ["run", ...options, BASE_IMAGE, "cat", "/data/mark"]);
@@ -51,7 +51,7 @@ export class ShopData {
   }
 
   /** Notes that Docker Compose is about to create a service's container, which gets a new anonymous volume. */
-  noteNewContainer(service: Storing): void {
+  noteNewContainer(service: ServiceWithData): void {
     const { hasImageVolume, traits } = this.shop;
     const isAnonymous = traits.data === "unnamed" || (service === "web" && hasImageVolume);
     if (!isAnonymous) return;
@@ -81,6 +81,6 @@ export class ShopData {
   }
 
   listOwned(): Promise<string[]> {
-    return listData(this.shop.name, Object.values(this.shop.externalVolumes));
+    return listProjectVolumes(this.shop.name, Object.values(this.shop.externalVolumes));
   }
 }

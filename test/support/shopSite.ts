@@ -5,13 +5,13 @@ import { cpSync, existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { DEFAULTS } from "../../lib/settings/labConfig";
-import { readConfig } from "../../tools/stack/stackConfig";
+import { readStackConfig } from "../../tools/stack/stackConfig";
 import { autoscaleTo } from "./autoscaler";
 import type { LabCheckout, Outcome } from "./checkout";
 import { interruptUpdate } from "./interruptUpdate";
 import { configOnDisk, listContainers, names, runningServers } from "./observe";
 import { Registry } from "./registry";
-import { Shop, type Other, type Traits } from "./shop";
+import { Shop, type OtherService, type Traits } from "./shop";
 import { Bystanders } from "./shopBystanders";
 import { ShopData } from "./shopData";
 import { updateWithPreview, type Preview } from "./shopPreview";
@@ -140,7 +140,7 @@ export class ShopSite {
       case "docker":
         return this.useDocker(rest);
       case "change":
-        return shop.change(first as "web" | Other, this.nextVersion(second));
+        return shop.change(first as "web" | OtherService, this.nextVersion(second));
       case "publish":
         return shop.publish(this.nextVersion(first));
       case "undo":
@@ -177,7 +177,7 @@ export class ShopSite {
 
   /** Undefined while the owner has not chosen a number of nodes. */
   private get chosenCount(): number | undefined {
-    const value = readConfig(this.lab.stack, "nodeCount", this.lab.folder);
+    const value = readStackConfig(this.lab.stack, "nodeCount", this.lab.folder);
     return value === undefined ? undefined : Number(value);
   }
 
@@ -272,7 +272,7 @@ export class ShopSite {
   /** Runs `up` or `start`. After a justified refusal, follows its advice and tries again. */
   private async deploy(command: "up" | "start"): Promise<void> {
     const { lab, shop, visitors } = this;
-    const before = await visitors.ask();
+    const before = await visitors.getAsOwner();
     const ids = await this.listIds();
     const version = shop.readWebVersion();
     // Several nodes cannot lock the same data.
@@ -294,11 +294,11 @@ export class ShopSite {
         // After a restore, the preview does not show the containers that the program adopts.
         if (preview && !this.isRestored) await this.expectPreviewed(preview, ids);
       } else if (output.includes(NO_RESTORE)) {
-        const [, mark] = (await visitors.ask()) ?? [];
+        const [, mark] = (await visitors.getAsOwner()) ?? [];
         if (mark) this.data.expectMark("web", mark);
       } else if (before && !(hasFollowed && this.data.hasDiverged)) {
         deepStrictEqual(
-          (await visitors.ask())?.[0],
+          (await visitors.getAsOwner())?.[0],
           before[0],
           "the last good version no longer serves",
         );
@@ -339,7 +339,7 @@ export class ShopSite {
       [];
     if (original && this.shop.traits.locks) {
       const isStopFirst =
-        readConfig(this.lab.stack, "updateOrder", this.lab.folder) === "stop-first";
+        readStackConfig(this.lab.stack, "updateOrder", this.lab.folder) === "stop-first";
       deepStrictEqual(
         output.includes("nothing was changed"),
         isStopFirst,
@@ -356,13 +356,13 @@ export class ShopSite {
 
   /** Interrupts an update. The site continues with the old or the new version. */
   private async interrupt(signal: NodeJS.Signals, lines: number): Promise<void> {
-    const before = await this.visitors.ask();
+    const before = await this.visitors.getAsOwner();
     const output = await interruptUpdate(this.lab, signal, lines);
     // Pulumi takes its lock a moment before it handles Ctrl-C.
     if (signal === "SIGINT" && !/\^C received|Duration:/.test(output)) await this.lab.run("repair");
     if (this.gainedVolume) this.gainedVolume = "tried";
     if (!before || output.includes(NO_RESTORE)) return;
-    const [version = "none"] = (await this.visitors.ask()) ?? [];
+    const [version = "none"] = (await this.visitors.getAsOwner()) ?? [];
     const message = `${version} responds after an interruption:\n${output}`;
     ok([before[0], this.shop.readWebVersion()].includes(version), message);
   }
@@ -370,7 +370,7 @@ export class ShopSite {
   /** `update` deploys a good image to the nodes, and changes nothing else. */
   private async updateImages(): Promise<void> {
     const { published } = this.shop;
-    const before = await this.visitors.ask();
+    const before = await this.visitors.getAsOwner();
     const running = await this.listIds("running");
     const { code, output } = await this.lab.run("update");
     await withOutput(output, async () => {
@@ -384,7 +384,7 @@ export class ShopSite {
         const isKept = isBroken(published) || this.visitors.isClosed;
         await this.expectServing(isKept ? this.served : published);
       } else if (before) {
-        const [version = "none"] = (await this.visitors.ask()) ?? [];
+        const [version = "none"] = (await this.visitors.getAsOwner()) ?? [];
         ok([before[0], published].includes(version), `${version} responds after the update`);
       }
     });
@@ -392,7 +392,7 @@ export class ShopSite {
 
   /** The autoscaler adds and removes nodes, and changes nothing else. */
   private async autoscale(count: number): Promise<void> {
-    const before = await this.visitors.ask();
+    const before = await this.visitors.getAsOwner();
     const running = await this.listIds("running");
     // If it cannot read the load, the autoscaler only waits.
     if (!before || !("ha" in running)) return;
@@ -408,7 +408,11 @@ export class ShopSite {
         deepStrictEqual(this.nodeCount, count, "the autoscaler has not scaled");
         await this.expectServing(this.served);
       } else {
-        deepStrictEqual((await this.visitors.ask())?.[0], before[0], "another version responds");
+        deepStrictEqual(
+          (await this.visitors.getAsOwner())?.[0],
+          before[0],
+          "another version responds",
+        );
       }
     });
   }
@@ -433,12 +437,12 @@ export class ShopSite {
       ok(stdout.includes(" 200 "), `a rule for visitors has stopped the worker: ${stdout}`);
     }
     if (visitors.routed.has("store")) {
-      const [storeVersion] = (await visitors.ask("/store")) ?? [];
+      const [storeVersion] = (await visitors.getAsOwner("/store")) ?? [];
       deepStrictEqual(storeVersion, versions.store, "the route leads elsewhere");
     }
     // Each node gets a request.
     for (let i = 0; i < 2 * nodeCount; i++) {
-      const [web, mark, store, goods] = (await visitors.ask()) ?? [];
+      const [web, mark, store, goods] = (await visitors.getAsOwner()) ?? [];
       const expected = [version, traits.store && versions.store];
       deepStrictEqual([web, store], expected, "another version responds");
       data.expectMark("web", mark);

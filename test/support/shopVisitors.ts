@@ -2,8 +2,8 @@
 import { deepStrictEqual } from "node:assert";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { writeConfig } from "../../tools/stack/stackConfig";
-import { makeCertificate } from "./certificate";
+import { writeStackConfig } from "../../tools/stack/stackConfig";
+import { createTestCertificate } from "./certificate";
 import type { LabCheckout } from "./checkout";
 import { get, portOf, visit } from "./observe";
 import type { Traits } from "./shop";
@@ -43,7 +43,7 @@ export class Visitors {
     await lab.configure("publishAddress", traits.hasIpv6 ? "127.0.0.1,::1" : "127.0.0.1");
     if (traits.isPublic) {
       await lab.configure("domain", DOMAIN);
-      await lab.configureSecret("tlsCertificate", makeCertificate(DOMAIN));
+      await lab.configureSecret("tlsCertificate", createTestCertificate(DOMAIN));
     } else if (traits.isGuarded) {
       // The first secret creates a passphrase. Do that now, because a later one would not match the state's backup.
       await this.setPassword(true);
@@ -65,14 +65,14 @@ export class Visitors {
   async setPassword(isOn: boolean): Promise<void> {
     const { folder, stack } = this.lab;
     if (isOn) await this.lab.configureSecret("sitePassword", PASSWORD);
-    else writeConfig(stack, "sitePassword", undefined, folder);
+    else writeStackConfig(stack, "sitePassword", undefined, folder);
     this.hasPassword = isOn;
   }
 
   setDenyRule(isOn: boolean): void {
     const { folder, stack } = this.lab;
     writeFileSync(join(folder, RULES_FILE), DENY_RULE);
-    writeConfig(stack, "haproxyLines", isOn ? RULES_FILE : undefined, folder);
+    writeStackConfig(stack, "haproxyLines", isOn ? RULES_FILE : undefined, folder);
     this.hasDenyRule = isOn;
   }
 
@@ -93,7 +93,7 @@ export class Visitors {
   }
 
   /** Opens a page as the owner. @returns the words of the response; undefined if the site does not serve */
-  async ask(page = "/"): Promise<string[] | undefined> {
+  async getAsOwner(page = "/"): Promise<string[] | undefined> {
     const send = this.toBalancer("127.0.0.1");
     const response = await send(page, this.ownerHeaders).catch(() => undefined);
     return response?.status === 200 ? response.body.split(" ") : undefined;

@@ -71,7 +71,7 @@ export class SmallProgram {
   /** The changes that a refresh finds. */
   refresh = async () => listChanges(await this.run("refresh --yes --skip-preview --diff"));
 
-  end(): void {
+  remove(): void {
     rmSync(this.folder, { recursive: true, force: true });
   }
 }

@@ -7,11 +7,11 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import type Docker from "dockerode";
 import { runInContainer } from "../../lib/engine/exec";
-import { connectMachine, listMachines, type Machine } from "../../workshop/machines/project";
+import { connectMachine, listMachines, type SwarmMachine } from "../../workshop/machines/project";
 import { engine as outer, LabCheckout, type Outcome } from "./checkout";
 import { underLoads, type LoadResult } from "./load";
 import { expectNoMachines, findTask, onSwarm, portOf, runMachines } from "./machines";
-import { CONFIG_PATH, eventually, names, previewed } from "./observe";
+import { CONFIG_PATH, eventually, names, renderPreviewedConfig } from "./observe";
 
 const MACHINES = 3;
 /** Longest time between two heartbeats of an engine, including Docker's random delay. */
@@ -29,10 +29,10 @@ interface SwarmNode {
 
 export class SwarmLab {
   /** The machine whose Docker API is used. */
-  private apiMachine: Machine;
+  private apiMachine: SwarmMachine;
 
   private constructor(
-    readonly machines: Machine[],
+    readonly machines: SwarmMachine[],
     readonly lab: LabCheckout,
   ) {
     [this.apiMachine] = machines;
@@ -82,7 +82,7 @@ export class SwarmLab {
   }
 
   /** Makes the program, the commands and the tests use the Docker API of this machine. */
-  ask(machine: Machine): void {
+  useApiOf(machine: SwarmMachine): void {
     this.apiMachine = machine;
     this.lab.host.dockerHost = machine.dockerHost;
   }
@@ -134,7 +134,7 @@ export class SwarmLab {
         const result = await runInContainer(balancer, ["cat", CONFIG_PATH], { user: "haproxy" });
         return result.stdout;
       });
-      const text = previewed(this.lab, nodeCount);
+      const text = renderPreviewedConfig(this.lab, nodeCount);
       deepStrictEqual(
         await Promise.all(texts),
         on.map(() => text),
@@ -155,7 +155,7 @@ export class SwarmLab {
   }
 
   /** Waits until all nodes run on other machines. */
-  async awaitDeparture({ name }: Machine): Promise<void> {
+  async awaitDeparture({ name }: SwarmMachine): Promise<void> {
     await eventually(async () => {
       const tasks = Object.values(await this.readTasks());
       const left = tasks.filter((task) => task === "nowhere" || task.startsWith(`${name} `));
@@ -198,7 +198,7 @@ export class SwarmLab {
   }
 
   /** Disconnects a machine from the other machines, or connects it again. This host can always reach it. */
-  async setDisconnected({ name }: Machine, isDisconnected: boolean): Promise<void> {
+  async setDisconnected({ name }: SwarmMachine, isDisconnected: boolean): Promise<void> {
     const others = this.machines.filter((machine) => machine.name !== name);
     const change = isDisconnected ? "-I" : "-D";
     const rules = others.flatMap(({ address }) => [
@@ -209,7 +209,7 @@ export class SwarmLab {
   }
 
   /** Runs a shell script in the container of a machine. @throws the error output if the script fails */
-  async inMachine({ name }: Pick<Machine, "name">, script: string): Promise<void> {
+  async inMachine({ name }: Pick<SwarmMachine, "name">, script: string): Promise<void> {
     const command = ["sh", "-ec", script];
     const { exitCode, stderr } = await runInContainer(outer.getContainer(name), command);
     if (exitCode !== 0) throw new Error(stderr);

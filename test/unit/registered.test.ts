@@ -13,7 +13,7 @@ import { runProgram, type Found, type Registered } from "../support/program";
 import { planContainer } from "../../lib/plan/topology";
 import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
 import { Lab, LoadBalancedSite } from "../../sdk/sites";
-import { makeCertificate } from "../support/certificate";
+import { createTestCertificate } from "../support/certificate";
 import { LAB, SWARM_LAB } from "../support/labConfig";
 
 const CHECKOUT = process.cwd();
@@ -39,7 +39,7 @@ for (const [file, text] of Object.entries(FILES)) {
 const logsAndSecrets = {
   appSecrets: { database: "secret" },
   centralLogs: true,
-  tlsCertificate: makeCertificate(),
+  tlsCertificate: createTestCertificate(),
 };
 const routes = { api: "/api" };
 const isPublic = { domain: "shop.example.com", sharePorts: true };
@@ -94,7 +94,7 @@ const SITUATIONS: Record<string, Found> = {
       stopped: ["db", "worker"],
       outdated: ["db"],
       unrecorded: ["s1"],
-      leavesEntrance: true,
+      leavesSharedProxy: true,
       waiting: { s1: "x-s1" },
       surplus: { s9: "x-s9", "api.9": "x-api.9" },
     },
@@ -118,7 +118,7 @@ function findNodes(containers: Containers): Found["nodes"] {
   const { running = [], spares = [], left = [], former = [], warning } = containers;
   return ({ config, nodes }) => ({
     running: new Set(running.map((number) => nodes[0].name.replace(/\d+$/, String(number)))),
-    former,
+    originalContainers: former,
     spares: {
       nodes: spares.map((name) => ({
         ...planContainer(config, name, "backend"),

@@ -3,7 +3,7 @@
  * https://kubernetes.io/docs/tasks/run-application/horizontal-pod-autoscale/
  */
 
-export interface Rule {
+export interface ScalingRule {
   /** Minimum and maximum number of nodes. */
   min: number;
   max: number;
@@ -16,7 +16,7 @@ export interface Rule {
 }
 
 /** One reading of the load. */
-export interface Moment {
+export interface LoadSample {
   /** Clock time, ms. */
   at: number;
   /** Active and queued requests. */
@@ -28,7 +28,10 @@ export interface Moment {
 const TOLERANCE = 0.1;
 
 /** How many nodes the load needs, within the limits. */
-export function recommend({ load, nodes }: Omit<Moment, "at">, rule: Rule): number {
+export function recommendNodeCount(
+  { load, nodes }: Omit<LoadSample, "at">,
+  rule: ScalingRule,
+): number {
   const { min, max, target, capacity } = rule;
   const ratio = load / (target * capacity * nodes);
   const isWithinTolerance = Math.abs(ratio - 1) <= TOLERANCE;
@@ -40,7 +43,7 @@ export function recommend({ load, nodes }: Omit<Moment, "at">, rule: Rule): numb
 const RISING_WITHIN_MS = 10_000;
 
 /** The samples since a time, plus the last one before it, because no samples are taken during an update. */
-function listSince(samples: readonly Moment[], since: number): readonly Moment[] {
+function listSince(samples: readonly LoadSample[], since: number): readonly LoadSample[] {
   const first = samples.findLastIndex(({ at }) => at <= since);
   return samples.slice(Math.max(0, first));
 }
@@ -51,10 +54,10 @@ function listSince(samples: readonly Moment[], since: number): readonly Moment[]
  *
  * @param samples the newest last
  */
-export function decide(samples: readonly Moment[], rule: Rule): number {
+export function decideNodeCount(samples: readonly LoadSample[], rule: ScalingRule): number {
   const { at, load, nodes } = samples.at(-1)!;
   const window = listSince(samples, at - rule.windowMs);
-  const recommendations = window.map((sample) => recommend(sample, rule));
+  const recommendations = window.map((sample) => recommendNodeCount(sample, rule));
   const needed = recommendations.at(-1)!;
   if (needed > nodes) return Math.max(rule.min, Math.min(needed, 2 * nodes));
   const isWindowComplete = window[0].at <= at - rule.windowMs;

@@ -1,8 +1,8 @@
 /** The options of `npx scaling-lab autoscale`. */
 import { expectSubnet, planAddresses } from "../../lib/settings/addressPlan";
 import { UsageError } from "../cli/command";
-import { readWhole } from "../cli/parseIntOption";
-import type { Rule } from "./decide";
+import { parseIntOption } from "../cli/parseIntOption";
+import type { ScalingRule } from "./decide";
 
 /**
  * Parses and validates the options.
@@ -10,13 +10,13 @@ import type { Rule } from "./decide";
  * @param config the deployed settings of the stack
  * @throws UsageError with the option, its value and what is allowed
  */
-export function readRule(
+export function parseScalingRule(
   values: Partial<Record<"min" | "max" | "target" | "window", string>>,
   config: { nodeCapacity: number; subnet: string },
-): Rule {
+): ScalingRule {
   const maxNodes = expectSubnet(config.subnet) ? 1 : planAddresses(config.subnet).mostNodes;
-  const max = readWhole("max", values.max, 1, maxNodes);
-  const min = readWhole("min", values.min, 1, max);
+  const max = parseIntOption("max", values.max, 1, maxNodes);
+  const min = parseIntOption("min", values.min, 1, max);
   const targetText = values.target ?? "0.7";
   const target = Number(targetText);
   if (!(target > 0 && target <= 1)) {
@@ -28,6 +28,6 @@ export function readRule(
         "set it with: npx pulumi config set nodeCapacity 50 && npx pulumi up",
     );
   }
-  const windowMs = 1000 * readWhole("window", values.window ?? "60", 1, 86_400);
+  const windowMs = 1000 * parseIntOption("window", values.window ?? "60", 1, 86_400);
   return { min, max, target, capacity: config.nodeCapacity, windowMs };
 }

@@ -1,5 +1,5 @@
 /** Decides which steps of an update result from changing the number of nodes. */
-import { changesOnly, keepsDeclaration, type Step } from "../stack/limitedUpdate";
+import { changesOnly, keepsDeclaration, type PreviewStep } from "../stack/limitedUpdate";
 
 interface ScaledSite {
   /** Name of the site's component in your Pulumi program. */
@@ -8,7 +8,7 @@ interface ScaledSite {
   present: string[];
 }
 
-export function isScalingStep(step: Step, { present, site }: ScaledSite): boolean {
+export function isScalingStep(step: PreviewStep, { present, site }: ScaledSite): boolean {
   const prefix = site ? `${site}-` : "";
   if (!step.name.startsWith(prefix)) return false;
   const name = step.name.slice(prefix.length);

@@ -63,7 +63,7 @@ const SITE: Option = {
 export const PROGRAM = "npx scaling-lab";
 
 /** The text of `--help`. */
-export function describeUsage(name: string, declaration: Command): string {
+export function formatCommandUsage(name: string, declaration: Command): string {
   const { about, details = "", operands = "", options } = declaration;
   const rows = Object.entries(options).map(([option, { value = "", about, isRepeated }]) => [
     `  --${option} ${value}`,
@@ -120,7 +120,7 @@ const FAILED = 1;
 const MISUSED = 2;
 
 /** Prompts the user in the terminal. Returns undefined without a terminal. */
-export async function ask(question: string): Promise<string | undefined> {
+export async function promptUser(question: string): Promise<string | undefined> {
   if (!process.stdin.isTTY) return undefined;
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   try {
@@ -132,7 +132,7 @@ export async function ask(question: string): Promise<string | undefined> {
 
 /** Asks a yes/no question. Without a terminal, the answer is no. */
 export const confirm = async (question: string): Promise<boolean> =>
-  /^y(es)?$/i.test((await ask(`${question} [y/N] `)) ?? "");
+  /^y(es)?$/i.test((await promptUser(`${question} [y/N] `)) ?? "");
 
 /** Runs a command and uses its result as the exit code. If the command throws, the error message is printed last. */
 export function runCommand(work: () => Promise<number | void>, failed = FAILED): void {

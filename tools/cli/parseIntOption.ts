@@ -5,7 +5,7 @@ import { UsageError } from "./command";
  *
  * @throws UsageError with the option, its value and what is allowed
  */
-export function readWhole(option: string, text: string | undefined, min: number, max: number) {
+export function parseIntOption(option: string, text: string | undefined, min: number, max: number) {
   const value = /^\d+$/.test(text ?? "") ? Number(text) : NaN;
   if (value >= min && value <= max) return value;
   const allowed = `a whole number from ${min} to ${max}`;

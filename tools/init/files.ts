@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { stringify } from "yaml";
 import { PUBLIC_SALT } from "../../lib/settings/passphrase";
 import { STATE } from "../setup/paths";
-import type { Settings } from "../../hosting/migration/deriveSettings";
+import type { DerivedSettings } from "../../hosting/migration/deriveSettings";
 
 /** What `init` has detected about the user's project. */
 export interface Project {
   name: string;
   /** Settings of the first stack. Absent if the project already has its stack files. */
-  settings?: Settings;
+  settings?: DerivedSettings;
 }
 
 export interface NewFile {
@@ -25,7 +25,7 @@ export interface NewFile {
 const PLUGINS = ".scaling-lab";
 const PROGRAM = "scaling-lab.cjs";
 
-export function describeFiles(packageName: string, { name, settings }: Project): NewFile[] {
+export function buildProjectFiles(packageName: string, { name, settings }: Project): NewFile[] {
   const pulumi = [
     `name: ${JSON.stringify(name)}`,
     // The quotes keep a CLI that an older version compiled from looking for a file in its checkout.
@@ -80,7 +80,7 @@ exec "$folder/node_modules/${packageName}/plugins/${plugin}/pulumi-resource-${pl
 }
 
 /** Wraps long lines at spaces to fit 80 columns. Commands are never wrapped. */
-export const fold = (text: string): string =>
+export const wrapForTerminal = (text: string): string =>
   text.replace(/^(?! *npx ).{81,}$/gm, (line) => line.match(/\S.{0,77}(?= |$)|\S+/g)!.join("\n  "));
 
 /**

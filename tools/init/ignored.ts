@@ -4,7 +4,7 @@ import { decodeText } from "../../lib/text/decodeText";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../hosting/compose/buildContexts";
-import { isData, listWritten } from "../../hosting/checks/writtenFolders";
+import { isDataFolder, listWrittenFolders } from "../../hosting/checks/writtenFolders";
 import { STATE } from "../setup/paths";
 
 /** Lines that keep the state and its secrets out of git. */
@@ -17,7 +17,7 @@ export const DOCKER_IGNORED = [STATE, "Pulumi.*.yaml", "node_modules", ".git"];
 const STRAY_IGNORED = STRAY_FILES.map((name) => `**/${name}`);
 
 /** The new content of an ignore file, and the lines that were added. */
-export interface Completed {
+export interface CompletedIgnoreFile {
   content: Buffer;
   added: string[];
 }
@@ -28,7 +28,10 @@ export interface Completed {
  *
  * @returns undefined if the file can stay as it is
  */
-export function completeIgnored(before: Buffer, lines: readonly string[]): Completed | undefined {
+export function completeIgnored(
+  before: Buffer,
+  lines: readonly string[],
+): CompletedIgnoreFile | undefined {
   const isUtf16 = before.includes(0);
   const text = decodeText(before);
   const normalize = (line: string) => line.trim().replace(/^\/|\/$/g, "");
@@ -62,7 +65,7 @@ export function listIgnored(app: Sources): Map<string, string[]> {
   }
   // No build context contains the project yet, but the user may add one later.
   if (ignored.size === 1) add(".dockerignore", [...DOCKER_IGNORED, ...STRAY_IGNORED]);
-  for (const folder of listWritten(app).filter(isData)) {
+  for (const folder of listWrittenFolders(app).filter(isDataFolder)) {
     add(findIgnoreFile(folder.files), [folder.path]);
   }
   return ignored;

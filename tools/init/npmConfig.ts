@@ -9,7 +9,7 @@ interface LockedPackage {
 }
 
 /** The packages of a package-lock.json, by folder. The project itself has the empty key. */
-export type Locked = Record<string, LockedPackage | undefined>;
+export type LockedPackages = Record<string, LockedPackage | undefined>;
 
 /**
  * The narrowest setting that installs the locked packages. `root` allows git only for the packages that package.json
@@ -17,7 +17,7 @@ export type Locked = Record<string, LockedPackage | undefined>;
  *
  * @returns undefined if no package comes from git
  */
-export function chooseAllowGit(packages: Locked): "root" | "all" | undefined {
+export function chooseAllowGit(packages: LockedPackages): "root" | "all" | undefined {
   const fromGit = Object.keys(packages).filter((path) =>
     packages[path]?.resolved?.startsWith("git"),
   );
@@ -37,7 +37,9 @@ export function findMissingSetting(program: string): { file: string; line: strin
   const root = dirname(dirname(program));
   const read = (name: string) =>
     existsSync(join(root, name)) ? readFileSync(join(root, name), "utf8") : "";
-  const { packages = {} } = JSON.parse(read("package-lock.json") || "{}") as { packages?: Locked };
+  const { packages = {} } = JSON.parse(read("package-lock.json") || "{}") as {
+    packages?: LockedPackages;
+  };
   const value = chooseAllowGit(packages);
   if (value === undefined || /^\s*allow-git\s*=/m.test(read(".npmrc"))) return undefined;
   return { file: relative("", join(root, ".npmrc")), line: `allow-git=${value}` };

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { findPluginPath, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { program, project } from "../setup/paths";
+import { programFolder, project } from "../setup/paths";
 
 /**
  * Lets Pulumi find plugins on the PATH if Pulumi.yaml does not name the plugin `lab`.
@@ -11,7 +11,7 @@ import { program, project } from "../setup/paths";
  */
 export function providePlugins(...folders: string[]): void {
   if (findPluginPath(readProjectFile(project), "lab")) return;
-  const paths = folders.map((folder) => join(program, "plugins", folder));
+  const paths = folders.map((folder) => join(programFolder, "plugins", folder));
   process.env.PATH = [process.env.PATH, ...paths].join(delimiter);
 }
 

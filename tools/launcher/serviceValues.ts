@@ -1,7 +1,7 @@
 import { isMap } from "yaml";
 import { formatDocument, readDocument, readProjectFile } from "../../lib/settings/pulumiFiles";
 import { project, settingsOf } from "../setup/paths";
-import { replaceFile } from "../stack/replaceFile";
+import { replaceUserFile } from "../stack/replaceUserFile";
 
 /**
  * Prepares `pulumi config set` for a key that can have a value for each service, such as `appPort.api`. Pulumi would
@@ -19,7 +19,7 @@ export function keepServiceValues(key: string, stack: string): string[] {
   if (isMap(value)) return service ? [key] : ["--path", `${key}[""]`];
   if (service && value !== undefined) {
     document.setIn(path, document.createNode({ "": value }));
-    replaceFile(file, formatDocument(document));
+    replaceUserFile(file, formatDocument(document));
   }
   return [key];
 }

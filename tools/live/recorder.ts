@@ -1,11 +1,11 @@
 /** Records what the balancer reports, and adds traffic and events to the model of the site. */
 import { hueOf } from "../../images/webapp/src/page";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
-import type { Happening, Sample, Views, WatchReply } from "../../lib/haproxy/protocol/watch";
+import type { LabEventDetails, Sample, Views, WatchReply } from "../../lib/haproxy/protocol/watch";
 import { isServing } from "../../lib/haproxy/protocol/control";
-import { describeState, type LabModel, type LabNode } from "../site/siteModel";
-import { describeJourney, type Stop } from "./journey";
-import { compareSamples, countBetween, type Traffic } from "./traffic";
+import { formatNodeState, type LabModel, type LabNode } from "../site/siteModel";
+import { tracePropagation, type PropagationStop } from "./propagation";
+import { compareSamples, diffTrafficCounters, type TrafficStats } from "./traffic";
 
 /** Rates are measured over this time. HAProxy may also be silent for this long, so that a reload is not an outage. */
 const RATE_OVER_MS = 1500;
@@ -16,7 +16,7 @@ const STEP_MS = 5000;
 export const HISTORY_MS = 600_000;
 const MAX_EVENTS = 40;
 
-export interface LabEvent {
+export interface TimelineEvent {
   /** Clock time, ms. */
   at: number;
   text: string;
@@ -27,22 +27,26 @@ export interface LabEvent {
 }
 
 /** What the live page shows. */
-export interface Picture extends LabModel {
+export interface LiveSnapshot extends LabModel {
   /** Per second. */
-  traffic: Traffic;
+  traffic: TrafficStats;
   /** The nodes with problems come first. `hue` is the colour of the node's own page. */
-  nodes: (LabNode & Traffic & { hue: number; journey: Stop[] })[];
+  nodes: (LabNode & TrafficStats & { hue: number; journey: PropagationStop[] })[];
   /** The last ten minutes, with clock times. There are no steps for times when HAProxy did not run. */
-  history: { until: number; steps: (Traffic & { at: number })[]; updates: number[] };
+  history: { until: number; steps: (TrafficStats & { at: number })[]; updates: number[] };
   /** The newest first. */
-  events: LabEvent[];
+  events: TimelineEvent[];
 }
 
 /** Whether an update caused a change of haproxy.cfg, as opposed to a gossip member or a periodic check. */
 const isUpdate = ({ reason }: { reason: string }) => !/^("|a regular check)/.test(reason);
 
 /** One sentence about a change of haproxy.cfg. */
-function formatApply({ change, way: method, ms }: Extract<Happening, { what: "apply" }>): string {
+function formatApply({
+  change,
+  way: method,
+  ms,
+}: Extract<LabEventDetails, { what: "apply" }>): string {
   const list = (sign: string) =>
     change
       .split(" ")
@@ -65,7 +69,7 @@ export class Recorder {
   private steps: Sample[] = [];
   private lastReplyAt = Date.now();
   /** The events by id. */
-  private events = new Map<string, LabEvent>();
+  private events = new Map<string, TimelineEvent>();
   /** The balancers and nodes of the previous snapshot, by name. */
   private previous?: Map<string, LabNode>;
   /** When each node that does not serve was added or stopped serving, by name. */
@@ -74,7 +78,7 @@ export class Recorder {
   private readonly served = new Map<string, { isUp: boolean; at: number }>();
 
   /** Records one reply of the balancer. After a reconnect, the balancer repeats its events with the same ids. */
-  take(reply: WatchReply): void {
+  recordReply(reply: WatchReply): void {
     this.lastReplyAt = Date.now();
     if ("views" in reply) this.views = reply.views;
     else if ("sample" in reply) {
@@ -109,7 +113,7 @@ export class Recorder {
   }
 
   /** Discards the current data when the connection closes, because it may be stale, for example after a restart. */
-  forget(): void {
+  discardCurrent(): void {
     this.lastReplyAt = 0;
     this.samples = [];
   }
@@ -131,10 +135,10 @@ export class Recorder {
    *
    * @param findStart when the container of a node started or stopped, ms
    */
-  draw(
+  buildSnapshot(
     model: LabModel,
     findStart: (name: string) => number | undefined = () => undefined,
-  ): Picture {
+  ): LiveSnapshot {
     const now = Date.now();
     const current = new Map([...model.balancers, ...model.nodes].map((node) => [node.name, node]));
     for (const name of new Set([...current.keys(), ...(this.previous?.keys() ?? [])])) {
@@ -144,14 +148,16 @@ export class Recorder {
     this.previous = current;
     const nodes = model.nodes.map((node) => {
       const find = ({ servers }: Sample) => servers.find(({ name }) => name === node.name);
-      const traffic = this.measure((before, after) => countBetween(find(before), find(after)));
+      const traffic = this.measure((before, after) =>
+        diffTrafficCounters(find(before), find(after)),
+      );
       const { name } = node;
       const times = {
         ...this.views?.changed?.[name],
         container: findStart(name),
         HAProxy: this.served.get(name)?.at,
       };
-      const journey = describeJourney(node.details, times, now - HISTORY_MS);
+      const journey = tracePropagation(node.details, times, now - HISTORY_MS);
       return { ...node, ...traffic, hue: hueOf(name), journey };
     });
     return {
@@ -162,7 +168,7 @@ export class Recorder {
     };
   }
 
-  private drawHistory(until: number): Pick<Picture, "history" | "events"> {
+  private drawHistory(until: number): Pick<LiveSnapshot, "history" | "events"> {
     const isRecent = ({ at }: { at: number }) => at >= until - HISTORY_MS;
     this.steps = this.steps.filter(isRecent);
     const steps = this.steps.slice(1).flatMap((sample, i) => {
@@ -190,7 +196,7 @@ export class Recorder {
     }
     if (after.state !== "serving") {
       if (!this.waitingSince.has(name)) this.waitingSince.set(name, now);
-      if (after.command) return describeState(after);
+      if (after.command) return formatNodeState(after);
       return before ? undefined : `${name} was added.`;
     }
     const seconds = (now - (this.waitingSince.get(name) ?? now)) / 1000;
@@ -199,7 +205,7 @@ export class Recorder {
   }
 
   /** The current traffic, per second. */
-  private measure(compare: (before: Sample, after: Sample) => Traffic): Traffic {
+  private measure(compare: (before: Sample, after: Sample) => TrafficStats): TrafficStats {
     const samples = this.samples.filter(({ frontend }) => frontend !== undefined);
     const first = samples[0];
     const last = samples.at(-1);

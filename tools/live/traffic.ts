@@ -2,7 +2,7 @@
 import type { Counters, Sample } from "../../lib/haproxy/protocol/watch";
 
 /** The traffic between two samples. */
-export interface Traffic {
+export interface TrafficStats {
   requests: number;
   errors: number;
   /** 95th percentile of the response time, ms; absent if there were no responses. */
@@ -12,7 +12,7 @@ export interface Traffic {
 /** The increase of a counter, which a new HAProxy process resets to 0. */
 const increase = (before = 0, now: number) => (now < before ? now : now - before);
 
-export const countBetween = (before?: Counters, after?: Counters): Traffic => ({
+export const diffTrafficCounters = (before?: Counters, after?: Counters): TrafficStats => ({
   requests: increase(before?.requests, after?.requests ?? 0),
   errors: increase(before?.errors, after?.errors ?? 0),
 });
@@ -28,10 +28,10 @@ function findP95(buckets: { ms: number; count: number }[]): number | undefined {
 }
 
 /** The traffic of the whole site. */
-export function compareSamples(before: Sample, after: Sample): Traffic {
+export function compareSamples(before: Sample, after: Sample): TrafficStats {
   const buckets = Object.entries(after.times)
     .map(([ms, count]) => ({ ms: Number(ms), count: increase(before.times[ms], count) }))
     .filter(({ count }) => count > 0)
     .sort((a, b) => a.ms - b.ms);
-  return { ...countBetween(before.frontend, after.frontend), p95: findP95(buckets) };
+  return { ...diffTrafficCounters(before.frontend, after.frontend), p95: findP95(buckets) };
 }

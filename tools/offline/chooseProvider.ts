@@ -8,7 +8,11 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { FALLBACK_REASON, findStateWriter } from "../../lib/plan/dockerProvider";
 import { readLocalState } from "./localState";
-import { describeEngine, downloadOfficial, findOfficial } from "../setup/officialProvider";
+import {
+  buildEngineEnv,
+  downloadOfficialProvider,
+  findOfficialProvider,
+} from "../setup/officialProvider";
 
 const FALLBACK = join(__dirname, "../../plugins/docker/pulumi-resource-docker");
 
@@ -21,8 +25,8 @@ interface ProviderCommand {
 async function choose(command: string[]): Promise<ProviderCommand> {
   if (findStateWriter(readLocalState(command)) === "fallback") return { file: FALLBACK };
   const cli = /^\/.*pulumi$/.test(command[0]) ? command[0] : "pulumi";
-  const file = findOfficial() ?? (await downloadOfficial(cli));
-  if (file) return { file, env: describeEngine() };
+  const file = findOfficialProvider() ?? (await downloadOfficialProvider(cli));
+  if (file) return { file, env: buildEngineEnv() };
   const reason = "the official Docker provider is not installed and could not be downloaded";
   return { file: FALLBACK, env: { [FALLBACK_REASON]: reason } };
 }

@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { isStray } from "../../lib/engine/strayFiles";
-import { CLI_VERSION, SMALL } from "../launcher/findCli";
+import { CLI_VERSION, OFFLINE_CLI_FOLDER } from "../launcher/findCli";
 import { run } from "../setup/programs";
 
 const PULUMI = "github.com/pulumi/pulumi";
@@ -20,8 +20,8 @@ const MODULE = join(__dirname, "pulumi-cli");
 
 /** Builds in a temporary folder and renames the result, so that an interruption leaves no incomplete CLI. */
 export async function compileCli(): Promise<void> {
-  mkdirSync(dirname(SMALL), { recursive: true });
-  const cwd = mkdtempSync(`${SMALL}-`);
+  mkdirSync(dirname(OFFLINE_CLI_FOLDER), { recursive: true });
+  const cwd = mkdtempSync(`${OFFLINE_CLI_FOLDER}-`);
   try {
     for (const file of ["go.mod", "go.sum"]) cpSync(join(MODULE, file), join(cwd, file));
     stubUnusedModules(cwd);
@@ -40,8 +40,8 @@ export async function compileCli(): Promise<void> {
     await build("-o", "bin/", `${PULUMI}/pkg/v3/cmd/pulumi`);
     const host = "pulumi-language-nodejs";
     cpSync(join(MODULE, host), join(cwd, "bin", host));
-    rmSync(SMALL, { recursive: true, force: true });
-    renameSync(join(cwd, "bin"), SMALL);
+    rmSync(OFFLINE_CLI_FOLDER, { recursive: true, force: true });
+    renameSync(join(cwd, "bin"), OFFLINE_CLI_FOLDER);
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }

@@ -1,12 +1,12 @@
 /** Formats what a change does to a deployed site as Markdown, for a comment on a pull request. */
 import type { StepEventMetadata } from "@pulumi/pulumi/automation";
 import { createTwoFilesPatch } from "diff";
-import type { Version } from "./version";
+import type { GitRevision } from "./version";
 
 /** The result of a review. */
-export interface Findings {
-  base: Version;
-  head: Version;
+export interface ReviewResult {
+  base: GitRevision;
+  head: GitRevision;
   /** The text of haproxy.cfg before and after the change. */
   config: { before: string; after: string };
   /** What the preview changes. */
@@ -30,7 +30,7 @@ const MAX_TEXT_LENGTH = 25_000;
 const MAX_WARNINGS_LENGTH = 8000;
 
 /** The comment: a summary, the warnings, the diff of haproxy.cfg, the resources, and the collapsed full preview. */
-export function describeReview(findings: Findings): string {
+export function formatReview(findings: ReviewResult): string {
   const { base, head, config, steps, text, warnings } = findings;
   const diff = formatDiff(config);
   const parts = [
@@ -49,18 +49,18 @@ export function describeReview(findings: Findings): string {
   return `${parts.join("\n\n")}\n`;
 }
 
-const formatVersion = ({ name, commit }: Version) =>
+const formatVersion = ({ name, commit }: GitRevision) =>
   !commit || commit.startsWith(name) ? `\`${name}\`` : `\`${name}\` (${commit.slice(0, 12)})`;
 
 /** A unified diff without the file header; empty if nothing differs. */
-function formatDiff({ before, after }: Findings["config"]): string {
+function formatDiff({ before, after }: ReviewResult["config"]): string {
   if (before === after) return "";
   const patch = createTwoFilesPatch("", "", before, after);
   return patch.slice(patch.indexOf("@@")).trimEnd();
 }
 
 /** The whole change in one line. */
-function summarize({ steps, unchanged }: Findings, diff: string): string {
+function summarize({ steps, unchanged }: ReviewResult, diff: string): string {
   const counts = OPERATIONS.map((op) => ({
     op,
     count: steps.filter((step) => step.op === op).length,
@@ -71,7 +71,7 @@ function summarize({ steps, unchanged }: Findings, diff: string): string {
   return `${[...parts, `${unchanged} unchanged`].join(", ")}; haproxy.cfg ${lines}`;
 }
 
-function formatSteps(steps: Findings["steps"]): string {
+function formatSteps(steps: ReviewResult["steps"]): string {
   const rows = steps.map(({ op, urn, type, keys = [] }) => {
     const reasons = keys.map((key) => `\`${key}\``).join(", ");
     return `| ${op} | \`${urn.split("::").at(-1)}\` | \`${type}\` | ${reasons} |`;

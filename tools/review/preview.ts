@@ -3,12 +3,12 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FIRST_STACK } from "../setup/paths";
-import { askPulumi } from "../stack/runPulumi";
+import { capturePulumi } from "../stack/runPulumi";
 import { toPlainText } from "../stack/update";
 import { parseEvents } from "./events";
-import type { Findings } from "./markdown";
-import { pretendDeployment, type Pulumi } from "./pretend";
-import { findVersion, openVersion, type Version } from "./version";
+import type { ReviewResult } from "./markdown";
+import { simulateDeployment, type PulumiRunner } from "./simulate";
+import { resolveRevision, checkOutRevision, type GitRevision } from "./version";
 
 /**
  * Creates a temporary state in which the base is deployed, and previews the head on it. The plugins run in dry-run mode
@@ -22,9 +22,9 @@ export async function previewOnBase(
   base: string,
   head: string | undefined,
   log: (line: string) => void,
-): Promise<Findings> {
-  const before = findVersion(base);
-  const after = findVersion(head);
+): Promise<ReviewResult> {
+  const before = resolveRevision(base);
+  const after = resolveRevision(head);
   const folder = mkdtempSync(join(tmpdir(), "lab-review-"));
   const events = join(folder, "events");
   const env = {
@@ -37,12 +37,12 @@ export async function previewOnBase(
     // Enables the CLI's `--event-log` option.
     PULUMI_DEBUG_COMMANDS: "true",
   };
-  const open = async (version: Version): Promise<Pulumi> => {
+  const open = async (version: GitRevision): Promise<PulumiRunner> => {
     log(`reading ${version.name}`);
-    const { cwd, settings } = openVersion(version, folder, log);
+    const { cwd, settings } = checkOutRevision(version, folder, log);
     const pulumi = async (...words: string[]) => {
       const options = ["--stack", FIRST_STACK, "--non-interactive", "--color", "never"];
-      const output = await askPulumi([...words, ...options], { cwd, env });
+      const output = await capturePulumi([...words, ...options], { cwd, env });
       return output.replaceAll(cwd, ".");
     };
     if (version === before) await pulumi("stack", "init", "--no-select");
@@ -50,17 +50,17 @@ export async function previewOnBase(
     return pulumi;
   };
   try {
-    await pretendDeployment(before, await open(before), join(folder, "base-events"));
+    await simulateDeployment(before, await open(before), join(folder, "base-events"));
     const pulumi = await open(after);
     const text = await pulumi("preview", "--diff", "--suppress-progress", "--event-log", events);
-    return { base: before, head: after, text, ...readEvents(readFileSync(events, "utf8")) };
+    return { base: before, head: after, text, ...parsePreviewEvents(readFileSync(events, "utf8")) };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
 /** @param lines one JSON object per line */
-export function readEvents(lines: string): Omit<Findings, "base" | "head" | "text"> {
+export function parsePreviewEvents(lines: string): Omit<ReviewResult, "base" | "head" | "text"> {
   const events = parseEvents(lines);
   const steps = events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata ?? []);
   const config = steps.find(({ type }) => type.endsWith("HaproxyConfig"));

@@ -9,9 +9,9 @@ import {
   readDocument,
   readStackFile,
 } from "../../lib/settings/pulumiFiles";
-import { FIRST_STACK, program, project, settingsOf } from "../setup/paths";
+import { FIRST_STACK, programFolder, project, settingsOf } from "../setup/paths";
 
-export interface Version {
+export interface GitRevision {
   /** The reference that the user gave, or `this checkout`. */
   name: string;
   /** Undefined for the working tree. */
@@ -22,7 +22,7 @@ const git = (args: string[], env = process.env) =>
   execFileSync("git", args, { cwd: project, env, encoding: "utf8", stdio: "pipe" }).trim();
 
 /** @throws if there is no such commit */
-export function findVersion(name?: string): Version {
+export function resolveRevision(name?: string): GitRevision {
   if (name === undefined) return { name: "this checkout" };
   const args = ["rev-parse", "--verify", "--quiet", "--end-of-options", `${name}^{commit}`];
   try {
@@ -38,8 +38,8 @@ export function findVersion(name?: string): Version {
  *
  * @returns the project's folder, and its settings for `pulumi config set-all --json`
  */
-export function openVersion(
-  { name, commit }: Version,
+export function checkOutRevision(
+  { name, commit }: GitRevision,
   folder: string,
   log: (line: string) => void,
 ) {
@@ -79,9 +79,9 @@ function installPackages(cwd: string): void {
  * @returns whether the version has such plugins itself
  */
 function usePlugins(cwd: string): boolean {
-  const programCopy = join(cwd, relative(project, program));
+  const programCopy = join(cwd, relative(project, programFolder));
   const hasDryRun = existsSync(join(programCopy, "lib/engine/pretend.ts"));
-  const folder = join(hasDryRun ? programCopy : program, "plugins");
+  const folder = join(hasDryRun ? programCopy : programFolder, "plugins");
   const file = projectFileOf(cwd);
   const document = readDocument(file);
   const providers = ["lab", "docker"].map((name) => ({ name, path: join(folder, name) }));

@@ -5,18 +5,18 @@ import { join } from "node:path";
 import { connectDocker } from "../../lib/engine/connect";
 import { BASE_IMAGE, hasImage, SUITE } from "../../lib/engine/image";
 import { asRoot, findOnPath, installPackages, run, runAsRoot } from "./programs";
-import type { Step, Way } from "./step";
+import type { SetupStep, InstallMethod } from "./step";
 
-export const baseImage: Step = {
+export const baseImage: SetupStep = {
   name: "Base image",
   check: async () => ((await hasImage(connectDocker(), BASE_IMAGE)) ? BASE_IMAGE : undefined),
-  ways: () => {
-    const pull: Way = {
-      does: `pull ${BASE_IMAGE}`,
+  methods: () => {
+    const pull: InstallMethod = {
+      description: `pull ${BASE_IMAGE}`,
       run: () => run(["docker", "pull", BASE_IMAGE]),
     };
-    const build: Way = {
-      does: "build it from Debian's packages, because the pull failed",
+    const build: InstallMethod = {
+      description: "build it from Debian's packages, because the pull failed",
       run: bootstrap,
     };
     return Promise.resolve(findOnPath("apt-get") && asRoot([]) ? [pull, build] : [pull]);

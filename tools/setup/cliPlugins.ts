@@ -6,7 +6,7 @@ import { isOlder, isTooOld, parseVersion, readVersion } from "../../hosting/comp
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { findSystem, type System } from "../../lib/engine/system";
 import { run } from "./programs";
-import type { Step } from "./step";
+import type { SetupStep } from "./step";
 
 /** The folder in which Docker's CLI looks for this user's plugins, which shadow the system's plugins. */
 const folder = join(process.env.DOCKER_CONFIG || join(homedir(), ".docker"), "cli-plugins");
@@ -33,7 +33,7 @@ const HELP: Record<System, string> = {
 };
 
 /** Docker's CLI needs these plugins to build images and run compose files. Many installations of Docker lack them. */
-export const cliPlugins: Step = {
+export const cliPlugins: SetupStep = {
   name: "Docker plugins",
   async check() {
     const { versions, missing } = await findPlugins();
@@ -41,13 +41,13 @@ export const cliPlugins: Step = {
     const summary = PLUGINS.map((plugin) => `${plugin} ${versions[plugin]}`).join(", ");
     return [summary, ...listShadowWarnings(versions)].join("\n  ");
   },
-  async ways() {
+  async methods() {
     const { versions, missing } = await findPlugins();
     const shadowed = listShadowWarnings(versions);
     if (shadowed.length > 0) throw new Error(`${cliPlugins.name}: ${shadowed.join("\n  ")}`);
     if (!isOlder(versions.compose, NEEDS_NEWER_BUILDX) || !canRunDebianPrograms()) return [];
-    const does = `copy ${missing.join(" and ")} from Debian's packages into ${folder}`;
-    return [{ does, run: () => copyFromDebian(missing) }];
+    const description = `copy ${missing.join(" and ")} from Debian's packages into ${folder}`;
+    return [{ description, run: () => copyFromDebian(missing) }];
   },
   help: `${HELP[findSystem()]}, then run the same command again`,
 };

@@ -8,7 +8,7 @@ import { poll } from "../../lib/engine/poll";
 import { findSystem, type System } from "../../lib/engine/system";
 import { asRoot, findOnPath, installPackages, runAsRoot } from "./programs";
 import { cache } from "./paths";
-import type { Step } from "./step";
+import type { SetupStep } from "./step";
 
 const DEFAULT_ADDRESS = "unix:///var/run/docker.sock";
 const STARTS_WITHIN_MS = 60_000;
@@ -26,10 +26,10 @@ const HELP: Record<System, string> = {
 };
 
 /** A Docker engine that responds. The setup installs and starts an engine only at the default address. */
-export const dockerEngine: Step = {
+export const dockerEngine: SetupStep = {
   name: "Docker engine",
   check: () => readVersion().catch(() => undefined),
-  async ways() {
+  async methods() {
     const problem = await readVersion().then(
       () => "",
       (error: Error) => error.message,
@@ -44,11 +44,11 @@ export const dockerEngine: Step = {
     if (problem.includes("EACCES")) throw new Error(problem);
     if (asRoot([]) === undefined) return [];
     if (findOnPath("dockerd")) {
-      return [{ does: "start it, because no engine responds", run: start }];
+      return [{ description: "start it, because no engine responds", run: start }];
     }
     // In WSL, the socket is missing until Docker Desktop runs, and a second engine would conflict with that one.
     if (findSystem() !== "Linux" || !findOnPath("apt-get")) return [];
-    return [{ does: "install and start it, because no engine responds", run: install }];
+    return [{ description: "install and start it, because no engine responds", run: install }];
   },
   help: HELP[findSystem()],
 };

@@ -1,5 +1,5 @@
 import { findPluginPath, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { downloadOfficial, findOfficial, mayDownload } from "./officialProvider";
+import { downloadOfficialProvider, findOfficialProvider, mayDownload } from "./officialProvider";
 import { findCli } from "../launcher/findCli";
 import { project } from "./paths";
 import { progress } from "./progress";
@@ -7,6 +7,6 @@ import { progress } from "./progress";
 /** Downloads the official Docker provider if the project would use it. On failure, the first update says so. */
 export async function provideDockerProvider(): Promise<void> {
   const isWanted = findPluginPath(readProjectFile(project), "docker")?.endsWith("docker-auto");
-  if (!isWanted || findOfficial() || !mayDownload()) return;
-  await progress.during("Docker provider", "download", () => downloadOfficial(findCli()!));
+  if (!isWanted || findOfficialProvider() || !mayDownload()) return;
+  await progress.during("Docker provider", "download", () => downloadOfficialProvider(findCli()!));
 }

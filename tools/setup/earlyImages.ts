@@ -2,19 +2,19 @@ import { join } from "node:path";
 import { contextOf, prepareBuildContexts } from "../../images/buildContexts";
 import { imageNames } from "../../lib/plan/topology";
 import { buildImage } from "../../lib/engine/build";
-import { readConfig } from "../stack/stackConfig";
+import { readStackConfig } from "../stack/stackConfig";
 import { progress } from "./progress";
 
 /**
  * Builds the images that every site needs, while the Pulumi CLI is downloaded or compiled. The first update then finds
  * their layers in the build cache. Errors are ignored here, because that update reports them.
  */
-export const buildEarly = (stack: string): Promise<void> =>
+export const prebuildImages = (stack: string): Promise<void> =>
   progress.during("Images", "build", () => buildAll(stack)).catch(() => undefined);
 
 async function buildAll(stack: string): Promise<void> {
   prepareBuildContexts();
-  const namePrefix = (readConfig(stack, "namePrefix") as string | undefined) ?? "";
+  const namePrefix = (readStackConfig(stack, "namePrefix") as string | undefined) ?? "";
   const names = imageNames({ namePrefix, stack });
   const build = (image: "base" | "ha", args: Record<string, string>) => {
     const folder = contextOf(image);

@@ -5,7 +5,7 @@ import { delimiter, join, resolve } from "node:path";
 import { cache } from "../../lib/engine/cache";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
-import { Interruption, runAside } from "../../lib/engine/spawnAsync";
+import { Interruption, spawnAsync } from "../../lib/engine/spawnAsync";
 import { pulumiHome } from "../../lib/settings/pulumiFiles";
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports
@@ -18,7 +18,7 @@ const RETRY_AFTER_MS = 60 * 60 * 1000;
 const FAILED_DOWNLOAD = join(cache, `docker-provider-${version}.failed`);
 
 /** Looks where Pulumi does: on the PATH, and then among the installed plugins. */
-export function findOfficial(): string | undefined {
+export function findOfficialProvider(): string | undefined {
   const isOurs = (folder: string) => existsSync(resolve(folder, "../lab/pulumi-resource-lab"));
   const onPath = (process.env.PATH ?? "").split(delimiter).filter((folder) => !isOurs(folder));
   const installed = join(pulumiHome, "plugins", `resource-docker-v${version}`);
@@ -38,21 +38,21 @@ export function mayDownload(): boolean {
  * @param cli the path of the Pulumi CLI
  * @returns the provider's path; undefined if the download fails or downloads are disabled
  */
-export async function downloadOfficial(cli: string): Promise<string | undefined> {
+export async function downloadOfficialProvider(cli: string): Promise<string | undefined> {
   if (!mayDownload()) return;
   try {
     // In the project's folder, Pulumi would mistake the entry in Pulumi.yaml for an installed provider.
-    await runAside([cli, "plugin", "install", "resource", "docker", version], { cwd: "/" });
+    await spawnAsync([cli, "plugin", "install", "resource", "docker", version], { cwd: "/" });
   } catch (error) {
     if (error instanceof Interruption) throw error;
     mkdirSync(cache, { recursive: true });
     writeFileSync(FAILED_DOWNLOAD, (error as Error).message);
   }
-  return findOfficial();
+  return findOfficialProvider();
 }
 
 /** Environment variables that point the official provider, which ignores Docker contexts, at the CLI's engine. */
-export function describeEngine(): Record<string, string> {
+export function buildEngineEnv(): Record<string, string> {
   const { address, context } = chooseEndpoint(process.env);
   const certificates = context && findCertificates(context);
   return {

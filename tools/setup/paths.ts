@@ -12,22 +12,24 @@ import {
 export { cache, STATE };
 
 /** The folder of this program: a checkout or an installed package. */
-export const program = join(__dirname, "..", "..");
+export const programFolder = join(__dirname, "..", "..");
 
 /** Whether the program is a package in a project of the user. */
-export const isPackage = program.includes(`${sep}node_modules${sep}`);
+export const isPackage = programFolder.includes(`${sep}node_modules${sep}`);
 
 /**
  * The folder with Pulumi.yaml, the stack files and the state. For a package, this is the nearest folder at or above the
  * working directory that has a Pulumi.yaml. Only `init` works without one.
  */
-export const project = isPackage ? (findProjectFolder(process.cwd()) ?? process.cwd()) : program;
+export const project = isPackage
+  ? (findProjectFolder(process.cwd()) ?? process.cwd())
+  : programFolder;
 
 /** The file with the settings of a stack. */
 export const settingsOf = (stack: string, folder = project): string => stackFileOf(stack, folder);
 
 /** The program behind `npx pulumi`. */
-export const launcher = join(program, "tools/pulumi/bin/pulumi");
+export const launcher = join(programFolder, "tools/pulumi/bin/pulumi");
 
 /** The stack of a fresh clone. */
 export const FIRST_STACK = "dev";
@@ -42,5 +44,5 @@ export function hasPassphrase(): boolean {
 }
 
 /** Whether a key service encrypts the secrets of a stack. */
-export const hasOtherKey = (stack: string): boolean =>
+export const usesKeyService = (stack: string): boolean =>
   readStackFile(stack, project).secretsprovider?.includes("://") ?? false;

@@ -2,7 +2,7 @@
 import { spawnSync, type SpawnOptions } from "node:child_process";
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { runAside } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { cache, project } from "./paths";
 import { progress } from "./progress";
 
@@ -26,14 +26,14 @@ export async function run(
   options: Pick<SpawnOptions, "cwd" | "env"> = {},
 ): Promise<void> {
   mkdirSync(cache, { recursive: true });
-  const take = (line: string) => {
+  const onOutputLine = (line: string) => {
     appendFileSync(log, `${line}\n`);
     progress.show(line);
   };
-  take(`$ ${command.join(" ")}`);
+  onOutputLine(`$ ${command.join(" ")}`);
   try {
     // Not detached, so that Ctrl-C also stops the program.
-    await runAside(command, { cwd: project, ...options, take, detached: false });
+    await spawnAsync(command, { cwd: project, ...options, onOutputLine, detached: false });
   } catch (error) {
     const tail = (error as Error).message.split("\n").slice(-8).join("\n    ");
     const logHint = `The full output is in ${log}`;

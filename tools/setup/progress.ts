@@ -10,7 +10,7 @@ interface RunningStep {
   started: number;
 }
 
-export class Progress {
+export class SetupProgress {
   private readonly current = new AsyncLocalStorage<RunningStep>();
   private readonly running = new Set<RunningStep>();
   /** Number of lines in the terminal that the next redraw replaces. */
@@ -87,4 +87,4 @@ export class Progress {
   }
 }
 
-export const progress = new Progress();
+export const progress = new SetupProgress();

@@ -1,20 +1,20 @@
 import { runCommand } from "../cli/command";
-import { CLI_VERSION, findCli, INSTALL } from "../launcher/findCli";
+import { CLI_VERSION, findCli, INSTALL_CLI_COMMAND } from "../launcher/findCli";
 import { findOnPath, run } from "./programs";
 import { compileCli } from "../offline/compileCli";
-import { complete, type Step, type Way } from "./step";
+import { completeSetupStep, type SetupStep, type InstallMethod } from "./step";
 
-export const pulumiCli: Step = {
+export const pulumiCli: SetupStep = {
   name: "Pulumi CLI",
   check: async () => (findCli() ? CLI_VERSION : undefined),
-  async ways() {
-    const download: Way = {
-      does: `download ${CLI_VERSION}`,
+  async methods() {
+    const download: InstallMethod = {
+      description: `download ${CLI_VERSION}`,
       // With pipefail, a failed download fails the whole pipeline.
-      run: () => run(["bash", "-o", "pipefail", "-c", INSTALL]),
+      run: () => run(["bash", "-o", "pipefail", "-c", INSTALL_CLI_COMMAND]),
     };
-    const compile: Way = {
-      does: "compile it without cloud support, because the download failed",
+    const compile: InstallMethod = {
+      description: "compile it without cloud support, because the download failed",
       run: compileCli,
     };
     return findOnPath("go") ? [download, compile] : [download];
@@ -25,4 +25,4 @@ export const pulumiCli: Step = {
 };
 
 // `npx pulumi` runs this if the CLI is missing.
-if (require.main === module) runCommand(() => complete(pulumiCli));
+if (require.main === module) runCommand(() => completeSetupStep(pulumiCli));

@@ -1,7 +1,7 @@
 import { progress } from "./progress";
 
 /** A prerequisite that the setup checks, and installs if it is missing. */
-export interface Step {
+export interface SetupStep {
   name: string;
   /** Returns a short description of what is installed, or undefined if it is missing. */
   check(): Promise<string | undefined>;
@@ -10,15 +10,15 @@ export interface Step {
    *
    * @throws with the command that helps if no method is possible
    */
-  ways(): Promise<Way[]>;
+  methods(): Promise<InstallMethod[]>;
   /** What the user can do if every method fails. */
   help: string;
 }
 
 /** One method of installing a prerequisite. */
-export interface Way {
+export interface InstallMethod {
   /** A few words that say what this method does and why. */
-  does: string;
+  description: string;
   run(): Promise<void>;
 }
 
@@ -27,14 +27,14 @@ export interface Way {
  *
  * @throws if every method fails, with the reason for each
  */
-export async function complete(step: Step): Promise<void> {
+export async function completeSetupStep(step: SetupStep): Promise<void> {
   const existing = await step.check();
   if (existing !== undefined) return progress.print(`✓ ${step.name}: ${existing}`);
   const started = Date.now();
   const failures: string[] = [];
-  for (const method of await step.ways()) {
+  for (const method of await step.methods()) {
     try {
-      await progress.during(step.name, method.does, () => method.run());
+      await progress.during(step.name, method.description, () => method.run());
       const installed = await step.check();
       if (installed === undefined) {
         throw new Error("the command succeeded, but the result is missing");
@@ -42,7 +42,7 @@ export async function complete(step: Step): Promise<void> {
       const seconds = Math.round((Date.now() - started) / 1000);
       return progress.print(`✓ ${step.name}: ${installed} (${seconds} s)`);
     } catch (error) {
-      failures.push(`  ${method.does}: ${(error as Error).message}\n`);
+      failures.push(`  ${method.description}: ${(error as Error).message}\n`);
     }
   }
   const reasons = failures.length > 0 ? `this failed:\n${failures.join("")}  To continue, ` : "";

@@ -1,7 +1,7 @@
 /** Hints on how to reach a URL of a server from other computers. */
 import { isIPv6 } from "node:net";
 import { networkInterfaces, userInfo } from "node:os";
-import { describeLogin, type Server } from "../../lib/engine/server";
+import { formatSshLogin, type Server } from "../../lib/engine/server";
 import { findSystem } from "../../lib/engine/system";
 import { isLoopback } from "../../lib/engine/address";
 import { ALL_IPV4, parsePublishAddress } from "../../lib/settings/publishAddress";
@@ -15,7 +15,7 @@ const FIRST_UNPRIVILEGED_PORT = 1024;
  * @param publishAddress the address on which the server listens
  * @returns lines for the user; none if everybody can open the URL, or if the user is on the same computer
  */
-export function describeAccess(
+export function listAccessHints(
   url: string,
   publishAddress: string,
   { host, login }: Partial<Server>,
@@ -43,9 +43,9 @@ export function describeAccess(
  *
  * @param connection value of SSH_CONNECTION, if the user has logged in with ssh
  */
-export function describeThisComputer(connection = process.env.SSH_CONNECTION): Partial<Server> {
+export function detectThisComputer(connection = process.env.SSH_CONNECTION): Partial<Server> {
   const [, , host, port] = connection?.split(" ") ?? [];
-  if (host) return { host, login: describeLogin(host, port, userInfo().username) };
+  if (host) return { host, login: formatSshLogin(host, port, userInfo().username) };
   if (findSystem() === "macOS") {
     const addresses = Object.values(networkInterfaces()).flatMap((list = []) => list);
     return {

@@ -4,7 +4,7 @@
  * which saves a download in each run. The tag ends with a digest of the image's name in the compose file.
  */
 import { createHash } from "node:crypto";
-import { listReadyMade, readId } from "../../hosting/compose/outdated";
+import { listPrebuiltImages, readLocalImageId } from "../../hosting/compose/outdated";
 import { connectDocker } from "../../lib/engine/connect";
 import type { HostingState } from "../../hosting/state";
 import { imageNames } from "../../lib/plan/topology";
@@ -14,7 +14,7 @@ import { imagesOf } from "../../lib/settings/version";
 /** `pending`: the image's deployment has not finished. `refused`: nodes have failed with the image. */
 export type Mark = "pending" | "refused";
 
-export type Marked = Pick<LabConfig, "namePrefix" | "stack">;
+export type MarkOwner = Pick<LabConfig, "namePrefix" | "stack">;
 
 export interface RefusedImage {
   /** The image's name in the compose file. */
@@ -32,13 +32,13 @@ export interface NodeImage {
   deployed?: string;
 }
 
-export function nameMark(site: Marked, mark: Mark, image: string): string {
+export function nameMark(site: MarkOwner, mark: Mark, image: string): string {
   const digest = createHash("sha256").update(image).digest("hex").slice(0, 12);
   return `${imageNames(site).webapp}.${mark}.${digest}`;
 }
 
 /** The names of all marks that a site has on the engine. */
-export async function listMarks(site: Marked): Promise<string[]> {
+export async function listMarks(site: MarkOwner): Promise<string[]> {
   const { webapp } = imageNames(site);
   const images = await connectDocker().listImages({ filters: { reference: [`${webapp}.*`] } });
   const isMark = (name: string) =>
@@ -49,7 +49,7 @@ export async function listMarks(site: Marked): Promise<string[]> {
 export function listNodeImages({ deployed, release, services }: HostingState): NodeImage[] {
   if (!services) return [];
   const { others = [], project, web } = services;
-  const images = listReadyMade({ name: project, services: services.services });
+  const images = listPrebuiltImages({ name: project, services: services.services });
   const released = release ? imagesOf({ ...release.__settings, image: release.image }) : {};
   return [web, ...others]
     .filter((service) => service in images)
@@ -60,10 +60,10 @@ export function listNodeImages({ deployed, release, services }: HostingState): N
 }
 
 /** An image that the owner has successfully deployed since its refusal no longer counts as refused. */
-export async function listRefused(site: Marked, state: HostingState): Promise<RefusedImage[]> {
+export async function listRefused(site: MarkOwner, state: HostingState): Promise<RefusedImage[]> {
   const refused = new Map<string, RefusedImage>();
   for (const { image, released } of listNodeImages(state)) {
-    const id = await readId(nameMark(site, "refused", image));
+    const id = await readLocalImageId(nameMark(site, "refused", image));
     if (id && id !== released) refused.set(image, { image, id });
   }
   return [...refused.values()];

@@ -5,7 +5,7 @@ import { serviceOf } from "../../hosting/compose/containers";
 import { listStopped, type RecordedServices } from "../../hosting/compose/stopped";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
-import { isByHand, toNodeName } from "../../lib/engine/manualNodes";
+import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
 import { readServices, type ServiceTasks } from "../../lib/engine/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
 import type { Origin } from "../../lib/plan/containerSettings";
@@ -45,7 +45,7 @@ export interface LabContainer {
 export type ServiceContainer = ReturnType<typeof summarizeContainer> & { name: string };
 
 /** What the declared nodes run. A manually added node copies these settings. */
-export interface NodeModel {
+export interface DeclaredNodeSpec {
   /** The image's id; on a Swarm, its name in the registry. */
   image: string;
   /** Environment variables, including the image's. */
@@ -55,7 +55,7 @@ export interface NodeModel {
 }
 
 /** The site of a stack, as the engine reports it. */
-export interface Lab {
+export interface SiteInventory {
   /** Value of the label on everything that belongs to the site. */
   id: string;
   stack: string;
@@ -82,7 +82,10 @@ export interface Lab {
  *
  * @throws Error with the command that helps, if an older version deployed the site without an id
  */
-export async function inspectLab(stack: string, state: HostingState): Promise<Lab | undefined> {
+export async function inspectLab(
+  stack: string,
+  state: HostingState,
+): Promise<SiteInventory | undefined> {
   const { labId: id, services: recorded } = state;
   if (state.network === undefined) return undefined;
   if (id === undefined) {
@@ -106,7 +109,7 @@ export async function inspectLab(stack: string, state: HostingState): Promise<La
   }
   const namePrefix = prefixOf(network.Name);
   const lab = {
-    ...toLab({ id, stack }, network, containers),
+    ...toSiteInventory({ id, stack }, network, containers),
     web: recorded?.web,
     services: others,
     stopped,
@@ -131,7 +134,10 @@ export async function inspectLab(stack: string, state: HostingState): Promise<La
 }
 
 /** @throws Error if no declared node exists */
-export async function readNodeModel({ stack, containers }: Lab): Promise<NodeModel> {
+export async function readDeclaredNodeSpec({
+  stack,
+  containers,
+}: SiteInventory): Promise<DeclaredNodeSpec> {
   const node = containers.find(({ role, origin }) => role === "backend" && origin === "pulumi");
   if (node === undefined) {
     throw new Error(
@@ -152,18 +158,18 @@ export async function readNodeModel({ stack, containers }: Lab): Promise<NodeMod
 }
 
 /** @param containers all containers on the engine */
-export function toLab(
-  { id, stack }: Pick<Lab, "id" | "stack">,
+export function toSiteInventory(
+  { id, stack }: Pick<SiteInventory, "id" | "stack">,
   network: Docker.NetworkInspectInfo,
   containers: Docker.ContainerInfo[],
-): Lab {
+): SiteInventory {
   const namePrefix = prefixOf(network.Name);
   const attached = containers.flatMap((container) => {
     const attachment = container.NetworkSettings.Networks[network.Name];
     return attachment ? [{ container, address: addressOn(attachment) }] : [];
   });
   const belonging = attached.filter(({ container: { Labels } }) =>
-    LAB_LABEL in Labels ? Labels[LAB_LABEL] === id : isByHand(Labels),
+    LAB_LABEL in Labels ? Labels[LAB_LABEL] === id : isManuallyAdded(Labels),
   );
   const siteContainers = belonging.map(({ container, address }): LabContainer => {
     const { Labels } = container;
@@ -173,7 +179,7 @@ export function toLab(
       name: toNodeName(Labels, common.containerName, namePrefix),
       address,
       role: (Labels[ROLE_LABEL] ?? "backend") as Role,
-      origin: isByHand(Labels) ? "hand" : "pulumi",
+      origin: isManuallyAdded(Labels) ? "hand" : "pulumi",
       ...(SPARE_LABEL in Labels && { isSpare: true }),
     };
   });
@@ -225,7 +231,7 @@ function roleOfService(shortName: string, isGlobal: boolean): Role {
 /** A service's tasks as containers of the site. The name of a balancer ends with the name of its engine. */
 function toTaskContainers(
   { name, isGlobal, tasks }: ServiceTasks,
-  { namePrefix, network }: Pick<Lab, "namePrefix" | "network">,
+  { namePrefix, network }: Pick<SiteInventory, "namePrefix" | "network">,
 ): LabContainer[] {
   const shortName = name.slice(namePrefix.length);
   const isFailing = tasks.some((task) => !task.isWanted && task.isCurrent && task.error !== "");

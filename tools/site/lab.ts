@@ -1,11 +1,11 @@
 /** Finds the running site of a stack. */
-import { describeStopped } from "../../lib/engine/containerState";
+import { formatStoppedHint } from "../../lib/engine/containerState";
 import type { HostingState } from "../../hosting/state";
 import { readState } from "../stack/state";
-import { inspectLab, type Lab, type LabContainer } from "./inventory";
+import { inspectLab, type SiteInventory, type LabContainer } from "./inventory";
 
 /** The stack has no site on this engine. */
-export class NoLab extends Error {}
+export class SiteNotRunning extends Error {}
 
 /**
  * Caches Pulumi's state. The live page looks up its site several times per second, and reading the state takes longer.
@@ -14,8 +14,8 @@ let cached: { stack: string; state: HostingState; readAt: number } | undefined;
 /** The cache expires, because another update can change the compose services. */
 const CACHE_TTL_MS = 60_000;
 
-/** @throws NoLab; Error with the command that helps, if an older version deployed the site without an id */
-export async function findLab(stack: string): Promise<Lab> {
+/** @throws SiteNotRunning; Error with the command that helps, if an older version deployed the site without an id */
+export async function findLab(stack: string): Promise<SiteInventory> {
   if (cached?.stack === stack && Date.now() - cached.readAt < CACHE_TTL_MS) {
     const lab = await inspectLab(stack, cached.state);
     if (lab) return lab;
@@ -24,7 +24,7 @@ export async function findLab(stack: string): Promise<Lab> {
   cached = { stack, state: await readState(stack), readAt };
   const lab = await inspectLab(stack, cached.state);
   if (lab) return lab;
-  throw new NoLab(
+  throw new SiteNotRunning(
     `the site of stack ${stack} does not run; start it with: npx pulumi up --stack ${stack}`,
   );
 }
@@ -34,7 +34,7 @@ export async function findLab(stack: string): Promise<Lab> {
  *
  * @throws Error with the command that starts it, if it does not run
  */
-export function requireBalancer({ stack, containers }: Lab): LabContainer {
+export function requireBalancer({ stack, containers }: SiteInventory): LabContainer {
   const balancers = containers.filter(({ role }) => role === "balancer");
   const running = balancers.find(({ state, isElsewhere }) => state === "running" && !isElsewhere);
   if (running) return running;
@@ -43,5 +43,7 @@ export function requireBalancer({ stack, containers }: Lab): LabContainer {
     throw new Error(`the balancer of stack ${stack} is gone; recreate it with: ${hint}`);
   }
   const [{ containerName, state }] = balancers;
-  throw new Error(`the balancer of stack ${stack} ${describeStopped(containerName, state, stack)}`);
+  throw new Error(
+    `the balancer of stack ${stack} ${formatStoppedHint(containerName, state, stack)}`,
+  );
 }

@@ -1,13 +1,13 @@
 /** The decisions of `npx scaling-lab node`. Pure functions. */
 import { planAddresses } from "../../lib/settings/addressPlan";
-import { aliasesOf, describeSettings, KEY_FILE } from "../../lib/plan/containerSettings";
+import { aliasesOf, buildContainerSettings, KEY_FILE } from "../../lib/plan/containerSettings";
 import { addressAt, parseCidr } from "../../lib/settings/subnet";
 import { labLabels } from "../../lib/engine/labels";
 import { BALANCER_NAME, COLLECTOR_NAME, STOP_SECONDS } from "../../lib/plan/topology";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { NODE_NAME } from "../../lib/haproxy/render";
 import { MEBIBYTE, type Inputs } from "../../plugins/containers/properties";
-import type { Lab, LabContainer, NodeModel } from "./inventory";
+import type { SiteInventory, LabContainer, DeclaredNodeSpec } from "./inventory";
 import { UsageError } from "../cli/command";
 import { suffixOf } from "../../lib/settings/nodeName";
 
@@ -18,7 +18,11 @@ const commandToScale = (nodes: number, stack: string) =>
  * @throws UsageError if the name is invalid
  * @throws Error if the name is in use, or if the site does not support manually added nodes
  */
-export function checkName(name: string, { stack, containers }: Lab, cluster: ClusterView): void {
+export function checkNewNodeName(
+  name: string,
+  { stack, containers }: SiteInventory,
+  cluster: ClusterView,
+): void {
   if (!NODE_NAME.test(name)) {
     const allowed = "1 to 63 of a-z 0-9 and, inside, -";
     throw new UsageError(`node name: got ${JSON.stringify(name)}, expected ${allowed}`);
@@ -66,7 +70,7 @@ function summarize(names: string[]): string {
  * Chooses the highest free address of Docker's range. Docker allocates from the lowest, so a container from `docker
  * run` does not inherit the address, and with it the requests, of a node that was just removed.
  */
-export function chooseAddress({ network, containers }: Lab): string {
+export function chooseAddress({ network, containers }: SiteInventory): string {
   const { dockersRange } = planAddresses(network.subnet);
   const taken = containers.map(({ address }) => address);
   // The last address of a network is its broadcast address.
@@ -89,15 +93,20 @@ interface NewNode {
  *
  * @param key the gossip key
  */
-export function describeContainer(
+export function buildManualNodeInputs(
   { name, address }: NewNode,
-  { id, stack, namePrefix, network }: Pick<Lab, "id" | "stack" | "namePrefix" | "network">,
-  { image, env, memory }: NodeModel,
+  {
+    id,
+    stack,
+    namePrefix,
+    network,
+  }: Pick<SiteInventory, "id" | "stack" | "namePrefix" | "network">,
+  { image, env, memory }: DeclaredNodeSpec,
   key: string,
 ): Inputs {
   // The environment of a declared node decides whether the log lines are forwarded.
   const added = { name, role: "backend", forwardsLogs: false } as const;
-  const settings = describeSettings(added, "hand", { env: {}, hasAgent: true });
+  const settings = buildContainerSettings(added, "hand", { env: {}, hasAgent: true });
   // The last value of a variable wins.
   const variables = new Map(
     [...env, ...settings.envs].map((entry) => [entry.split("=")[0], entry]),
@@ -123,7 +132,7 @@ export function describeContainer(
  *
  * @throws Error for any other name, with the command to use instead
  */
-export function chooseRemoval(name: string, { stack, containers }: Lab): LabContainer {
+export function chooseRemoval(name: string, { stack, containers }: SiteInventory): LabContainer {
   const container = containers.find((container) =>
     [container.name, container.id.slice(0, 12)].includes(name),
   );

@@ -1,15 +1,15 @@
 /** Reads the running site, once or continuously, and builds its model. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker } from "../../lib/engine/connect";
-import { readLastWords } from "../../lib/engine/logs";
+import { readLastLoggedError } from "../../lib/engine/logs";
 import { watchConfigurator } from "../../lib/haproxy/client";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { readCluster } from "../../lib/checks/readCluster";
 import { findLab, requireBalancer } from "./lab";
 import { followTimes } from "../live/containerTimes";
-import { HISTORY_MS, Recorder, type Picture } from "../live/recorder";
-import { describeLab, type LabModel } from "./siteModel";
-import type { Lab, LabContainer } from "./inventory";
+import { HISTORY_MS, Recorder, type LiveSnapshot } from "../live/recorder";
+import { buildSiteModel, type LabModel } from "./siteModel";
+import type { SiteInventory, LabContainer } from "./inventory";
 
 const POLL_EVERY_MS = 250;
 const RECONNECT_AFTER_MS = 500;
@@ -29,7 +29,7 @@ export async function readModel(stack: string): Promise<LabModel> {
  */
 export async function followLab(
   stack: string,
-  onSnapshot: (snapshot: Picture) => void,
+  onSnapshot: (snapshot: LiveSnapshot) => void,
   signal: AbortSignal,
 ): Promise<void> {
   let lab = await findLab(stack);
@@ -44,13 +44,13 @@ export async function followLab(
   };
   const listenToBalancer = async () => {
     const { id } = requireBalancer(lab);
-    await watchConfigurator(id, (reply) => recorder.take(reply), signal);
+    await watchConfigurator(id, (reply) => recorder.recordReply(reply), signal);
   };
   const times = new Map<string, number>();
   const findTime = (name: string) =>
     times.get(lab.containers.find((container) => container.name === name)?.id ?? "");
   const listening = Promise.all([
-    keepListening(() => listenToBalancer().finally(() => recorder.forget())),
+    keepListening(() => listenToBalancer().finally(() => recorder.discardCurrent())),
     keepListening(() => followTimes(times, Date.now() - HISTORY_MS, signal)),
   ]);
   while (!signal.aborted) {
@@ -58,7 +58,7 @@ export async function followLab(
     const cluster = recorder.readCluster();
     lab = await findLab(stack).catch(() => ({ ...lab, containers: [] }));
     if (!recorder.isConnecting()) {
-      onSnapshot(recorder.draw(await buildModelWithLogs(lab, cluster), findTime));
+      onSnapshot(recorder.buildSnapshot(await buildModelWithLogs(lab, cluster), findTime));
     }
     await pause(POLL_EVERY_MS);
   }
@@ -66,8 +66,8 @@ export async function followLab(
 }
 
 /** Builds the model, and adds the last logged error of each failing node for which no other reason is known. */
-async function buildModelWithLogs(lab: Lab, cluster?: ClusterView): Promise<LabModel> {
-  const { nodes } = describeLab(lab, cluster);
+async function buildModelWithLogs(lab: SiteInventory, cluster?: ClusterView): Promise<LabModel> {
+  const { nodes } = buildSiteModel(lab, cluster);
   const logErrors = nodes.map(async ({ command, details, name }) => {
     const isInLogsCommand = ({ containerName, isElsewhere }: LabContainer) =>
       !isElsewhere && command?.endsWith(`logs ${containerName}`);
@@ -75,7 +75,7 @@ async function buildModelWithLogs(lab: Lab, cluster?: ClusterView): Promise<LabM
     // If a node with a gossip agent is not in haproxy.cfg, the agent is the reason.
     const process = details.cfg === "-" ? "serf" : "app";
     const log = container && connectDocker().getContainer(container.id);
-    return [name, log && (await readLastWords(log, process))] as const;
+    return [name, log && (await readLastLoggedError(log, process))] as const;
   });
-  return describeLab(lab, cluster, Object.fromEntries(await Promise.all(logErrors)));
+  return buildSiteModel(lab, cluster, Object.fromEntries(await Promise.all(logErrors)));
 }

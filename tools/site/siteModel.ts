@@ -3,12 +3,12 @@ import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState"
 import { sortNodes } from "../../lib/haproxy/render";
 import { RELAY_NAME, STOP_SECONDS } from "../../lib/plan/topology";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
-import { commandToRepair, judgeBalancer, judgeNode, type Judgement } from "./judge";
+import { commandToRepair, assessBalancer, assessNode, type NodeAssessment } from "./nodeState";
 import { commandToRetry, formatRefused } from "./imageMarks";
-import type { Lab, LabContainer } from "./inventory";
+import type { SiteInventory, LabContainer } from "./inventory";
 
 /** A web node or a balancer. */
-export interface LabNode extends Judgement {
+export interface LabNode extends NodeAssessment {
   name: string;
   /** Short id of its image. */
   version: string;
@@ -45,8 +45,8 @@ export interface LabModel {
  * @param cluster the balancer's view; undefined if the balancer does not respond
  * @param lastErrors last error in the log of each failing node, by node name
  */
-export function describeLab(
-  inventory: Lab,
+export function buildSiteModel(
+  inventory: SiteInventory,
   cluster?: ClusterView,
   lastErrors: Record<string, string | undefined> = {},
 ): LabModel {
@@ -66,7 +66,7 @@ export function describeLab(
       address: container.address,
       details: {},
       version: container.image || "-",
-      ...judgeBalancer(container, stack, cluster),
+      ...assessBalancer(container, stack, cluster),
     }));
   const nodes = listNames(containers, cluster).map((name) => {
     const node = buildNode(name, lab, cluster);
@@ -89,7 +89,7 @@ export function describeLab(
 
 /** @param shown balancers and nodes */
 function listProblems(
-  { stack, containers, services = [], stopped = [], ...lab }: Lab,
+  { stack, containers, services = [], stopped = [], ...lab }: SiteInventory,
   shown: LabNode[],
   cluster?: ClusterView,
 ): Problem[] {
@@ -98,7 +98,7 @@ function listProblems(
     problems.push({ text, command });
   if (containers.some(({ role }) => role === "balancer")) {
     for (const node of shown) {
-      if (node.command) report(describeState(node), node.command);
+      if (node.command) report(formatNodeState(node), node.command);
     }
   } else {
     report("The balancer is missing.");
@@ -163,7 +163,7 @@ function listUnresponsiveAgents(
 }
 
 /** One sentence, such as `s2 is stopped.` */
-export function describeState({ name, state, reason }: LabNode): string {
+export function formatNodeState({ name, state, reason }: LabNode): string {
   const word = state === "maintenance" ? "in maintenance" : state;
   return `${name} is ${word}${reason ? `: ${reason}` : ""}.`;
 }
@@ -180,12 +180,16 @@ function listNames(containers: LabContainer[], cluster?: ClusterView): string[] 
 }
 
 /** The value of `details.declared`. */
-function formatDeclared(isDeclared: boolean, isByHand: boolean): string {
-  if (isByHand) return "by hand";
+function formatDeclared(isDeclared: boolean, isManuallyAdded: boolean): string {
+  if (isManuallyAdded) return "by hand";
   return isDeclared ? "yes" : "-";
 }
 
-function buildNode(name: string, { stack, containers }: Lab, cluster?: ClusterView): LabNode {
+function buildNode(
+  name: string,
+  { stack, containers }: SiteInventory,
+  cluster?: ClusterView,
+): LabNode {
   const find = <T extends { name: string }>(list?: T[]) => list?.find((item) => item.name === name);
   const container = find(containers.filter(({ role }) => role !== "balancer"));
   const declared = find(cluster?.declared);
@@ -196,20 +200,20 @@ function buildNode(name: string, { stack, containers }: Lab, cluster?: ClusterVi
   // On a Swarm the balancer does not know which nodes are declared.
   const isSwarmTask = container?.engine !== undefined && container.origin === "pulumi";
   const isDeclared = declared !== undefined || isSwarmTask;
-  const isByHand = !isDeclared && (container ?? member)?.origin === "hand";
+  const isManuallyAdded = !isDeclared && (container ?? member)?.origin === "hand";
   const isInConfig = line !== undefined;
   const gossip = member?.status;
   const hasJustLeft =
     ["leaving", "left"].includes(gossip!) &&
     Date.now() < (cluster?.changed?.[name]?.gossip ?? 0) + 1000 * STOP_SECONDS;
-  const facts = { container, server, isInConfig, isDeclared, isByHand, gossip, hasJustLeft };
+  const facts = { container, server, isInConfig, isDeclared, isManuallyAdded, gossip, hasJustLeft };
   return {
-    ...judgeNode(facts, stack, cluster),
+    ...assessNode(facts, stack, cluster),
     name: toPlainName(name),
     version: container?.image || "-",
     address: (declared ?? container ?? member ?? entry ?? line ?? server)!.address,
     details: {
-      declared: formatDeclared(isDeclared, isByHand),
+      declared: formatDeclared(isDeclared, isManuallyAdded),
       gossip: (declared ?? member)?.hasAgent === false ? NO_GOSSIP : (member?.status ?? "-"),
       "/nodes": entry ? "yes" : "-",
       cfg: line ? "yes" : "-",

@@ -8,7 +8,7 @@ import type { Kind } from "../cli/scope";
 import { findCli } from "../launcher/findCli";
 import { FIRST_STACK, isPackage, project } from "../setup/paths";
 import { listStacks } from "./stack";
-import { readConfig } from "./stackConfig";
+import { readStackConfig } from "./stackConfig";
 import { readResources } from "./state";
 
 /** `require("dynamic-scaling-lab").program`, or `program` among the names that a line imports from the package. */
@@ -44,8 +44,8 @@ const isUserProgram = () => isPackage && !runsPackageProgram(project);
 /** The kind according to the project's files. Needs neither the Pulumi CLI nor access to the state. */
 export function readConfiguredKind(stack = FIRST_STACK): Kind {
   if (isUserProgram()) return "program";
-  if (readConfig(stack, "orchestrator") === "swarm") return "swarm";
-  const app = readConfig(stack, "app");
+  if (readStackConfig(stack, "orchestrator") === "swarm") return "swarm";
+  const app = readStackConfig(stack, "app");
   const hasFile = typeof app === "string" && app !== "" && findComposeFile(resolve(project, app));
   return hasFile ? "compose" : "lab";
 }

@@ -6,10 +6,10 @@ import { omit } from "../../hosting/compose/model";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 import { formatUnattended, type Unattended } from "../../lib/plan/unattended";
 import { settingsOf } from "../setup/paths";
-import { readEvents } from "./update";
+import { streamPulumiEvents } from "./update";
 
 /** A change of one resource in a preview. */
-export interface Step {
+export interface PreviewStep {
   op: "create" | "update" | "replace" | "delete" | "other";
   urn: string;
   /** The last part of the resource's type token, such as `Container`. */
@@ -24,7 +24,7 @@ export interface Step {
 /** An update would deploy something that only a person may deploy. */
 export class UndeployedChanges extends Error {}
 
-const OPS: Record<string, Step["op"] | undefined> = {
+const OPS: Record<string, PreviewStep["op"] | undefined> = {
   create: "create",
   update: "update",
   "create-replacement": "replace",
@@ -34,7 +34,7 @@ const OPS: Record<string, Step["op"] | undefined> = {
 const IGNORED_OPS = ["same", "read", "replace", "delete-replaced"];
 
 /** @returns undefined if the event is not a change */
-export function parseStep({ resourcePreEvent }: EngineEvent): Step | undefined {
+export function parseStep({ resourcePreEvent }: EngineEvent): PreviewStep | undefined {
   if (!resourcePreEvent) return undefined;
   const { detailedDiff, diffs, new: next, old, op, type, urn } = resourcePreEvent.metadata;
   // Components, including the stack, change nothing themselves. Their children have separate steps.
@@ -52,7 +52,7 @@ export function parseStep({ resourcePreEvent }: EngineEvent): Step | undefined {
 }
 
 /** Whether a step changes an existing resource, and only these inputs of it. */
-export function changesOnly({ op, paths }: Step, ...inputs: string[]): boolean {
+export function changesOnly({ op, paths }: PreviewStep, ...inputs: string[]): boolean {
   const isWithin = (path: string, input: string) =>
     path === input || path.startsWith(`${input}.`) || path.startsWith(`${input}[`);
   // Pulumi names no path if it replaces a resource because of another one.
@@ -61,12 +61,12 @@ export function changesOnly({ op, paths }: Step, ...inputs: string[]): boolean {
 }
 
 /** Whether the balancer's declaration is unchanged, apart from its list of nodes. */
-export const keepsDeclaration = ({ declarations }: Step): boolean =>
+export const keepsDeclaration = ({ declarations }: PreviewStep): boolean =>
   declarations !== undefined &&
   isDeepStrictEqual(omit(declarations[0], "nodes"), omit(declarations[1], "nodes"));
 
 /** Every update adds missing records of the site's volumes, which changes no container. */
-const isBookkeeping = (step: Step) =>
+const isBookkeeping = (step: PreviewStep) =>
   step.type === "ComposeProject" && changesOnly(step, "volumeRecords");
 
 /**
@@ -78,18 +78,18 @@ const isBookkeeping = (step: Step) =>
 export async function previewLimited(
   stack: string,
   limit: Unattended,
-  isAllowed: (step: Step) => boolean,
+  isAllowed: (step: PreviewStep) => boolean,
   signal?: AbortSignal,
 ): Promise<boolean> {
   const file = settingsOf(stack);
   const readSettings = () => existsSync(file) && readFileSync(file, "utf8");
   const settings = readSettings();
-  const steps: Step[] = [];
+  const steps: PreviewStep[] = [];
   const onEvent = (event: EngineEvent) => {
     const step = parseStep(event);
     if (step && !isBookkeeping(step)) steps.push(step);
   };
-  await readEvents(["preview", "--stack", stack], onEvent, signal, formatUnattended(limit));
+  await streamPulumiEvents(["preview", "--stack", stack], onEvent, signal, formatUnattended(limit));
   const unexpected = new Set(steps.filter((step) => !isAllowed(step)).map(({ name }) => name));
   // The update would deploy a setting that was edited during the preview, although the preview has not seen it.
   if (readSettings() !== settings) unexpected.add("settings that were edited just now");
@@ -111,7 +111,7 @@ export const applyLimited = (
   onEvent: (event: EngineEvent) => void,
   signal: AbortSignal,
 ) =>
-  readEvents(
+  streamPulumiEvents(
     ["up", "--yes", "--skip-preview", "--stack", stack],
     onEvent,
     signal,

@@ -4,13 +4,13 @@ import { listSites } from "../../lib/plan/recorded";
 import { parseStep } from "./limitedUpdate";
 import { formatResources, listOutsideSite } from "./ownership";
 import { findSite } from "./state";
-import { readEvents } from "./update";
+import { streamPulumiEvents } from "./update";
 
 /** @throws Error if the program has no site, or if an update would change more than one site and its images */
 export async function requireOnlySite(stack: string): Promise<void> {
   const declared = new Map<string, { urn: string; type: string }>();
   const changed = new Set<string>();
-  await readEvents(["preview", "--stack", stack], (event: EngineEvent) => {
+  await streamPulumiEvents(["preview", "--stack", stack], (event: EngineEvent) => {
     if (!event.resourcePreEvent) return;
     const { type, urn } = event.resourcePreEvent.metadata;
     declared.set(urn, { urn, type });

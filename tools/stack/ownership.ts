@@ -1,6 +1,6 @@
 /** Which resources of a stack belong to the package's program. Users can add others to it. Pure functions. */
 import { STACK_LABEL } from "../../lib/engine/labels";
-import { chooseSite, isSite, type RecordedResource } from "../../lib/plan/recorded";
+import { filterSiteResources, isSite, type RecordedResource } from "../../lib/plan/recorded";
 
 export interface StoredResource extends RecordedResource {
   /** False for a component, which only groups other resources. */
@@ -30,7 +30,7 @@ const PREPARATION = /^(docker(-build)?:.*:(Image|RemoteImage|Tag)|pulumi:provide
 
 /** The resources of your Pulumi program that belong neither to one site nor to the images. */
 export function listOutsideSite(resources: Identified[], site: string | undefined): Identified[] {
-  const parts = site === undefined ? [] : chooseSite(resources, site);
+  const parts = site === undefined ? [] : filterSiteResources(resources, site);
   const isComponent = ({ type, urn }: Identified) => isSite(type) && urn.endsWith(`::${site}`);
   return resources.filter(
     (resource) =>

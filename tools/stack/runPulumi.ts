@@ -1,6 +1,6 @@
 /** Runs the Pulumi CLI through the launcher. */
 import { execFileSync, spawn } from "node:child_process";
-import { Interruption, runAside, type AsideOptions } from "../../lib/engine/spawnAsync";
+import { Interruption, spawnAsync, type SpawnAsyncOptions } from "../../lib/engine/spawnAsync";
 import { project, launcher } from "../setup/paths";
 
 /**
@@ -37,5 +37,5 @@ export function readPulumi(...args: string[]): unknown {
 }
 
 /** Runs the CLI in the background and returns its output. Waits for it to exit even after an interruption. */
-export const askPulumi = (args: string[], options: AsideOptions = {}): Promise<string> =>
-  runAside([launcher, ...args], { cwd: project, ...options });
+export const capturePulumi = (args: string[], options: SpawnAsyncOptions = {}): Promise<string> =>
+  spawnAsync([launcher, ...args], { cwd: project, ...options });

@@ -4,8 +4,8 @@ import type { StackSummary } from "@pulumi/pulumi/automation";
 import { visit, type Document } from "yaml";
 import { formatDocument, readDocument } from "../../lib/settings/pulumiFiles";
 import { runCommand, UsageError } from "../cli/command";
-import { replaceFile } from "./replaceFile";
-import { askPulumi, readPulumi } from "./runPulumi";
+import { replaceUserFile } from "./replaceUserFile";
+import { capturePulumi, readPulumi } from "./runPulumi";
 import { FIRST_STACK, hasPassphrase, settingsOf, STATE } from "../setup/paths";
 
 /**
@@ -15,7 +15,7 @@ import { FIRST_STACK, hasPassphrase, settingsOf, STATE } from "../setup/paths";
  */
 export async function createStack(stack: string): Promise<void> {
   const file = settingsOf(stack);
-  const create = () => askPulumi(["stack", "init", stack, "--non-interactive"]);
+  const create = () => capturePulumi(["stack", "init", stack, "--non-interactive"]);
   await create().catch(async (error: Error) => {
     if (!error.message.includes("incorrect passphrase")) throw error;
     const document = readDocument(file);
@@ -25,7 +25,7 @@ export async function createStack(stack: string): Promise<void> {
     }
     // The file has no secrets, so Pulumi can write a new salt that matches the passphrase.
     document.delete("encryptionsalt");
-    replaceFile(file, formatDocument(document));
+    replaceUserFile(file, formatDocument(document));
     await create();
   });
   console.log(`Created stack ${stack}`);

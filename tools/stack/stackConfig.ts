@@ -1,5 +1,5 @@
 import { formatDocument, readDocument, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { replaceFile } from "./replaceFile";
+import { replaceUserFile } from "./replaceUserFile";
 import { project, settingsOf } from "../setup/paths";
 
 const pathOf = (key: string, folder: string) => [
@@ -8,7 +8,7 @@ const pathOf = (key: string, folder: string) => [
 ];
 
 /** Reads a plain-text config key from the stack file. */
-export const readConfig = (stack: string, key: string, folder = project) =>
+export const readStackConfig = (stack: string, key: string, folder = project) =>
   readDocument(settingsOf(stack, folder)).getIn(pathOf(key, folder));
 
 /**
@@ -34,13 +34,13 @@ export function changeSettings(
  * @param value as for {@link changeSettings}
  * @returns the previous value
  */
-export function writeConfig(
+export function writeStackConfig(
   stack: string,
   key: string,
   value: string | undefined,
   folder = project,
 ): string | undefined {
-  const before = readConfig(stack, key, folder) as string | undefined;
-  replaceFile(settingsOf(stack, folder), changeSettings(stack, key, value, folder));
+  const before = readStackConfig(stack, key, folder) as string | undefined;
+  replaceUserFile(settingsOf(stack, folder), changeSettings(stack, key, value, folder));
   return before;
 }

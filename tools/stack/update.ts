@@ -1,7 +1,7 @@
 /** Runs the Pulumi CLI, and reports each step in one line. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { Interruption } from "../../lib/engine/spawnAsync";
-import { askPulumi } from "./runPulumi";
+import { capturePulumi } from "./runPulumi";
 
 /**
  * Runs `pulumi up` without confirmation.
@@ -11,7 +11,11 @@ import { askPulumi } from "./runPulumi";
  * @throws with the errors of all resources
  */
 export const update = (stack: string, print: (line: string) => void, signal?: AbortSignal) =>
-  readEvents(["up", "--yes", "--skip-preview", "--stack", stack], describeSteps(print), signal);
+  streamPulumiEvents(
+    ["up", "--yes", "--skip-preview", "--stack", stack],
+    createStepReporter(print),
+    signal,
+  );
 
 /**
  * Runs `pulumi destroy` without confirmation.
@@ -20,7 +24,10 @@ export const update = (stack: string, print: (line: string) => void, signal?: Ab
  * @throws with the errors of all resources
  */
 export const destroy = (stack: string, print: (line: string) => void) =>
-  readEvents(["destroy", "--yes", "--skip-preview", "--stack", stack], describeSteps(print));
+  streamPulumiEvents(
+    ["destroy", "--yes", "--skip-preview", "--stack", stack],
+    createStepReporter(print),
+  );
 
 /**
  * Runs a command of the CLI, and passes on its events.
@@ -28,14 +35,14 @@ export const destroy = (stack: string, print: (line: string) => void) =>
  * @param variables additional environment variables
  * @throws with the errors of all resources
  */
-export async function readEvents(
+export async function streamPulumiEvents(
   command: string[],
   onEvent: (event: EngineEvent) => void,
   signal?: AbortSignal,
   variables: Record<string, string> = {},
 ): Promise<void> {
   const errors = new Set<string>();
-  const take = (line: string) => {
+  const onOutputLine = (line: string) => {
     // Skips other output, such as what the Pulumi program prints.
     if (!line.startsWith("{")) return;
     const event = JSON.parse(line) as EngineEvent;
@@ -46,7 +53,7 @@ export async function readEvents(
   // Without this variable, a preview prints one summary instead of streaming events.
   const env = { ...process.env, ...variables, PULUMI_ENABLE_STREAMING_JSON_PREVIEW: "true" };
   try {
-    await askPulumi([...command, "--json"], { env, take, signal });
+    await capturePulumi([...command, "--json"], { env, onOutputLine, signal });
   } catch (error) {
     if (error instanceof Interruption) throw error;
     const message = (error as Error).message.replace(/^\{.*\n?/gm, "");
@@ -71,7 +78,7 @@ const PAST_TENSE: Record<string, string> = {
 };
 
 /** Turns the events of an update into lines, such as `✓ s1 created (0.9 s)`. */
-export function describeSteps(print: (line: string) => void): (event: EngineEvent) => void {
+export function createStepReporter(print: (line: string) => void): (event: EngineEvent) => void {
   const started = new Map<string, number>();
   return ({ resourcePreEvent, resOutputsEvent, diagnosticEvent, stdoutEvent }) => {
     // After Ctrl-C, Pulumi explains what it is doing, and what a second Ctrl-C would do.

@@ -1,6 +1,6 @@
 /** Tags and removes images on the engine. Nothing is forced, so the engine keeps every image that a container uses. */
-import { readId } from "../../hosting/compose/outdated";
-import { connectDocker, isNotFound, orGone } from "../../lib/engine/connect";
+import { readLocalImageId } from "../../hosting/compose/outdated";
+import { connectDocker, isNotFound, ignoreNotFound } from "../../lib/engine/connect";
 import { runDocker } from "../../lib/engine/dockerCli";
 
 export const tagImage = (id: string, name: string) => runDocker(["tag", id, name]);
@@ -23,10 +23,10 @@ export async function removeImage(reference: string): Promise<boolean> {
  * @returns how many were removed
  */
 export async function removeUntagged(ids: Iterable<string>, names: string[]): Promise<number> {
-  const needed = await Promise.all(names.map(readId));
+  const needed = await Promise.all(names.map(readLocalImageId));
   let count = 0;
   for (const id of ids) {
-    const image = await connectDocker().getImage(id).inspect().catch(orGone);
+    const image = await connectDocker().getImage(id).inspect().catch(ignoreNotFound);
     if (!image || image.RepoTags?.length || needed.includes(image.Id)) continue;
     if (await removeImage(id)) count++;
   }
@@ -41,5 +41,5 @@ export async function removeUntagged(ids: Iterable<string>, names: string[]): Pr
  */
 export async function removeOldRefusal(image: string, id: string, names: string[]): Promise<void> {
   const tag = `${image.replace(/:[^/:]*$/, "")}:refused`;
-  if (!names.includes(tag) && (await readId(tag)) === id) await removeImage(tag);
+  if (!names.includes(tag) && (await readLocalImageId(tag)) === id) await removeImage(tag);
 }

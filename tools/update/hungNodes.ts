@@ -1,6 +1,6 @@
 /** Restarts running nodes that fail their health check. The containers are kept, so Pulumi's state does not change. */
 import { readCluster } from "../../lib/checks/readCluster";
-import { listNeeded } from "../../hosting/compose/model";
+import { listServiceDependencies } from "../../hosting/compose/model";
 import type { RecordedServices } from "../../hosting/compose/stopped";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { poll } from "../../lib/engine/poll";
@@ -8,9 +8,9 @@ import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../../lib/settings/labConfig";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { restartFailing } from "../../rollout/health/restart";
-import type { Lab, LabContainer } from "../site/inventory";
+import type { SiteInventory, LabContainer } from "../site/inventory";
 import { requireBalancer } from "../site/lab";
-import { readConfig } from "../stack/stackConfig";
+import { readStackConfig } from "../stack/stackConfig";
 
 const POLL_EVERY_MS = 1000;
 
@@ -30,7 +30,9 @@ export function listHung(
     if (!services) return false;
     const { site, stopped } = services;
     const service = suffixOf(node).slice(1) || site.web;
-    return listNeeded(site, service).some((dependency) => stopped.includes(dependency));
+    return listServiceDependencies(site, service).some((dependency) =>
+      stopped.includes(dependency),
+    );
   };
   return containers.filter(
     ({ name, state }) =>
@@ -42,7 +44,11 @@ export function listHung(
 }
 
 /** @throws Error if a restarted node does not serve within `readyTimeout` */
-export async function restartHung(lab: Lab, services: Services | undefined, signal: AbortSignal) {
+export async function restartHung(
+  lab: SiteInventory,
+  services: Services | undefined,
+  signal: AbortSignal,
+) {
   const balancer = requireBalancer(lab);
   const hung = listHung(lab.containers, await readCluster(balancer), services);
   if (hung.length === 0) return;
@@ -54,7 +60,7 @@ export async function restartHung(lab: Lab, services: Services | undefined, sign
       if (!finished.signal.aborted) console.error(error.message);
     },
   );
-  const seconds = Number(readConfig(lab.stack, "readyTimeout") ?? DEFAULTS.readyTimeout);
+  const seconds = Number(readStackConfig(lab.stack, "readyTimeout") ?? DEFAULTS.readyTimeout);
   const listFailing = async () => {
     const { servers = [] } = await readCluster(balancer);
     return hung.filter(

@@ -1,14 +1,14 @@
 /** Pulls the images of a compose file, deploys the newer ones, and removes the images that they replace. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { serviceOf } from "../../hosting/compose/containers";
-import { listReadyMade, readDigests, readId } from "../../hosting/compose/outdated";
+import { listPrebuiltImages, readDigests, readLocalImageId } from "../../hosting/compose/outdated";
 import { listContainers, type RecordedServices } from "../../hosting/compose/stopped";
 import { pullAgain } from "../../lib/engine/baseImages";
 import { connectDocker } from "../../lib/engine/connect";
 import { LAB_LABEL } from "../../lib/engine/labels";
 import type { HostingState } from "../../hosting/state";
 import { imagesOf } from "../../lib/settings/version";
-import { listEarlier } from "../../rollout/release";
+import { listEarlierVersions } from "../../rollout/release";
 import {
   commandToRetry,
   formatRefused,
@@ -17,18 +17,18 @@ import {
   listRefused,
   nameMark,
 } from "../site/imageMarks";
-import type { Mark, Marked, NodeImage } from "../site/imageMarks";
+import type { Mark, MarkOwner, NodeImage } from "../site/imageMarks";
 import { applyLimited, previewLimited, UndeployedChanges } from "../stack/limitedUpdate";
 import { isLocked, isLockError } from "../stack/lock";
 import { readState } from "../stack/state";
-import { describeSteps } from "../stack/update";
+import { createStepReporter } from "../stack/update";
 import { removeImage, removeOldRefusal, removeUntagged, tagImage } from "./engineImages";
-import { chooseWatched, findSituation, selectServices, type Situation } from "./plan";
+import { chooseWatched, planImageUpdate, selectServices, type ImageUpdatePlan } from "./plan";
 import { isImageStep } from "./steps";
 import { findFailedService } from "./verdict";
 
 /** Another Pulumi command is working on the stack. */
-export class Busy extends Error {}
+export class StackBusy extends Error {}
 
 /** One run of `update` for a site with a compose file. */
 export class ImageUpdate {
@@ -46,13 +46,13 @@ export class ImageUpdate {
 
   /** @param stopped the services that the owner has stopped */
   constructor(
-    private readonly owner: Marked,
+    private readonly owner: MarkOwner,
     private state: HostingState,
     private readonly stopped: string[],
     private readonly signal: AbortSignal,
   ) {
     this.site = state.services!;
-    this.prebuilt = listReadyMade({ name: this.site.project, services: this.site.services });
+    this.prebuilt = listPrebuiltImages({ name: this.site.project, services: this.site.services });
   }
 
   /** @throws Busy; Error that lists all failures, after the remaining work is done */
@@ -69,7 +69,7 @@ export class ImageUpdate {
       await this.removeObsoleteMarks();
     } catch (error) {
       // The other command may be deploying the same images.
-      if (error instanceof Busy) throw error;
+      if (error instanceof StackBusy) throw error;
       await this.restoreUnused();
       this.problems.push((error as Error).message);
     }
@@ -79,7 +79,7 @@ export class ImageUpdate {
   }
 
   private readonly readMark = (mark: Mark, image: string) =>
-    readId(nameMark(this.owner, mark, image));
+    readLocalImageId(nameMark(this.owner, mark, image));
 
   private listWatchedNodes(): NodeImage[] {
     return listNodeImages(this.state).filter(({ service }) => service in this.watched);
@@ -116,12 +116,12 @@ export class ImageUpdate {
     );
     const names = [...Object.values(this.watched), ...(await listMarks(this.owner))];
     // A new version pushes the oldest one out of the rollback history.
-    const earlier = listEarlier(this.state.release ?? {})
+    const earlier = listEarlierVersions(this.state.release ?? {})
       .flatMap((version) => Object.entries(imagesOf(version)))
       .filter(([key]) => (key || web) in this.watched);
     const ids = [
       ...watchedContainers.map(({ ImageID }) => ImageID),
-      ...(await Promise.all(names.map(readId))),
+      ...(await Promise.all(names.map(readLocalImageId))),
       ...earlier.map(([, id]) => id),
     ];
     for (const id of ids) if (id) this.replaced.add(id);
@@ -141,7 +141,7 @@ export class ImageUpdate {
       );
       return;
     }
-    const id = await readId(image);
+    const id = await readLocalImageId(image);
     if (!id) return;
     await removeOldRefusal(image, id, Object.values(this.prebuilt));
     const node = this.listWatchedNodes().find((candidate) => candidate.image === image);
@@ -156,7 +156,7 @@ export class ImageUpdate {
 
   /** Points the image name from the compose file back to the image that serves. */
   private async restoreName({ image, released }: NodeImage): Promise<void> {
-    if (released && (await readId(released))) await tagImage(released, image);
+    if (released && (await readLocalImageId(released))) await tagImage(released, image);
   }
 
   /** After a failure, the owner's next deployment must not depend on an image that no node runs. */
@@ -166,7 +166,8 @@ export class ImageUpdate {
       (container) => container.ImageID,
     );
     for (const node of this.listWatchedNodes()) {
-      if (!running.includes((await readId(node.image)) ?? "")) await this.restoreName(node);
+      if (!running.includes((await readLocalImageId(node.image)) ?? ""))
+        await this.restoreName(node);
     }
   }
 
@@ -189,8 +190,8 @@ export class ImageUpdate {
     return [...updated];
   }
 
-  private async readSituation(): Promise<Situation> {
-    return findSituation(this.site, {
+  private async readSituation(): Promise<ImageUpdatePlan> {
+    return planImageUpdate(this.site, {
       containers: await listContainers(this.site.project),
       digests: await readDigests(Object.values(this.prebuilt)),
       nodes: listNodeImages(this.state),
@@ -204,15 +205,15 @@ export class ImageUpdate {
    * @returns the name of the image if nodes have failed with it
    * @throws Error after any other failure
    */
-  private async deploy(situation: Situation): Promise<string | undefined> {
+  private async deploy(situation: ImageUpdatePlan): Promise<string | undefined> {
     const { stack } = this.owner;
     const limit = selectServices(this.site, situation);
     await previewLimited(stack, limit, isImageStep, this.signal).catch((error: Error) => {
       // A preview takes no lock, and sees the unfinished work of another update.
-      throw isLocked(stack) ? new Busy() : error;
+      throw isLocked(stack) ? new StackBusy() : error;
     });
     let failed: string | undefined;
-    const show = describeSteps((line) => {
+    const show = createStepReporter((line) => {
       if (/^(restarts|started|warning:) /.test(line)) console.log(line);
     });
     const onEvent = (event: EngineEvent) => {
@@ -223,7 +224,7 @@ export class ImageUpdate {
       await applyLimited(stack, limit, onEvent, this.signal);
       return undefined;
     } catch (error) {
-      if (isLockError(error as Error)) throw new Busy();
+      if (isLockError(error as Error)) throw new StackBusy();
       if (this.signal.aborted || !failed || !situation.newer.includes(failed)) throw error;
       this.problems.push((error as Error).message);
     }

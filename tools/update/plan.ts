@@ -1,8 +1,8 @@
 /** Decides which services get a newer image, and which ones Docker Compose may touch for that. */
 import type Docker from "dockerode";
 import { serviceOf } from "../../hosting/compose/containers";
-import { listNeeded } from "../../hosting/compose/model";
-import { listOutdated, listReadyMade } from "../../hosting/compose/outdated";
+import { listServiceDependencies } from "../../hosting/compose/model";
+import { listOutdated, listPrebuiltImages } from "../../hosting/compose/outdated";
 import { listJobs, listStopped, type RecordedServices } from "../../hosting/compose/stopped";
 import type { Unattended } from "../../lib/plan/unattended";
 import type { NodeImage } from "../site/imageMarks";
@@ -38,7 +38,7 @@ export interface Watched {
 /** @param stopped see {@link listStoppedByOwner} */
 export function chooseWatched(site: RecordedServices, stopped: string[]): Watched {
   const updatable = Object.entries(
-    listReadyMade({ name: site.project, services: site.services }),
+    listPrebuiltImages({ name: site.project, services: site.services }),
   ).filter(
     // An image that is pinned by digest never changes.
     ([name, image]) => site.services[name].pull_policy !== "never" && !/(^|@)sha256:/.test(image),
@@ -48,7 +48,9 @@ export function chooseWatched(site: RecordedServices, stopped: string[]): Watche
   // A good image would fail without its dependencies. All services with that image wait, to stay on the same version.
   const waiting = new Set<string>();
   for (const [name, image] of active) {
-    const missing = listNeeded(site, name).filter((needed) => stopped.includes(needed));
+    const missing = listServiceDependencies(site, name).filter((needed) =>
+      stopped.includes(needed),
+    );
     if (missing.length === 0 || waiting.has(image)) continue;
     waiting.add(image);
     notes.push(`${image} is not updated, because ${name} needs ${missing.join(", ")}.`);
@@ -56,7 +58,7 @@ export function chooseWatched(site: RecordedServices, stopped: string[]): Watche
   return { images: Object.fromEntries(active.filter(([, image]) => !waiting.has(image))), notes };
 }
 
-export interface Situation {
+export interface ImageUpdatePlan {
   /** The services that get a newer image. */
   newer: string[];
   /** The services whose nodes keep their image, while the state records another image from a failed update. */
@@ -66,7 +68,7 @@ export interface Situation {
 }
 
 /** What the engine has after the pulls. */
-export interface Facts {
+export interface ImageUpdateFacts {
   containers: Pick<Docker.ContainerInfo, "ImageID" | "Labels" | "State">[];
   /** See `readDigests`. */
   digests: Record<string, string[]>;
@@ -78,7 +80,7 @@ export interface Facts {
   watched: string[];
 }
 
-export function findSituation(site: RecordedServices, facts: Facts): Situation {
+export function planImageUpdate(site: RecordedServices, facts: ImageUpdateFacts): ImageUpdatePlan {
   const { digests, nodes, refused, stopped, watched } = facts;
   const { project, services } = site;
   const nodeServices = nodes.map(({ service }) => service);
@@ -114,14 +116,14 @@ export function findSituation(site: RecordedServices, facts: Facts): Situation {
  * As with `docker compose up`, the dependencies of a changed service run first, such as a migration, and its dependents
  * may restart. No other job runs again.
  */
-export function selectServices(site: RecordedServices, situation: Situation): Unattended {
+export function selectServices(site: RecordedServices, situation: ImageUpdatePlan): Unattended {
   const { newer, restored, untouchable } = situation;
   const jobs = listJobs(site);
-  const needed = newer.flatMap((name) => listNeeded(site, name));
+  const needed = newer.flatMap((name) => listServiceDependencies(site, name));
   const dependents = Object.keys(site.services).filter(
     (name) =>
       !jobs.includes(name) &&
-      listNeeded(site, name).some((dependency) => newer.includes(dependency)),
+      listServiceDependencies(site, name).some((dependency) => newer.includes(dependency)),
   );
   const outdated = [...newer, ...restored];
   const related = [...needed, ...dependents].filter((name) => !untouchable.includes(name));

@@ -1,8 +1,8 @@
 /** Decides which steps of an update result from newer images. */
 import { isDeepStrictEqual } from "node:util";
-import { changesOnly, type Step } from "../stack/limitedUpdate";
+import { changesOnly, type PreviewStep } from "../stack/limitedUpdate";
 
-export function isImageStep(step: Step): boolean {
+export function isImageStep(step: PreviewStep): boolean {
   switch (step.type) {
     case "ComposeServices":
       return changesOnly(step, "outdated");

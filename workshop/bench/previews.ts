@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { runAside } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { findCli } from "../../tools/launcher/findCli";
-import { launcher, program, project } from "../../tools/setup/paths";
+import { launcher, programFolder, project } from "../../tools/setup/paths";
 
 const ROUNDS = 5;
 
@@ -25,12 +25,12 @@ export async function timePreviews(stack: string): Promise<PreviewTimes[]> {
     ...process.env,
     PATH: [dirname(cli), process.env.PATH].join(delimiter),
     PULUMI_SKIP_UPDATE_CHECK: "true",
-    SCALING_LAB_FOLDER: program,
+    SCALING_LAB_FOLDER: programFolder,
   };
   const emptyOptions = { cwd: empty, env: { ...env, PULUMI_BACKEND_URL: `file://${empty}` } };
   const time = async (command: string, options: typeof emptyOptions | { cwd: string }) => {
     const began = performance.now();
-    await runAside([command, "preview", "--expect-no-changes", "--stack", stack], {
+    await spawnAsync([command, "preview", "--expect-no-changes", "--stack", stack], {
       env,
       ...options,
     });
@@ -40,9 +40,9 @@ export async function timePreviews(stack: string): Promise<PreviewTimes[]> {
     for (const [name, text] of Object.entries(EMPTY_PROGRAM)) {
       writeFileSync(join(empty, name), text);
     }
-    symlinkSync(join(program, "node_modules"), join(empty, "node_modules"));
-    await runAside([cli, "stack", "init", stack, "--no-select"], emptyOptions);
-    await runAside([cli, "up", "--yes", "--skip-preview", "--stack", stack], emptyOptions);
+    symlinkSync(join(programFolder, "node_modules"), join(empty, "node_modules"));
+    await spawnAsync([cli, "stack", "init", stack, "--no-select"], emptyOptions);
+    await spawnAsync([cli, "up", "--yes", "--skip-preview", "--stack", stack], emptyOptions);
     const rounds: PreviewTimes[] = [];
     while (rounds.length < ROUNDS) {
       rounds.push({

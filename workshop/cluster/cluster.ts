@@ -9,8 +9,8 @@ import { connectDocker } from "../../lib/engine/connect";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { runInContainer, type ExecResult } from "../../lib/engine/exec";
 import { poll } from "../../lib/engine/poll";
-import { Interruption, runAside } from "../../lib/engine/spawnAsync";
-import { program } from "../../tools/setup/paths";
+import { Interruption, spawnAsync } from "../../lib/engine/spawnAsync";
+import { programFolder } from "../../tools/setup/paths";
 import { NotYet } from "../exercises/notYet";
 
 export const CLUSTER_FOLDER = "workshop/start";
@@ -24,7 +24,7 @@ const TIMEOUT_MS = 30_000;
 const SHOWN_LINES = 6;
 
 /** A container of the cluster. */
-export class Member {
+export class ClusterContainer {
   /** Empty until the container has started. */
   address = "";
   /** Whether the check has started the container, and has not stopped it. */
@@ -59,7 +59,7 @@ export class Member {
     const { State } = await this.container.inspect();
     if (State.Running) return;
     const log = await this.readLog();
-    throw new NotYet(`${this.name} has exited with code ${State.ExitCode}${quoteEnd(log)}`);
+    throw new NotYet(`${this.name} has exited with code ${State.ExitCode}${formatOutputTail(log)}`);
   }
 
   /** Runs a shell command in the container. */
@@ -80,12 +80,12 @@ export class Member {
   /** Returns the container's standard output and error, interleaved. */
   readLog(): Promise<string> {
     const command = ["sh", "-c", 'exec docker logs "$0" 2>&1', this.container.id];
-    return runAside(command, { env: withSharedLogin(process.env) });
+    return spawnAsync(command, { env: withSharedLogin(process.env) });
   }
 }
 
 /** Formats the last lines of a program's output, to be appended to a message. */
-export function quoteEnd(output: string): string {
+export function formatOutputTail(output: string): string {
   const lines = output.split("\n").filter((line) => line.trim() !== "");
   return lines.length > 0 ? `:\n${lines.slice(-SHOWN_LINES).join("\n")}` : "";
 }
@@ -93,18 +93,18 @@ export function quoteEnd(output: string): string {
 /** Runs Docker Compose as the student does, so the project has the same name, port and variables. */
 export function compose(...args: string[]): Promise<string> {
   const command = ["docker", "compose", "--ansi", "never", "--progress", "quiet", ...args];
-  return runAside(command, {
-    cwd: join(program, CLUSTER_FOLDER),
+  return spawnAsync(command, {
+    cwd: join(programFolder, CLUSTER_FOLDER),
     env: withSharedLogin(process.env),
   });
 }
 
 export class Cluster {
   private constructor(
-    readonly ha: Member,
+    readonly ha: ClusterContainer,
     /** The nodes that compose.yaml names, such as s1 and s2. */
-    readonly nodes: Member[],
-    readonly extras: Member[],
+    readonly nodes: ClusterContainer[],
+    readonly extras: ClusterContainer[],
   ) {}
 
   /**
@@ -118,7 +118,9 @@ export class Cluster {
     await compose("up", "--no-start", ...options, "--scale", `${EXTRA}=${extraCount}`).catch(
       (error: Error) => {
         if (error instanceof Interruption) throw error;
-        throw new NotYet(`docker compose up fails${quoteEnd(withoutProgress(error.message))}`);
+        throw new NotYet(
+          `docker compose up fails${formatOutputTail(withoutProgress(error.message))}`,
+        );
       },
     );
     const members = await listMembers();
@@ -131,11 +133,11 @@ export class Cluster {
     return new Cluster(ha, nodes, extras);
   }
 
-  get members(): Member[] {
+  get members(): ClusterContainer[] {
     return [this.ha, ...this.nodes, ...this.extras];
   }
 
-  async start(...members: Member[]): Promise<void> {
+  async start(...members: ClusterContainer[]): Promise<void> {
     await Promise.all(members.map((member) => member.start()));
   }
 
@@ -174,15 +176,15 @@ export class Cluster {
   }
 }
 
-async function listMembers(): Promise<Member[]> {
+async function listMembers(): Promise<ClusterContainer[]> {
   const ids = (await compose("ps", "--all", "--quiet")).split("\n").filter(Boolean);
-  const members: Member[] = [];
+  const members: ClusterContainer[] = [];
   for (const id of ids) {
     const container = connectDocker().getContainer(id);
     const { Hostname, Labels } = (await container.inspect()).Config;
     // Containers from `docker compose run` are not part of the cluster.
     if (Labels[ONE_OFF_LABEL] === "True") continue;
-    members.push(new Member(Hostname, Labels[COMPOSE_SERVICE_LABEL], container));
+    members.push(new ClusterContainer(Hostname, Labels[COMPOSE_SERVICE_LABEL], container));
   }
   return members.sort((a, b) => a.service.localeCompare(b.service));
 }

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { project } from "../../tools/setup/paths";
 import { compose, type Cluster } from "./cluster";
-import { CONFIG, EVENT_LOG, fetchText } from "./problems";
+import { STUDENT_CONFIG, EVENT_LOG, fetchText } from "./problems";
 
 export const LOGS = "logs";
 
@@ -19,7 +19,7 @@ const SOURCES = {
   ps: async () => ({ "docker-ps.txt": await compose("ps") }),
   members: async ({ ha }) => ({ "members.txt": await ha.read("serf members") }),
   events: async ({ ha }) => ({ "serf.log": await ha.read(`cat ${EVENT_LOG}`) }),
-  config: async ({ ha }) => ({ "haproxy.cfg": await ha.read(`cat ${CONFIG}`) }),
+  config: async ({ ha }) => ({ "haproxy.cfg": await ha.read(`cat ${STUDENT_CONFIG}`) }),
   files: async ({ ha }) => ({ "nodes.txt": await ha.read("ls /nodes") }),
   async logs(cluster) {
     const files: Files = {};
@@ -35,7 +35,7 @@ const SOURCES = {
   },
 } satisfies Record<string, (cluster: Cluster) => Promise<Files>>;
 
-export type Source = keyof typeof SOURCES;
+export type EvidenceSource = keyof typeof SOURCES;
 
 export interface StepName {
   id: string;
@@ -43,7 +43,7 @@ export interface StepName {
 }
 
 /** The state of the cluster at one moment of a check. */
-export interface Snapshot {
+export interface EvidenceSnapshot {
   title: string;
   /** Paths of the snapshot's files. Each begins with `logs/`. */
   paths: string[];
@@ -57,7 +57,7 @@ export class Evidence {
   constructor(private readonly cluster: Cluster) {}
 
   /** @param title only words and spaces, because it becomes part of the file names */
-  async take(title: string, ...sources: Source[]): Promise<void> {
+  async take(title: string, ...sources: EvidenceSource[]): Promise<void> {
     const files: Files = {};
     for (const source of sources) Object.assign(files, await SOURCES[source](this.cluster));
     this.snapshots.push({ title, files });
@@ -78,9 +78,9 @@ export class Evidence {
 }
 
 /** Lists the saved snapshots of a step in the order in which they were taken. */
-export function listSnapshots({ id, task }: StepName): Snapshot[] {
+export function listSnapshots({ id, task }: StepName): EvidenceSnapshot[] {
   const folder = join(project, folderOf(task));
-  const snapshots = new Map<string, Snapshot>();
+  const snapshots = new Map<string, EvidenceSnapshot>();
   for (const file of existsSync(folder) ? readdirSync(folder).sort() : []) {
     const [stem, words] = new RegExp(`^${id}-\\d+-([^.]+)`).exec(file) ?? [];
     if (stem === undefined || words === undefined) continue;

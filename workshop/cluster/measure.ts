@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
-import { endListed } from "../../lib/engine/remove";
+import { stopAndRemoveMatching } from "../../lib/engine/remove";
 import { INTERRUPTIONS } from "../../lib/engine/spawnAsync";
 import { imageNames } from "../../lib/plan/topology";
 import { sendDuring } from "../../tools/live/load";
@@ -16,9 +16,9 @@ import {
   formatMeasurement,
   RATE,
   saveMeasurement,
-  summarize,
+  summarizeEvents,
   WINDOW_MS,
-  type Outcome,
+  type EventOutcome,
 } from "./measurement";
 import { findTrafficProblem } from "./problems";
 
@@ -26,7 +26,7 @@ import { findTrafficProblem } from "./problems";
 const LABEL = "dynamic-scaling-lab.measurement";
 const JOINING = ["measure1", "measure2"];
 
-const COMMANDS: Record<Outcome["command"], (node: Docker.Container) => Promise<unknown>> = {
+const COMMANDS: Record<EventOutcome["command"], (node: Docker.Container) => Promise<unknown>> = {
   start: (node) => node.start(),
   stop: (node) => node.stop(),
   kill: (node) => node.kill(),
@@ -37,7 +37,7 @@ async function runEvents(
   url: string,
   joining: Docker.Container[],
   signal: AbortSignal,
-): Promise<Outcome[]> {
+): Promise<EventOutcome[]> {
   const startedAt: number[] = [];
   const work = async () => {
     const began = performance.now();
@@ -50,10 +50,10 @@ async function runEvents(
     }
   };
   const exchanges = await sendDuring(url, () => RATE, work);
-  return summarize(exchanges, startedAt);
+  return summarizeEvents(exchanges, startedAt);
 }
 
-async function measureCluster(nodeCount: number, signal: AbortSignal): Promise<Outcome[]> {
+async function measureCluster(nodeCount: number, signal: AbortSignal): Promise<EventOutcome[]> {
   const cluster = await Cluster.recreate(nodeCount + JOINING.length);
   const running = cluster.extras.slice(0, nodeCount);
   const joining = cluster.extras.slice(nodeCount).map(({ container }) => container);
@@ -67,9 +67,9 @@ async function measureCluster(nodeCount: number, signal: AbortSignal): Promise<O
 }
 
 /** The joining nodes are plain containers, as from `docker run`, to match the student's cluster. */
-async function measureLab(stack: string, signal: AbortSignal): Promise<Outcome[]> {
+async function measureLab(stack: string, signal: AbortSignal): Promise<EventOutcome[]> {
   const { id, namePrefix, network } = await findLab(stack);
-  const removeJoining = () => endListed({ label: [`${LABEL}=${id}`] });
+  const removeJoining = () => stopAndRemoveMatching({ label: [`${LABEL}=${id}`] });
   // A measurement that was killed may have left its nodes behind.
   await removeJoining();
   try {
@@ -91,7 +91,7 @@ async function measureLab(stack: string, signal: AbortSignal): Promise<Outcome[]
 }
 
 /** Measures both clusters, then prints and saves the results. @returns a summary, without a full stop */
-export async function measure({ stack, nodes }: RunningSite): Promise<string> {
+export async function measureClusterAndLab({ stack, nodes }: RunningSite): Promise<string> {
   const interruption = new AbortController();
   const interrupt = () => interruption.abort();
   for (const name of INTERRUPTIONS) process.on(name, interrupt);
@@ -102,12 +102,13 @@ export async function measure({ stack, nodes }: RunningSite): Promise<string> {
     const lab = await measureLab(stack, interruption.signal);
     const measurement = { at: new Date().toISOString(), nodeCount: nodes.length, cluster, lab };
     console.log(`\n${formatMeasurement(measurement)}\n`);
-    const isUnused = (outcome: Outcome) => outcome.command === "start" && !outcome.settledMs;
+    const isUnused = (outcome: EventOutcome) => outcome.command === "start" && !outcome.settledMs;
     if ([...cluster, ...lab].some(isUnused)) {
       throw new NotYet("a new node got no request, so its stop or kill proves nothing");
     }
     saveMeasurement(measurement);
-    const countLost = (outcomes: Outcome[]) => outcomes.reduce((sum, { lost }) => sum + lost, 0);
+    const countLost = (outcomes: EventOutcome[]) =>
+      outcomes.reduce((sum, { lost }) => sum + lost, 0);
     return `your cluster lost ${countLost(cluster)} requests, the finished lab ${countLost(lab)}`;
   } catch (error) {
     if (interruption.signal.aborted) throw new Error("Interrupted.", { cause: error });

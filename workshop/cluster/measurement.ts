@@ -20,7 +20,7 @@ export const EVENTS = [
 ] as const;
 
 /** What happened to the requests between one event and the next. */
-export interface Outcome {
+export interface EventOutcome {
   command: (typeof EVENTS)[number]["command"];
   lost: number;
   /** After a start, the time until the node's first request; otherwise until the last lost request. */
@@ -32,15 +32,15 @@ export interface Measurement {
   at: string;
   /** How many nodes ran before the first event. */
   nodeCount: number;
-  cluster: Outcome[];
-  lab: Outcome[];
+  cluster: EventOutcome[];
+  lab: EventOutcome[];
 }
 
 /**
  * @param exchanges in the order in which they were sent
  * @param startedAt for each event, ms since the load began
  */
-export function summarize(exchanges: Exchange[], startedAt: number[]): Outcome[] {
+export function summarizeEvents(exchanges: Exchange[], startedAt: number[]): EventOutcome[] {
   const firstRequests = new Map<string, number>();
   for (const { at, node } of exchanges) {
     if (node !== undefined && !firstRequests.has(node)) firstRequests.set(node, at);
@@ -55,7 +55,7 @@ export function summarize(exchanges: Exchange[], startedAt: number[]): Outcome[]
   });
 }
 
-function formatOutcome({ command, lost, settledMs }: Outcome): string {
+function formatOutcome({ command, lost, settledMs }: EventOutcome): string {
   if (settledMs === undefined) return `${lost} lost${command === "start" ? ", never used" : ""}`;
   const seconds = (settledMs / 1000).toFixed(1);
   return `${lost} lost, ${command === "start" ? "in use after" : "the last after"} ${seconds} s`;

@@ -2,10 +2,10 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
-import { quoteEnd, type Cluster, type Member } from "./cluster";
+import { formatOutputTail, type Cluster, type ClusterContainer } from "./cluster";
 
-export const CONFIG = "/etc/haproxy/haproxy.cfg";
-export const TEMPLATE = "/lab/haproxy.cfg.hbs";
+export const STUDENT_CONFIG = "/etc/haproxy/haproxy.cfg";
+export const STUDENT_TEMPLATE = "/lab/haproxy.cfg.hbs";
 export const EVENT_LOG = "/var/log/serf.log";
 
 const RESPONSE_TIMEOUT_MS = 5000;
@@ -33,7 +33,7 @@ export async function fetchText(url: string): Promise<string | undefined> {
 }
 
 /** Checks that each of these nodes gets requests, and that no request fails. */
-export async function findTrafficProblem(cluster: Cluster, nodes: Member[]): Problem {
+export async function findTrafficProblem(cluster: Cluster, nodes: ClusterContainer[]): Problem {
   const url = await cluster.findUrl();
   const bodies: string[] = [];
   while (bodies.length < 3 * nodes.length) {
@@ -41,7 +41,8 @@ export async function findTrafficProblem(cluster: Cluster, nodes: Member[]): Pro
     if (body === undefined) return `a request to ${url} fails`;
     bodies.push(body);
   }
-  const isIdle = ({ address }: Member) => !bodies.some((body) => body.includes(`"${address}"`));
+  const isIdle = ({ address }: ClusterContainer) =>
+    !bodies.some((body) => body.includes(`"${address}"`));
   const idle = nodes.filter(isIdle);
   if (idle.length > 0) return `HAProxy sends no request to ${formatNames(idle)}`;
 }
@@ -59,7 +60,7 @@ function parseServers(csv: string): { name: string; status: string }[] {
 }
 
 /** Checks that the running HAProxy has as many servers as there are nodes, and that all pass their health checks. */
-export async function findStatsProblem(cluster: Cluster, nodes: Member[]): Problem {
+export async function findStatsProblem(cluster: Cluster, nodes: ClusterContainer[]): Problem {
   const csv = await fetchText(`${await cluster.findUrl()}stats;csv`);
   if (csv === undefined) return "HAProxy has no stats page at /stats";
   const servers = parseServers(csv);
@@ -71,7 +72,7 @@ export async function findStatsProblem(cluster: Cluster, nodes: Member[]): Probl
 }
 
 /** Checks that a program runs under `s6-supervise`, in a container whose PID 1 is s6. */
-export async function findSupervisionProblem(member: Member, program: string): Problem {
+export async function findSupervisionProblem(member: ClusterContainer, program: string): Problem {
   const table = await member.read("ps -e -o pid= -o ppid= -o comm=");
   const rows = [...table.matchAll(/^ *(\d+) +(\d+) +(.+)$/gm)];
   const processes = new Map(rows.map(([, pid, parent, name]) => [pid, { parent, name }]));
@@ -87,7 +88,7 @@ export async function findSupervisionProblem(member: Member, program: string): P
   return `${program} runs in ${member.name}, but in the background, where s6 does not supervise it`;
 }
 
-export async function findAgentProblem(member: Member): Problem {
+export async function findAgentProblem(member: ClusterContainer): Problem {
   const { exitCode } = await member.run("serf info");
   if (exitCode !== 0) return `no Serf agent runs in ${member.name}`;
 }
@@ -98,11 +99,12 @@ interface SerfMember {
 }
 
 /** Checks that the agent of `ha` knows itself and these nodes, each with its role. */
-export async function findMembershipProblem({ ha }: Cluster, nodes: Member[]): Problem {
+export async function findMembershipProblem({ ha }: Cluster, nodes: ClusterContainer[]): Problem {
   const { exitCode, stdout } = await ha.run("serf members -format=json -status=alive");
   if (exitCode !== 0) return `no Serf agent runs in ${ha.name}`;
   const { members } = JSON.parse(stdout) as { members: SerfMember[] };
-  const find = ({ address }: Member) => members.find(({ addr }) => addr.startsWith(`${address}:`));
+  const find = ({ address }: ClusterContainer) =>
+    members.find(({ addr }) => addr.startsWith(`${address}:`));
   const missing = nodes.filter((node) => find(node) === undefined);
   if (missing.length > 0) return `${ha.name} does not know ${formatNames(missing)}`;
   for (const member of [ha, ...nodes]) {
@@ -115,12 +117,16 @@ export async function findMembershipProblem({ ha }: Cluster, nodes: Member[]): P
 }
 
 /** Lists the lines of the event log that contain a member's name as a whole word. */
-export async function listEvents({ ha }: Cluster, { name }: Member): Promise<string[]> {
+export async function listEvents({ ha }: Cluster, { name }: ClusterContainer): Promise<string[]> {
   const lines = (await ha.read(`cat ${EVENT_LOG}`)).split("\n");
   return lines.filter((line) => line.split(/[^\w-]+/).includes(name));
 }
 
-export async function findEventProblem(cluster: Cluster, node: Member, event: string): Problem {
+export async function findEventProblem(
+  cluster: Cluster,
+  node: ClusterContainer,
+  event: string,
+): Problem {
   const lines = await listEvents(cluster, node);
   if (lines.some((line) => line.includes(event))) return undefined;
   return `${EVENT_LOG} has no line with ${event} and ${node.name}`;
@@ -133,26 +139,27 @@ export async function findEventProblem(cluster: Cluster, node: Member, event: st
  */
 export async function findConfigProblem(
   { ha }: Cluster,
-  nodes: Member[],
+  nodes: ClusterContainer[],
   allowed = nodes,
 ): Problem {
-  const { exitCode, stdout: config } = await ha.run(`cat ${CONFIG}`);
-  if (exitCode !== 0) return `${CONFIG} does not exist`;
+  const { exitCode, stdout: config } = await ha.run(`cat ${STUDENT_CONFIG}`);
+  if (exitCode !== 0) return `${STUDENT_CONFIG} does not exist`;
   const targets = [...config.matchAll(/^[ \t]*server[ \t]+\S+[ \t]+(\S+)/gm)].map(([, to]) => to);
-  const pointsTo = (target: string, { address, name }: Member) =>
+  const pointsTo = (target: string, { address, name }: ClusterContainer) =>
     target === `${address}:3000` || target === `${name}:3000`;
   const isComplete = nodes.every((node) => targets.some((target) => pointsTo(target, node)));
   const isExact = targets.every((target) => allowed.some((node) => pointsTo(target, node)));
   if (!isComplete || !isExact) {
     const expected = nodes.map(({ name, address }) => `${address}:3000 (${name})`).join(", ");
     const got = targets.length > 0 ? `the servers ${targets.join(", ")}` : "no server";
-    return `${CONFIG} has ${got}; expected: ${expected || "no server"}`;
+    return `${STUDENT_CONFIG} has ${got}; expected: ${expected || "no server"}`;
   }
-  const validation = await ha.run(`haproxy -c -f ${CONFIG} 2>&1`);
-  if (validation.exitCode !== 0) return `HAProxy rejects ${CONFIG}${quoteEnd(validation.stdout)}`;
+  const validation = await ha.run(`haproxy -c -f ${STUDENT_CONFIG} 2>&1`);
+  if (validation.exitCode !== 0)
+    return `HAProxy rejects ${STUDENT_CONFIG}${formatOutputTail(validation.stdout)}`;
 }
 
-export async function findFilesProblem({ ha }: Cluster, nodes: Member[]): Problem {
+export async function findFilesProblem({ ha }: Cluster, nodes: ClusterContainer[]): Problem {
   const files = (await ha.read("ls /nodes")).split("\n").filter(Boolean);
   if (files.length === nodes.length) return undefined;
   const got = files.length > 0 ? `the files ${files.join(", ")}` : "no file";

@@ -5,10 +5,10 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { NotYet } from "../exercises/notYet";
-import { Cluster, type Member } from "./cluster";
+import { Cluster, type ClusterContainer } from "./cluster";
 import { Evidence, type StepName } from "./evidence";
 import {
-  CONFIG,
+  STUDENT_CONFIG,
   EVENT_LOG,
   findAgentProblem,
   findConfigProblem,
@@ -20,13 +20,13 @@ import {
   findTrafficProblem,
   formatNames,
   listEvents,
-  TEMPLATE,
+  STUDENT_TEMPLATE,
 } from "./problems";
 
 /** @returns what the check observed, as a sentence without a full stop */
 type Check = (cluster: Cluster, evidence: Evidence) => Promise<string>;
 
-export interface Step extends StepName {
+export interface CourseStep extends StepName {
   check: Check;
 }
 
@@ -49,7 +49,7 @@ const checkThirdNode: Check = async (cluster, evidence) => {
 const checkSupervisor: Check = async (cluster, evidence) => {
   const { ha, nodes } = cluster;
   await cluster.start(...nodes, ha);
-  const services: [Member, string][] = [
+  const services: [ClusterContainer, string][] = [
     [nodes[0], "node"],
     [ha, "haproxy"],
   ];
@@ -103,7 +103,7 @@ const checkRejoin: Check = async (cluster, evidence) => {
 const checkHandlers: Check = async (cluster, evidence) => {
   const { ha, nodes } = cluster;
   const [first, second] = nodes;
-  const expectEvent = (command: string, node: Member, event: string) =>
+  const expectEvent = (command: string, node: ClusterContainer, event: string) =>
     cluster.expect(
       after(`docker ${command} ${node.name}`, () => findEventProblem(cluster, node, event)),
     );
@@ -127,7 +127,7 @@ const checkHandlers: Check = async (cluster, evidence) => {
 
 const checkTemplate: Check = async (cluster, evidence) => {
   const { ha, nodes, extras } = cluster;
-  const join = async (node: Member) => {
+  const join = async (node: ClusterContainer) => {
     await node.start();
     const findProblem = () => findConfigProblem(cluster, [node], [...nodes, ...extras]);
     await cluster.expect(after(`docker start ${node.name}`, findProblem));
@@ -140,10 +140,10 @@ const checkTemplate: Check = async (cluster, evidence) => {
     await evidence.take(`${node.name} has joined`, "config");
   }
   // Only Handlebars turns this line into a comment with the word "rendered".
-  await ha.run(`printf '\\n# {{#if true}}rendered{{/if}}\\n' >>${TEMPLATE}`);
+  await ha.run(`printf '\\n# {{#if true}}rendered{{/if}}\\n' >>${STUDENT_TEMPLATE}`);
   await join(extras[0]);
-  if (!(await ha.read(`cat ${CONFIG}`)).includes("# rendered")) {
-    throw new NotYet(`${CONFIG} is not rendered from ${TEMPLATE}`);
+  if (!(await ha.read(`cat ${STUDENT_CONFIG}`)).includes("# rendered")) {
+    throw new NotYet(`${STUDENT_CONFIG} is not rendered from ${STUDENT_TEMPLATE}`);
   }
   return "after each join, the rendered haproxy.cfg has the new node";
 };
@@ -151,7 +151,7 @@ const checkTemplate: Check = async (cluster, evidence) => {
 const checkNodeFiles: Check = async (cluster, evidence) => {
   const { ha, nodes } = cluster;
   const [first, second] = nodes;
-  const expectNodes = async (event: string, expected: Member[]) => {
+  const expectNodes = async (event: string, expected: ClusterContainer[]) => {
     await cluster.expect(after(event, () => findConfigProblem(cluster, expected)));
     await cluster.expect(after(event, () => findFilesProblem(cluster, expected)));
   };
@@ -197,7 +197,7 @@ async function keepRequestOpen(url: string, work: () => Promise<void>): Promise<
 
 const checkReload: Check = async (cluster, evidence) => {
   const { ha, nodes, extras } = cluster;
-  const expectNodes = async (event: string, expected: Member[]) => {
+  const expectNodes = async (event: string, expected: ClusterContainer[]) => {
     await cluster.expect(after(event, () => findStatsProblem(cluster, expected)));
     await cluster.expect(after(event, () => findTrafficProblem(cluster, expected)));
   };
@@ -221,7 +221,7 @@ const checkReload: Check = async (cluster, evidence) => {
 };
 
 /** The steps in the order of the course. The text of each is in workshop/exercises. */
-export const STEPS: Step[] = [
+export const STEPS: CourseStep[] = [
   { id: "third", task: 0, check: checkThirdNode },
   { id: "supervisor", task: 1, check: checkSupervisor },
   { id: "agent", task: 2, check: checkAgent },
@@ -233,7 +233,7 @@ export const STEPS: Step[] = [
 ];
 
 /** After a failed check, the containers stay as they are, so that the student can look at them. */
-export async function checkStep(step: Step): Promise<string> {
+export async function checkStep(step: CourseStep): Promise<string> {
   const cluster = await Cluster.recreate(1);
   const evidence = new Evidence(cluster);
   const summary = await step.check(cluster, evidence);

@@ -1,6 +1,6 @@
 /** Before changing the lab, the student predicts the effect. Afterwards the prediction is compared with the result. */
 import { styleText } from "node:util";
-import { ask } from "../../tools/cli/command";
+import { promptUser } from "../../tools/cli/command";
 import { readPulumi } from "../../tools/stack/runPulumi";
 import type { Exercise } from "./catalog";
 import { LAB_CHECKS } from "./checks";
@@ -29,7 +29,10 @@ export async function askPrediction({ id, questions }: Exercise, site: RunningSi
   console.log(`\nPredict the effect before you change anything.\n${allowed}`);
   const predicted: string[] = [];
   while (predicted.length < questions.length) {
-    const names = parsePrediction((await ask(`  ${questions[predicted.length]} `))!, containers);
+    const names = parsePrediction(
+      (await promptUser(`  ${questions[predicted.length]} `))!,
+      containers,
+    );
     if (names === undefined) console.log(`  ${allowed}`);
     else predicted.push(names);
   }

@@ -2,9 +2,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { project, STATE } from "../../tools/setup/paths";
-import { replaceFile } from "../../tools/stack/replaceFile";
+import { replaceUserFile } from "../../tools/stack/replaceUserFile";
 
-export interface Progress {
+export interface ExerciseProgress {
   /** Unix time in ms of the first check or, for a repair, of applying the fault. */
   began?: number;
   /** Unix time in ms of the first successful check. */
@@ -20,7 +20,7 @@ export interface Progress {
 }
 
 /** Progress by exercise id. */
-export type AllProgress = Record<string, Progress | undefined>;
+export type AllProgress = Record<string, ExerciseProgress | undefined>;
 
 const FILE = join(project, STATE, "exercises.json");
 
@@ -28,7 +28,7 @@ export const readProgress = (): AllProgress =>
   existsSync(FILE) ? (JSON.parse(readFileSync(FILE, "utf8")) as AllProgress) : {};
 
 /** Reads the file again first, because the student may have solved another exercise in a second terminal. */
-export function updateProgress(id: string, change: Progress): void {
+export function updateProgress(id: string, change: ExerciseProgress): void {
   const progress = readProgress();
-  replaceFile(FILE, JSON.stringify({ ...progress, [id]: { ...progress[id], ...change } }));
+  replaceUserFile(FILE, JSON.stringify({ ...progress, [id]: { ...progress[id], ...change } }));
 }

@@ -1,12 +1,13 @@
 /** A repair begins with a fault in the student's files, so neither an update nor a restart removes it. */
-import { runAside } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { confirm } from "../../tools/cli/command";
-import { program } from "../../tools/setup/paths";
-import { askPulumi } from "../../tools/stack/runPulumi";
+import { programFolder } from "../../tools/setup/paths";
+import { capturePulumi } from "../../tools/stack/runPulumi";
 import type { Exercise } from "./catalog";
 import { updateProgress } from "./progress";
 
-const git = (args: string[], input?: string) => runAside(["git", ...args], { cwd: program, input });
+const git = (args: string[], input?: string) =>
+  spawnAsync(["git", ...args], { cwd: programFolder, input });
 
 async function applyFault(diff: string): Promise<void> {
   // After an interruption, the fault may already be applied.
@@ -21,7 +22,7 @@ export async function beginRepair({ id, diff, task }: Exercise, stack: string): 
   if (!process.stdin.isTTY) console.log("To begin, run this command in a terminal.");
   if (!(await confirm("Begin? This takes up to a minute."))) return;
   await applyFault(diff!);
-  await askPulumi(["up", "--yes", "--skip-preview", "--stack", stack]);
+  await capturePulumi(["up", "--yes", "--skip-preview", "--stack", stack]);
   updateProgress(id, { began: Date.now() });
   console.log(`\n${task}\n`);
   console.log("Find the cause, remove it from the files, and run: npx pulumi up");

@@ -3,8 +3,8 @@ import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
 import { poll } from "../../lib/engine/poll";
 import { findLab, requireBalancer } from "../../tools/site/lab";
-import { runAside } from "../../lib/engine/spawnAsync";
-import { program } from "../../tools/setup/paths";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
+import { programFolder } from "../../tools/setup/paths";
 import { readState } from "../../tools/stack/state";
 import { NotYet } from "./notYet";
 
@@ -67,9 +67,9 @@ export class RunningSite {
 
   /** Runs `work` while the site has one more node. */
   async withNode<T>(work: () => Promise<T>): Promise<T> {
-    const command = join(program, "tools/pulumi/bin/scaling-lab");
+    const command = join(programFolder, "tools/pulumi/bin/scaling-lab");
     const node = (action: string) =>
-      runAside([command, "node", action, EXTRA_NODE, "--stack", this.stack]);
+      spawnAsync([command, "node", action, EXTRA_NODE, "--stack", this.stack]);
     await node("add");
     try {
       return await work();

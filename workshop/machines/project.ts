@@ -9,12 +9,12 @@ import { runCompose } from "../../hosting/compose/run";
 import { addressOn } from "../../lib/engine/address";
 import { connectDocker, connectTo } from "../../lib/engine/connect";
 import { addressAt } from "../../lib/settings/subnet";
-import { findFreeRun, findFreeSubnet } from "../../lib/checks/freePorts";
+import { findFreePortRange, findFreeSubnet } from "../../lib/checks/freePorts";
 import { hashPassword } from "../../lib/haproxy/statsPassword";
 import { cache } from "../../tools/setup/paths";
 import { awaitEngine, buildEngineImage, ENGINE } from "./engine";
 
-export const MOST_MACHINES = 7;
+export const MAX_MACHINES = 7;
 const PROJECT = "machines";
 const NETWORK = "machines-net";
 /** The registry's container name, volume name and host name. */
@@ -31,7 +31,7 @@ export const PASSWORD_FILE = join(cache, "machines", "registry-password");
 /** Ports of a machine that are published on 127.0.0.1: Docker API, HTTP and statistics. */
 const PORTS = [2375, 80, 1936];
 
-export interface Machine {
+export interface SwarmMachine {
   number: number;
   /** The machine's container name, volume name and host name. */
   name: string;
@@ -50,11 +50,11 @@ export interface Machine {
 export const nameMachine = (number: number) => `machine${number}`;
 
 /** The client of a machine's engine. */
-export const connectMachine = ({ dockerHost, name }: Machine) =>
+export const connectMachine = ({ dockerHost, name }: SwarmMachine) =>
   connectTo({ address: dockerHost, source: name });
 
 /** All machines, running or not, in the order of their numbers. */
-export async function listMachines(): Promise<Machine[]> {
+export async function listMachines(): Promise<SwarmMachine[]> {
   const docker = connectDocker();
   const containers = await docker.listContainers({ all: true, filters: ofProject(PROJECT) });
   const infos = await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).inspect()));
@@ -86,7 +86,7 @@ function toMachine({ Name, State, HostConfig, NetworkSettings }: Docker.Containe
  *
  * @returns these machines, once they have joined the Swarm
  */
-export async function startMachines(numbers: number[]): Promise<Machine[]> {
+export async function startMachines(numbers: number[]): Promise<SwarmMachine[]> {
   await buildEngineImage();
   const model = await buildComposeModel(numbers);
   await runCompose({ project: PROJECT, folder: __dirname, model }, "up", "--detach");
@@ -117,7 +117,7 @@ async function buildComposeModel(numbers: number[]): Promise<ComposeModel> {
   const [first] = await listMachines();
   const firstPort = first
     ? Number(new URL(first.dockerHost).port) - PORTS.length * first.number
-    : await findFreeRun(NETWORK, PORTS.length * (MOST_MACHINES + 1));
+    : await findFreePortRange(NETWORK, PORTS.length * (MAX_MACHINES + 1));
   /** @param dataPath where the service's volume is mounted */
   const buildBaseService = (name: string, offset: number, dataPath: string) => ({
     container_name: name,

@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { formatMarkdownTable } from "../../tools/cli/table";
 import { project } from "../../tools/setup/paths";
-import { listSnapshots, type Snapshot } from "../cluster/evidence";
+import { listSnapshots, type EvidenceSnapshot } from "../cluster/evidence";
 import { formatConditions, HEADER, listRows, readMeasurements } from "../cluster/measurement";
 import { STEPS } from "../cluster/steps";
 import { EXERCISES, findExercise } from "../exercises/catalog";
-import { readProgress, type Progress } from "../exercises/progress";
+import { readProgress, type ExerciseProgress } from "../exercises/progress";
 
 export const TASKS = [...new Set(STEPS.map(({ task }) => task))];
 
@@ -35,7 +35,7 @@ function quoteFile(path: string): string {
   return `${caption}\n\n${shown.map((line) => `    ${line}`).join("\n")}`;
 }
 
-function formatSnapshot({ title, paths }: Snapshot): string {
+function formatSnapshot({ title, paths }: EvidenceSnapshot): string {
   const files = paths.filter((path) => !isStatsPage(path) && !path.endsWith(".png"));
   const links = files.map((path) => `[${labelOf(path)}](<../${path}>)`);
   return [
@@ -68,7 +68,7 @@ export function formatMeasurements(): string {
   return parts.join("\n\n") || formatMissing("measure");
 }
 
-const formatMinutes = ({ began, solved }: Progress = {}) =>
+const formatMinutes = ({ began, solved }: ExerciseProgress = {}) =>
   began && solved && solved > began ? String(Math.ceil((solved - began) / 60_000)) : "";
 
 export function formatExercises(): string {

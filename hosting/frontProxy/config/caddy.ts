@@ -1,13 +1,13 @@
 /** Reads where a Caddy configuration sends visitors. */
-import type { File } from "../detect";
+import type { ProxyFile } from "../detect";
 import {
-  named,
+  filterDirectives,
   OBSTACLES,
-  OWN_PATH,
+  EXEMPT_PATH,
   parseDirectives,
   parseUpstream,
   SYNTAX,
-  unknown,
+  unknownDirective,
   type Directive,
   type Finding,
 } from "./directives";
@@ -21,7 +21,10 @@ const GROUPS = ["handle", "handle_path", "route"];
 const REWRITES = ["handle_path", "rewrite", "uri"];
 
 /** @param environment the values for Caddy's `{$NAME}` placeholders */
-export function readCaddy(files: File[], environment: Record<string, string | null>): Finding[] {
+export function readCaddy(
+  files: ProxyFile[],
+  environment: Record<string, string | null>,
+): Finding[] {
   const substitute = (text: string) =>
     text.replace(
       /\{\$(\w+)(?::([^}]*))?\}/g,
@@ -53,14 +56,14 @@ function readDirective(directive: Directive, snippets: string[], path: string): 
   if (/^basic_?auth$/.test(name)) return [{ place, ...OBSTACLES.password }];
   if (name === "reverse_proxy") return readReverseProxy(directive);
   if (name === "import" && snippets.includes(`(${first})`)) return [];
-  if (OWN_PATH.test(ownPath)) return [];
+  if (EXEMPT_PATH.test(ownPath)) return [];
   if (name === "file_server") return [{ place, ...OBSTACLES.files }];
-  if (name !== "respond") return [unknown(place, name)];
+  if (name !== "respond") return [unknownDirective(place, name)];
   return /^([345]\d\d|204)$/.test(words.at(-1)!) ? [] : [{ place, ...OBSTACLES.response }];
 }
 
 function readReverseProxy({ block, place, words }: Directive): Finding[] {
-  const addresses = [words, ...named(block, "to").map((option) => option.words)]
+  const addresses = [words, ...filterDirectives(block, "to").map((option) => option.words)]
     .flatMap((line) => line.slice(1))
     .filter((word) => !/^[/@*]/.test(word));
   return [
@@ -73,7 +76,7 @@ function readOption({ block, place, words }: Directive): Finding | Finding[] {
   const text = words.join(" ");
   const isOtherProtocol = block.some((child) => /^(tls|versions)/.test(child.words[0]));
   if (/^(dynamic|transport (?!http$))/.test(text) || isOtherProtocol)
-    return unknown(place, words[0]);
+    return unknownDirective(place, words[0]);
   if (/^health_(uri|path)/.test(text))
     return [OBSTACLES.checkOfPage, OBSTACLES.checkOfLogin].map((obstacle) => ({
       place,

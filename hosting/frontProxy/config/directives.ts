@@ -1,6 +1,6 @@
 /** Parses the configuration of a proxy into directives, and defines the findings that this folder's readers report. */
 import type { Gap } from "../../../lib/haproxy/accessGaps";
-import type { File } from "../detect";
+import type { ProxyFile } from "../detect";
 
 export interface Directive {
   words: string[];
@@ -45,14 +45,14 @@ export const OBSTACLES = {
 } as const;
 
 /** @param name of a directive. Only its first word is reported, because the rest can be secret. */
-export const unknown = (place: string, name: string): Obstacle => ({
+export const unknownDirective = (place: string, name: string): Obstacle => ({
   kind: "bypass",
   place,
   what: `uses ${/^[\w.-]*/.exec(name)![0]}, which can lead visitors past the balancer`,
 });
 
 /** Paths that do not belong to the site: ACME challenges and the proxy's own health check. */
-export const OWN_PATH =
+export const EXEMPT_PATH =
   /\/\\?\.well-known\/acme-challenge|^\/(nginx[-_])?(health(z|check)?|ping)\/?$/;
 
 /** @param address such as `http://web:8000/api` or `web:8000` */
@@ -74,7 +74,7 @@ export const SYNTAX = {
   caddy: { word: /#.*|"(?:\\.|[^"\\])*"|`[^`]*`|\n|\S+/g, end: "\n" },
 };
 
-export function parseDirectives(file: File, syntax: (typeof SYNTAX)["nginx"]): Directive[] {
+export function parseDirectives(file: ProxyFile, syntax: (typeof SYNTAX)["nginx"]): Directive[] {
   const top: Directive[] = [];
   const openBlocks = [top];
   let current: Directive | undefined;
@@ -104,7 +104,7 @@ export function parseDirectives(file: File, syntax: (typeof SYNTAX)["nginx"]): D
 }
 
 /** The directives of a block with this name. */
-export const named = (block: Directive[], name: string) =>
+export const filterDirectives = (block: Directive[], name: string) =>
   block.filter(({ words }) => words[0] === name);
 
 /** The directives and all directives nested in them. */

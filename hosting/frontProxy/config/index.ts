@@ -1,6 +1,6 @@
 /** Reads the configuration of a proxy that stays in front of the nodes. Anything unrecognized counts as a bypass. */
 import type { ComposeModel } from "../../compose/model";
-import { listFiles, listLabels, showsImagePage, UNREADABLE, type File } from "../detect";
+import { listFiles, listLabels, showsImagePage, UNREADABLE, type ProxyFile } from "../detect";
 import { baseOf } from "../../compose/webService";
 import { CADDY_FILES, readCaddy } from "./caddy";
 import { OBSTACLES, parseUpstream, type Finding } from "./directives";
@@ -15,7 +15,7 @@ import {
 } from "./lines";
 import { NGINX_CONFIGURATION, readNginx } from "./nginx";
 
-type Reader = (files: File[], environment: Record<string, string | null>) => Finding[];
+type Reader = (files: ProxyFile[], environment: Record<string, string | null>) => Finding[];
 
 const READERS: [files: RegExp, read: Reader][] = [
   [NGINX_CONFIGURATION, readNginx],
@@ -30,12 +30,12 @@ const unreadableAt = (place: string): Finding => ({
   what: "has a configuration that cannot be read from the project's files, so it can lead visitors past the balancer",
 });
 
-export function readFront(model: ComposeModel, name: string): Finding[] {
+export function readFrontProxyConfig(model: ComposeModel, name: string): Finding[] {
   const service = model.services[name];
   const { command, environment = {}, volumes = [] } = service;
   const allFiles = listFiles(model, name);
   const filterFiles = (pattern: RegExp) => allFiles.filter(({ path }) => pattern.test(path));
-  const listUnreadable = (files: File[]) =>
+  const listUnreadable = (files: ProxyFile[]) =>
     files.filter(({ text }) => text === UNREADABLE).map(({ place }) => unreadableAt(place));
 
   if (baseOf(service).endsWith("traefik")) {

@@ -1,6 +1,12 @@
 /** Reads where Apache, HAProxy and Traefik send visitors. For these proxies, matching single lines is enough. */
-import type { File, Line } from "../detect";
-import { OBSTACLES, OWN_PATH, parseUpstream, unknown, type Finding } from "./directives";
+import type { ProxyFile, ProxyLine } from "../detect";
+import {
+  OBSTACLES,
+  EXEMPT_PATH,
+  parseUpstream,
+  unknownDirective,
+  type Finding,
+} from "./directives";
 
 type ObstacleKind = keyof typeof OBSTACLES | "unknown";
 
@@ -69,7 +75,7 @@ const TRAEFIK: Grammar = {
   absent: [],
 };
 
-export const splitLines = (files: File[]): Line[] =>
+export const splitLines = (files: ProxyFile[]): ProxyLine[] =>
   files.flatMap(({ place, text }) =>
     text.split("\n").map((line, i) => ({
       place: `${place}:${i + 1}`,
@@ -78,12 +84,12 @@ export const splitLines = (files: File[]): Line[] =>
   );
 
 /** @param configName reported as the location of a missing line */
-function readLines(lines: Line[], grammar: Grammar, configName: string): Finding[] {
-  const toObstacle = (kind: ObstacleKind, { place, text }: Line) =>
-    kind === "unknown" ? unknown(place, text) : { place, ...OBSTACLES[kind] };
+function readLines(lines: ProxyLine[], grammar: Grammar, configName: string): Finding[] {
+  const toObstacle = (kind: ObstacleKind, { place, text }: ProxyLine) =>
+    kind === "unknown" ? unknownDirective(place, text) : { place, ...OBSTACLES[kind] };
   const isAllowed = (kind: ObstacleKind, text: string) =>
     (kind === "files" || kind === "response") &&
-    text.split(/\s+/).some((word) => OWN_PATH.test(word));
+    text.split(/\s+/).some((word) => EXEMPT_PATH.test(word));
   return [
     ...lines.flatMap(({ place, text }) => {
       const [, address] = grammar.upstream.exec(text) ?? [];
@@ -100,9 +106,9 @@ function readLines(lines: Line[], grammar: Grammar, configName: string): Finding
   ];
 }
 
-export function readApache(files: File[]): Finding[] {
+export function readApache(files: ProxyFile[]): Finding[] {
   const lines = splitLines(files);
-  const passesAll = (part: Line[]) =>
+  const passesAll = (part: ProxyLine[]) =>
     part.some(({ text }) => /^(ProxyPass|Redirect(\s+\w+)?)\s+"?\/"?\s+"?\w+:\/\//i.test(text));
   const hosts = lines.flatMap(({ text }, start) => {
     if (!/^<VirtualHost/i.test(text)) return [];
@@ -119,11 +125,11 @@ export function readApache(files: File[]): Finding[] {
   ];
 }
 
-export const readHaproxy = (files: File[]): Finding[] =>
+export const readHaproxy = (files: ProxyFile[]): Finding[] =>
   readLines(splitLines(files), HAPROXY, files[0].place);
 
 /** @param lines Traefik's flags, variables and files, and the labels of all services */
-export function readTraefik(lines: Line[], name: string): Finding[] {
+export function readTraefik(lines: ProxyLine[], name: string): Finding[] {
   const has = (pattern: RegExp) => lines.some(({ text }) => pattern.test(text));
   const what = "leads to every container, unless it gets --providers.docker.exposedByDefault=false";
   const isOpen = has(/providers[._]docker|^docker:/i) && !has(/exposedbydefault\W+false/i);

@@ -1,15 +1,15 @@
 /** Reads where an nginx configuration sends visitors. */
 import { resolve } from "node:path/posix";
-import type { File } from "../detect";
+import type { ProxyFile } from "../detect";
 import {
   flatten,
-  named,
+  filterDirectives,
   OBSTACLES,
-  OWN_PATH,
+  EXEMPT_PATH,
   parseDirectives,
   parseUpstream,
   SYNTAX,
-  unknown,
+  unknownDirective,
   type Directive,
   type Finding,
 } from "./directives";
@@ -29,7 +29,10 @@ const PROXY_PARAMS = [
 const UNKNOWN = /^((?!proxy_pass$)\w+_pass|stream|perl|js_content|\w+_by_lua\w*|proxy_store)$/;
 
 /** @param environment the values that nginx's image substitutes in templates */
-export function readNginx(files: File[], environment: Record<string, string | null>): Finding[] {
+export function readNginx(
+  files: ProxyFile[],
+  environment: Record<string, string | null>,
+): Finding[] {
   const substitute = (text: string) =>
     text.replace(/\$\{?(\w+)\}?/g, (variable, name: string) => environment[name] ?? variable);
   const filled = files.map((file) =>
@@ -44,9 +47,9 @@ export function readNginx(files: File[], environment: Record<string, string | nu
 }
 
 /** The directives of all files. A file that no other one includes is part of the image's `http` block. */
-function joinFiles(files: File[]): Directive[] {
-  const included = new Set<File>();
-  const expand = (directives: Directive[], parents: File[]): Directive[] =>
+function joinFiles(files: ProxyFile[]): Directive[] {
+  const included = new Set<ProxyFile>();
+  const expand = (directives: Directive[], parents: ProxyFile[]): Directive[] =>
     directives.flatMap((directive) => {
       const [name, pattern = ""] = directive.words;
       if (name !== "include") return { ...directive, block: expand(directive.block, parents) };
@@ -56,13 +59,13 @@ function joinFiles(files: File[]): Directive[] {
       const isStandard = pattern.endsWith("proxy_params");
       return isStandard ? PROXY_PARAMS.map((words) => ({ ...directive, words })) : directive;
     });
-  const read = (file: File, parents: File[]) =>
+  const read = (file: ProxyFile, parents: ProxyFile[]) =>
     expand(parseDirectives(file, SYNTAX.nginx), [...parents, file]);
   const parsed = files.map((file) => ({ file, directives: read(file, []) }));
   return parsed.flatMap(({ file, directives }) => (included.has(file) ? [] : directives));
 }
 
-function isIncluded({ path }: File, pattern: string): boolean {
+function isIncluded({ path }: ProxyFile, pattern: string): boolean {
   const escaped = resolve("/etc/nginx", pattern).replace(/[^\w/*]/g, "\\$&");
   return new RegExp(`^${escaped.replaceAll("*", "[^/]*")}$`).test(path);
 }
@@ -70,8 +73,8 @@ function isIncluded({ path }: File, pattern: string): boolean {
 /** Checks the directives whose effect does not depend on their context. */
 function checkDirective({ place, words }: Directive): Finding | [] {
   const [name = "", value = ""] = words;
-  if (UNKNOWN.test(name)) return unknown(place, name);
-  if (name === "include" && !HARMLESS_INCLUDE.test(value)) return unknown(place, name);
+  if (UNKNOWN.test(name)) return unknownDirective(place, name);
+  if (name === "include" && !HARMLESS_INCLUDE.test(value)) return unknownDirective(place, name);
   if (name === "auth_basic" && value !== "off") return { place, ...OBSTACLES.password };
   if (name === "proxy_cache" && value !== "off") return { place, ...OBSTACLES.cache };
   if (name === "proxy_intercept_errors" && value === "on") return { place, ...OBSTACLES.page };
@@ -88,13 +91,13 @@ interface Context {
 }
 
 function readBlock(block: Directive[], outer: Context): Finding[] {
-  const ownHeaders = named(block, "proxy_set_header");
+  const ownHeaders = filterDirectives(block, "proxy_set_header");
   const context = { ...outer, headers: ownHeaders.length > 0 ? ownHeaders : outer.headers };
   return block.flatMap((directive): Finding[] => {
     const { block: inner, place, words } = directive;
     if (words[0] === "proxy_pass") return readProxyPass(directive, context);
     if (words[0] === "return" && /^2\d\d$/.test(words[1]) && words[1] !== "204")
-      return OWN_PATH.test(context.path) ? [] : [{ place, ...OBSTACLES.response }];
+      return EXEMPT_PATH.test(context.path) ? [] : [{ place, ...OBSTACLES.response }];
     const path = words[0] === "location" ? words.at(-1)! : context.path;
     const files = servesFiles(directive) ? [{ place, ...OBSTACLES.files }] : [];
     return [...files, ...readBlock(inner, { ...context, path })];
@@ -107,7 +110,7 @@ function servesFiles({ block, words }: Directive): boolean {
   if (has(/^(return |rewrite \^(\S*\.\*\S*)? (https?:|.* (redirect|permanent)$))/)) return false;
   if (words.join(" ") === "server") return !has(/^(location (\^~ )?\/|ssl_reject_handshake on)$/);
   const path = words.at(-1)!;
-  if (words[0] !== "location" || OWN_PATH.test(path) || path === "/50x.html") return false;
+  if (words[0] !== "location" || EXEMPT_PATH.test(path) || path === "/50x.html") return false;
   const isDenied = has(/^deny all$/) && !has(/^allow /);
   // `try_files /dev/null @name` is a common way to jump to another location.
   if (has(/^try_files /)) return !has(/^try_files [^$]* @\S+$/);
@@ -119,7 +122,7 @@ function readProxyPass(
   { allDirectives, headers, path }: Context,
 ): Finding[] {
   const valueOf = (variable: string) => {
-    const values = named(allDirectives, "set").filter(
+    const values = filterDirectives(allDirectives, "set").filter(
       (directive) => directive.words[1] === variable,
     );
     const distinct = [...new Set(values.map((value) => value.words[2]))];
@@ -127,10 +130,10 @@ function readProxyPass(
   };
   const address = (words[1] ?? "").replace(/\$\w+/g, valueOf);
   const upstream = parseUpstream(place, address);
-  const group = named(allDirectives, "upstream").find(
+  const group = filterDirectives(allDirectives, "upstream").find(
     (directive) => directive.words[1] === upstream.host,
   );
-  const servers = named(group?.block ?? [], "server").map((server) => {
+  const servers = filterDirectives(group?.block ?? [], "server").map((server) => {
     return { ...parseUpstream(server.place, server.words[1]), isPlain: upstream.isPlain };
   });
   const sends = (header: string, value: RegExp) =>

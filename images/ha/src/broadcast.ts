@@ -1,7 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { diffLines } from "diff";
-import type { Happening, LabEvent, Views, WatchReply } from "../../../lib/haproxy/protocol/watch";
+import type {
+  LabEventDetails,
+  LabEvent,
+  Views,
+  WatchReply,
+} from "../../../lib/haproxy/protocol/watch";
 import { readTraffic } from "./haproxyProcess";
 
 /** Time between two samples. */
@@ -25,7 +30,7 @@ export class Broadcast {
   constructor(private readonly readViews: () => Promise<Views>) {}
 
   /** Keeps an event and sends it. */
-  tell(happening: Happening): void {
+  tell(happening: LabEventDetails): void {
     const event = { id: randomUUID(), at: Date.now(), ...happening };
     this.events.push(event);
     if (this.events.length > MAX_EVENTS) this.events.shift();

@@ -36,9 +36,9 @@ export type Count = Pick<Counters, "requests" | "failed">;
 export type ApplyMethod = "Runtime API" | "reload" | "start";
 
 /** An event in the balancer, with a unique id. */
-export type LabEvent = { id: string; at: number } & Happening;
+export type LabEvent = { id: string; at: number } & LabEventDetails;
 
-export type Happening =
+export type LabEventDetails =
   | { what: "apply"; way: ApplyMethod; ms: number; reason: string; change: string; diff: string[] }
   /** A human-readable problem report. */
   | { what: "note"; text: string };

@@ -2,7 +2,7 @@
 import { STACK_LABEL } from "../../../lib/engine/labels";
 import { LabCheckout } from "../../support/checkout";
 import { FAULTS, settle, slowDown, type Fault } from "../../support/faults";
-import { describeLoad, longestGap, underLoad } from "../../support/load";
+import { formatLoadResult, longestGap, underLoad } from "../../support/load";
 import { names } from "../../support/observe";
 import { PostWitness } from "../../support/postWitness";
 
@@ -46,7 +46,7 @@ describe.each([1, 100])("response time %i ms", (delayMs) => {
       const repeated = await witness.findRepeated(load.exchanges);
       const gap = longestGap(load);
       console.log(
-        `${fault.name}\n${describeLoad(load)}\nlongest time without a response: ${gap.toFixed(0)} ms`,
+        `${fault.name}\n${formatLoadResult(load)}\nlongest time without a response: ${gap.toFixed(0)} ms`,
       );
       expect(repeated).toEqual([]);
       if (fault.outageMs === undefined) {

@@ -13,7 +13,7 @@ import { ALL_KINDS, findAlternative, type Kind, type Target } from "../../../too
 import { createBystanders, readInventory, type Inventory } from "../../support/bystanders";
 import { engine, LabCheckout } from "../../support/checkout";
 import {
-  BESIDE_THE_SITE,
+  UNRELATED_RESOURCES,
   CREATE_PROJECT,
   git,
   NAME,
@@ -49,7 +49,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     removeBystanders = await createBystanders(project.engine, NAME);
     const first = await readEngines();
     await project.prepare();
-    const isBeside = (key: string) => BESIDE_THE_SITE.some((name) => key.includes(name));
+    const isBeside = (key: string) => UNRELATED_RESOURCES.some((name) => key.includes(name));
     bystanders = Object.keys(await readEngines()).filter((key) => key in first || isBeside(key));
   });
   afterAll(async () => {
@@ -91,7 +91,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
   async function expectOnly(targets: Target[], name: string, call: Call, env = {}): Promise<void> {
     const before = await observe();
     const site = kind === "program" && "site" in loadCommand(name).options ? ["--site", NAME] : [];
-    const args = [name, ...site, ...project.moreArguments(name), ...(call.args ?? [])];
+    const args = [name, ...site, ...project.extraArguments(name), ...(call.args ?? [])];
     const outcome = await run({ ...project, env: { ...project.env, ...env } }, args, call);
     const after = await observe();
     const parts: string[] = targets.includes("site") ? [...targets, "nodes", "balancer"] : targets;

@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import { findFreeRun } from "../../../lib/checks/freePorts";
+import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { openBrowser } from "../../../workshop/browser";
 import type { Measurement } from "../../../workshop/cluster/measurement";
 import { STEPS } from "../../../workshop/cluster/steps";
@@ -96,7 +96,7 @@ beforeAll(async () => {
   lab = await LabCheckout.create(NAME);
   await lab.up();
   await lab.succeed("stack", "select", lab.stack);
-  port = await findFreeRun(NAME, 2);
+  port = await findFreePortRange(NAME, 2);
   neighbour = { PREFIX: `${NAME}-neighbour-`, HTTP_PORT: String(port + 1) };
   lab.edit(`${FOLDER}/.env`, "PREFIX=\nHTTP_PORT=8080", `PREFIX=${NAME}-\nHTTP_PORT=${port}`);
 });

@@ -5,7 +5,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { findFreeRun } from "../../../lib/checks/freePorts";
+import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { connectDocker, isNotFound } from "../../../lib/engine/connect";
 import { runInContainer } from "../../../lib/engine/exec";
 import { listChanges, SmallProgram } from "../../support/smallProgram";
@@ -55,14 +55,14 @@ beforeAll(async () => {
       "images/base/.dockerignore": "Dockerfile\n",
       "images/child/Dockerfile": CHILD,
     },
-    { FIRST_PORT: String(await findFreeRun("rec", 4)) },
+    { FIRST_PORT: String(await findFreePortRange("rec", 4)) },
   );
   await program.up();
 });
 
 afterAll(async () => {
   await program.run("destroy --yes --skip-preview");
-  program.end();
+  program.remove();
   for (const name of ["rec/child:dev", "rec/base:dev"]) await docker.getImage(name).remove();
 });
 

@@ -59,7 +59,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  program?.end();
+  program?.remove();
   await nested?.remove();
 });
 

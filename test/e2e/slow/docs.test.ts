@@ -5,7 +5,7 @@
 import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findFreePorts, findFreeRun, findFreeSubnet } from "../../../lib/checks/freePorts";
+import { findFreePorts, findFreePortRange, findFreeSubnet } from "../../../lib/checks/freePorts";
 import { engine, LabCheckout } from "../../support/checkout";
 import { commandsIn } from "../../support/commandsIn";
 import { solveStep } from "../../support/course";
@@ -54,7 +54,7 @@ beforeAll(async () => {
   mkdirSync(join(lab.folder, "shop"));
   writeFileSync(join(lab.folder, "shop/Dockerfile"), SHOP);
   second = { namePrefix: "e2e-docs2-", subnet, httpPort, statsPort, adminPort, nodePorts };
-  const port = await findFreeRun("e2e-docs-start", 1);
+  const port = await findFreePortRange("e2e-docs-start", 1);
   start = { PREFIX: "e2e-docs-", HTTP_PORT: String(port) };
 });
 beforeEach(() => {

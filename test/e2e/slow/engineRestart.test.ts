@@ -1,16 +1,16 @@
 /** Restarts of the Docker engine that a lab runs on. */
 import { LabCheckout } from "../../support/checkout";
 import { expectAgreement } from "../../support/cluster";
-import { NestedEngine, type Ending } from "../../support/nestedEngine";
+import { NestedEngine, type EngineRestartMode } from "../../support/nestedEngine";
 import {
   configOnDisk,
-  listAnswering,
+  listRespondingNodes,
   eventually,
   get,
   identity,
   names,
   portOf,
-  previewed,
+  renderPreviewedConfig,
   runningServers,
 } from "../../support/observe";
 
@@ -39,14 +39,14 @@ async function expectServing(nodes: string[]): Promise<void> {
     const serving = servers.filter(([, state]) => state === "UP L7OK").map(([name]) => name);
     // HAProxy lists the servers in the order in which they were added.
     expect(serving.sort()).toEqual(nodes);
-    expect(await listAnswering(lab, nodes.length)).toEqual(nodes);
-    expect(await configOnDisk(lab)).toBe(previewed(lab, nodes.length));
+    expect(await listRespondingNodes(lab, nodes.length)).toEqual(nodes);
+    expect(await configOnDisk(lab)).toBe(renderPreviewedConfig(lab, nodes.length));
   });
 }
 
 const identify = () => Promise.all(MEMBERS.map((name) => identity(lab, name)));
 
-test.each<Ending>(["graceful", "reboot", "power"])(
+test.each<EngineRestartMode>(["graceful", "reboot", "power"])(
   "engine restarted, %s: the same containers serve again without an update",
   async (shutdown) => {
     const before = await identify();
@@ -63,7 +63,7 @@ test.each<Ending>(["graceful", "reboot", "power"])(
   },
 );
 
-test.each<Ending>(["graceful", "power"])(
+test.each<EngineRestartMode>(["graceful", "power"])(
   "engine restarted, %s: a manually stopped node stays stopped",
   async (shutdown) => {
     await lab.container("s2").stop();

@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { findExercise } from "../../../workshop/exercises/catalog";
 import { engine, LabCheckout, type Outcome } from "../../support/checkout";
 import { underLoad } from "../../support/load";
-import { expectShortInterruption } from "../../support/release";
+import { expectNoLossUnlessBalancerReplaced } from "../../support/release";
 
 const NAME = "e2e-exercises";
 
@@ -216,7 +216,7 @@ test("a new image of the balancer interrupts the lab only briefly", async () => 
   await inTerminal("5", "ha");
   restore(BALANCER_EXERCISE);
   patch(BALANCER_EXERCISE);
-  await expectShortInterruption(lab, () => lab.up());
+  await expectNoLossUnlessBalancerReplaced(lab, () => lab.up());
   expect(await inTerminal("5")).toContain("You predicted: ha. Right.");
   for (const outcome of await checkChanges()) expect(outcome).toMatchObject({ code: 0 });
 });

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { findFreeRun } from "../../../lib/checks/freePorts";
+import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { eventually } from "../../support/observe";
 import { userEnvironment } from "../../support/userEnvironment";
 
@@ -205,7 +205,7 @@ const names = Object.keys(SITES).filter((name) => hasTraefik || !name.startsWith
 
 test.each(names)("visitors keep HTTPS: %s", async (name) => {
   const folder = join(home, `e2e-https-${name}`);
-  const first = await findFreeRun(folder, 2);
+  const first = await findFreePortRange(folder, 2);
   const port = first + 1;
   const { files, services } = SITES[name]([`127.0.0.1:${first}:80`, `127.0.0.1:${port}:443`]);
   const allFiles = {

@@ -4,9 +4,9 @@
  * sequences that have found a bug.
  */
 import { LabCheckout } from "../../support/checkout";
-import { addByHand, expectAgreement, pauseNode } from "../../support/cluster";
+import { startManualTestNode, expectAgreement, pauseNode } from "../../support/cluster";
 import { LONG } from "../../support/long";
-import { configOnDisk, names, previewed } from "../../support/observe";
+import { configOnDisk, names, renderPreviewedConfig } from "../../support/observe";
 import { fc, SEED } from "../../support/random";
 
 const SEQUENCES = LONG ? 30 : 3;
@@ -72,7 +72,7 @@ class Lane {
     if (step.do === "up") return this.up(step.nodeCount);
     const state = await this.stateOf(step.name);
     if (step.do === "add") {
-      if (state === undefined) await addByHand(this.lab, step.name);
+      if (state === undefined) await startManualTestNode(this.lab, step.name);
       return;
     }
     const container = this.lab.container(step.name);
@@ -100,7 +100,7 @@ class Lane {
   async expectInvariant(): Promise<void> {
     const running = await expectAgreement(this.lab);
     if (running.join() === names(this.nodeCount).join()) {
-      expect(await configOnDisk(this.lab)).toBe(previewed(this.lab, this.nodeCount));
+      expect(await configOnDisk(this.lab)).toBe(renderPreviewedConfig(this.lab, this.nodeCount));
     }
   }
 

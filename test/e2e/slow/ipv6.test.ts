@@ -10,11 +10,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { findComposeFile, readCompose } from "../../../hosting/compose/read";
-import { orGone } from "../../../lib/engine/connect";
-import { entranceOf } from "../../../hosting/sharedProxy";
+import { ignoreNotFound } from "../../../lib/engine/connect";
+import { sharedProxyNameOf } from "../../../hosting/sharedProxy";
 import { IPV6_CLIENT } from "../../../lib/haproxy/ipv6";
-import { chooseSite } from "../../../tools/init/chooseSite";
-import { makeCertificate } from "../../support/certificate";
+import { promptForWebService } from "../../../tools/init/promptForWebService";
+import { createTestCertificate } from "../../support/certificate";
 import { engine, LabCheckout } from "../../support/checkout";
 import { addressIn } from "../../support/cluster";
 import { configOf, eventually, portOf } from "../../support/observe";
@@ -104,7 +104,7 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
     await compose("up", "--detach");
     await eventually(async () => expect((await visit(IPV6)).body).toBe("web"));
     const { model } = readCompose(findComposeFile(join(folder, "compose.yaml"))!);
-    const { settings } = await chooseSite(model, undefined, true);
+    const { settings } = await promptForWebService(model, undefined, true);
     await configure(shop, { ...settings, trustedProxies: shop.config.subnet });
     await shop.up();
 
@@ -134,7 +134,7 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
 
   test("with domain, both ports are on IPv6, and one visitor's login admits no other visitor", async () => {
     await configure(shop, { domain: "shop.test" });
-    await shop.configureSecret("tlsCertificate", makeCertificate("shop.test"));
+    await shop.configureSecret("tlsCertificate", createTestCertificate("shop.test"));
     await shop.configure("sitePassword", PASSWORD);
     await shop.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", shop.stack);
     await shop.up();
@@ -143,9 +143,9 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
 
   const inspectProxy = (address: string) =>
     engine
-      .getContainer(entranceOf(configOf(shop, 1), address))
+      .getContainer(sharedProxyNameOf(configOf(shop, 1), address))
       .inspect()
-      .catch(orGone);
+      .catch(ignoreNotFound);
 
   test("the same holds with sharePorts", async () => {
     await configure(shop, { sharePorts: true });
@@ -164,7 +164,7 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
       sharePorts: true,
       nodeCount: 1,
     });
-    await blog.configureSecret("tlsCertificate", makeCertificate("blog.test"));
+    await blog.configureSecret("tlsCertificate", createTestCertificate("blog.test"));
     await blog.up();
     expect((await visit(IPV4, "blog.test")).status).toBe(200);
     expect((await visit(IPV6, undefined, { host: "blog.test" })).status).toBe(404);

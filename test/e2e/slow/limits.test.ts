@@ -5,7 +5,7 @@ import { connect as connectPlain, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect, type TLSSocket } from "node:tls";
 import { readLogs } from "../../../lib/engine/logs";
-import { makeCertificate } from "../../support/certificate";
+import { createTestCertificate } from "../../support/certificate";
 import { engine, LabCheckout } from "../../support/checkout";
 import { eventually, portOf } from "../../support/observe";
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
   await lab.configure("httpsPort", portOf(lab, "nodePorts") + 19);
   await lab.configure("domain", "shop.test");
   await lab.configure("serverTimeout", UPLOAD_PAUSE_MS);
-  await lab.configureSecret("tlsCertificate", makeCertificate());
+  await lab.configureSecret("tlsCertificate", createTestCertificate());
   await lab.up();
   await removeNetwork();
   const network = await engine.createNetwork({ Name: NETWORK });

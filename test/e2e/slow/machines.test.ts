@@ -9,7 +9,7 @@ import {
   PASSWORD_FILE,
   REGISTRY,
   REGISTRY_USER,
-  type Machine,
+  type SwarmMachine,
 } from "../../../workshop/machines/project";
 import { engine } from "../../support/checkout";
 import { expectNoMachines, portOf, runMachines } from "../../support/machines";
@@ -19,7 +19,7 @@ const NAMES = ["machine1", "machine2", "machine3"];
 
 /** Objects on the engine before the test; undefined if the test found existing machines and stopped. */
 let others: string[] | undefined;
-let machines: Machine[] = [];
+let machines: SwarmMachine[] = [];
 let printed: string;
 
 beforeAll(async () => {

@@ -48,7 +48,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await lab.remove(PROJECT);
-  registry.end();
+  registry.remove();
   rmSync(folder, { recursive: true });
 });
 

@@ -1,5 +1,5 @@
 /** The package with pnpm, which hoists no packages into the project, and with the newest SDK. */
-import { findFreeRun } from "../../../lib/checks/freePorts";
+import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { engine, removeObjects } from "../../support/checkout";
 import { UserProject } from "../../support/userProject";
 
@@ -13,7 +13,7 @@ afterAll(async () => {
 });
 
 test("`pulumi` and `pnpm exec pulumi` manage the same site", async () => {
-  const port = await findFreeRun(STACK, 1);
+  const port = await findFreePortRange(STACK, 1);
   user.installPulumi();
   user.write({
     "package.json": "{}",

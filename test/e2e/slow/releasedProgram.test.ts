@@ -5,8 +5,8 @@
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { findFreeRun } from "../../../lib/checks/freePorts";
-import { findOfficial } from "../../../tools/setup/officialProvider";
+import { findFreePortRange } from "../../../lib/checks/freePorts";
+import { findOfficialProvider } from "../../../tools/setup/officialProvider";
 import { engine } from "../../support/checkout";
 import { pathWithCli } from "../../support/userEnvironment";
 import { filesIn, UserProject } from "../../support/userProject";
@@ -52,7 +52,7 @@ async function expectKept(pulumi: string, replaced?: string): Promise<void> {
 }
 
 beforeAll(async () => {
-  port = await findFreeRun(NAME, 1);
+  port = await findFreePortRange(NAME, 1);
   const page = execFileSync("git", ["show", `${RELEASE}:${PAGE}`], { encoding: "utf8" });
   user.write(filesIn(adapt(page)));
   // The release does not check types, and compiles syntax that the TypeScript in Pulumi's SDK does not support.
@@ -89,7 +89,7 @@ test("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async 
   await expectKept("pulumi");
 });
 
-(findOfficial() ? test : test.skip)(
+(findOfficialProvider() ? test : test.skip)(
   "the official provider takes over only after both refreshes",
   async () => {
     const withAuto = user.read("Pulumi.yaml");

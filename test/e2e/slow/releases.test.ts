@@ -4,14 +4,14 @@ import { once } from "node:events";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { COMPOSE_LABEL } from "../../../hosting/compose/nodeModel";
-import { HAND_LABEL } from "../../../lib/engine/labels";
+import { MANUAL_NODE_LABEL } from "../../../lib/engine/labels";
 import { connectMachine } from "../../../workshop/machines/project";
 import { LabCheckout, engine } from "../../support/checkout";
-import { describeLoad, whenClosed, type LoadOptions } from "../../support/load";
+import { formatLoadResult, findOutageWindow, type LoadOptions } from "../../support/load";
 import {
   eventually,
   get,
-  listAnswering,
+  listRespondingNodes,
   listContainers,
   names,
   portOf,
@@ -20,7 +20,7 @@ import {
 import { Pebble } from "../../support/pebble";
 import {
   asReleased,
-  expectShortInterruption,
+  expectNoLossUnlessBalancerReplaced,
   RELEASES,
   rememberContainers,
 } from "../../support/release";
@@ -34,7 +34,7 @@ const ON_THIS_ENGINE = driver.includes("io.containerd.snapshotter") ? RELEASES.s
 /** This version takes over a site under load, and replaces only what the last release would replace too. */
 async function takeOver(lab: LabCheckout, load?: LoadOptions & { relays?: number }): Promise<void> {
   const expectKept = await rememberContainers(lab);
-  await expectShortInterruption(lab, () => lab.up(), load);
+  await expectNoLossUnlessBalancerReplaced(lab, () => lab.up(), load);
   await expectKept();
 }
 
@@ -58,7 +58,7 @@ describe.each(ON_THIS_ENGINE)("a lab deployed by %s", (version) => {
     expect(await lab.run("repair")).toMatchObject({ code: 0 });
     expect(await lab.run("clean", "--yes")).toMatchObject({ code: 0 });
     expect(await lab.leftovers()).toEqual([]);
-    const filters = { label: [HAND_LABEL], name: [`${lab.stack}-`] };
+    const filters = { label: [MANUAL_NODE_LABEL], name: [`${lab.stack}-`] };
     expect(await engine.listContainers({ all: true, filters })).toEqual([]);
   });
 
@@ -74,7 +74,7 @@ describe.each(ON_THIS_ENGINE)("a lab deployed by %s", (version) => {
   (isLast ? test : test.skip)("a downgrade and another upgrade both work", async () => {
     const url = await lab.output("url");
     for (const next of [released, lab]) {
-      await expectShortInterruption(lab, () => next.up());
+      await expectNoLossUnlessBalancerReplaced(lab, () => next.up());
       await expectSame(lab, url);
     }
   });
@@ -82,7 +82,7 @@ describe.each(ON_THIS_ENGINE)("a lab deployed by %s", (version) => {
 
 async function expectSame(lab: LabCheckout, url: unknown): Promise<void> {
   expect(await lab.output("url")).toBe(url);
-  expect(await listAnswering(lab, 3)).toEqual(["s1", "s2", "s9"]);
+  expect(await listRespondingNodes(lab, 3)).toEqual(["s1", "s2", "s9"]);
   expect((await get(portOf(lab, "statsPort"))).status).toBe(401);
 }
 
@@ -174,7 +174,7 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
       await once(update, "exit");
       await lab.up();
     };
-    await expectShortInterruption(lab, takeOver, { answers });
+    await expectNoLossUnlessBalancerReplaced(lab, takeOver, { answers });
     await Promise.all(names(3).map(isNew));
     expect(await listVolumes()).toEqual(volumes);
     expect((await engine.getContainer(store).inspect()).State.Running).toBe(true);
@@ -222,8 +222,8 @@ describe("on a Swarm", () => {
       return (await Promise.all(lists)).flat().filter(({ state }) => state === "running");
     });
     const results = await swarm.load(() => lab.up());
-    console.log(results.map(describeLoad).join("\n"));
-    const closed = results.map(whenClosed).sort((a, b) => a.from - b.from);
+    console.log(results.map(formatLoadResult).join("\n"));
+    const closed = results.map(findOutageWindow).sort((a, b) => a.from - b.from);
     closed.slice(1).forEach(({ from }, i) => expect(from).toBeGreaterThan(closed[i].until));
     await swarm.awaitAgreement();
     await expectKept();

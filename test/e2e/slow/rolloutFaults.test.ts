@@ -149,7 +149,7 @@ describe("start-first", () => {
       // Docker gets 2 s to restart a node. If the last drain finishes sooner, the next resource reports the node.
       const isComplete = output.includes("removed spare1, spare2");
       if (code !== 0 && isComplete) expect(output).toContain(`error: ${victim} does not run`);
-      else if (code !== 0) await site.expectTrueReport(output);
+      else if (code !== 0) await site.expectAccurateReport(output);
     }
     if (code !== 0) await expectCompletion(["s1", "s2"], victim);
   });
@@ -184,7 +184,7 @@ describe("stop-first with one node", () => {
     const body = code === 0 ? site.version : previous;
     await eventually(async () => expect(await get(site.port)).toEqual({ status: 200, body }));
     if (code === 0) return;
-    if (victim === "s1") await site.expectTrueReport(output);
+    if (victim === "s1") await site.expectAccurateReport(output);
     await expectCompletion(["s1"], victim);
   });
 
@@ -207,6 +207,6 @@ describe("stop-first with one node", () => {
     const { code, output } = await whileShopping(() => site.update());
     expect(output).toMatch(/GET \/checkout: \d+ of \d+ requests returned 4xx, and 0 of \d+ before/);
     expect(code).toBe(1);
-    await site.expectTrueReport(output);
+    await site.expectAccurateReport(output);
   });
 });

@@ -1,9 +1,9 @@
 /** The lab on a Swarm of three machines: scaling, faults under load and invalid configuration. */
 import { runInContainer } from "../../../lib/engine/exec";
-import { connectMachine, type Machine } from "../../../workshop/machines/project";
+import { connectMachine, type SwarmMachine } from "../../../workshop/machines/project";
 import { autoscaleTo } from "../../support/autoscaler";
 import { engine as outer } from "../../support/checkout";
-import { describeLoad, whenClosed, type LoadResult } from "../../support/load";
+import { formatLoadResult, findOutageWindow, type LoadResult } from "../../support/load";
 import { findTask, renewRegistryPassword } from "../../support/machines";
 import { eventually, names } from "../../support/observe";
 import { SWARM_FAULTS, SwarmLab, trySwarmFault } from "../../support/swarmLab";
@@ -32,7 +32,7 @@ async function reportLoad(work: () => Promise<unknown>): Promise<LoadResult[]> {
 }
 
 function report(results: [machine: string, result: LoadResult][]): void {
-  console.log(results.map(([name, result]) => `${name}: ${describeLoad(result)}`).join("\n"));
+  console.log(results.map(([name, result]) => `${name}: ${formatLoadResult(result)}`).join("\n"));
 }
 
 test("every balancer has the previewed haproxy.cfg and uses all nodes; refresh finds no change", async () => {
@@ -190,7 +190,7 @@ test("a changed template never closes the ports of two engines at the same time"
   const undo = swarm.lab.edit(template, "timeout queue 5s", "timeout queue 6s");
   expect(await preview("--diff")).toMatch(/^ *\+ +timeout queue 6s$/m);
   const results = await reportLoad(() => swarm.lab.up());
-  const closed = results.map(whenClosed).toSorted((a, b) => a.from - b.from);
+  const closed = results.map(findOutageWindow).toSorted((a, b) => a.from - b.from);
   console.log(`closed, ms since the load began: ${JSON.stringify(closed)}`);
   for (const [i, { until }] of closed.slice(0, -1).entries()) {
     expect(until).toBeLessThan(closed[i + 1].from);
@@ -250,7 +250,7 @@ test("after the leader of three managers was killed, updates work through anothe
   try {
     const work = async () => {
       await swarm.runMachines("kill", "1");
-      swarm.ask(others[0]);
+      swarm.useApiOf(others[0]);
       await eventually(() => swarm.listNodes());
       await swarm.awaitDeparture(first);
       await swarm.awaitAgreement(others);
@@ -262,7 +262,7 @@ test("after the leader of three managers was killed, updates work through anothe
     expect(results.map(({ lost }) => lost)).toEqual([[], []]);
   } finally {
     await swarm.runMachines("start", "1");
-    swarm.ask(first);
+    swarm.useApiOf(first);
     await setRoles("worker");
   }
   await swarm.awaitAgreement();
@@ -387,7 +387,7 @@ test("one update moves the lab from a Swarm to one engine, and another moves it 
 });
 
 /** Sends a request inside a machine, because a lab without a Swarm has its ports only on 127.0.0.1. */
-async function requestInside(machine: Machine): Promise<string> {
+async function requestInside(machine: SwarmMachine): Promise<string> {
   const script = "exec 3<>/dev/tcp/127.0.0.1/80; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
   const container = outer.getContainer(machine.name);
   return (await runInContainer(container, ["bash", "-c", script])).stdout;

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type Docker from "dockerode";
 import { runInContainer } from "../../../lib/engine/exec";
 import { connectMachine } from "../../../workshop/machines/project";
-import { describeLoad } from "../../support/load";
+import { formatLoadResult } from "../../support/load";
 import { eventually } from "../../support/observe";
 import { SwarmLab } from "../../support/swarmLab";
 
@@ -80,7 +80,7 @@ async function stopNode(name: string, stop: (container: Docker.Container) => Pro
 /** Sends GETs and POSTs to the port of every machine during `work`. No GET may be lost. */
 async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<void> {
   const results = await swarm.load(work, swarm.machines, 5);
-  console.log([what, ...results.map(describeLoad)].join("\n"));
+  console.log([what, ...results.map(formatLoadResult)].join("\n"));
   // `docker stop` and `docker kill` both terminate this server at once, even between a response's headers and body.
   const lost = results.map((result) =>
     what.startsWith("docker") ? result.lostRetryable : result.lostGets,

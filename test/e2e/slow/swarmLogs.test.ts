@@ -1,5 +1,5 @@
 /** Central logs on a Swarm of three machines. */
-import type { Machine } from "../../../workshop/machines/project";
+import type { SwarmMachine } from "../../../workshop/machines/project";
 import { findTask, portOf, runMachines } from "../../support/machines";
 import { eventually, get } from "../../support/observe";
 import { SwarmLab } from "../../support/swarmLab";
@@ -11,7 +11,7 @@ beforeAll(async () => {
 });
 afterAll(() => swarm?.remove());
 
-async function findCollector(): Promise<Machine> {
+async function findCollector(): Promise<SwarmMachine> {
   for (const machine of swarm.machines) {
     if (await findTask(machine, swarm.service("logs"))) return machine;
   }
@@ -20,7 +20,7 @@ async function findCollector(): Promise<Machine> {
 
 test("the log collector has the lines of all engines, also the last lines of a killed engine", async () => {
   const collecting = await findCollector();
-  swarm.ask(collecting);
+  swarm.useApiOf(collecting);
   const marks = Array.from({ length: 30 }, (_, i) => `/?mark=${i}-`);
   for (const path of marks) await get(portOf(collecting.url), path);
   const killed = swarm.machines.findLast(({ name }) => name !== collecting.name)!;

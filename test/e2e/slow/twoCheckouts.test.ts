@@ -46,7 +46,7 @@ test("two checkouts with the same stack name: each command leaves the other lab 
   expect(await second.run("clean", "--yes")).toMatchObject({ code: 0 });
   expect(await idsOf(first)).toEqual(before);
 
-  await second.moveAside();
+  await second.useSeparateNamesAndPorts();
   await second.up();
   const secondIds = await idsOf(second);
   expect(await second.run("status")).toMatchObject({ code: 0 });

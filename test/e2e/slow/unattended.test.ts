@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readId } from "../../../hosting/compose/outdated";
+import { readLocalImageId } from "../../../hosting/compose/outdated";
 import { listMarks } from "../../../tools/site/imageMarks";
-import { writeConfig } from "../../../tools/stack/stackConfig";
+import { writeStackConfig } from "../../../tools/stack/stackConfig";
 import { autoscaleTo } from "../../support/autoscaler";
 import { engine, LabCheckout } from "../../support/checkout";
 import { eventually, portOf, runningServers } from "../../support/observe";
@@ -98,7 +98,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await lab.remove(PROJECT);
-  registry.end();
+  registry.remove();
   rmSync(folder, { recursive: true });
 });
 
@@ -114,7 +114,7 @@ test("a service that is pinned by digest is not updated, and a failed pull is an
 });
 
 test("a new image is held back while there are undeployed changes, and deployed once they are gone", async () => {
-  const previous = await readId(nameOf("shop:web"));
+  const previous = await readLocalImageId(nameOf("shop:web"));
   push("shop:web", "web2");
   const touched = await listTouched(async () => {
     await setEnv("set", "appEnv.A", "b");
@@ -124,10 +124,10 @@ test("a new image is held back while there are undeployed changes, and deployed 
     await setEnv("rm", "appEnv.A");
     await lab.configure("nodeMemory", 1);
     expect(await update(1)).toContain("nodeMemory");
-    writeConfig(STACK, "nodeMemory", undefined, lab.folder);
+    writeStackConfig(STACK, "nodeMemory", undefined, lab.folder);
   });
   expect(touched).toEqual([]);
-  expect(await readId(nameOf("shop:web"))).toBe(previous);
+  expect(await readLocalImageId(nameOf("shop:web"))).toBe(previous);
 
   // Released versions leave this tag after such an error.
   docker("pull", "--quiet", nameOf("shop:web"));
@@ -143,9 +143,9 @@ test("a new image is held back while there are undeployed changes, and deployed 
   expect(output).toContain("worker is stopped");
   expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
   expect(await read()).toBe("web2");
-  expect(await readId(nameOf("shop:refused"))).toBeUndefined();
+  expect(await readLocalImageId(nameOf("shop:refused"))).toBeUndefined();
   // The previous image is kept for a rollback.
-  expect(await readId(previous!)).toBe(previous);
+  expect(await readLocalImageId(previous!)).toBe(previous);
   // The worker does not count as a job that has finished.
   expect((await lab.run("status")).output).toMatch(/^worker is .*Exited \(0\)/m);
   docker("start", `${PROJECT}-worker-1`);
@@ -154,7 +154,7 @@ test("a new image is held back while there are undeployed changes, and deployed 
 test("replaced images are removed, unless they have another tag", async () => {
   const first = (await inspect("worker")).Image;
   expect(await listTouched(update)).toEqual(["worker-1"]);
-  expect(await readId(first)).toBeUndefined();
+  expect(await readLocalImageId(first)).toBeUndefined();
 
   const second = (await inspect("worker")).Image;
   docker("tag", second, nameOf("worker:mine"));
@@ -162,7 +162,7 @@ test("replaced images are removed, unless they have another tag", async () => {
   // Only one of the two updates gets the lock.
   await Promise.all([update(), update()]);
   expect((await inspect("worker")).Config.Env).toContain("VERSION=worker3");
-  expect(await readId(nameOf("worker:mine"))).toBe(second);
+  expect(await readLocalImageId(nameOf("worker:mine"))).toBe(second);
 });
 
 test("an image whose migration fails reaches no node, and is not refused", async () => {
@@ -194,14 +194,14 @@ test("two bad images of one repository are tried once, and reported until fixed 
   });
 
   const site = { namePrefix: `${STACK}-`, stack: STACK };
-  const refused = await Promise.all((await listMarks(site)).map(readId));
+  const refused = await Promise.all((await listMarks(site)).map(readLocalImageId));
   expect(refused).toHaveLength(2);
   push("shop:web", "web5");
   push("shop:api", "api3");
   expect(await update()).not.toContain("is refused");
   expect([await read(), await read("/api")]).toEqual(["web5", "api3"]);
   expect(await listMarks(site)).toEqual([]);
-  for (const id of refused) expect(await readId(id!)).toBeUndefined();
+  for (const id of refused) expect(await readLocalImageId(id!)).toBeUndefined();
   await lab.succeed("preview", "--expect-no-changes", "--stack", STACK);
 });
 

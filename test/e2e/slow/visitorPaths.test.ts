@@ -14,7 +14,7 @@ import { planRelay } from "../../../hosting/components/relay";
 import { checkAccess } from "../../../lib/checks/checkAccess";
 import { findFreeSubnet } from "../../../lib/checks/freePorts";
 import { omit, type ComposeModel, type Service } from "../../../hosting/compose/model";
-import { describeNode, LAB_NETWORK } from "../../../hosting/compose/nodeModel";
+import { buildComposeNodeModel, LAB_NETWORK } from "../../../hosting/compose/nodeModel";
 import { renderConfigs } from "../../../hosting/compose/relay";
 import { runCompose } from "../../../hosting/compose/run";
 import { archiveOf } from "../../../lib/engine/archive";
@@ -26,7 +26,7 @@ import { hashPassword } from "../../../lib/haproxy/statsPassword";
 import { readTemplate } from "../../../lib/haproxy/template";
 import { backendsOf, serversOf, type Topology } from "../../../lib/plan/topology";
 import { DEFAULTS, type LabConfig } from "../../../lib/settings/labConfig";
-import { makeCertificate } from "../../support/certificate";
+import { createTestCertificate } from "../../support/certificate";
 import { engine } from "../../support/checkout";
 import { eventually } from "../../support/observe";
 import { buildProxies, hasTraefik } from "../../support/proxyImages";
@@ -123,7 +123,7 @@ function writeProject(): void {
     expose: [8000],
     volumes: [mount("app.cfg", APP, "/app.cfg")],
   });
-  const certificate = mount("site.pem", makeCertificate(), "/site.pem");
+  const certificate = mount("site.pem", createTestCertificate(), "/site.pem");
   const proxies = Object.entries(PROXIES).map(([name, [command, path, content]]) => {
     const volumes = [mount(name, content, path), certificate];
     const ports = publish(name === "nginx" ? 443 : 80);
@@ -160,14 +160,14 @@ function buildSiteModel(topology: Topology): ComposeModel {
   for (const backend of backendsOf(topology)) {
     const name = backend.app.compose!.service;
     const { node, plan } = planRelay(topology, backend);
-    const relay = describeNode(node, backend.relay!, network).service;
+    const relay = buildComposeNodeModel(node, backend.relay!, network).service;
     const renamed = Object.entries(renderConfigs(plan, [])).map(
       ([key, config]) => [name + key, config] as const,
     );
     configs = { ...configs, ...Object.fromEntries(renamed) };
     const files = relay.configs!.map((config) => ({ ...config, source: name + config.source }));
     services[`relay-of-${name}`] = { ...relay, image, configs: files };
-    services[`node-of-${name}`] = describeNode(
+    services[`node-of-${name}`] = buildComposeNodeModel(
       backend.app.node!,
       backend.nodes[0],
       network,

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { omit } from "../../../hosting/compose/model";
 import { runInContainer } from "../../../lib/engine/exec";
-import { makeCertificate } from "../../support/certificate";
+import { createTestCertificate } from "../../support/certificate";
 import { engine, LabCheckout } from "../../support/checkout";
 import { eventually, identity, portOf, visit } from "../../support/observe";
 import { buildProxies } from "../../support/proxyImages";
@@ -79,7 +79,11 @@ const REFUSED_FOR_NGINX = {
 beforeAll(async () => {
   removeImages = await buildProxies(IMAGES, ["tools", "nginx"]);
   lab = await LabCheckout.create("e2e-visitors");
-  const files = { "app.cfg": APP, "lines.cfg": LINES, "site.pem": makeCertificate("shop.test") };
+  const files = {
+    "app.cfg": APP,
+    "lines.cfg": LINES,
+    "site.pem": createTestCertificate("shop.test"),
+  };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   writeProject("location /media/ { root /srv; }");
   await lab.configure("app", join(folder, "compose.yaml"));

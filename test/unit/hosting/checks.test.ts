@@ -1,5 +1,5 @@
-import { listWritten } from "../../../lib/engine/mounts";
-import { describeRecorded } from "../../../lib/plan/recorded";
+import { listWritableMounts } from "../../../lib/engine/mounts";
+import { parseRecorded } from "../../../lib/plan/recorded";
 import type { ComposeApp } from "../../../hosting/compose/app";
 import type { ComposeModel } from "../../../hosting/compose/model";
 import { findComposeProblems, withoutProject } from "../../../hosting/checks/compose";
@@ -37,7 +37,7 @@ const EMPTY: Host = {
   containers: [],
   left: [],
   refused: {},
-  recorded: describeRecorded([], "test"),
+  recorded: parseRecorded([], "test"),
 };
 
 const buildContainer = (name: string, own: boolean, port?: number): Host["containers"][number] => ({
@@ -67,7 +67,7 @@ test.each([
     "running",
   ],
 ])("%s does not prevent a start", (_, source, own, state) => {
-  const holder = { ...buildContainer("old-db-1", own), state, written: [source] };
+  const holder = { ...buildContainer("old-db-1", own), state, writableSources: [source] };
   expect(check({ containers: [holder] })).toEqual([]);
 });
 
@@ -91,7 +91,7 @@ describe("Docker Desktop reports another path for a mounted folder", () => {
     ];
     const holder = {
       ...buildContainer("old-db-1", false),
-      written: listWritten({ Labels, Mounts }),
+      writableSources: listWritableMounts({ Labels, Mounts }),
     };
     const db = { volumes: [{ type: "bind", source, target: "/var/lib/mysql" }] };
     const model = { ...MODEL, services: { ...MODEL.services, db } };
@@ -109,7 +109,7 @@ test.each([
     [expect.stringContaining("127.0.0.1:5432, but container shop-db-1")],
   ],
 ])("a container of %s in the same project is checked for conflicts", (_, oneOff, expected) => {
-  const holder = { ...buildContainer("shop-db-1", false, 5432), written: ["shop_data"] };
+  const holder = { ...buildContainer("shop-db-1", false, 5432), writableSources: ["shop_data"] };
   const Labels = {
     "com.docker.compose.project": "shop",
     "com.docker.compose.service": "db",
@@ -125,7 +125,7 @@ test.each<[string, string, Partial<Host>, string[]]>([
   [
     "another container writes to the data",
     "app: db would write to shop_data while old-db-1 of stack other does; first run: docker stop old-db-1",
-    { containers: [{ ...buildContainer("old-db-1", false), written: ["shop_data"] }] },
+    { containers: [{ ...buildContainer("old-db-1", false), writableSources: ["shop_data"] }] },
     [],
   ],
   [

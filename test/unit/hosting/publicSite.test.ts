@@ -1,9 +1,9 @@
 /** The config key `domain`. */
-import { checkConfig, openToPublic } from "../../../lib/settings/readConfig";
+import { validateLabConfig, openToPublic } from "../../../lib/settings/readConfig";
 import { DEFAULTS, type LabConfig } from "../../../lib/settings/labConfig";
-import { splitOwnLines } from "../../../lib/haproxy/customSections";
+import { splitCustomSections } from "../../../lib/haproxy/customSections";
 import { planTopology } from "../../../lib/plan/planTopology";
-import { mentionAddress } from "../../../lib/checks/addressWarnings";
+import { listAddressWarnings } from "../../../lib/checks/addressWarnings";
 import type { Host, HostPort } from "../../../lib/checks/host";
 import { SETTINGS } from "../../../lib/settings/settings";
 import { LAB, SWARM_LAB } from "../../support/labConfig";
@@ -32,7 +32,7 @@ test.each<[string, Partial<LabConfig>, string[]]>([
   ],
   ["no domain", { domain: "", httpPort: 8080 }, ["127.0.0.1:8080"]],
 ])("with %s, the site is on the right ports", (_, change, expected) => {
-  const { balancer, nodes } = planTopology(checkConfig(openToPublic({ ...site, ...change })));
+  const { balancer, nodes } = planTopology(validateLabConfig(openToPublic({ ...site, ...change })));
   const formatPort = ({ ip, external }: { ip: string; external: number }) => `${ip}:${external}`;
   const ports = balancer.ports.filter(({ internal }) => [80, 443].includes(internal));
   expect(ports.map(formatPort)).toEqual(expected);
@@ -49,7 +49,7 @@ function warn(change: Partial<LabConfig>, ...ports: HostPort[]): string[] {
   const balancer = { name: "ha", own: true, state: "running", ports };
   const networks = [{ own: true, subnets: [site.subnet] }];
   const host = { containers: [balancer], engine: {}, networks } as unknown as Host;
-  return mentionAddress({ config, topology: planTopology(config) }, host);
+  return listAddressWarnings({ config, topology: planTopology(config) }, host);
 }
 
 test("a warning says what visitors would lose in an update, and names the command that prevents it", () => {
@@ -94,11 +94,11 @@ test.each([
 ])("domain cannot be %j", (text) => {
   const domain = SETTINGS.domain.read(text) as string;
   const problem = `domain: got "${domain}", expected nothing, or host names such as shop.example.com`;
-  expect(() => checkConfig({ ...site, domain })).toThrow(problem);
+  expect(() => validateLabConfig({ ...site, domain })).toThrow(problem);
 });
 
 test("httpsRedirect never redirects names without a certificate", () => {
-  const config = checkConfig({ ...site, httpsRedirect: true });
+  const config = validateLabConfig({ ...site, httpsRedirect: true });
   expect(planTopology(config).balancer.proxy.redirectsToHttps).toBe(false);
   const withCertificate = { ...config, httpsRedirect: false, tlsCertificate: "a certificate" };
   expect(planTopology(withCertificate).balancer.proxy.redirectsToHttps).toBe(true);
@@ -106,7 +106,9 @@ test("httpsRedirect never redirects names without a certificate", () => {
 
 test("domain is refused on a Swarm", () => {
   const config = openToPublic({ ...SWARM_LAB, domain: "shop.test" });
-  expect(() => checkConfig(config)).toThrow('domain: got "shop.test", expected nothing on a Swarm');
+  expect(() => validateLabConfig(config)).toThrow(
+    'domain: got "shop.test", expected nothing on a Swarm',
+  );
 });
 
 test("the preview shows another domain, and nothing secret", () => {
@@ -118,7 +120,7 @@ test("the preview shows another domain, and nothing secret", () => {
 });
 
 test("custom rules are split into the sections of haproxy.cfg", () => {
-  const sections = splitOwnLines(`# for everyone
+  const sections = splitCustomSections(`# for everyone
 frontend
   http-request deny if { path /a }\r
 backend
@@ -138,7 +140,7 @@ test.each([
   ["  http-request deny", "a line `frontend` or `backend` before the others"],
   ["backend\n  server s9 10.0.0.1:80", "no server in the nodes' own backend"],
 ])("the custom rules %j are refused", (text, problem) => {
-  expect(() => splitOwnLines(text)).toThrow(problem);
+  expect(() => splitCustomSections(text)).toThrow(problem);
 });
 
 test("a missing file of custom rules is refused", () => {

@@ -1,18 +1,18 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { mentionFormer } from "../../../hosting/checks";
+import { listMigrationWarnings } from "../../../hosting/checks";
 import { planHosting } from "../../../hosting/plan";
-import { describeComposeApp } from "../../../hosting/compose/app";
+import { buildComposeApp } from "../../../hosting/compose/app";
 import { splitProject } from "../../../hosting/compose/split";
 import { containersOf, serversOf } from "../../../lib/plan/topology";
 import { renderHaproxyConfig } from "../../../lib/haproxy/render";
 import { readTemplate } from "../../../lib/haproxy/template";
 import type { LabConfig } from "../../../lib/settings/labConfig";
-import { divide } from "../../../lib/settings/serviceSettings";
-import { readPlaces } from "../../../lib/settings/routes";
-import { checkConfig } from "../../../lib/settings/readConfig";
-import { explainWayBack } from "../../../rollout/phases";
+import { extractServiceValues } from "../../../lib/settings/serviceSettings";
+import { parseRoutes } from "../../../lib/settings/routes";
+import { validateLabConfig } from "../../../lib/settings/readConfig";
+import { explainReturnToCompose } from "../../../rollout/phases";
 import { LAB } from "../../support/labConfig";
 
 const FILE = `
@@ -42,7 +42,7 @@ test.each([
   ["example.com/v2/api", [{ host: "example.com", path: "/v2/api" }]],
   ["/api -> /, example.com/v2 -> /v3/ /socket.io", [{ to: "" }, { to: "/v3" }, { to: undefined }]],
   ["münchen.example/café", [{ host: "xn--mnchen-3ya.example", path: "/caf%C3%A9" }]],
-])("the route %s is parsed", (text, routes) => expect(readPlaces(text)).toMatchObject(routes));
+])("the route %s is parsed", (text, routes) => expect(parseRoutes(text)).toMatchObject(routes));
 
 test.each([
   "",
@@ -56,7 +56,7 @@ test.each([
   "/$(id)",
   "/api ->",
   "/api -> x",
-])("%j is not a valid route", (text) => expect(readPlaces(text)).toBeUndefined());
+])("%j is not a valid route", (text) => expect(parseRoutes(text)).toBeUndefined());
 
 test("a routed service has the replicas of the compose file, each with a server line and a container", () => {
   const topology = plan({ routes: { api: "/api", admin: "admin.example.com" } });
@@ -109,10 +109,10 @@ test.each([
   const web = { image: "web", expose: [3000], pre_start: [{ command: ["migrate"] }] };
   const model = { name: "shop", services: { web } };
   const opened = { file: { folder }, model, warnings: [] } as unknown as Parameters<
-    typeof describeComposeApp
+    typeof buildComposeApp
   >[0];
   const config = { ...LAB, appService: "web", nodeCount };
-  expect(describeComposeApp(opened, config, false).app.warnings).toEqual(expected);
+  expect(buildComposeApp(opened, config, false).app.warnings).toEqual(expected);
 });
 
 test("host networking is refused before the missing port is reported", () => {
@@ -174,17 +174,17 @@ test.each([
   // The compose file's network comes first in the alphabet, and the nodes use it as before.
   ["x-", "and then stops"],
 ])("with the prefix %s, the first update ends its warning with: %s", (namePrefix, end) => {
-  const [api, web] = mentionFormer(plan({ namePrefix, routes: { api: "/api" } }), [
-    { former: ["shop-api-1"] },
-    { former: ["shop-web-1"] },
+  const [api, web] = listMigrationWarnings(plan({ namePrefix, routes: { api: "/api" } }), [
+    { originalContainers: ["shop-api-1"] },
+    { originalContainers: ["shop-web-1"] },
   ]);
   expect(web).toMatch(new RegExp(`^app: shop-web-1 .*${end}$`));
   expect(api.includes(end)).toBe(true);
 });
 
 test("the hint for a replaced original container says how to return to Docker Compose", () => {
-  expect(explainWayBack("s1")).toMatch(/ npx scaling-lab clean && docker compose up -d$/);
-  expect(explainWayBack("api.1")).toMatch(/ config rm --path routes.api && npx pulumi up$/);
+  expect(explainReturnToCompose("s1")).toMatch(/ npx scaling-lab clean && docker compose up -d$/);
+  expect(explainReturnToCompose("api.1")).toMatch(/ config rm --path routes.api && npx pulumi up$/);
 });
 
 test("settings can name their service", () => {
@@ -196,7 +196,7 @@ test("settings can name their service", () => {
     ["nodeMemory", '{"":64,"api":128}'],
     ["appEnv", '{"api":{"LEVEL":"1"},"LANGUAGE":"de"}'],
   ]);
-  const { api } = divide(passed);
+  const { api } = extractServiceValues(passed);
   expect(Object.fromEntries(api)).toEqual({
     healthPath: "/ready",
     appPort: "9000",
@@ -213,9 +213,9 @@ test("settings can name their service", () => {
 
 test("without a route, a setting that names a service does not choose the one that visitors open", () => {
   const passed = new Map([["healthPath", '{"api":"/ready"}']]);
-  divide(passed);
+  extractServiceValues(passed);
   expect(passed.has("appService")).toBe(false);
-  expect(() => checkConfig({ ...LAB, healthPath: passed.get("healthPath")! })).toThrow(
+  expect(() => validateLabConfig({ ...LAB, healthPath: passed.get("healthPath")! })).toThrow(
     "npx pulumi config rm --path healthPath.NAME",
   );
 });

@@ -1,8 +1,8 @@
-import { checkEntrance } from "../../../hosting/checks/sharedProxy";
+import { checkSharedProxy } from "../../../hosting/checks/sharedProxy";
 import type { DeclaredLab, Host } from "../../../lib/checks/host";
-import { renderSite, parseSites, entranceOf } from "../../../hosting/sharedProxy";
-import { describeProxy } from "../../../lib/haproxy/proxySettings";
-import { splitOwnLines } from "../../../lib/haproxy/customSections";
+import { renderSite, parseSites, sharedProxyNameOf } from "../../../hosting/sharedProxy";
+import { buildProxySettings } from "../../../lib/haproxy/proxySettings";
+import { splitCustomSections } from "../../../lib/haproxy/customSections";
 import { LAB } from "../../support/labConfig";
 import { renderFor } from "../../support/render";
 
@@ -22,21 +22,25 @@ test("other sites can read a site's file", () => {
 
 test("sites with different ports or addresses get separate shared proxies", () => {
   const changes = [{}, { httpPort: 81 }, { httpsPort: 444 }, { publishAddress: "127.0.0.2" }];
-  expect(new Set(changes.map((change) => entranceOf({ ...LAB, ...change }))).size).toBe(4);
+  expect(new Set(changes.map((change) => sharedProxyNameOf({ ...LAB, ...change }))).size).toBe(4);
 });
 
 test("only the shared proxy can tell the balancer the visitor's address", () => {
   const site = { ...LAB, domain: "shop.example", sharePorts: true };
-  const { entrance } = describeProxy(site, { path: "/", status: "200" }, splitOwnLines(""));
+  const { entrance } = buildProxySettings(
+    site,
+    { path: "/", status: "200" },
+    splitCustomSections(""),
+  );
   expect(renderFor(site)).toContain(`expect-proxy layer4 if { src ${entrance} }\n`);
   expect(renderFor({ ...site, sharePorts: false })).not.toContain("expect-proxy");
 });
 
 test("a container that only has the name of the shared proxy is left alone", async () => {
   const config = { ...LAB, sharePorts: true };
-  const name = entranceOf(config);
+  const name = sharedProxyNameOf(config);
   const host = { containers: [{ name }], networks: [] } as unknown as Host;
-  expect(await checkEntrance({ config } as DeclaredLab, host)).toEqual({
+  expect(await checkSharedProxy({ config } as DeclaredLab, host)).toEqual({
     available: [],
     problems: [expect.stringContaining(`docker rename ${name} NAME`)],
     warnings: [],

@@ -1,6 +1,6 @@
 import { DiffResponse } from "@pulumi/pulumi/proto/provider_pb";
 import {
-  compare,
+  toRefreshedState,
   haproxyConfig,
   type HaproxyConfigProperties,
 } from "../../../plugins/lab/haproxyConfig";
@@ -68,7 +68,9 @@ test.each([
   ["without its declaration", { live: state.text, runtime }, { ...state, runtime }],
   ["of an older version", { declared: state.text, expected, live: expected }, state],
 ])("the state after a refresh of a balancer %s", (_what, status, recorded) => {
-  expect(compare({ ...state, runtime: ["of the last refresh"] }, status)).toEqual(recorded);
+  expect(toRefreshedState({ ...state, runtime: ["of the last refresh"] }, status)).toEqual(
+    recorded,
+  );
   const changes = haproxyConfig.diff!(recorded, state);
   expect(Object.keys(changes).length > 0).toBe(recorded !== state);
 });
@@ -80,7 +82,9 @@ test.each([
   const before = { ...state, statsPasswordHash: "hash" };
   const news = { ...before, ...change };
   expect(haproxyConfig.diff!(before, news)).toEqual({ statsPasswordHash });
-  expect(compare(before, { declared: state.text, expected, live: expected })).toEqual(before);
+  expect(toRefreshedState(before, { declared: state.text, expected, live: expected })).toEqual(
+    before,
+  );
 });
 
 test("a preview warns of an interruption, unless requests wait at the shared proxy", () => {

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { SETTINGS } from "../../../lib/settings/settings";
 import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
-import { describeUsage } from "../../../tools/cli/command";
+import { formatCommandUsage } from "../../../tools/cli/command";
 import { compareInterface } from "../../support/interface";
 
 /** Files that users edit or keep. */
@@ -24,7 +24,7 @@ test("commands keep their options and exit codes, and have an npm script", () =>
     // `npm run init` would be useless, because this checkout is already a project.
     if (name !== "init") expect(scripts[name]).toMatch(new RegExp(` ${name}$`));
     const declared = loadCommand(name);
-    const options = describeUsage(name, declared).matchAll(/^ +(--[a-z-]+(?: [A-Z]+)?)/gm);
+    const options = formatCommandUsage(name, declared).matchAll(/^ +(--[a-z-]+(?: [A-Z]+)?)/gm);
     const codes = /Exit codes: (.*)/.exec(declared.details ?? "")?.[1].matchAll(/\b\d\b/g) ?? [];
     return [
       `command ${name}`,

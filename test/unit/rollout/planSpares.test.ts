@@ -50,7 +50,7 @@ test.each<[what: string, config: Partial<LabConfig>, containers: Container[], no
 );
 
 test("a spare node that an interrupted update has left is found", () => {
-  const left = container("x-spare1", "10.20.30.223", { hand: "spare1", spare: true });
+  const left = container("x-spare1", "10.20.30.223", { manualNodeName: "spare1", spare: true });
   const foreign = { ...left, name: "y-spare1", own: false };
   expect(plan({ nodeCount: 1 }, [left, foreign])).toEqual({ nodes: [], left: ["spare1"] });
 });
@@ -85,14 +85,17 @@ test.each<[what: string, service: Service, written: string[], updateOrder: strin
     ["a volume, and start-first as a setting", data, [], "start-first", 1],
     ["stop-first in the file", order("stop-first"), [], "", 0],
   ],
-)("the only node of a compose file with %s", (_what, service, written, updateOrder, spares) => {
-  const config = { ...LAB, nodeCount: 1, updateOrder };
-  const topology = planTopology(config);
-  const node = { name: "shop-nodes", service, volumes: { data: { name: "x" } } };
-  const app = { ...topology.app, rollout: readRolloutHints(node) };
-  const host = { containers: [{ ...s1, written }] } as unknown as Host;
-  const site = { ...topology, app };
-  const { nodes, warning } = planSpares(site, site, host);
-  expect(nodes).toHaveLength(spares);
-  if (spares === 0) expect(warning).toMatch(/^requests wait until the new version serves/);
-});
+)(
+  "the only node of a compose file with %s",
+  (_what, service, writableSources, updateOrder, spares) => {
+    const config = { ...LAB, nodeCount: 1, updateOrder };
+    const topology = planTopology(config);
+    const node = { name: "shop-nodes", service, volumes: { data: { name: "x" } } };
+    const app = { ...topology.app, rollout: readRolloutHints(node) };
+    const host = { containers: [{ ...s1, writableSources }] } as unknown as Host;
+    const site = { ...topology, app };
+    const { nodes, warning } = planSpares(site, site, host);
+    expect(nodes).toHaveLength(spares);
+    if (spares === 0) expect(warning).toMatch(/^requests wait until the new version serves/);
+  },
+);

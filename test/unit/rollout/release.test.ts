@@ -1,4 +1,4 @@
-import { listEarlier, release } from "../../../rollout/release";
+import { listEarlierVersions, release } from "../../../rollout/release";
 import type { Context } from "../../../plugins/resourceType";
 
 /** Names of the engine's images, by id. */
@@ -63,16 +63,22 @@ test("five earlier versions are kept, and older images only if they are in use o
     if (i === 3) mockImages.get("v3")!.push("shop:keep");
   }
   const earlier = ["v11", "v10", "v9", "v8", "v7"];
-  expect(listEarlier(state!).map(({ image }) => image)).toEqual(earlier);
+  expect(listEarlierVersions(state!).map(({ image }) => image)).toEqual(earlier);
   const others = ["image of another site", "v2", "v3", "v12", "balancer of v12"];
   expect([...mockImages.keys()].sort()).toEqual([...earlier, ...others].sort());
 
   // After a rollback, the next rollback does not restore the version that the user has just abandoned.
   mockUsed.clear();
   state = await deploy("v9", state);
-  expect(listEarlier(state).map(({ image }) => image)).toEqual(["v8", "v7", "v12", "v11", "v10"]);
+  expect(listEarlierVersions(state).map(({ image }) => image)).toEqual([
+    "v8",
+    "v7",
+    "v12",
+    "v11",
+    "v10",
+  ]);
   state = await deploy("v8", state);
-  expect(listEarlier(state)[0].image).toBe("v7");
+  expect(listEarlierVersions(state)[0].image).toBe("v7");
   expect(mockImages.has("v2")).toBe(false);
 });
 
@@ -82,7 +88,10 @@ test("a version consists of the images that served together, and a service's tag
   let state = await deploy("web1");
   state = await deploy("web2", state, "api1");
   state = await deploy("web2", state, "api2");
-  const images = listEarlier(state).map(({ image, services }) => [image, services?.api.image]);
+  const images = listEarlierVersions(state).map(({ image, services }) => [
+    image,
+    services?.api.image,
+  ]);
   expect(images.flat()).toEqual(["web2", "api1", "web1", undefined]);
   const names = () => Object.fromEntries([...mockImages].filter(([, tags]) => tags.length > 0));
   expect(names()).toEqual({

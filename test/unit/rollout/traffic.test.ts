@@ -1,7 +1,7 @@
 /** What the phases of a rollout send to the balancer, and how they handle its replies. */
 import type { ControlRequest } from "../../../lib/haproxy/protocol/control";
 import type { Context } from "../../../plugins/resourceType";
-import type { Step } from "../../../rollout/inputs";
+import type { StepProperties } from "../../../rollout/inputs";
 import { CanaryFailure } from "../../../rollout/rollout";
 import { connectTraffic } from "../../../rollout/traffic";
 import { toNode } from "../../support/fakeSite";
@@ -27,7 +27,7 @@ const step = {
   __compareSeconds: 7,
 };
 const traffic = connectTraffic(
-  step as unknown as Step,
+  step as unknown as StepProperties,
   { log, signal, timeoutSeconds: 65 } as unknown as Context,
 );
 

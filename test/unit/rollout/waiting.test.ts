@@ -55,7 +55,7 @@ test.each<[string, ReturnType<typeof find>, Partial<typeof nothing> | object]>([
   ],
   ["a balancer that does not respond", find(running, null), { waiting: { ha: "x-ha" } }],
   ["a node that is not declared", find([...running, container("s3")]), { surplus: { s3: "x-s3" } }],
-  ["a manually added node", find([...running, container("s9", { hand: "s9" })]), {}],
+  ["a manually added node", find([...running, container("s9", { manualNodeName: "s9" })]), {}],
   ["a container of another site", find([...running, container("s3", { own: false })]), {}],
   [
     "a collector that an interrupted update has created, and that is no longer declared",

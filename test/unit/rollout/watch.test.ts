@@ -1,7 +1,7 @@
 import { buffer } from "node:stream/consumers";
 import { archiveOf } from "../../../lib/engine/archive";
 import { explainPort } from "../../../rollout/health/listeners";
-import { Watch } from "../../../rollout/health/watch";
+import { StartupWatcher } from "../../../rollout/health/watch";
 
 /** The files in a container that keeps crashing, and the command that starts it. */
 const mockFiles: Record<string, string> = {};
@@ -43,7 +43,7 @@ test.each([
   mockCommand = command;
   mockFiles[path] = text;
   const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], isTrial: true };
-  const watch = new Watch(awaited, { log: () => undefined, urn: "" });
+  const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
     file
       ? `s1 keeps crashing, because ${path} has Windows line endings; to convert them: sed -i 's/\\r$//' ${file}`
@@ -55,7 +55,7 @@ test.each([
 test("the error names the process that keeps crashing, and shows its last log line", async () => {
   mockState = "running";
   const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], isTrial: true };
-  const watch = new Watch(awaited, { log: () => undefined, urn: "" });
+  const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
     /^s1's gossip agent keeps crashing: exitcode 1\n {2}==> Error decoding a file$/,
   );
@@ -65,7 +65,7 @@ test("a node that the update restarts counts as stopped only after the restart",
   mockState = "exited";
   const restarting = new Set(["1"]);
   const awaited = { names: { 1: "s1" }, appPort: 80, isTrial: true, restarting };
-  const watch = new Watch(awaited, { log: () => undefined, urn: "" });
+  const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(AbortSignal.timeout(3000))).rejects.toThrow("aborted");
   restarting.clear();
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow("s1 has stopped");

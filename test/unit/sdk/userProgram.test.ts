@@ -8,6 +8,6 @@ test("npx pulumi also runs a program that is no function, and its errors fail th
     const failed = await program.run("up --yes --skip-preview");
     expect(failed).toMatch(/error: [^]*broken here[^]* 1 errored/);
   } finally {
-    program.end();
+    program.remove();
   }
 });

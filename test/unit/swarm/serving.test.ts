@@ -2,8 +2,8 @@
 import type { Context } from "../../../plugins/resourceType";
 import { swarmServing } from "../../../swarm/resources/serving";
 import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
-import type { Seen } from "../../../swarm/resources/waiting";
-import type { Awaited } from "../../../rollout/health/watch";
+import type { SwarmSnapshot } from "../../../swarm/resources/waiting";
+import type { WatchTargets } from "../../../rollout/health/watch";
 
 const mockPoll = jest.fn();
 jest.mock("../../../lib/engine/poll", () => ({
@@ -16,7 +16,7 @@ jest.mock("../../../lib/engine/poll", () => ({
 const mockList = jest.fn();
 jest.mock("../../../swarm/resources/waiting", () => ({
   isUp: () => true,
-  listWaiting({ nodes }: Seen, isLast: boolean) {
+  listWaiting({ nodes }: SwarmSnapshot, isLast: boolean) {
     mockList(Object.keys(nodes), isLast);
     return [];
   },
@@ -31,10 +31,10 @@ jest.mock("../../../lib/haproxy/client", () => ({
   callConfigurator: () => Promise.resolve({ done: true, cluster: { servers: mockServers } }),
 }));
 
-let awaited: Awaited;
+let awaited: WatchTargets;
 jest.mock("../../../rollout/health/watch", () => ({
   StartupWatcher: class {
-    constructor(given: Awaited) {
+    constructor(given: WatchTargets) {
       awaited = given;
     }
     follow = () => new Promise(() => undefined);

@@ -9,7 +9,7 @@ import type { ServiceTasks, Task } from "../../../lib/engine/tasks";
 import { readServices } from "../../../lib/engine/tasks";
 import { swarmImages, type SwarmImagesProperties } from "../../../swarm/resources/images";
 import { swarmService } from "../../../swarm/resources/service";
-import { listWaiting, type Seen } from "../../../swarm/resources/waiting";
+import { listWaiting, type SwarmSnapshot } from "../../../swarm/resources/waiting";
 import { UNKNOWN, type Context } from "../../../plugins/resourceType";
 
 let mockDocker: object;
@@ -62,7 +62,7 @@ interface Scenario {
   views?: BalancerView[];
 }
 
-function snapshotOf(scenario: Scenario = {}): Seen {
+function snapshotOf(scenario: Scenario = {}): SwarmSnapshot {
   const servers = scenario.servers ?? [server("s1", "10.0.0.1"), server("s2", "10.0.0.2")];
   const cluster: ClusterView = { declared: [], nodes: [], members: [], file: [], servers };
   return {
@@ -71,7 +71,7 @@ function snapshotOf(scenario: Scenario = {}): Seen {
       s1: "s1" in scenario ? scenario.s1 : service("s1", task("m1")),
       s2: service("s2", task("m2", { addresses: { "x-heig": "10.0.0.2" } })),
     },
-    answer: {
+    response: {
       done: true,
       cluster,
       status: { live: scenario.live ?? "as declared", expected: "as declared" },
@@ -169,7 +169,7 @@ test.each<[string, Scenario, string[]]>([
 });
 
 test("an update waits for a balancer that does not respond", () => {
-  expect(listWaiting({ ...snapshotOf(), answer: undefined }, true)).toEqual([
+  expect(listWaiting({ ...snapshotOf(), response: undefined }, true)).toEqual([
     "the balancer on this engine",
   ]);
 });

@@ -1,6 +1,6 @@
 import { userInfo } from "node:os";
 import { findServer } from "../../../lib/engine/server";
-import { describeAccess, describeThisComputer } from "../../../tools/site/access";
+import { listAccessHints, detectThisComputer } from "../../../tools/site/access";
 
 test.each([
   ["unix:///var/run/docker.sock", undefined],
@@ -17,17 +17,17 @@ const server = { host: "192.0.2.7", login: "me@server" };
 const local = "http://127.0.0.1:80";
 
 test("a public site is also shown with the address of its machine", () => {
-  expect(describeAccess(local, "0.0.0.0", server)).toEqual([
+  expect(listAccessHints(local, "0.0.0.0", server)).toEqual([
     "From other computers: http://192.0.2.7:80",
   ]);
 });
 
 test("a site on the server's loopback address is shown with the command for an ssh tunnel", () => {
-  expect(describeAccess(local, "127.0.0.1", server).slice(1)).toEqual([
+  expect(listAccessHints(local, "127.0.0.1", server).slice(1)).toEqual([
     "  ssh -N -L 8080:127.0.0.1:80 me@server",
     "Then its address is http://127.0.0.1:8080",
   ]);
-  expect(describeAccess("http://127.0.0.1:21000", "127.0.0.1", server)).toContain(
+  expect(listAccessHints("http://127.0.0.1:21000", "127.0.0.1", server)).toContain(
     "  ssh -N -L 21000:127.0.0.1:21000 me@server",
   );
 });
@@ -36,13 +36,13 @@ test.each([
   ["the URL has the name of the server", "http://server:80", "0.0.0.0", server],
   ["the user is on the same computer", local, "127.0.0.1", { host: "192.0.2.7" }],
 ])("if %s, there is no hint", (_, url, publishAddress, computer) => {
-  expect(describeAccess(url, publishAddress, computer)).toEqual([]);
+  expect(listAccessHints(url, publishAddress, computer)).toEqual([]);
 });
 
 test("a user who has logged in with ssh gets the address that ssh has used", () => {
-  expect(describeThisComputer("198.51.100.2 50000 192.0.2.7 2222")).toEqual({
+  expect(detectThisComputer("198.51.100.2 50000 192.0.2.7 2222")).toEqual({
     host: "192.0.2.7",
     login: `-p 2222 ${userInfo().username}@192.0.2.7`,
   });
-  expect(describeThisComputer("")).toEqual({ host: expect.stringMatching(/^\d+\./) as string });
+  expect(detectThisComputer("")).toEqual({ host: expect.stringMatching(/^\d+\./) as string });
 });

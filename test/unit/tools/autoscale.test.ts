@@ -1,8 +1,13 @@
-import { decide, recommend, type Moment, type Rule } from "../../../tools/autoscale/decide";
-import { readRule } from "../../../tools/autoscale/options";
+import {
+  decideNodeCount,
+  recommendNodeCount,
+  type LoadSample,
+  type ScalingRule,
+} from "../../../tools/autoscale/decide";
+import { parseScalingRule } from "../../../tools/autoscale/options";
 import { fc } from "../../support/random";
 
-const rule: Rule = { min: 2, max: 10, target: 0.7, capacity: 10, windowMs: 60_000 };
+const rule: ScalingRule = { min: 2, max: 10, target: 0.7, capacity: 10, windowMs: 60_000 };
 
 const rules = fc
   .record({
@@ -11,18 +16,18 @@ const rules = fc
     target: fc.double({ min: 0.05, max: 1, noNaN: true }),
     capacity: fc.integer({ min: 1, max: 1000 }),
   })
-  .map(({ min, extra, target, capacity }): Rule => {
+  .map(({ min, extra, target, capacity }): ScalingRule => {
     return { min, max: min + extra, target, capacity, windowMs: 60_000 };
   });
 const loads = fc.double({ min: 0, max: 1e5, noNaN: true });
 
 /** Decides once per second. Returns the number of nodes after each load. */
-function run(rule: Rule, loads: number[], start: number): number[] {
-  const samples: Moment[] = [];
+function run(rule: ScalingRule, loads: number[], start: number): number[] {
+  const samples: LoadSample[] = [];
   let nodes = start;
   return loads.map((load, i) => {
     samples.push({ at: i * 1000, load, nodes });
-    nodes = decide(samples, rule);
+    nodes = decideNodeCount(samples, rule);
     return nodes;
   });
 }
@@ -37,19 +42,19 @@ test.each([
   [35, 2, 5],
   [1000, 2, 10],
 ])("a load of %d on %d nodes needs %d nodes", (load, nodes, needed) =>
-  expect(recommend({ load, nodes }, rule)).toBe(needed),
+  expect(recommendNodeCount({ load, nodes }, rule)).toBe(needed),
 );
 
 test("the site at most doubles at once, and shrinks to the highest recommendation of the last minute", () => {
-  expect(decide([{ at: 0, load: 63, nodes: 2 }], rule)).toBe(4);
-  expect(decide([{ at: 0, load: 63, nodes: 8 }], rule)).toBe(9);
+  expect(decideNodeCount([{ at: 0, load: 63, nodes: 2 }], rule)).toBe(4);
+  expect(decideNodeCount([{ at: 0, load: 63, nodes: 8 }], rule)).toBe(9);
   const falling = [
     { at: 0, load: 63, nodes: 9 },
     { at: 30_000, load: 35, nodes: 9 },
     { at: 90_000, load: 21, nodes: 9 },
   ];
-  expect(decide(falling, rule)).toBe(5);
-  expect(decide(falling.slice(2), rule)).toBe(9);
+  expect(decideNodeCount(falling, rule)).toBe(5);
+  expect(decideNodeCount(falling.slice(2), rule)).toBe(9);
 });
 
 test("the gap in the samples during an update does not count as a quiet period", () => {
@@ -57,7 +62,7 @@ test("the gap in the samples during an update does not count as a quiet period",
     { at: 0, load: 21, nodes: 2 },
     { at: 70_000, load: 7, nodes: 3 },
   ];
-  expect(decide(samples, rule)).toBe(3);
+  expect(decideNodeCount(samples, rule)).toBe(3);
 });
 
 test("no node is removed while the load rises", () => {
@@ -114,8 +119,8 @@ test("more load never means fewer nodes", () => {
       const nodes = Math.min(rule.max, rule.min + extra);
       const less = Math.min(a, b);
       const greater = Math.max(a, b);
-      expect(recommend({ load: greater, nodes }, rule)).toBeGreaterThanOrEqual(
-        recommend({ load: less, nodes }, rule),
+      expect(recommendNodeCount({ load: greater, nodes }, rule)).toBeGreaterThanOrEqual(
+        recommendNodeCount({ load: less, nodes }, rule),
       );
     }),
   );
@@ -123,8 +128,8 @@ test("more load never means fewer nodes", () => {
 
 describe("options", () => {
   const config = { nodeCapacity: 5, subnet: "172.22.0.0/24" };
-  const read = (values: Parameters<typeof readRule>[0], changed = {}) => {
-    return () => readRule({ min: "2", max: "10", ...values }, { ...config, ...changed });
+  const read = (values: Parameters<typeof parseScalingRule>[0], changed = {}) => {
+    return () => parseScalingRule({ min: "2", max: "10", ...values }, { ...config, ...changed });
   };
 
   test("the defaults", () =>

@@ -1,6 +1,6 @@
 import cleanCommand from "../../../tools/clean";
 import type { StoredResource } from "../../../tools/stack/ownership";
-import { writeConfig } from "../../../tools/stack/stackConfig";
+import { writeStackConfig } from "../../../tools/stack/stackConfig";
 import { destroy } from "../../../tools/stack/update";
 
 const removed: string[] = [];
@@ -40,7 +40,8 @@ jest.mock("../../../lib/engine/connect", () => ({
 jest.mock("../../../tools/repair", () => ({ repair: async () => undefined }));
 jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
 jest.mock("../../../tools/stack/stackConfig", () => ({
-  readStackConfig: (_stack: string, key: string) => ({ namePrefix: mockPrefix, rollback: "{}" })[key],
+  readStackConfig: (_stack: string, key: string) =>
+    ({ namePrefix: mockPrefix, rollback: "{}" })[key],
   writeStackConfig: jest.fn(),
 }));
 const mockIds = new Set<string>();
@@ -96,12 +97,12 @@ test("after an interruption, what still runs keeps its images and volumes", asyn
     /^interrupted\n.*npx scaling-lab clean --yes --stack dev$/,
   );
   expect(removed).toEqual([]);
-  expect(writeConfig).not.toHaveBeenCalled();
+  expect(writeStackConfig).not.toHaveBeenCalled();
 });
 
 test("clean unpins a rollback, because its images are removed", async () => {
   await clean({});
-  expect(writeConfig).toHaveBeenCalledWith("dev", "rollback", undefined);
+  expect(writeStackConfig).toHaveBeenCalledWith("dev", "rollback", undefined);
 });
 
 test("clean does not say that it keeps what it removes", async () => {

@@ -8,7 +8,7 @@ import { readPage, requireAllPaths } from "../../../tools/close";
 
 type Mocks = typeof import("../../support/configuratorMocks");
 jest.mock("../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../support/configuratorMocks").places(),
+  jest.requireActual<Mocks>("../../support/configuratorMocks").mockablePaths(),
 );
 
 const folder = mkdtempSync(join(tmpdir(), "close-"));

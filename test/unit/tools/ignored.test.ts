@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { Service } from "../../../hosting/compose/model";
-import { isData, listWritten } from "../../../hosting/checks/writtenFolders";
+import { isDataFolder, listWrittenFolders } from "../../../hosting/checks/writtenFolders";
 import { digestFiles } from "../../../lib/engine/buildFiles";
 import { STRAY_FILES } from "../../../lib/engine/strayFiles";
 import { listIgnored } from "../../../tools/init/ignored";
@@ -92,7 +92,7 @@ test.each<[string, string, Record<string, string>, boolean | undefined]>([
   ["it is outside", "../uploads", {}, undefined],
 ])("a folder that a service writes is data if %s", (_, folder, files, expected) => {
   for (const [path, text] of Object.entries(files)) write(path, text);
-  expect(listWritten(mounting(".", folder)).map(isData)).toEqual(
+  expect(listWrittenFolders(mounting(".", folder)).map(isDataFolder)).toEqual(
     expected === undefined ? [] : [expected],
   );
 });
@@ -101,5 +101,7 @@ test("a folder whose files are in git is source code", () => {
   write("src/deep/main.py");
   write("uploads/deep/.gitkeep");
   execFileSync("git", ["add", "."]);
-  expect(listWritten(mounting(".", "src", "uploads")).map(({ path }) => path)).toEqual(["uploads"]);
+  expect(listWrittenFolders(mounting(".", "src", "uploads")).map(({ path }) => path)).toEqual([
+    "uploads",
+  ]);
 });

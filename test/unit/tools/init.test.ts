@@ -5,9 +5,12 @@ import { parse } from "yaml";
 import type { Service } from "../../../hosting/compose/model";
 import { findWebPort } from "../../../hosting/compose/webService";
 import init from "../../../tools/init";
-import { describeSite, type Settings } from "../../../hosting/migration/deriveSettings";
-import { checkClone, continueLab } from "../../../tools/init/continueLab";
-import { describeFiles, fold, listExposed } from "../../../tools/init/files";
+import {
+  deriveSiteSettings,
+  type DerivedSettings,
+} from "../../../hosting/migration/deriveSettings";
+import { checkClone, takeOverClone } from "../../../tools/init/takeOverClone";
+import { buildProjectFiles, wrapForTerminal, listExposed } from "../../../tools/init/files";
 import { completeIgnored } from "../../../tools/init/ignored";
 
 // As in an installed package.
@@ -20,7 +23,7 @@ const PORT = { target: 8000, published: "8000" };
 const DEPENDS = { condition: "service_started", required: true };
 
 test("the generated program calls the package, and Pulumi finds the plugins next to it", () => {
-  const files = describeFiles("lab", { name: "shop", settings: { app: ".", appPort: 80 } });
+  const files = buildProjectFiles("lab", { name: "shop", settings: { app: ".", appPort: 80 } });
   const read = (path: string) => files.find((file) => file.path === path)!.text;
   const { main, plugins } = parse(read("Pulumi.yaml")) as {
     main: string;
@@ -89,7 +92,7 @@ test.each([
   expect(listExposed(text)).toEqual(ports);
 });
 
-test.each<[string, Service, Settings]>([
+test.each<[string, Service, DerivedSettings]>([
   [
     "port, address and number",
     { ports: [{ target: 80, published: "80" }], scale: 3 },
@@ -108,7 +111,7 @@ test.each<[string, Service, Settings]>([
   ],
 ])("init keeps what a site had with Docker Compose: %s", (_, web, settings) => {
   const services = { web: { image: "shop", ...web } };
-  expect(describeSite({ name: "shop", services }).settings).toEqual(settings);
+  expect(deriveSiteSettings({ name: "shop", services }).settings).toEqual(settings);
 });
 
 const publish = (...ports: string[]): Service => ({
@@ -165,7 +168,7 @@ test.each<[string, Record<string, Service>, string]>([
   ["only HTTPS", { chat: publish("443:443") }, "chat:443 x2 at undefined and others"],
   ["nothing that decides", { one: publish("8080:80"), two: publish("8081:80") }, "one or two"],
 ])("init finds the web service, its port, nodes and address: %s", (_, services, expected) => {
-  const { candidates, settings } = describeSite({ name: "shop", services });
+  const { candidates, settings } = deriveSiteSettings({ name: "shop", services });
   const { appPort, appService, httpPort, keepPorts, nodeCount = 2 } = settings;
   const port = appPort ?? findWebPort(services[String(appService)] ?? {});
   const summary = `${appService}:${port} x${nodeCount} at ${httpPort}${keepPorts ? " and others" : ""}`;
@@ -174,10 +177,10 @@ test.each<[string, Record<string, Service>, string]>([
 
 test("a choice between services keeps the address of each", () => {
   const services = { one: publish("8080:80"), two: publish("8081:80") };
-  expect(describeSite({ name: "shop", services }, "two").settings).toMatchObject({
+  expect(deriveSiteSettings({ name: "shop", services }, "two").settings).toMatchObject({
     httpPort: 8081,
   });
-  const { notes } = describeSite({ name: "shop", services });
+  const { notes } = deriveSiteSettings({ name: "shop", services });
   expect(notes).toContain("  npx pulumi config set httpPort 8080");
 });
 
@@ -203,7 +206,7 @@ test.each<[string, Service, number | undefined]>([
   ["a volume below /etc", { volumes: [{ type: "volume", source: "x", target: "/etc/x" }] }, 1],
 ])("a new site has one node if the web service writes to shared data: %s", (_, web, nodeCount) => {
   const services = { web: { image: "shop", expose: [80], ...web } };
-  const { notes, settings } = describeSite({ name: "shop", services });
+  const { notes, settings } = deriveSiteSettings({ name: "shop", services });
   expect(settings.nodeCount).toBe(nodeCount);
   expect(notes.join().includes("npx pulumi config set nodeCount 2")).toBe(nodeCount === 1);
 });
@@ -211,7 +214,7 @@ test.each<[string, Service, number | undefined]>([
 test("a new site has one node if one of several possible web services writes to shared data", () => {
   const a = { build: { context: "." }, expose: [80] };
   const services = { a, b: { ...a, volumes: [mount("/data")] } };
-  expect(describeSite({ name: "shop", services }).settings).toEqual({ nodeCount: 1 });
+  expect(deriveSiteSettings({ name: "shop", services }).settings).toEqual({ nodeCount: 1 });
 });
 
 test.each<[string, string[], Service]>([
@@ -224,14 +227,14 @@ test.each<[string, string[], Service]>([
 ])("init names the commands for routes: %s", (_, expected, api) => {
   const web = { build: { context: "." }, ports: [PORT], depends_on: { api: DEPENDS } };
   const services = { web, api: { image: "shop-api", ports: [PORT], ...api } };
-  const { notes, settings } = describeSite({ name: "shop", services });
+  const { notes, settings } = deriveSiteSettings({ name: "shop", services });
   const commands = notes.join("\n").matchAll(/npx pulumi config set --path (.*)/g);
   expect([...commands].map(([, route]) => route)).toEqual(expected);
   expect(settings).not.toHaveProperty("routes");
 });
 
 test("what init prints fits into a terminal with 80 columns", () => {
-  const files = describeFiles("lab", { name: "shop", settings: {} });
+  const files = buildProjectFiles("lab", { name: "shop", settings: {} });
   const width = Math.max(...files.map(({ path }) => path.length));
   const port = { target: 80, published: "65535", host_ip: "192.168.100.100" };
   const volumes = [mount("/data", { source: join(process.cwd(), "storage/uploads") })];
@@ -241,7 +244,7 @@ test("what init prints fits into a terminal with 80 columns", () => {
   };
   const lines = [
     ...files.map(({ about }) => " ".repeat(width + 2) + about),
-    ...fold(describeSite({ name: "shop", services }).notes.join("\n")).split("\n"),
+    ...wrapForTerminal(deriveSiteSettings({ name: "shop", services }).notes.join("\n")).split("\n"),
   ];
   expect(lines.length).toBeGreaterThan(15);
   expect(lines.filter((line) => line.length > 80)).toEqual([]);
@@ -273,7 +276,7 @@ describe("the site of a clone", () => {
     );
     writeFileSync(join(clone, ".pulumi-state/passphrase"), "secret");
     expect(checkClone(clone)).toBe("lab");
-    continueLab(clone, shop);
+    takeOverClone(clone, shop);
     expect(parse(readFileSync(join(shop, "Pulumi.dev.yaml"), "utf8"))).toEqual({
       config: { "lab:app": after, "lab:nodeCount": 4 },
     });

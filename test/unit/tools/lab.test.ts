@@ -1,6 +1,10 @@
 import type Docker from "dockerode";
-import { HAND_LABEL, LAB_LABEL, ROLE_LABEL, STACK_LABEL } from "../../../lib/engine/labels";
-import { toLab, type Lab, type LabContainer } from "../../../tools/site/inventory";
+import { MANUAL_NODE_LABEL, LAB_LABEL, ROLE_LABEL, STACK_LABEL } from "../../../lib/engine/labels";
+import {
+  toSiteInventory,
+  type SiteInventory,
+  type LabContainer,
+} from "../../../tools/site/inventory";
 import { findLab, requireBalancer } from "../../../tools/site/lab";
 import { formatTable } from "../../../tools/cli/table";
 
@@ -27,12 +31,12 @@ const info = (name: string, Labels: Record<string, string>, pinned: string, assi
 test("a lab has the containers with its label", () => {
   const network = { Name: "x-heig", IPAM: { Config: [{ Subnet: "10.20.30.0/24" }] } };
   const node = { [LAB_LABEL]: "1f", [ROLE_LABEL]: "backend" };
-  const lab = toLab({ id: "1f", stack: "dev" }, network as Docker.NetworkInspectInfo, [
+  const lab = toSiteInventory({ id: "1f", stack: "dev" }, network as Docker.NetworkInspectInfo, [
     info("x-s10", node, "10.20.30.20", "10.20.30.20"),
     info("x-api.1", node, "10.20.30.223", "10.20.30.223"),
     info("x-s2", node, "10.20.30.12"),
     info("x-ha", { ...node, [ROLE_LABEL]: "balancer" }, "10.20.30.42", "10.20.30.42"),
-    info("x-s30", { ...node, [HAND_LABEL]: "s30" }, "10.20.30.254"),
+    info("x-s30", { ...node, [MANUAL_NODE_LABEL]: "s30" }, "10.20.30.254"),
     info("Happy_Curie", { [STACK_LABEL]: "dev" }, "", "10.20.30.224"),
     info("x-s4", { ...node, [LAB_LABEL]: "another" }, "", "10.20.30.225"),
   ]);
@@ -71,7 +75,7 @@ test("for a lab without an id, the error message shows the command that takes it
 });
 
 const balancer = { containerName: "x-ha", role: "balancer", state: "running" } as LabContainer;
-const labWith = (...containers: LabContainer[]) => ({ stack: "dev", containers }) as Lab;
+const labWith = (...containers: LabContainer[]) => ({ stack: "dev", containers }) as SiteInventory;
 
 test("if the balancer does not run, the error message shows the command that starts it", () => {
   expect(requireBalancer(labWith(balancer))).toEqual(balancer);

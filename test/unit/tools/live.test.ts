@@ -1,7 +1,7 @@
 import type { Sample, Views } from "../../../lib/haproxy/protocol/watch";
 import { Recorder } from "../../../tools/live/recorder";
 import { compareSamples } from "../../../tools/live/traffic";
-import type { State } from "../../../tools/site/judge";
+import type { NodeServingState } from "../../../tools/site/nodeState";
 import type { LabModel, LabNode } from "../../../tools/site/siteModel";
 
 const NOON = 1_800_000_000_000;
@@ -34,7 +34,7 @@ const sample = (ms: number, requests: number, errors = 0): { sample: Sample } =>
     times: { 0: requests },
   },
 });
-const node = (name: string, state: State, command?: string): LabNode => ({
+const node = (name: string, state: NodeServingState, command?: string): LabNode => ({
   name,
   state,
   command,
@@ -51,7 +51,7 @@ const model = (...nodes: LabNode[]): LabModel => ({
 
 test("rates cover the last 1.5 s, and a restarted HAProxy counts from 0", () => {
   const recorder = new Recorder();
-  const draw = () => recorder.draw(model(node("s1", "serving")));
+  const draw = () => recorder.buildSnapshot(model(node("s1", "serving")));
   expect(draw().traffic).toEqual({ requests: 0, errors: 0, p95: undefined });
   for (const reply of [
     sample(0, 0),
@@ -59,24 +59,24 @@ test("rates cover the last 1.5 s, and a restarted HAProxy counts from 0", () => 
     sample(2500, 520, 1),
     sample(3000, 540, 2),
   ]) {
-    recorder.take(reply);
+    recorder.recordReply(reply);
   }
   const { traffic, nodes } = draw();
   expect(traffic).toEqual({ requests: 40, errors: 2, p95: 5 });
   expect(nodes[0]).toMatchObject({ name: "s1", requests: 40, errors: 0 });
-  recorder.take(sample(3000, 2));
+  recorder.recordReply(sample(3000, 2));
   expect(draw().traffic).toMatchObject({ requests: 2, errors: 0 });
 });
 
 test("a reload of HAProxy is not an outage, but a balancer that is silent for 3 s is down", () => {
   const recorder = new Recorder();
   expect([recorder.readCluster(), recorder.isConnecting()]).toEqual([undefined, true]);
-  recorder.take({ views });
+  recorder.recordReply({ views });
   expect(recorder.readCluster()?.servers).toBeUndefined();
-  recorder.take(sample(0, 0));
-  recorder.take({ sample: { at: NOON + 400, servers: [], times: {} } });
+  recorder.recordReply(sample(0, 0));
+  recorder.recordReply({ sample: { at: NOON + 400, servers: [], times: {} } });
   expect(recorder.readCluster()).toMatchObject({ ...views, servers: [{ name: "s1" }] });
-  recorder.take({ sample: { at: NOON + 2000, servers: [], times: {} } });
+  recorder.recordReply({ sample: { at: NOON + 2000, servers: [], times: {} } });
   expect(recorder.readCluster()?.servers).toBeUndefined();
   jest.advanceTimersByTime(3001);
   expect([recorder.readCluster(), recorder.isConnecting()]).toEqual([undefined, false]);
@@ -84,11 +84,11 @@ test("a reload of HAProxy is not an outage, but a balancer that is silent for 3 
 
 test("after a restart of the balancer, its earlier reports are discarded", () => {
   const recorder = new Recorder();
-  recorder.take({ views });
-  recorder.take(sample(0, 0));
-  recorder.forget();
+  recorder.recordReply({ views });
+  recorder.recordReply(sample(0, 0));
+  recorder.discardCurrent();
   expect([recorder.readCluster(), recorder.isConnecting()]).toEqual([undefined, false]);
-  recorder.take({ sample: { at: NOON + 400, servers: [], times: {} } });
+  recorder.recordReply({ sample: { at: NOON + 400, servers: [], times: {} } });
   expect(recorder.readCluster()?.servers).toBeUndefined();
 });
 
@@ -96,9 +96,9 @@ test("events are listed once, the newest first, even if the balancer repeats the
   const recorder = new Recorder();
   const apply = { what: "apply", way: "reload", ms: 5, reason: "push", change: "+s2" } as const;
   const event = { event: { id: "1", at: NOON - 5, ...apply, diff: ["+ server s2"] } };
-  recorder.take(event);
+  recorder.recordReply(event);
   const s1 = node("s1", "serving");
-  recorder.draw(model(s1));
+  recorder.buildSnapshot(model(s1));
   for (const nodes of [
     [s1, node("s2", "starting")],
     [s1, node("s2", "serving")],
@@ -106,10 +106,10 @@ test("events are listed once, the newest first, even if the balancer repeats the
     [node("s2", "serving")],
   ]) {
     jest.advanceTimersByTime(1000);
-    recorder.draw(model(...nodes));
+    recorder.buildSnapshot(model(...nodes));
   }
-  recorder.take(event);
-  expect(recorder.draw(model(node("s2", "serving"))).events).toEqual([
+  recorder.recordReply(event);
+  expect(recorder.buildSnapshot(model(node("s2", "serving"))).events).toEqual([
     { at: NOON + 4000, text: "s1 was removed." },
     { at: NOON + 3000, text: "s1 is stopped." },
     { at: NOON + 2000, text: "s2 serves after 1.0 s." },
@@ -127,7 +127,7 @@ test("the startup time of a node that reuses a removed node's name is measured f
   const recorder = new Recorder();
   const drawAt = (ms: number, ...nodes: LabNode[]) => {
     jest.setSystemTime(NOON + ms);
-    return recorder.draw(model(...nodes)).events[0]?.text;
+    return recorder.buildSnapshot(model(...nodes)).events[0]?.text;
   };
   drawAt(0, node("spare1", "serving"));
   drawAt(1000, node("spare1", "leaving"));
@@ -151,12 +151,12 @@ test("the parts of the site are in the order in which they noticed the last chan
   };
   const listStops = (container: number) =>
     recorder
-      .draw(model({ ...node("s1", "serving"), details }), () => NOON + container)
+      .buildSnapshot(model({ ...node("s1", "serving"), details }), () => NOON + container)
       .nodes[0].journey.map(({ part, says, after }) => `${part} ${says} ${after}`);
   const times = { gossip: NOON + 300, "/nodes": NOON + 320, cfg: NOON + 330 };
-  recorder.take({ views: { ...views, changed: { s1: times } } });
-  recorder.take(at(200, "DOWN"));
-  recorder.take(at(900, "UP"));
+  recorder.recordReply({ views: { ...views, changed: { s1: times } } });
+  recorder.recordReply(at(200, "DOWN"));
+  recorder.recordReply(at(900, "UP"));
   expect(listStops(0)).toEqual([
     "container running 0",
     "gossip alive 300",
@@ -165,7 +165,7 @@ test("the parts of the site are in the order in which they noticed the last chan
     "HAProxy UP 900",
   ]);
   // A later change that only HAProxy notices: a failed health check.
-  recorder.take(at(60_000, "DOWN"));
+  recorder.recordReply(at(60_000, "DOWN"));
   expect(listStops(0)).toEqual(["HAProxy UP 0"]);
   jest.advanceTimersByTime(661_000);
   expect(listStops(0)).toEqual([]);
@@ -173,7 +173,10 @@ test("the parts of the site are in the order in which they noticed the last chan
 
 test("nodes with a problem come first", () => {
   const nodes = [node("s1", "serving"), node("s2", "stopped", "docker start s2")];
-  expect(new Recorder().draw(model(...nodes)).nodes.map(({ name }) => name)).toEqual(["s2", "s1"]);
+  expect(new Recorder().buildSnapshot(model(...nodes)).nodes.map(({ name }) => name)).toEqual([
+    "s2",
+    "s1",
+  ]);
 });
 
 test("the last ten minutes are drawn in steps of 5 s, with a gap while HAProxy does not run", () => {
@@ -181,11 +184,11 @@ test("the last ten minutes are drawn in steps of 5 s, with a gap while HAProxy d
   for (let second = 0; second <= 620; second++) {
     const isDown = second >= 600 && second < 611;
     const sent = second < 611 ? 30 * second : 30 * (second - 611);
-    if (!isDown) recorder.take(sample(1000 * second, sent, second < 601 ? 0 : 2));
-    if (second === 611) recorder.forget();
+    if (!isDown) recorder.recordReply(sample(1000 * second, sent, second < 601 ? 0 : 2));
+    if (second === 611) recorder.discardCurrent();
   }
   jest.advanceTimersByTime(622_000);
-  const { until, steps } = recorder.draw(model()).history;
+  const { until, steps } = recorder.buildSnapshot(model()).history;
   expect(until).toBe(NOON + 620_000);
   expect(steps[0]).toEqual({ at: NOON + 20_000, requests: 150, errors: 0, p95: 5 });
   expect(steps.map(({ at }) => (at - NOON) / 1000).slice(-4)).toEqual([585, 590, 610, 615]);
@@ -203,9 +206,9 @@ test("the history marks each update once, and no other change of haproxy.cfg", (
   for (const [i, reason] of [...reasons, ...reasons].entries()) {
     const id = i % reasons.length;
     const apply = { what: "apply", way: "reload", ms: 5, change: "+s2" } as const;
-    recorder.take({ event: { id: String(id), at: NOON + id, reason, diff: [], ...apply } });
+    recorder.recordReply({ event: { id: String(id), at: NOON + id, reason, diff: [], ...apply } });
   }
-  expect(recorder.draw(model()).history.updates).toEqual([NOON + 2, NOON + 1, NOON]);
+  expect(recorder.buildSnapshot(model()).history.updates).toEqual([NOON + 2, NOON + 1, NOON]);
 });
 
 test.each<[before: Sample["times"], after: Sample["times"], ms: number | undefined]>([

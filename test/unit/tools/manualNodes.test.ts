@@ -3,12 +3,12 @@ import {
   type ClusterView,
   type ServerStatus,
 } from "../../../lib/haproxy/protocol/control";
-import type { Lab, LabContainer } from "../../../tools/site/inventory";
+import type { SiteInventory, LabContainer } from "../../../tools/site/inventory";
 import {
-  checkName,
+  checkNewNodeName,
   chooseAddress,
   chooseRemoval,
-  describeContainer,
+  buildManualNodeInputs,
 } from "../../../tools/site/manualNodes";
 
 const container = (name: string, overrides: Partial<LabContainer> = {}): LabContainer => ({
@@ -21,7 +21,7 @@ const container = (name: string, overrides: Partial<LabContainer> = {}): LabCont
   address: "",
   ...overrides,
 });
-const lab: Lab = {
+const lab: SiteInventory = {
   id: "1f",
   stack: "dev",
   namePrefix: "x-",
@@ -67,12 +67,12 @@ test.each([
       "or remove it with: npx scaling-lab node remove s10 --stack dev",
   ],
 ])("the node name %j is refused", (name, problem) => {
-  expect(() => checkName(name, lab, cluster)).toThrow(new Error(problem));
+  expect(() => checkNewNodeName(name, lab, cluster)).toThrow(new Error(problem));
 });
 
 test("if the image has no gossip agent, nodes cannot be added manually", () => {
   const declared = cluster.declared.map((node) => ({ ...node, hasAgent: false }));
-  expect(() => checkName("s11", lab, { ...cluster, declared })).toThrow(
+  expect(() => checkNewNodeName("s11", lab, { ...cluster, declared })).toThrow(
     /has no Serf agent.* npx pulumi config set nodeCount 4 --stack dev && npx pulumi up --stack dev$/,
   );
 });
@@ -89,7 +89,7 @@ test("a manually added node has the settings of a declared node, but its own nam
   const addition = { name: "s11", address: "10.20.30.254" };
   const env = ["PATH=/bin", "TAG=s1", "ORIGIN=pulumi", "PORT=8000"];
   const model = { image: "sha256:1", env, memory: 2 ** 28 };
-  expect(describeContainer(addition, lab, model, "key")).toMatchObject({
+  expect(buildManualNodeInputs(addition, lab, model, "key")).toMatchObject({
     name: "x-s11",
     hostname: "s11",
     image: "sha256:1",

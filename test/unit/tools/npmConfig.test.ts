@@ -1,12 +1,15 @@
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { chooseAllowGit, type Locked } from "../../../tools/init/npmConfig";
+import { chooseAllowGit, type LockedPackages } from "../../../tools/init/npmConfig";
 
 const FROM_GIT = { resolved: "git+https://git.example/lab.git#1f2e" };
-const LOCKED: Locked = { "": { devDependencies: { lab: "" } }, "node_modules/lab": FROM_GIT };
+const LOCKED: LockedPackages = {
+  "": { devDependencies: { lab: "" } },
+  "node_modules/lab": FROM_GIT,
+};
 
-test.each<[string, Locked, string | undefined]>([
+test.each<[string, LockedPackages, string | undefined]>([
   ["the package comes from git", LOCKED, "root"],
   ["another package needs one from git", { ...LOCKED, "node_modules/deep": FROM_GIT }, "all"],
   ["a workspace names the package", { ...LOCKED, "": {} }, "all"],

@@ -2,14 +2,14 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { describeReview, type Findings } from "../../../tools/review/markdown";
-import { readEvents } from "../../../tools/review/preview";
+import { formatReview, type ReviewResult } from "../../../tools/review/markdown";
+import { parsePreviewEvents } from "../../../tools/review/preview";
 import { takeSettings } from "../../../tools/review/version";
 
 const TICKS = "```";
 const URN = "urn:pulumi:dev::lab::lab:index:Site$lab:index:Part::";
 
-const findings: Findings = {
+const findings: ReviewResult = {
   base: { name: "main", commit: "0123456789abcdef0123456789abcdef01234567" },
   head: { name: "this checkout" },
   config: { before: "a\nb\nc\n", after: "a\nb\nc\n  server s3\n" },
@@ -29,7 +29,7 @@ const findings: Findings = {
 };
 
 test("a comment has a summary, the diff of haproxy.cfg, the resources and the collapsed preview", () => {
-  expect(describeReview(findings)).toBe(`<!-- npx scaling-lab review -->
+  expect(formatReview(findings)).toBe(`<!-- npx scaling-lab review -->
 ### 1 to create, 1 to update, 1 to replace, 1 unchanged; haproxy.cfg +1 −0 lines
 
 \`this checkout\` against \`main\` (0123456789ab)
@@ -64,7 +64,7 @@ ${TICKS}
 
 test("without a change, a comment has only the summary", () => {
   const config = { before: "a\n", after: "a\n" };
-  expect(describeReview({ ...findings, config, steps: [], text: "" })).toMatch(
+  expect(formatReview({ ...findings, config, steps: [], text: "" })).toMatch(
     /\n### 1 unchanged; haproxy\.cfg unchanged\n\n.* against .*\n$/,
   );
 });
@@ -78,13 +78,13 @@ test("the warnings of the preview come first, each once, also if nothing changes
     event("warning", "the balancer is replaced"),
     event("warning", "the port is open"),
   ];
-  expect(describeReview({ ...findings, ...readEvents(lines.join("\n")) })).toContain(
+  expect(formatReview({ ...findings, ...parsePreviewEvents(lines.join("\n")) })).toContain(
     `(0123456789ab)\n\n#### Warnings\n\n${TICKS}text\nthe port is open\nthe balancer is replaced\n${TICKS}\n`,
   );
 });
 
 test("long texts are truncated, so that a comment fits on GitHub, and all blocks are closed", () => {
-  const text = describeReview({
+  const text = formatReview({
     ...findings,
     config: { before: "", after: "a server line\n".repeat(20_000) },
     text: "+ line\n".repeat(20_000),
@@ -96,7 +96,7 @@ test("long texts are truncated, so that a comment fits on GitHub, and all blocks
 });
 
 test("a text that contains a code fence gets a longer fence", () => {
-  const text = describeReview({ ...findings, text: "a\n```\nb" });
+  const text = formatReview({ ...findings, text: "a\n```\nb" });
   expect(text).toContain("````diff\na\n```\nb\n````");
 });
 

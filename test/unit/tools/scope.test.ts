@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describeUsage } from "../../../tools/cli/command";
+import { formatCommandUsage } from "../../../tools/cli/command";
 import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
 import { ALL_KINDS, listUnsupported, requireSupport } from "../../../tools/cli/scope";
 import { decideDeployedKind, runsPackageProgram } from "../../../tools/stack/kind";
@@ -29,10 +29,10 @@ test.each(NAMES)(
 );
 
 test("--help shows the scope", () => {
-  expect(describeUsage("clean", loadCommand("clean"))).toMatch(
+  expect(formatCommandUsage("clean", loadCommand("clean"))).toMatch(
     /\nSupports: the lab, a compose project, a Swarm\.\nNot for a site in your Pulumi program: .*\nMay change: .*volumes/,
   );
-  expect(describeUsage("status", loadCommand("status"))).toMatch(/\nMay change: nothing\.$/);
+  expect(formatCommandUsage("status", loadCommand("status"))).toMatch(/\nMay change: nothing\.$/);
 });
 
 test.each([

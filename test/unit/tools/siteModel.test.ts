@@ -1,7 +1,7 @@
 import type { ProxyNode } from "../../../lib/haproxy/render";
 import type { ClusterView, Member, ServerStatus } from "../../../lib/haproxy/protocol/control";
-import { describeLab, type LabModel } from "../../../tools/site/siteModel";
-import type { Lab, LabContainer } from "../../../tools/site/inventory";
+import { buildSiteModel, type LabModel } from "../../../tools/site/siteModel";
+import type { SiteInventory, LabContainer } from "../../../tools/site/inventory";
 
 const addresses: Record<string, string> = { ha: "10.0.0.42", s1: "10.0.0.1", s9: "10.0.0.254" };
 const node = (name: string): ProxyNode => ({ name, address: addresses[name], port: 3000 });
@@ -43,8 +43,8 @@ const cluster: ClusterView = {
 };
 const containers = ["ha", ...names].map((name) => container(name));
 const buildModel = (siteContainers = containers, view?: ClusterView): LabModel =>
-  describeLab(
-    { stack: "dev", containers: siteContainers, relays: [] as LabContainer[] } as Lab,
+  buildSiteModel(
+    { stack: "dev", containers: siteContainers, relays: [] as LabContainer[] } as SiteInventory,
     view,
   );
 
@@ -233,7 +233,7 @@ test("each service of a compose file shows its version, as the nodes do", () => 
     { ...service, name: "db" },
   ];
   const lab = { stack: "dev", containers, relays: [], services };
-  expect(describeLab(lab as unknown as Lab, cluster).services).toEqual([
+  expect(buildSiteModel(lab as unknown as SiteInventory, cluster).services).toEqual([
     { name: "worker", state: "Up 1 hour", version: "0123456789ab" },
     { name: "db", state: "Up 1 hour", version: "-" },
   ]);
@@ -265,7 +265,7 @@ test.each([
     const container = { name, containerName: `x-${name}`, state: "paused" } as LabContainer;
     const parts = name === "logs" ? { collector: container, relays: [] } : { relays: [container] };
     const lab = { stack: "dev", containers: [], ...parts };
-    const { nodes, problems } = describeLab(lab as unknown as Lab);
+    const { nodes, problems } = buildSiteModel(lab as unknown as SiteInventory);
     expect(nodes).toEqual([]);
     expect(problems).toContainEqual({
       text,

@@ -3,7 +3,7 @@ import { chmodSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } 
 import { statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readConfig, writeConfig } from "../../../tools/stack/stackConfig";
+import { readStackConfig, writeStackConfig } from "../../../tools/stack/stackConfig";
 
 let folder: string;
 let file: string;
@@ -24,7 +24,7 @@ config:
   dynamic-scaling-lab:statsPassword:
     secure: ${secure}
 `;
-  const set = (value?: string) => writeConfig("dev", "nodeCount", value, folder);
+  const set = (value?: string) => writeStackConfig("dev", "nodeCount", value, folder);
   writeFileSync(file, text);
   expect(set("3")).toBeUndefined();
   expect(readFileSync(file, "utf8")).toBe(`${text}  dynamic-scaling-lab:nodeCount: "3"\n`);
@@ -36,8 +36,8 @@ config:
 });
 
 test("a stack without a file has no settings, and gets a file with the first one", () => {
-  expect(readConfig("acme/dev", "nodeCount", folder)).toBeUndefined();
-  expect(writeConfig("acme/dev", "nodeCount", "3", folder)).toBeUndefined();
+  expect(readStackConfig("acme/dev", "nodeCount", folder)).toBeUndefined();
+  expect(writeStackConfig("acme/dev", "nodeCount", "3", folder)).toBeUndefined();
   expect(readFileSync(file, "utf8")).toBe('config:\n  dynamic-scaling-lab:nodeCount: "3"\n');
 });
 
@@ -47,7 +47,7 @@ test("a full disk leaves the settings as they were", () => {
     fs.closeSync(fs.openSync(String(path), "w"));
     throw Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
   });
-  expect(() => writeConfig("dev", "nodeCount", "3", folder)).toThrow("no space left");
+  expect(() => writeStackConfig("dev", "nodeCount", "3", folder)).toThrow("no space left");
   write.mockRestore();
   expect(readFileSync(file, "utf8")).toBe("# Ours\n");
 });
@@ -57,7 +57,7 @@ test("a symbolic link and the mode of the stack file are preserved", () => {
   writeFileSync(target, "# Ours\n");
   chmodSync(target, 0o660);
   symlinkSync(target, file);
-  writeConfig("dev", "nodeCount", "3", folder);
+  writeStackConfig("dev", "nodeCount", "3", folder);
   expect(lstatSync(file).isSymbolicLink()).toBe(true);
   expect(statSync(target).mode & 0o777).toBe(0o660);
   expect(readFileSync(target, "utf8")).toContain("nodeCount");

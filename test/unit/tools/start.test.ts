@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
 import { chooseFrom } from "../../../tools/stack/stack";
-import { describeResult } from "../../../tools/start";
-import { describeSteps } from "../../../tools/stack/update";
+import { formatStartSummary } from "../../../tools/start";
+import { createStepReporter } from "../../../tools/stack/update";
 
 test("npm start ends with the URL, the state of the lab and the next commands", () => {
   const node = { state: "serving" as const, version: "0123456789ab", address: "", details: {} };
@@ -12,7 +12,7 @@ test("npm start ends with the URL, the state of the lab and the next commands", 
     { ...node, name: "api.1" },
   ];
   const model = { stack: "dev", balancers: [{ ...node, name: "ha" }], nodes, problems: [] };
-  const lines = describeResult(model, "http://127.0.0.1:80", ["From other computers: …"])
+  const lines = formatStartSummary(model, "http://127.0.0.1:80", ["From other computers: …"])
     .split("\n")
     .map(stripVTControlCharacters);
   expect(lines).toEqual([
@@ -27,14 +27,14 @@ test("npm start ends with the URL, the state of the lab and the next commands", 
     "Add a node:",
     "  npx pulumi config set nodeCount 3 && npx pulumi up",
   ]);
-  expect(describeResult(model, "", [], " --stack second")).toContain(
+  expect(formatStartSummary(model, "", [], " --stack second")).toContain(
     "npx scaling-lab status --stack second\n",
   );
 });
 
 test("an update prints one line for each changed container and image, and names its spare nodes", () => {
   const lines: string[] = [];
-  const onEvent = describeSteps((line) => lines.push(line));
+  const onEvent = createStepReporter((line) => lines.push(line));
   const run = (type: string, op: string, name: string) => {
     const event = { metadata: { type, op, urn: `urn:pulumi:dev::lab::${type}::${name}` } };
     for (const kind of ["resourcePreEvent", "resOutputsEvent"]) onEvent({ [kind]: event } as never);

@@ -11,11 +11,11 @@ import type { LabContainer } from "../../../tools/site/inventory";
 import { listHung } from "../../../tools/update/hungNodes";
 import {
   chooseWatched,
-  findSituation,
+  planImageUpdate,
   listStoppedByOwner,
   selectServices,
 } from "../../../tools/update/plan";
-import type { Facts } from "../../../tools/update/plan";
+import type { ImageUpdateFacts } from "../../../tools/update/plan";
 import { findFailedService } from "../../../tools/update/verdict";
 import { FakeSite, toNode } from "../../support/fakeSite";
 
@@ -85,13 +85,17 @@ describe("after the pulls,", () => {
    * @param running the image id of each service's container
    * @param web the released and the deployed image id of the web nodes
    */
-  function find(running: Record<string, string>, web: string[], overrides: Partial<Facts> = {}) {
+  function find(
+    running: Record<string, string>,
+    web: string[],
+    overrides: Partial<ImageUpdateFacts> = {},
+  ) {
     const containers = Object.entries(running).map(([service, ImageID]) => ({
       Labels: { "com.docker.compose.project": "shop", "com.docker.compose.service": service },
       State: "running",
       ImageID,
     }));
-    return findSituation(SITE, {
+    return planImageUpdate(SITE, {
       containers,
       digests: { "shop:web": ["web2"], "db:17": ["db2"], imported: ["imported2"] },
       nodes: [{ service: "web", image: "shop:web", released: web[0], deployed: web[1] }],

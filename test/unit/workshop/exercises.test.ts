@@ -6,7 +6,7 @@ import { createServer, type AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Exchange } from "../../../tools/live/load";
-import { formatMeasurement, summarize } from "../../../workshop/cluster/measurement";
+import { formatMeasurement, summarizeEvents } from "../../../workshop/cluster/measurement";
 import { fetchText } from "../../../workshop/cluster/problems";
 import { STEPS } from "../../../workshop/cluster/steps";
 import { EXERCISES, findExercise } from "../../../workshop/exercises/catalog";
@@ -72,8 +72,11 @@ test("a measurement assigns each lost request and each new node to its event", (
   const lost = (at: number): Exchange => ({ at, took: 1, lost: "status 503" });
   const startedAt = [2000, 12_000, 22_000, 32_000];
   const successes = [served(0, "s1"), served(3000, "s1"), served(4500, "a"), served(13_000, "b")];
-  const cluster = summarize([...successes, lost(22_100), lost(23_600), lost(37_800)], startedAt);
-  const lab = summarize(successes.slice(0, 3), startedAt);
+  const cluster = summarizeEvents(
+    [...successes, lost(22_100), lost(23_600), lost(37_800)],
+    startedAt,
+  );
+  const lab = summarizeEvents(successes.slice(0, 3), startedAt);
   expect(formatMeasurement({ at: "", nodeCount: 1, cluster, lab }).split("\n").slice(0, 5)).toEqual(
     [
       "Event         Your cluster                  Finished lab",

@@ -1,5 +1,5 @@
-import { compare } from "../../../workshop/bench";
-import { count, planDay, toHtml } from "../../../workshop/blackfriday";
+import { formatBenchmarkRow } from "../../../workshop/bench";
+import { countPerSecond, planDay, renderAttempt } from "../../../workshop/blackfriday";
 import { chooseNodes } from "../../../workshop/rule";
 import { quantile } from "../../../tools/live/load";
 
@@ -11,7 +11,7 @@ test("a quantile is the smallest value that this fraction of the values does not
 
 test("the benchmark shows the median durations, the median ratio and whether it meets the target", () => {
   const rows = [2, 1.9].map((target) =>
-    compare("deploy", "peer", target, [
+    formatBenchmarkRow("deploy", "peer", target, [
       [3, 1],
       [2, 2],
       [4, 2],
@@ -42,8 +42,8 @@ describe("Black Friday", () => {
       { took: 700, at: 1000 * second, node: "s1" },
       { ...fast, at: 1000 * second, lost: "status 503" },
     ]).flat();
-    const seconds = count(exchanges, 60);
-    const page = toHtml({ day: "", rule: "a < b", balance: "leastconn", seconds }, 0);
+    const seconds = countPerSecond(exchanges, 60);
+    const page = renderAttempt({ day: "", rule: "a < b", balance: "leastconn", seconds }, 0);
     // 2 nodes for a minute, 60 lost and 60 late requests.
     expect(page).toContain(
       "<h2>Attempt 1: 11 €</h2><p>Of 300 requests, 60 were lost and 60 late, with 2.0 node-minutes and leastconn.</p>",

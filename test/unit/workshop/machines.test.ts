@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { chooseOuter, readOrder } from "../../../workshop/machines";
+import { chooseHostEngine, parseMachinesAction } from "../../../workshop/machines";
 
 test.each([
   ["", "list 3"],
@@ -11,19 +11,21 @@ test.each([
   ["kill 2", "kill 2"],
   ["start 2", "start 2"],
 ])("npx scaling-lab machines %s", (line, action) => {
-  expect(readOrder(line.split(" ").filter(Boolean)).join(" ")).toBe(action);
+  expect(parseMachinesAction(line.split(" ").filter(Boolean)).join(" ")).toBe(action);
 });
 
 test.each(["0", "8", "12", "-1"])("the number %s is refused", (text) => {
   const allowed = /^got "(kill )?-?\d+", expected one of: .*; N is a number from 1 to 7$/;
-  expect(() => readOrder([text])).toThrow(allowed);
-  expect(() => readOrder(["kill", text])).toThrow(allowed);
+  expect(() => parseMachinesAction([text])).toThrow(allowed);
+  expect(() => parseMachinesAction(["kill", text])).toThrow(allowed);
 });
 
 test.each(["stop", "stop 2", "kill", "start", "kill 2 3", "3 4", "list 2", "up 3", "down now"])(
   "npx scaling-lab machines %s names what is allowed",
   (line) => {
-    expect(() => readOrder(line.split(" "))).toThrow("expected one of: N, up, kill N, start N,");
+    expect(() => parseMachinesAction(line.split(" "))).toThrow(
+      "expected one of: N, up, kill N, start N,",
+    );
   },
 );
 
@@ -36,7 +38,7 @@ test("a wrong argument changes nothing, and the exit code is 2", () => {
 
 test("the machines run on this host's engine, even if DOCKER_HOST is one of the machines", () => {
   const env = { DOCKER_CONFIG: "/nowhere", DOCKER_HOST: "unix:///run/other.sock" };
-  expect(chooseOuter(env)).toBe("unix:///run/other.sock");
+  expect(chooseHostEngine(env)).toBe("unix:///run/other.sock");
   const machine = { ...env, DOCKER_HOST: "tcp://127.0.0.1:21000" };
-  expect(chooseOuter(machine)).toBe("unix:///var/run/docker.sock");
+  expect(chooseHostEngine(machine)).toBe("unix:///var/run/docker.sock");
 });

@@ -5,8 +5,8 @@ import { buildImage, type BuildOptions } from "../../../lib/engine/build";
 import { digestFiles } from "../../../lib/engine/buildFiles";
 import { connectDocker } from "../../../lib/engine/connect";
 import { followProgress } from "../../../lib/engine/image";
-import { type ResourceType, secret, unsupported } from "../../../plugins/resourceType";
-import { compareInputs, named } from "../../../plugins/containers/inputs";
+import { type ResourceType, markAsSecret, unsupported } from "../../../plugins/resourceType";
+import { compareInputs, buildPropertyTable } from "../../../plugins/containers/inputs";
 
 interface Inputs extends Pick<Unwrap<ImageArgs>, "imageName" | "skipPush" | "buildOnPreview"> {
   registry?: { server: string; username: string; password: string };
@@ -26,8 +26,12 @@ const compared = compareInputs<Inputs>(
     imageName: {},
     skipPush: {},
     buildOnPreview: {},
-    registry: { of: named("server username password") },
-    build: { of: named("context dockerfile args platform target network addHosts contextDigest") },
+    registry: { of: buildPropertyTable("server username password") },
+    build: {
+      of: buildPropertyTable(
+        "context dockerfile args platform target network addHosts contextDigest",
+      ),
+    },
   },
   (property, oldValue, newValue) => {
     const serverOf = (registry: unknown) => (registry as Inputs["registry"])?.server;
@@ -70,7 +74,7 @@ export const image: ResourceType<Inputs> = {
       registryServer: registry?.server ?? "",
       repoDigest: registry && !skipPush ? await push(imageName, registry, signal) : id,
       // The official provider compares new inputs with this copy.
-      __inputs: secret(inputs),
+      __inputs: markAsSecret(inputs),
     };
   },
 

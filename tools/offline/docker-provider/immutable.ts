@@ -7,13 +7,13 @@ import { connectDocker, isNotFound } from "../../../lib/engine/connect";
 import type { Label } from "../../../lib/engine/labels";
 import { poll } from "../../../lib/engine/poll";
 import type { ResourceType } from "../../../plugins/resourceType";
-import { describeNetwork, describeVolume } from "../../../plugins/containers/outputs";
+import { toNetworkOutputs, toVolumeOutputs } from "../../../plugins/containers/outputs";
 import {
   compareInputs,
   LABELS,
-  named,
+  buildPropertyTable,
   type Defaults,
-  type Table,
+  type PropertyTable,
   toApi,
 } from "../../../plugins/containers/inputs";
 
@@ -26,7 +26,7 @@ type InspectInfo = Partial<
 
 function define<Inputs extends { name?: string; labels?: Label[] }>(
   kind: Kind,
-  table: Table,
+  table: PropertyTable,
   toOutputs: (info: never) => object = () => ({}),
   defaults?: Defaults,
 ): ResourceType<Inputs> {
@@ -65,29 +65,29 @@ function define<Inputs extends { name?: string; labels?: Label[] }>(
 export const network = define<Unwrap<NetworkArgs>>(
   "Network",
   {
-    ...named("name driver attachable ingress internal ipv6:EnableIPv6 options"),
-    ...named("ipamDriver:Driver ipamOptions:Options", "IPAM."),
+    ...buildPropertyTable("name driver attachable ingress internal ipv6:EnableIPv6 options"),
+    ...buildPropertyTable("ipamDriver:Driver ipamOptions:Options", "IPAM."),
     ipamConfigs: {
       to: "IPAM.Config",
-      of: named("subnet gateway ipRange:IPRange auxAddress:AuxiliaryAddresses"),
+      of: buildPropertyTable("subnet gateway ipRange:IPRange auxAddress:AuxiliaryAddresses"),
     },
     labels: LABELS,
   },
-  describeNetwork,
+  toNetworkOutputs,
   { "": { ipamDriver: "default" } },
 );
 
 export const volume = define<Unwrap<VolumeArgs>>(
   "Volume",
   {
-    ...named("name driver driverOpts"),
+    ...buildPropertyTable("name driver driverOpts"),
     labels: LABELS,
   },
-  describeVolume,
+  toVolumeOutputs,
 );
 
 // The data is in base64.
-const SWARM_DATA = { ...named("name data"), labels: LABELS };
-export const secret = define<Unwrap<SecretArgs>>("Secret", SWARM_DATA);
+const SWARM_DATA = { ...buildPropertyTable("name data"), labels: LABELS };
+export const swarmSecret = define<Unwrap<SecretArgs>>("Secret", SWARM_DATA);
 /** Unlike a secret, a config is readable by everyone who can use the engine. */
 export const serviceConfig = define<Unwrap<ServiceConfigArgs>>("Config", SWARM_DATA);

@@ -10,7 +10,7 @@ import { swarmService } from "../../../swarm/resources/service";
 import { container } from "../../../plugins/containers/container";
 import { image } from "./image";
 import { remoteImage } from "../../../plugins/containers/remoteImage";
-import { network, secret, serviceConfig, volume } from "./immutable";
+import { network, swarmSecret, serviceConfig, volume } from "./immutable";
 import { tag } from "./tag";
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports
@@ -26,7 +26,7 @@ function refuse(_version: string | undefined, _stack: string, settings: { host?:
   return names === "" ? undefined : unsupported(`${names} in docker.Provider`).message;
 }
 
-export const plugin: ServerOptions = {
+export const fallbackProvider: ServerOptions = {
   version,
   refuse,
   functions: { [IDENTIFY_FALLBACK]: () => ({ reason: process.env[FALLBACK_REASON] }) },
@@ -35,7 +35,7 @@ export const plugin: ServerOptions = {
     "docker:index/image:Image": image,
     "docker:index/network:Network": network,
     "docker:index/remoteImage:RemoteImage": remoteImage,
-    "docker:index/secret:Secret": secret,
+    "docker:index/secret:Secret": swarmSecret,
     // The `lab` provider manages services, but an older state can still have this type.
     "docker:index/service:Service": swarmService,
     "docker:index/serviceConfig:ServiceConfig": serviceConfig,
@@ -44,4 +44,4 @@ export const plugin: ServerOptions = {
   },
 };
 
-if (require.main === module) void runPlugin(plugin);
+if (require.main === module) void runPlugin(fallbackProvider);

@@ -1,8 +1,12 @@
 /** The effects of a changed compose file. */
-import { countRestarts, listKept, type Replaceable } from "../../../../hosting/compose/changes";
+import {
+  countRestarts,
+  listChangedVolumes,
+  type Replaceable,
+} from "../../../../hosting/compose/changes";
 import { listOutdated } from "../../../../hosting/compose/outdated";
 import { withoutProgress } from "../../../../hosting/compose/run";
-import { refuseVersion } from "../../../../hosting/compose/version";
+import { checkComposeVersion } from "../../../../hosting/compose/version";
 
 describe("a dependency with `restart: true` restarts the web service", () => {
   const needs = (restart: boolean) => ({ condition: "service_started", required: true, restart });
@@ -51,7 +55,7 @@ test("Compose keeps a volume whose settings have changed", () => {
   const olds = { a: { name: "a" }, b: { name: "b", driver: "local" }, c: { name: "c" } };
   const options = { driver_opts: { type: "nfs" } };
   const news = { a: { name: "a", ...options }, b: olds.b, c: { name: "d", ...options }, e: olds.a };
-  expect(listKept(olds, news)).toEqual(["a"]);
+  expect(listChangedVolumes(olds, news)).toEqual(["a"]);
 });
 
 test("a service is outdated if its image tag has moved to another image", () => {
@@ -102,5 +106,5 @@ test.each([
 ])("Docker Compose %s is too old: %s", (version, isRefused) => {
   const reason = `Docker Compose ${version} is too old, expected 2.23.1 or newer; to install`;
   const expected = expect.stringMatching(`${reason} .* run: npx scaling-lab setup$`) as string;
-  expect(refuseVersion(version)).toEqual(isRefused ? [expected] : []);
+  expect(checkComposeVersion(version)).toEqual(isRefused ? [expected] : []);
 });

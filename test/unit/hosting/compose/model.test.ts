@@ -1,12 +1,12 @@
 import { findDatabaseFolder } from "../../../../hosting/compose/app";
-import { mentionFiles, separate } from "../../../../hosting/compose/copy";
+import { listReadOnlyFileWarnings, isolateCopy } from "../../../../hosting/compose/copy";
 import {
-  listOthers,
+  pickOtherSections,
   parseModel,
   printModel,
   type ComposeModel,
 } from "../../../../hosting/compose/model";
-import { listWarnings } from "../../../../hosting/compose/read";
+import { parseComposeWarnings } from "../../../../hosting/compose/read";
 import { splitProject, withoutContainers } from "../../../../hosting/compose/split";
 
 const needs = (name: string) => ({
@@ -74,7 +74,9 @@ test("Compose pulls the image of the web service for its platform, and as often 
 
 test("parts of the file that only Compose reads are passed on, without extensions", () => {
   const models = { llm: { model: "ai/smollm2" } };
-  expect(listOthers({ ...MODEL, models, "x-common": {} } as ComposeModel)).toEqual({ models });
+  expect(pickOtherSections({ ...MODEL, models, "x-common": {} } as ComposeModel)).toEqual({
+    models,
+  });
 });
 
 test("the web service is scaled to 0, and keeps its dependencies, networks and volumes", () => {
@@ -89,7 +91,7 @@ test("the web service is scaled to 0, and keeps its dependencies, networks and v
 });
 
 test("a copy shares no data, names and ports with the original", () => {
-  const copy = separate({ ...MODEL, name: "try" }, () => "folder");
+  const copy = isolateCopy({ ...MODEL, name: "try" }, () => "folder");
   expect(copy.volumes).toEqual({
     uploads: { name: "try_uploads" },
     backup: { name: "try_backup" },
@@ -113,7 +115,7 @@ test("a copy shares no data, names and ports with the original", () => {
 
 test("a copy drops the driver options of volumes and the subnets of networks", () => {
   const device = { type: "none", o: "bind", device: "/srv/data" };
-  const copy = separate(
+  const copy = isolateCopy(
     {
       name: "try",
       services: {},
@@ -136,13 +138,13 @@ test("a copy cannot write to a file of the original, and says so unless the file
     mount("/var/run/docker.sock", "/var/run/docker.sock"),
   ];
   const original = { name: "try", services: { web: { image: "shop", volumes } } };
-  const copy = separate(original, (path) => (path.endsWith(".sock") ? "other" : "file"));
+  const copy = isolateCopy(original, (path) => (path.endsWith(".sock") ? "other" : "file"));
   expect(copy.services.web.volumes!.map(({ read_only }) => read_only)).toEqual([
     true,
     true,
     undefined,
   ]);
-  expect(mentionFiles(original, copy)).toEqual([
+  expect(listReadOnlyFileWarnings(original, copy)).toEqual([
     expect.stringMatching(/^appProject: web can only read \/data\/app\.db .* \/shop\/app\.db/),
   ]);
 });
@@ -153,7 +155,7 @@ test("a copy builds images of its own, also for services that share them", () =>
     worker: { image: "shop" },
     db: { image: "postgres" },
   };
-  const copy = separate({ name: "try", services }, () => "folder").services;
+  const copy = isolateCopy({ name: "try", services }, () => "folder").services;
   expect(Object.values(copy).map(({ image }) => image)).toEqual(["try-web", "try-web", "postgres"]);
 });
 
@@ -162,7 +164,7 @@ test("Compose's warnings are shown, except for the obsolete key `version`", () =
     'time="2026-12-20T10:00:00Z" level=warning msg="The \\"TOKEN\\" variable is not set. Defaulting to a blank string."',
     'time="2026-12-20T10:00:00Z" level=warning msg="/shop/compose.yaml: the attribute `version` is obsolete, it will be ignored"',
   ].join("\n");
-  expect(listWarnings(output)).toEqual([
+  expect(parseComposeWarnings(output)).toEqual([
     'The "TOKEN" variable is not set. Defaulting to a blank string.',
   ]);
 });

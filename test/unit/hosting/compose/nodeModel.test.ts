@@ -1,13 +1,13 @@
 /** What Docker Compose gets for a node of an application from a compose file. */
-import { refuseKeys, refuseSharing } from "../../../../hosting/compose/app";
+import { checkServiceKeys, checkWebServiceSharing } from "../../../../hosting/compose/app";
 import type { ComposeModel, Service } from "../../../../hosting/compose/model";
 import {
-  describeNode,
-  describeWebService,
+  buildComposeNodeModel,
+  buildSharedNodeModel,
   hasCallers,
 } from "../../../../hosting/compose/nodeModel";
 import {
-  describeRelay,
+  buildRelayModel,
   listPorts,
   renderRelay,
   type RelayPlan,
@@ -33,7 +33,7 @@ const buildWeb = (
   web: Service,
   settings: Partial<typeof NO_SETTINGS & { nodeMemory: number }> = {},
 ) =>
-  describeWebService(
+  buildSharedNodeModel(
     { ...MODEL, services: { ...MODEL.services, web: { networks: { default: null }, ...web } } },
     "web",
     { ...NO_SETTINGS, ...settings },
@@ -43,7 +43,7 @@ const buildWeb = (
 test("a node has its own name, address and port, in a project that no command of the user touches", () => {
   const ports = [{ internal: 8000, external: 4000, ip: "127.0.0.1" }];
   const plan = { name: "s1", containerName: "x-s1", address: "10.0.0.11", ports, role: "backend" };
-  const { name, service } = describeNode(buildWeb({}), plan as never, "x-heig");
+  const { name, service } = buildComposeNodeModel(buildWeb({}), plan as never, "x-heig");
   expect([name, service.container_name]).toEqual(["shop-nodes", "x-s1"]);
   expect(service.networks!["dynamic-scaling-lab"]!.ipv4_address).toBe("10.0.0.11");
   expect(service.ports).toMatchObject([{ target: 8000, published: "4000", host_ip: "127.0.0.1" }]);
@@ -114,16 +114,18 @@ test("secrets from variables are in the model, so a preview shows their changes"
 test("keys that cannot work for several nodes are refused by name", () => {
   const web = { mac_address: "02:42", networks: { default: { ipv4_address: "10.0.0.9" } } };
   const appSecrets = {};
-  expect(refuseKeys(web, { appSecrets, nodeCount: 1 })).toEqual([]);
-  expect(refuseKeys(web, { appSecrets, nodeCount: 2 })).toEqual([
+  expect(checkServiceKeys(web, { appSecrets, nodeCount: 1 })).toEqual([]);
+  expect(checkServiceKeys(web, { appSecrets, nodeCount: 2 })).toEqual([
     expect.stringMatching(/^mac_address: /),
     expect.stringMatching(/^networks\.default\.ipv4_address: /),
   ]);
-  expect(refuseKeys({ network_mode: "host" }, { appSecrets, nodeCount: 1 })).toEqual([
+  expect(checkServiceKeys({ network_mode: "host" }, { appSecrets, nodeCount: 1 })).toEqual([
     expect.stringMatching(/^network_mode: /),
   ]);
   const files = { appSecrets: { key: "secret" }, nodeCount: 1 };
-  expect(refuseKeys({ read_only: true }, files)).toEqual([expect.stringMatching(/^read_only: /)]);
+  expect(checkServiceKeys({ read_only: true }, files)).toEqual([
+    expect.stringMatching(/^read_only: /),
+  ]);
 });
 
 test("a service that shares a namespace or volumes with the web service is refused by name", () => {
@@ -132,7 +134,7 @@ test("a service that shares a namespace or volumes with the web service is refus
     tunnel: { network_mode: "service:web" },
     backup: { volumes_from: ["web:ro"], pid: "service:db" },
   };
-  expect(refuseSharing({ name: "shop", services }, "web")).toEqual([
+  expect(checkWebServiceSharing({ name: "shop", services }, "web")).toEqual([
     expect.stringMatching(/^tunnel: network_mode: /),
     expect.stringMatching(/^backup: volumes_from: /),
   ]);
@@ -142,7 +144,7 @@ test("without other containers in its networks, the web service needs no relay, 
   const web = { networks: { default: { aliases: ["www"] } } };
   const alone = { ...MODEL, services: { web, job: { network_mode: "none" } } };
   expect(hasCallers(alone, "web")).toBe(false);
-  const { service } = describeWebService(alone, "web", NO_SETTINGS, {});
+  const { service } = buildSharedNodeModel(alone, "web", NO_SETTINGS, {});
   expect(service.networks).toEqual({ default: { aliases: ["web", "www"] } });
 
   expect(hasCallers(MODEL, "web")).toBe(true);
@@ -155,7 +157,7 @@ test("the relay has all names of the web service in all its networks", () => {
     container_name: "shop-web",
     networks: { default: null, other: { aliases: ["www"], ipv4_address: "10.0.0.9" } },
   };
-  const { networks, service } = describeRelay(
+  const { networks, service } = buildRelayModel(
     { ...MODEL, services: { ...MODEL.services, web } },
     "web",
     [],
@@ -174,7 +176,7 @@ test("the relay gets the labels, the port and the network that Traefik needs to 
   const labels = { "traefik.http.routers.shop.rule": "Host(`shop.example`)" };
   const web = { expose: ["8000"], labels, networks: { default: null } };
   const model = { ...MODEL, services: { ...MODEL.services, web } };
-  expect(describeRelay(model, "web", []).service).toMatchObject({
+  expect(buildRelayModel(model, "web", []).service).toMatchObject({
     expose: ["8000"],
     labels: { ...labels, "traefik.docker.network": "shop_default" },
   });
@@ -212,5 +214,5 @@ test("the relay listens once on each TCP port of the compose file and the image"
 });
 
 test("the user of the relay is a number, as Docker Compose 2.40.1 needs it for a config", () => {
-  expect(describeRelay(MODEL, "web", []).service.user).toMatch(/^\d+$/);
+  expect(buildRelayModel(MODEL, "web", []).service.user).toMatch(/^\d+$/);
 });

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ComposeModel, Service } from "../../../../hosting/compose/model";
-import { findRivals, listTargets, readProxy } from "../../../../hosting/frontProxy/detect";
-import { describeSite } from "../../../../hosting/migration/deriveSettings";
+import { findFrontProxies, listTargets, readProxy } from "../../../../hosting/frontProxy/detect";
+import { deriveSiteSettings } from "../../../../hosting/migration/deriveSettings";
 import { leaveFiles, listStrayFiles } from "../../../support/strayFiles";
 
 const app: Service = { build: { context: "/shop" }, expose: [3000] };
@@ -74,10 +74,10 @@ test.each<[string, ComposeModel]>([
   ["Traefik", traefik([], { "traefik.http.services.a.loadbalancer.server.port": "3000" })],
 ])("the balancer replaces %s if it only forwards requests", (_, model) => {
   expect(readProxy(model, "proxy")).toEqual({ service: "app", extras: [] });
-  expect(findRivals(model, "app", 80)).toEqual({ proxy: [] });
-  expect(findRivals(model, "app", 8080)).toEqual({});
+  expect(findFrontProxies(model, "app", 80)).toEqual({ proxy: [] });
+  expect(findFrontProxies(model, "app", 8080)).toEqual({});
   const settings = { appService: "app", replacedProxy: "proxy", httpPort: 80 };
-  expect(describeSite(model).settings).toMatchObject(settings);
+  expect(deriveSiteSettings(model).settings).toMatchObject(settings);
 });
 
 const inSite = (lines: string) => nginx(`server { location / { ${PASS} }\n${lines}\n}`);
@@ -139,18 +139,18 @@ map $arg_key $ok { secret 1; }`),
   ["a configuration format that is not analyzed", site("haproxy:3", "/haproxy.cfg", ""), undefined],
 ])("a proxy stays because of %s", (_, model, extras) => {
   expect(readProxy(model, "proxy")?.extras.join(", ")).toBe(extras);
-  expect(describeSite(model).settings).not.toHaveProperty("replacedProxy");
+  expect(deriveSiteSettings(model).settings).not.toHaveProperty("replacedProxy");
 });
 
 test("the balancer replaces a proxy only for the service behind it", () => {
   const model = caddy(":80 {\n\treverse_proxy app\n}\n");
   model.services.api = { ...app, labels: { "traefik.enable": "true" } };
   const settings = { appService: "app", appPort: 80, replacedProxy: "proxy" };
-  expect(describeSite(model).settings).toMatchObject(settings);
+  expect(deriveSiteSettings(model).settings).toMatchObject(settings);
 });
 
 test("a replaced proxy stays replaced when the balancer gets another port", () => {
-  expect(findRivals(inSite("deny all;"), "app", 8080, "proxy")).toEqual({ proxy: [] });
+  expect(findFrontProxies(inSite("deny all;"), "app", 8080, "proxy")).toEqual({ proxy: [] });
 });
 
 test.each<[string, ComposeModel, string]>([
@@ -215,7 +215,7 @@ server { listen 443 ssl; location /api { proxy_pass http://back; } location / { 
 
 test("a proxy with a certificate keeps its ports, and init names the routes behind it", () => {
   const model = inSite("listen 443 ssl;\nlocation /v1/ { proxy_pass http://api:3000; }");
-  const { notes, settings } = describeSite(model);
+  const { notes, settings } = deriveSiteSettings(model);
   expect(settings).toEqual({ appService: "app", publishAddress: "127.0.0.1" });
   expect(notes.join("\n")).toContain("appService app");
   expect(notes.join("\n")).toContain("npx pulumi config set --path routes.api /v1");
@@ -224,7 +224,7 @@ test("a proxy with a certificate keeps its ports, and init names the routes behi
 test("init says that a port which bypasses the replaced proxy closes", () => {
   const model = nginx(TYPICAL);
   model.services.app = { ...app, ports: [{ target: 3000, published: "3000" }] };
-  expect(describeSite(model).notes).toContain("The port 3000 of app closes.");
+  expect(deriveSiteSettings(model).notes).toContain("The port 3000 of app closes.");
 });
 
 test("a proxy stays if another service needs it", () => {

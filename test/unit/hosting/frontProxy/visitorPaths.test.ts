@@ -1,5 +1,5 @@
 import type { ComposeModel, Port, Service } from "../../../../hosting/compose/model";
-import { findVisitorPaths, type Served } from "../../../../hosting/frontProxy/visitorPaths";
+import { findVisitorPaths, type ServedService } from "../../../../hosting/frontProxy/visitorPaths";
 
 const networks = { default: null };
 const PUBLIC: Port[] = [{ target: 8000, published: "8000" }];
@@ -7,7 +7,7 @@ const LOCAL: Port[] = [{ target: 8000, published: "8000", host_ip: "127.0.0.1" }
 
 interface Change {
   /** Overrides for the web service. */
-  web?: Partial<Served>;
+  web?: Partial<ServedService>;
   publishAddress?: string;
   isGuarded?: true;
   /** Texts of the proxy's files, by their paths. */

@@ -1,8 +1,8 @@
 import type { ComposeModel, Service } from "../../../../hosting/compose/model";
-import { isFront } from "../../../../hosting/compose/webService";
-import { ask } from "../../../../tools/cli/command";
-import { chooseSite } from "../../../../tools/init/chooseSite";
-import { describeSite } from "../../../../hosting/migration/deriveSettings";
+import { isFrontProxy } from "../../../../hosting/compose/webService";
+import { promptUser } from "../../../../tools/cli/command";
+import { promptForWebService } from "../../../../tools/init/promptForWebService";
+import { deriveSiteSettings } from "../../../../hosting/migration/deriveSettings";
 
 jest.mock("../../../../tools/cli/command", () => ({
   ...jest.requireActual<object>("../../../../tools/cli/command"),
@@ -11,7 +11,7 @@ jest.mock("../../../../tools/cli/command", () => ({
 jest.mock("../../../../lib/engine/connect", () => ({
   connectDocker: () => ({ listContainers: () => Promise.resolve([]) }),
 }));
-beforeEach(() => jest.mocked(ask).mockReset());
+beforeEach(() => jest.mocked(promptUser).mockReset());
 
 const PORTS = [80, 443].map((port) => ({ target: port, published: String(port) }));
 const image = (name: string): Service => ({ image: name });
@@ -47,7 +47,7 @@ function behindNginx(
 }
 
 function choose(model: ComposeModel) {
-  const { candidates, settings } = describeSite(model);
+  const { candidates, settings } = deriveSiteSettings(model);
   return candidates?.toSorted().join(" or ") ?? settings.appService;
 }
 
@@ -91,9 +91,9 @@ test.each<[string, string, string]>([
 });
 
 test("init proposes no route to a tool", () => {
-  expect(describeSite(behindTraefik({ db: image("adminer"), shop })).notes.join()).not.toContain(
-    "routes.",
-  );
+  expect(
+    deriveSiteSettings(behindTraefik({ db: image("adminer"), shop })).notes.join(),
+  ).not.toContain("routes.");
 });
 
 const DEBIAN = "FROM debian:trixie-slim\nRUN apt-get update && apt-get install -y nginx\n";
@@ -101,7 +101,7 @@ const DEBIAN = "FROM debian:trixie-slim\nRUN apt-get update && apt-get install -
 test("nginx from Debian's package stays in front of the application", () => {
   const content = "server { listen 443 ssl; location / { proxy_pass http://shop:8000; } }";
   const proxy = built(`${DEBIAN}CMD ["nginx", "-g", "daemon off;"]`);
-  expect(describeSite(behindNginx(content, { shop: built() }, proxy)).settings).toEqual({
+  expect(deriveSiteSettings(behindNginx(content, { shop: built() }, proxy)).settings).toEqual({
     appService: "shop",
     appPort: 8000,
     publishAddress: "127.0.0.1",
@@ -121,7 +121,7 @@ test.each<[string, boolean, Service?]>([
   ['CMD ["supervisord"]', false],
   ["CMD nginx\nFROM python", false],
 ])("Debian with nginx and %j is a proxy: %s", (...[instructions, expected, overrides]) => {
-  expect(isFront({ ...built(DEBIAN + instructions), ...overrides })).toBe(expected);
+  expect(isFrontProxy({ ...built(DEBIAN + instructions), ...overrides })).toBe(expected);
 });
 
 describe("if no rule decides", () => {
@@ -130,21 +130,21 @@ describe("if no rule decides", () => {
   const settings = { appService: "shop", publishAddress: "127.0.0.1", appPort: 8000 };
 
   test("init asks, and takes the port from the proxy", async () => {
-    jest.mocked(ask).mockResolvedValue("shop");
-    expect((await chooseSite(model, undefined, false)).settings).toEqual(settings);
+    jest.mocked(promptUser).mockResolvedValue("shop");
+    expect((await promptForWebService(model, undefined, false)).settings).toEqual(settings);
   });
 
   test("--service chooses without a question", async () => {
-    expect((await chooseSite(model, "shop", true)).settings).toEqual(settings);
-    expect(ask).not.toHaveBeenCalled();
-    await expect(chooseSite(model, "shp", true)).rejects.toThrow(
+    expect((await promptForWebService(model, "shop", true)).settings).toEqual(settings);
+    expect(promptUser).not.toHaveBeenCalled();
+    await expect(promptForWebService(model, "shp", true)).rejects.toThrow(
       "--service: got shp, expected one of traefik, view, shop",
     );
   });
 
   test("init refuses with --yes, and if the prompt gets no reply", async () => {
-    await expect(chooseSite(model, undefined, true)).rejects.toThrow(refusal);
-    expect(ask).not.toHaveBeenCalled();
-    await expect(chooseSite(model, undefined, false)).rejects.toThrow(refusal);
+    await expect(promptForWebService(model, undefined, true)).rejects.toThrow(refusal);
+    expect(promptUser).not.toHaveBeenCalled();
+    await expect(promptForWebService(model, undefined, false)).rejects.toThrow(refusal);
   });
 });

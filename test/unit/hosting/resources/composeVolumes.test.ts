@@ -2,11 +2,15 @@
 import { resolve } from "node:path";
 import type Docker from "dockerode";
 import { planVolumes } from "../../../../hosting/checks/anonymousVolumes";
-import { listShareable, mentionShared } from "../../../../hosting/checks/imageVolumes";
-import { checkName, mentionStored, mentionVolumes } from "../../../../hosting/checks/leftData";
+import { listShareable, listSharedVolumeWarnings } from "../../../../hosting/checks/imageVolumes";
+import {
+  checkProjectName,
+  listWritableLayerWarnings,
+  listImageVolumeWarnings,
+} from "../../../../hosting/checks/dataLoss";
 import type { Service } from "../../../../hosting/compose/model";
 import { COMPOSE_LABEL } from "../../../../hosting/compose/nodeModel";
-import { listData } from "../../../../hosting/compose/anonymousVolumes";
+import { listProjectVolumes } from "../../../../hosting/compose/anonymousVolumes";
 import {
   classifyVolumes,
   nameRecord,
@@ -14,7 +18,7 @@ import {
 } from "../../../../hosting/compose/volumeRecord";
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../../../lib/engine/labels";
 import { readHostingState, type HostingResource } from "../../../../hosting/state";
-import { describeRecorded } from "../../../../lib/plan/recorded";
+import { parseRecorded } from "../../../../lib/plan/recorded";
 import { composeServices } from "../../../../hosting/resources/composeServices";
 import { checkImageVolumes } from "../../../../hosting/resources/composeVolumes";
 
@@ -76,21 +80,21 @@ describe("the data of a project", () => {
   ])("%s, mounted by a node", async (_, volume, belongsToProject) => {
     mockContainers = [node({ "/data": volume.Name })];
     mockVolumes = [volume];
-    expect(await listData("shop")).toEqual(belongsToProject ? [volume.Name] : []);
+    expect(await listProjectVolumes("shop")).toEqual(belongsToProject ? [volume.Name] : []);
   });
 
   test("has no external volume, whatever its labels or a record say", async () => {
     mockContainers = [node({ "/data": first, "/files": "shop_files" })];
     const kept = record("s1", { "/data": first });
     mockVolumes = [...ANONYMOUS, { Name: "shop_files", Labels: OF_PROJECT }, kept];
-    expect(await listData("shop", [first, "shop_files"])).toEqual([kept.Name]);
+    expect(await listProjectVolumes("shop", [first, "shop_files"])).toEqual([kept.Name]);
   });
 
   test("has the recorded volumes without a container, but not those of `docker compose run`", async () => {
     mockContainers = [container("shop", "web", { "/data": second }, "True")];
     const kept = record("s1", { "/data": first, "/files": "removed" });
     mockVolumes = [...ANONYMOUS, kept];
-    expect(await listData("shop")).toEqual([kept.Name, first]);
+    expect(await listProjectVolumes("shop")).toEqual([kept.Name, first]);
   });
 
   test("the state names the external volumes, even in its older format", () => {
@@ -101,7 +105,7 @@ describe("the data of a project", () => {
       { urn: "", type: "lab:index:ComposeServices", outputs: services },
     ];
     expect(
-      readHostingState(describeRecorded(resources as HostingResource[], "dev")).externalVolumes,
+      readHostingState(parseRecorded(resources as HostingResource[], "dev")).externalVolumes,
     ).toEqual(["media", "s3-data"]);
   });
 });
@@ -231,7 +235,7 @@ describe("a VOLUME of the image", () => {
     const host = { recorded: { addresses, services: { web: "web" } } };
     const shareable = listShareable(backend, host as never, volumes);
     expect(shareable).toEqual(expected);
-    expect(mentionShared(backend, shareable)).toHaveLength(warnings);
+    expect(listSharedVolumeWarnings(backend, shareable)).toHaveLength(warnings);
   });
 
   test.each<[string, string, Service, string[], boolean]>([
@@ -268,7 +272,7 @@ test.each<[string, { appProject?: string; folder?: string; volumes?: string[] },
     topology: { app: { compose: { model: { name: "new" } } } },
   };
   const host = { recorded: { services: { folder, project: "shop" } } };
-  const refused = await checkName(lab as never, host as never);
+  const refused = await checkProjectName(lab as never, host as never);
   expect(refused).toHaveLength(problems);
   if (problems > 0)
     expect(refused[0]).toContain("write this line into the compose file: name: shop;");
@@ -287,7 +291,7 @@ test.each([
   "before a migration, a warning names data in the container's writable layer: %s",
   async (_, changes, path) => {
     mockChanges = changes;
-    const [text] = await mentionStored("shop-web-1");
+    const [text] = await listWritableLayerWarnings("shop-web-1");
     if (path) expect(text).toContain(`docker cp shop-web-1:${path} . `);
     else expect(text).toBeUndefined();
   },
@@ -295,13 +299,13 @@ test.each([
 
 test("without a compose file, a warning says that a new version loses the data in the image's volumes", () => {
   const nodes = ["s1", "s2"].map((containerName) => ({ containerName }));
-  const listWarnings = (app: object, ...written: string[]) => {
+  const listWarnings = (app: object, ...writableSources: string[]) => {
     const containers = [
-      { name: "s1", written },
+      { name: "s1", writableSources },
       { name: "s2" },
-      { name: "db", written: ["files"] },
+      { name: "db", writableSources: ["files"] },
     ];
-    return mentionVolumes({ topology: { app, nodes } } as never, { containers } as never);
+    return listImageVolumeWarnings({ topology: { app, nodes } } as never, { containers } as never);
   };
   expect(listWarnings({}, "5f1c")).toEqual([
     expect.stringMatching(/^app: s1 can have data in a VOLUME /),

@@ -12,7 +12,7 @@ import { paths } from "../../../../images/ha/src/paths";
 
 type Mocks = typeof import("../../../support/configuratorMocks");
 jest.mock("../../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").places(),
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
 );
 let mockServers: object[] = [];
 let mockServices = {};

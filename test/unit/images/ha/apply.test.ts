@@ -16,7 +16,7 @@ jest.mock("node:child_process", () =>
   jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
 );
 jest.mock("../../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").places(),
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
 );
 
 const textFor = (nodeCount: number) => renderFor({ ...LAB, nodeCount });
@@ -138,7 +138,7 @@ describe("applying a haproxy.cfg", () => {
 
     haproxy.commands.length = 0;
     let atFirst: ReturnType<typeof state> | undefined;
-    haproxy.answer = (command) => void (isQuestion(command) || (atFirst ??= state()));
+    haproxy.onCommand = (command) => void (isQuestion(command) || (atFirst ??= state()));
     expect(await apply(three)).toBe("Runtime API");
     const settings = [...three.matchAll(/default-server (.*)/g)].map(([, some]) => some);
     const s3 = [/server s3 (.*)/.exec(three)![1], ...settings].join(" ");
@@ -163,7 +163,8 @@ describe("applying a haproxy.cfg", () => {
 
   test("if HAProxy refuses a command, HAProxy is reloaded", async () => {
     await apply(two);
-    haproxy.answer = (command) => (command.startsWith("add server") ? "No, not that." : undefined);
+    haproxy.onCommand = (command) =>
+      command.startsWith("add server") ? "No, not that." : undefined;
     expect(await apply(three)).toBe("reload");
     expect(state()).toEqual(settledOn(three));
     expect(errors.mock.calls[0][0]).toMatch(/^reloading, because: add server .*: No, not that\.$/);
@@ -171,7 +172,8 @@ describe("applying a haproxy.cfg", () => {
 
   test("if HAProxy refuses a command and then the file, the last good file stays", async () => {
     await apply(two);
-    haproxy.answer = (command) => (command.startsWith("add server") ? "No, not that." : undefined);
+    haproxy.onCommand = (command) =>
+      command.startsWith("add server") ? "No, not that." : undefined;
     writeFileSync(join(folder, "bin/haproxy"), "#!/bin/sh\necho no\nexit 1\n");
     await expect(apply(three)).rejects.toThrow("haproxy -c refused the config: no");
     expect(state()).toEqual(settledOn(two));
@@ -193,19 +195,19 @@ describe("applying a haproxy.cfg", () => {
     ["a reload", otherTemplate],
   ])("if the worker dies at any command of %s, the next apply succeeds", async (_, text) => {
     for (let step = 0; ; step++) {
-      haproxy.answer = () => undefined;
+      haproxy.onCommand = () => undefined;
       haproxy.startWorker();
       await apply(two, true);
       expect(state()).toEqual(settledOn(two));
 
       let count = 0;
-      haproxy.answer = () => (count++ === step ? "die" : undefined);
+      haproxy.onCommand = () => (count++ === step ? "die" : undefined);
       await apply(text).catch(() => undefined);
       if (count <= step) {
         expect(step).toBeGreaterThan(5);
         return;
       }
-      haproxy.answer = () => undefined;
+      haproxy.onCommand = () => undefined;
       await apply(text);
       expect({ step, ...state() }).toEqual({ step, ...settledOn(text) });
     }

@@ -8,7 +8,7 @@ import { paths } from "../../../../images/ha/src/paths";
 import { writePushed } from "../../../../images/ha/src/pushed";
 import { declare } from "../../../../lib/plan/declare";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { makeCertificate } from "../../../support/certificate";
+import { createTestCertificate } from "../../../support/certificate";
 import { LAB } from "../../../support/labConfig";
 
 jest.mock("../../../../images/ha/src/paths", () => ({
@@ -42,7 +42,7 @@ cp ${folder}/new $TMPDIR/good.test/fullchain.pem
 : >$TMPDIR/good.test/privkey.pem
 `;
   writeFileSync(join(folder, "dehydrated"), program);
-  writeFileSync(join(folder, "new"), makeCertificate());
+  writeFileSync(join(folder, "new"), createTestCertificate());
   chmodSync(join(folder, "dehydrated"), 0o755);
   mkdirSync(join(folder, "accounts"));
   await writePushed(declare(topology, []));

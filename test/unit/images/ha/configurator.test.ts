@@ -21,7 +21,7 @@ jest.mock("node:child_process", () =>
   jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
 );
 jest.mock("../../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").places(),
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
 );
 
 const PATH = process.env.PATH;
@@ -42,7 +42,7 @@ beforeEach(async () => {
   await writeNodes(paths.nodes, nodes);
   await writePushed(declaration);
   configurator = new Configurator();
-  haproxy.answer = () => {
+  haproxy.onCommand = () => {
     for (const server of haproxy.servers?.values() ?? []) {
       server.cookie = `of-${server.name}`;
       if (server.status === "DOWN") Object.assign(server, { status: "UP", check: "L7OK" });
@@ -93,7 +93,7 @@ test("a new drainTimeout counts from the first step, which names the connections
   await roll([spare], []);
   const s1 = haproxy.servers!.get("s1")!;
   s1.sessions = 3;
-  haproxy.answer = (command) => {
+  haproxy.onCommand = (command) => {
     if (command.startsWith("shutdown sessions")) s1.sessions = 0;
     return undefined;
   };
@@ -119,14 +119,14 @@ describe("the canary check", () => {
 
   /** Both versions get 20 requests in the current round. @param look is called at each look at the table */
   function visit(failures: number, look: () => void = () => undefined) {
-    const { answer } = haproxy;
+    const { onCommand } = haproxy;
     haproxy.idleSeconds = 0;
     let round: string | undefined;
     const row = (node: string, failed: number) =>
       `0x7f: key=nodes\\ ${round}\\ ${node}\\ GET\\ /pay<{%fg%}> use=0 http_req_cnt=20 gpc0=${20 - failed} gpc1=0 gpc2=${failed} gpc3=0`;
-    haproxy.answer = (command) => {
+    haproxy.onCommand = (command) => {
       if (command.includes("map virt@round")) round = command.split(" ")[4];
-      if (command !== "show table rollout-pages" || !round) return answer(command);
+      if (command !== "show table rollout-pages" || !round) return onCommand(command);
       look();
       return [row("spare1", failures), row("", 0)].join("\n");
     };

@@ -22,7 +22,7 @@ jest.mock("node:child_process", () =>
   jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
 );
 jest.mock("../../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").places(),
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
 );
 
 // The long pause of a quiet configurator lasts an hour here, so that only news from Serf can end it.

@@ -95,7 +95,7 @@ test.each([
 
 test("a request in an old worker keeps the drain open, although the current one has only streams", async () => {
   let sessions = 1;
-  haproxy.answer = (command) => {
+  haproxy.onCommand = (command) => {
     if (command === "show proc") return OLD_WORKER;
     if (command === "show table rollout-streams")
       return "# table: streams\n0x7f: key=s2 use=2 exp=1 shard=0 conn_cur=2";
@@ -128,7 +128,7 @@ test("on a Swarm, a removal ends with the last request, because HAProxy cannot d
 
 test("an old worker that ends during a removal causes no error", async () => {
   const stat = "# pxname,svname,status,addr,scur\nnodes,s2,UP,10.20.30.12:8000,1\n";
-  haproxy.answer = (command) => {
+  haproxy.onCommand = (command) => {
     if (command === "show proc") return OLD_WORKER;
     if (command.startsWith("@!6 show stat")) return stat;
     return command.startsWith("@!6 ") ? { last: ENDING } : undefined;

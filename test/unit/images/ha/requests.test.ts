@@ -4,7 +4,7 @@ import { createConnection, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { askConfigurator } from "../../../../lib/haproxy/client";
+import { callConfigurator } from "../../../../lib/haproxy/client";
 import type { Configurator } from "../../../../images/ha/src/configurator";
 import type { RollRequest } from "../../../../lib/haproxy/protocol/control";
 import { paths } from "../../../../images/ha/src/paths";
@@ -94,12 +94,12 @@ describe("a request to a balancer of an older version", () => {
   afterEach(() => jest.restoreAllMocks());
 
   test("gets an answer of the first version", async () => {
-    expect(await askConfigurator("ha", note)).toEqual({ done: true });
+    expect(await callConfigurator("ha", note)).toEqual({ done: true });
     expect(lines).toEqual([JSON.stringify(note)]);
     const onProgress = jest.fn();
     const health = { path: "/", status: "200" };
     const roll: RollRequest = { do: "roll", arrived: [], leaving: [], health, deadlineMs: 1 };
-    expect(await askConfigurator("ha", roll, { onProgress })).toEqual({ done: true });
+    expect(await callConfigurator("ha", roll, { onProgress })).toEqual({ done: true });
     expect(onProgress).toHaveBeenCalledWith("waiting for s1 (not checked yet)", ["s1"]);
   });
 
@@ -118,7 +118,7 @@ describe("a request to a balancer of an older version", () => {
       drainTimeout: 5,
     };
     // A minute to start, and 5 s for the open connections.
-    await askConfigurator("ha", { ...request, deadlineMs: 65_000 });
+    await callConfigurator("ha", { ...request, deadlineMs: 65_000 });
     // The balancer subtracts the value that it has.
     expect(JSON.parse(lines[0])).toMatchObject({ deadlineMs: deadline });
   });

@@ -1,7 +1,7 @@
 import { checkAccess, checkClosed } from "../../../../lib/checks/checkAccess";
 import type { Gap } from "../../../../lib/haproxy/accessGaps";
-import { splitOwnLines } from "../../../../lib/haproxy/customSections";
-import { describeProxy } from "../../../../lib/haproxy/proxySettings";
+import { splitCustomSections } from "../../../../lib/haproxy/customSections";
+import { buildProxySettings } from "../../../../lib/haproxy/proxySettings";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
 import { LAB, SWARM_LAB } from "../../../support/labConfig";
 
@@ -10,8 +10,12 @@ const PASSWORD = { sitePassword: "correct horse" };
 /** @param kind the kind of an extra gap, as a compose file would add it */
 function check(lines: string, change: Partial<LabConfig> = {}, kind?: Gap["kind"]) {
   const config = { ...LAB, haproxyLines: "lines.cfg", ...change };
-  const sections = splitOwnLines(`frontend\n  ${lines.replaceAll("\n", "\n  ")}`);
-  const { gaps = [], ownLines } = describeProxy(config, { path: "/", status: "200" }, sections);
+  const sections = splitCustomSections(`frontend\n  ${lines.replaceAll("\n", "\n  ")}`);
+  const { gaps = [], ownLines } = buildProxySettings(
+    config,
+    { path: "/", status: "200" },
+    sections,
+  );
   const added = kind ? [{ kind, text: "a path" }] : [];
   return checkAccess(config, { gaps: [...gaps, ...added], ownLines });
 }

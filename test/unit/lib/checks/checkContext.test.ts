@@ -2,7 +2,11 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { checkContext, listFolderContext, mentionGit } from "../../../../lib/checks/checkContext";
+import {
+  checkContext,
+  listFolderContext,
+  listGitWarnings,
+} from "../../../../lib/checks/checkContext";
 import { DOCKER_IGNORED } from "../../../../tools/init/ignored";
 import { LAB } from "../../../support/labConfig";
 
@@ -25,7 +29,7 @@ afterEach(() => {
 const check = (app: string) => {
   const lab = { topology: planTopology({ ...LAB, app }) };
   const contexts = listFolderContext(lab.topology.app.folder);
-  return [...checkContext(contexts, LAB.stack), ...mentionGit(contexts)].map((text) =>
+  return [...checkContext(contexts, LAB.stack), ...listGitWarnings(contexts)].map((text) =>
     text.split(": ").at(-1),
   );
 };

@@ -1,5 +1,5 @@
 import type { Host } from "../../../../lib/checks/host";
-import { checkRoutes, listHiddenRoutes, parseRoutes } from "../../../../lib/checks/hostRoutes";
+import { checkRoutes, listHiddenRoutes, parseRouteTable } from "../../../../lib/checks/hostRoutes";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { LAB } from "../../../support/labConfig";
 
@@ -14,7 +14,7 @@ br-1	002AA8C0	00000000	0001	0	0	0	00FFFFFF	0	0	0`;
 const routes = [
   { network: "192.168.77.20/32", interface: "eth0" },
   { network: "192.168.42.1/32", interface: "br-1" },
-  ...parseRoutes(TABLE),
+  ...parseRouteTable(TABLE),
 ];
 const network = (name: string, own: boolean, subnet: string) => ({ name, own, subnets: [subnet] });
 const host = {
@@ -28,7 +28,7 @@ const check = (subnet: string) => {
 };
 
 test("parses the kernel's routing table", () => {
-  expect(parseRoutes(TABLE).slice(0, 3)).toEqual([
+  expect(parseRouteTable(TABLE).slice(0, 3)).toEqual([
     { network: "0.0.0.0/0", interface: "eth0", gateway: "192.168.77.1" },
     { network: "192.168.77.0/24", interface: "eth0" },
     { network: "10.0.0.0/8", interface: "tun0" },

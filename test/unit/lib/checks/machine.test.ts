@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ComposeModel } from "../../../../hosting/compose/model";
 import { checkMounts, listMounts } from "../../../../hosting/checks/mounts";
-import { mentionAddress } from "../../../../lib/checks/addressWarnings";
+import { listAddressWarnings } from "../../../../lib/checks/addressWarnings";
 import type { DeclaredLab, Host } from "../../../../lib/checks/host";
-import { parseAnswer } from "../../../../lib/checks/machine";
+import { parseMachineFacts } from "../../../../lib/checks/machine";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { LAB } from "../../../support/labConfig";
 
@@ -33,8 +33,8 @@ test("parses the ports, files, addresses and routes of a remote machine", () => 
   const wanted = ["0.0.0.0", "10.0.1.5", "127.0.0.1", "192.0.2.1"];
   const ports = wanted.flatMap((ip) => [80, 81].map((port) => ({ ip, port })));
   const used = { "0.0.0.0:80": "EADDRINUSE", "10.0.1.5:80": "EADDRINUSE" };
-  expect(parseAnswer(output("1\n"), ports).refused).toEqual(used);
-  expect(parseAnswer(output("0\n"), ports)).toEqual({
+  expect(parseMachineFacts(output("1\n"), ports).refused).toEqual(used);
+  expect(parseMachineFacts(output("0\n"), ports)).toEqual({
     refused: { ...used, "192.0.2.1:80": "EADDRNOTAVAIL", "192.0.2.1:81": "EADDRNOTAVAIL" },
     missing: ["/home/me/my shop"],
     routes: [
@@ -82,6 +82,6 @@ test.each([
   const config = { ...LAB, publishAddress };
   const engine = { server: { host: "far", login: "far" } };
   const host = { containers: [], engine, networks: [] } as unknown as Host;
-  const messages = mentionAddress({ config, topology: planTopology(config) }, host);
+  const messages = listAddressWarnings({ config, topology: planTopology(config) }, host);
   expect(messages.map((text) => text.split(";")[0])).toEqual(warnings);
 });

@@ -1,14 +1,14 @@
 import { addAbortSignal } from "node:stream";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
-import { describeRecorded } from "../../../../lib/plan/recorded";
-import { complaintOf } from "../../../../lib/checks/checkTemplate";
+import { parseRecorded } from "../../../../lib/plan/recorded";
+import { formatHaproxyErrors } from "../../../../lib/checks/checkTemplate";
 import type { Check, DeclaredLab, Host } from "../../../../lib/checks/host";
-import { listRunning } from "../../../../rollout/checks/planSpares";
+import { listRunningNodes } from "../../../../rollout/checks/planSpares";
 import { checkPorts } from "../../../../lib/checks/checkPorts";
 import { checkApp } from "../../../../swarm/checks/app";
 import * as swarmChecks from "../../../../swarm/checks/swarm";
-import { OWN_HEALTH } from "../../../../lib/plan/app";
+import { EXAMPLE_APP_HEALTH } from "../../../../lib/plan/app";
 import { findProblems as findCommon, preflight } from "../../../../lib/checks/preflight";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
 import { planTopology } from "../../../../lib/plan/planTopology";
@@ -51,7 +51,7 @@ const bare: Host = {
   containers: [],
   left: [],
   refused: {},
-  recorded: describeRecorded([], "test"),
+  recorded: parseRecorded([], "test"),
 };
 
 type Container = Host["containers"][number];
@@ -98,7 +98,7 @@ const manualNode = (
   stack = "test",
 ): Container => ({
   ...container(`x-${name}`, stack),
-  hand: name,
+  manualNodeName: name,
   addresses: { bridge: "172.17.0.9", [network]: address },
 });
 const withManualNodes = (...nodes: Container[]): Partial<Host> => ({
@@ -339,7 +339,7 @@ test("the error message has HAProxy's errors, but not its summary", () => {
 [ALERT]    (69) : config : Error(s) found in configuration file : /dev/stdin
 [ALERT]    (69) : config : Fatal errors found in configuration.
 `;
-  expect(complaintOf(stderr))
+  expect(formatHaproxyErrors(stderr))
     .toBe(`lib/haproxy/haproxy.cfg.hbs: haproxy -c rejects the rendered configuration
   parsing [haproxy.cfg:50] : unknown keyword 'balanc' in 'backend' section
   Proxy 'x': unable to find required default_backend: 'nope'.`);
@@ -366,7 +366,7 @@ test("a node runs if its container runs and belongs to the lab", () => {
   const lab = declared();
   const others = [container("x-s1", "other", at("127.0.0.1", 1)), container("y-s1", "test")];
   const listed = (containers: Container[]) => [
-    ...listRunning(lab.topology, { ...bare, containers }),
+    ...listRunningNodes(lab.topology, { ...bare, containers }),
   ];
   expect(listed(deployed.containers)).toEqual(["s1", "s2"]);
   expect(listed(deployed.containers.slice(0, 2))).toEqual(["s1"]);
@@ -426,7 +426,7 @@ describe("on a Swarm", () => {
     managers: ["10.0.0.11:2377"],
     services: [{ name: "x-s1", own: true }],
   };
-  const served = { port: 8000, hasAgent: true, health: OWN_HEALTH };
+  const served = { port: 8000, hasAgent: true, health: EXAMPLE_APP_HEALTH };
   const where = "the Docker engine at unix:///var/run/docker.sock (the default)";
   const but = "orchestrator is swarm, but";
 
@@ -475,12 +475,16 @@ describe("on a Swarm", () => {
   });
 
   test("a node runs if its service exists", () => {
-    const listed = swarmChecks.listRunning(declared(SWARM_LAB), hostAfterRelease({}), swarm);
+    const listed = swarmChecks.listRunningSwarmNodes(
+      declared(SWARM_LAB),
+      hostAfterRelease({}),
+      swarm,
+    );
     expect(listed).toEqual(new Set(["s1"]));
   });
 
   test("hostAfterRelease a failed first update, no node counts as running", () => {
-    expect(swarmChecks.listRunning(declared(SWARM_LAB), bare, swarm)).toEqual(new Set());
+    expect(swarmChecks.listRunningSwarmNodes(declared(SWARM_LAB), bare, swarm)).toEqual(new Set());
   });
 
   test.each<[what: string, host: Host, running: string[], problem: string | undefined]>([

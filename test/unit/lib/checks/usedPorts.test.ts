@@ -1,10 +1,10 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
-import { describeRecorded } from "../../../../lib/plan/recorded";
+import { parseRecorded } from "../../../../lib/plan/recorded";
 import { parseListeners } from "../../../../lib/engine/listeners";
 import { keyOf, type Host } from "../../../../lib/checks/host";
-import { isOwnOf } from "../../../../lib/checks/inspectHost";
+import { createOwnershipTest } from "../../../../lib/checks/inspectHost";
 import { checkEngine } from "../../../../lib/checks/checkEngine";
 import { checkPorts } from "../../../../lib/checks/checkPorts";
 import { readKernel } from "../../../../lib/checks/machine";
@@ -90,7 +90,7 @@ const engine = {
   api: "1.51",
   isPodman: false,
 };
-const recorded = describeRecorded([], "test");
+const recorded = parseRecorded([], "test");
 const bare = { engine, networks: [], containers: [], left: [], refused: {}, recorded } as Host;
 const check = (lowestPort: number | undefined, overrides: Partial<Host> = {}) => {
   const config = { ...LAB, httpPort: 80 };
@@ -132,5 +132,5 @@ test.each<[string, string, Record<string, string>, boolean]>([
   ]);
   const toLabels = (pairs: [string, string][]) => pairs.map(([label, value]) => ({ label, value }));
   const map = new Map([...recorded].map(([key, pairs]) => [key, toLabels(pairs)]));
-  expect(isOwnOf({ labId: "1f", labels: map })(name, labels)).toBe(isOwn);
+  expect(createOwnershipTest({ labId: "1f", labels: map })(name, labels)).toBe(isOwn);
 });

@@ -1,7 +1,7 @@
 /** The images on which a build is based, and which of them are pulled again. */
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { listBasesOf, nameContexts } from "../../../../hosting/compose/bases";
+import { listBasesOf, resolveServiceContexts } from "../../../../hosting/compose/bases";
 import { listBases } from "../../../../lib/engine/baseImages";
 import { buildImage } from "../../../../lib/engine/build";
 import { FakeEngine } from "../../../support/fakeEngine";
@@ -26,7 +26,7 @@ test("another service as an additional context is its image", () => {
     dockerfile_inline: "FROM common\nCOPY --from=node /a /",
     additional_contexts: { common: "service:base", files: "/files" },
   };
-  const named = nameContexts(build, { name: "shop", services: { base, web: { build } } });
+  const named = resolveServiceContexts(build, { name: "shop", services: { base, web: { build } } });
   expect(named.additional_contexts).toEqual({
     common: "docker-image://shop-base",
     files: "/files",

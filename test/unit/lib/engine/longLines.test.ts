@@ -1,6 +1,6 @@
 import type Docker from "dockerode";
 import { Readable } from "node:stream";
-import { readLastWords, readLogs, readTimedLines } from "../../../../lib/engine/logs";
+import { readLastLoggedError, readLogs, readTimedLines } from "../../../../lib/engine/logs";
 import { Lines } from "../../../../lib/engine/output";
 
 const container = (log: Buffer | Readable) =>
@@ -75,7 +75,7 @@ test.each([
     "ready",
   ],
 ])("finds the failure reason in the log of %s", async (_, lines, reason) => {
-  expect(await readLastWords(container(frame(2, `${lines.join("\n")}\n`)))).toBe(reason);
+  expect(await readLastLoggedError(container(frame(2, `${lines.join("\n")}\n`)))).toBe(reason);
 });
 
 test("finds the failure reason separately for each process in a node", async () => {
@@ -86,6 +86,8 @@ test("finds the failure reason separately for each process in a node", async () 
     ...Array<string>(50).fill("Wed Dec 23 02:44:05 UTC 2026"),
   ];
   const log = () => container(frame(2, `${lines.join("\n")}\n`));
-  expect(await readLastWords(log())).toBe("Error: no database");
-  expect(await readLastWords(log(), "serf")).toBe("==> Error decoding '/etc/serf/colour.json'");
+  expect(await readLastLoggedError(log())).toBe("Error: no database");
+  expect(await readLastLoggedError(log(), "serf")).toBe(
+    "==> Error decoding '/etc/serf/colour.json'",
+  );
 });

@@ -1,29 +1,29 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Interruption, runAside } from "../../../../lib/engine/spawnAsync";
+import { Interruption, spawnAsync } from "../../../../lib/engine/spawnAsync";
 import { poll } from "../../../../lib/engine/poll";
 
 const node = (script: string) => [process.execPath, "--eval", script];
 
 test("returns the standard output; if the program fails, the error has the complete output", async () => {
   const script = 'console.log("out"); console.error("err");';
-  expect(await runAside(node(script))).toBe("out\n");
-  const failing = runAside(node(`${script} process.exitCode = 3`));
+  expect(await spawnAsync(node(script))).toBe("out\n");
+  const failing = spawnAsync(node(`${script} process.exitCode = 3`));
   await expect(failing).rejects.toThrow(/^(out\nerr|err\nout)$/);
-  await expect(runAside(["false"])).rejects.toThrow("false exited with 1");
+  await expect(spawnAsync(["false"])).rejects.toThrow("false exited with 1");
 });
 
 test("the program reads its input, or exits without reading it", async () => {
-  expect(await runAside(["cat"], { input: "a\n" })).toBe("a\n");
-  expect(await runAside(["true"], { input: "a".repeat(2 ** 20) })).toBe("");
+  expect(await spawnAsync(["cat"], { input: "a\n" })).toBe("a\n");
+  expect(await spawnAsync(["true"], { input: "a".repeat(2 ** 20) })).toBe("");
 });
 
 test("decodes a character that arrives in two chunks", async () => {
   const script = `
     process.stdout.write(Buffer.from([0xe2, 0x9c]));
     setTimeout(() => process.stdout.write(Buffer.from([0x93])), 200);`;
-  expect(await runAside(node(script))).toBe("✓");
+  expect(await spawnAsync(node(script))).toBe("✓");
 });
 
 describe("an interruption", () => {
@@ -44,18 +44,18 @@ describe("an interruption", () => {
     const interruption = new AbortController();
     const { signal } = interruption;
     const reason = new Error("told to stop");
-    const running = runAside(node(script), { signal });
+    const running = spawnAsync(node(script), { signal });
     await ready();
     interruption.abort(reason);
     await expect(running).rejects.toBe(reason);
     expect(readFileSync(file, "utf8")).toBe("cleaned up");
-    await expect(runAside(["true"], { signal })).rejects.toBe(reason);
+    await expect(spawnAsync(["true"], { signal })).rejects.toBe(reason);
   });
 
   test.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)(
     "by %s waits for the program to exit, and is an error even if it exits with 0",
     async (name) => {
-      const running = runAside(node(script));
+      const running = spawnAsync(node(script));
       await ready();
       process.emit(name);
       await expect(running).rejects.toThrow(Interruption);

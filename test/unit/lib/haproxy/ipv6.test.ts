@@ -1,20 +1,24 @@
 import { buildOutputs } from "../../../../components/outputs";
 import { collides, keyOf, type Host, type HostPort } from "../../../../lib/checks/host";
-import { checkIpv6, lacksIpv6, mentionIpv6, withoutIpv6 } from "../../../../lib/checks/ipv6";
-import { parseAnswer } from "../../../../lib/checks/machine";
-import { mentionAddress } from "../../../../lib/checks/addressWarnings";
+import { checkIpv6, lacksIpv6, listIpv6Warnings, withoutIpv6 } from "../../../../lib/checks/ipv6";
+import { parseMachineFacts } from "../../../../lib/checks/machine";
+import { listAddressWarnings } from "../../../../lib/checks/addressWarnings";
 import { checkPorts } from "../../../../lib/checks/checkPorts";
 import type { Port } from "../../../../hosting/compose/model";
-import { entranceOf } from "../../../../hosting/sharedProxy";
+import { sharedProxyNameOf } from "../../../../hosting/sharedProxy";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import type { Topology } from "../../../../lib/plan/topology";
 import { DEFAULTS, type LabConfig } from "../../../../lib/settings/labConfig";
-import { checkConfig, listWarnings, openToPublic } from "../../../../lib/settings/readConfig";
-import { describeSite } from "../../../../hosting/migration/deriveSettings";
+import {
+  validateLabConfig,
+  listConfigWarnings,
+  openToPublic,
+} from "../../../../lib/settings/readConfig";
+import { deriveSiteSettings } from "../../../../hosting/migration/deriveSettings";
 import { renderFor } from "../../../support/render";
 
 function plan(change: Partial<LabConfig>) {
-  const config = checkConfig(openToPublic({ ...DEFAULTS, stack: "dev", ...change }));
+  const config = validateLabConfig(openToPublic({ ...DEFAULTS, stack: "dev", ...change }));
   return { config, topology: planTopology(config) };
 }
 
@@ -73,17 +77,19 @@ test.each([
 });
 
 test("warnings about open and closed ports consider both addresses", () => {
-  expect(listWarnings(plan({ publishAddress: "::" }).config)).toEqual([]);
-  expect(listWarnings(plan({ publishAddress: "::1,0.0.0.0" }).config)).toHaveLength(1);
+  expect(listConfigWarnings(plan({ publishAddress: "::" }).config)).toEqual([]);
+  expect(listConfigWarnings(plan({ publishAddress: "::1,0.0.0.0" }).config)).toHaveLength(1);
   const warn = (publishAddress: string) =>
-    mentionAddress(plan({ publishAddress, domain: "shop.test" }), hostWith({}));
+    listAddressWarnings(plan({ publishAddress, domain: "shop.test" }), hostWith({}));
   expect(warn("127.0.0.1,::")).toEqual([]);
   expect(warn("127.0.0.1,::1")).toHaveLength(1);
 });
 
 test("a site with IPv6 shares its IPv4 ports with IPv4-only sites", () => {
   const { config } = plan({ publishAddress: "0.0.0.0,::" });
-  const names = ["0.0.0.0", "::", "2001:db8::5"].map((address) => entranceOf(config, address));
+  const names = ["0.0.0.0", "::", "2001:db8::5"].map((address) =>
+    sharedProxyNameOf(config, address),
+  );
   expect(names).toEqual(["sites-80-443", "sites-ipv6-80-443", "sites-ipv6-2001-db8--5-80-443"]);
 });
 
@@ -107,7 +113,7 @@ describe("the port checks", () => {
   function findRefused({ balancer }: Topology, tcp6: string, addresses = ADDRESSES) {
     const wanted = balancer.ports.map(({ ip, external }) => ({ ip, port: external }));
     const output = ["", "", "", "", "0\n", HEADER, tcp6, addresses, "0\n"].join("\0");
-    return parseAnswer(output, wanted).refused;
+    return parseMachineFacts(output, wanted).refused;
   }
 
   const onAll = { name: "blog", ports: [{ ip: "::", port: 80 }] };
@@ -153,7 +159,7 @@ describe("the port checks", () => {
     expect(listPorts(withoutIpv6(lab.topology))).toEqual(
       listPorts(plan({ publishAddress: "0.0.0.0" }).topology),
     );
-    expect(mentionIpv6(lab, hostWith(refused))).toEqual([
+    expect(listIpv6Warnings(lab, hostWith(refused))).toEqual([
       "publishAddress: this host has no IPv6, so the site is only on 0.0.0.0",
     ]);
   });
@@ -169,7 +175,9 @@ describe("the port checks", () => {
     const warning = expect.stringContaining(
       "config set publishAddress 0.0.0.0,:: --stack dev",
     ) as string;
-    expect(mentionIpv6(plan(change), hostWith({}, { ports }))).toEqual(expected ? [warning] : []);
+    expect(listIpv6Warnings(plan(change), hostWith({}, { ports }))).toEqual(
+      expected ? [warning] : [],
+    );
   });
 });
 
@@ -177,7 +185,7 @@ describe("init", () => {
   function migrate(addresses: (string | undefined)[], defaultAddress?: string) {
     const ports = addresses.map((host_ip): Port => ({ host_ip, published: "8080", target: 80 }));
     const services = { web: { image: "shop", ports } };
-    return describeSite({ name: "shop", services }, undefined, defaultAddress);
+    return deriveSiteSettings({ name: "shop", services }, undefined, defaultAddress);
   }
 
   test.each<[(string | undefined)[], string]>([

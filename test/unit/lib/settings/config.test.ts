@@ -5,12 +5,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { parse } from "yaml";
-import { OF_SERVICE } from "../../../../lib/settings/serviceSettings";
-import { listSet } from "../../../../lib/settings/configKeys";
-import { checkConfig, listWarnings, readConfig } from "../../../../lib/settings/readConfig";
+import { PER_SERVICE_KEYS } from "../../../../lib/settings/serviceSettings";
+import { listExplicitKeys } from "../../../../lib/settings/configKeys";
+import {
+  validateLabConfig,
+  listConfigWarnings,
+  readConfig,
+} from "../../../../lib/settings/readConfig";
 import { DEFAULTS, type LabConfig } from "../../../../lib/settings/labConfig";
 import { SETTINGS } from "../../../../lib/settings/settings";
-import { writeTables } from "../../../../workshop/reference";
+import { regenerateTables } from "../../../../workshop/reference";
 import { fc } from "../../../support/random";
 
 const defaults: LabConfig = { stack: "dev", ...DEFAULTS };
@@ -28,7 +32,9 @@ function setKeys(values: object, secrets: string[] = []): void {
 test("docs/reference.md is as `npm run format` writes it", () => {
   const text = readFileSync("docs/reference.md", "utf8");
   // Prettier aligns the columns.
-  const [written, expected] = [writeTables(text), text].map((page) => page.replace(/[ -]+/g, " "));
+  const [written, expected] = [regenerateTables(text), text].map((page) =>
+    page.replace(/[ -]+/g, " "),
+  );
   expect(written).toBe(expected);
 });
 
@@ -49,7 +55,7 @@ test("the committed Pulumi.dev.yaml sets no values, so a new clone has the defau
 /** The error message for a configuration, without the first line. */
 function problemsOf(config: LabConfig): string {
   try {
-    checkConfig(config);
+    validateLabConfig(config);
   } catch (error) {
     expect(pulumi.RunError.isInstance(error)).toBe(true);
     const [first, ...problems] = (error as Error).message.split("\n  ");
@@ -60,13 +66,13 @@ function problemsOf(config: LabConfig): string {
 }
 
 test("the defaults are valid", () => {
-  expect(checkConfig(defaults)).toBe(defaults);
+  expect(validateLabConfig(defaults)).toBe(defaults);
 });
 
 test.each(["", "a", "lab-", "lab.", "my_lab__", "a--b", "1"])(
   "namePrefix %j is allowed",
   (namePrefix) => {
-    expect(checkConfig({ ...defaults, namePrefix })).toMatchObject({ namePrefix });
+    expect(validateLabConfig({ ...defaults, namePrefix })).toMatchObject({ namePrefix });
   },
 );
 
@@ -99,7 +105,7 @@ describe("a key counts as set", () => {
     [undefined, false],
   ])("in a clone if the stack's file has it: %j", (text, expected) => {
     if (text) writeFileSync("Pulumi.dev.yaml", text);
-    expect(listSet(["appPort", "nodeMemory"], "dev", true).has("appPort")).toBe(expected);
+    expect(listExplicitKeys(["appPort", "nodeMemory"], "dev", true).has("appPort")).toBe(expected);
   });
 
   test("in a user's project, even without a stack file", () => {
@@ -109,7 +115,7 @@ describe("a key counts as set", () => {
     expect(readConfig()).toMatchObject({ publishAddress: "0.0.0.0", httpPort: 80 });
   });
 
-  const VALUES: Record<(typeof OF_SERVICE)[number], unknown> = {
+  const VALUES: Record<(typeof PER_SERVICE_KEYS)[number], unknown> = {
     appPort: 9000,
     appEnv: { A: "b" },
     appSecrets: { a: "b" },
@@ -120,7 +126,7 @@ describe("a key counts as set", () => {
     healthProtocol: "https",
   };
 
-  test.each(OF_SERVICE)("%s of one service changes no other service", (key) => {
+  test.each(PER_SERVICE_KEYS)("%s of one service changes no other service", (key) => {
     const setting = { [key]: VALUES[key] };
     const read = (values: object) => {
       setKeys({ appService: "web", routes: { api: "/api" }, ...values }, ["project:appSecrets"]);
@@ -225,12 +231,12 @@ test.each<[Partial<LabConfig>, RegExp | undefined]>([
     /^adminAddress: 0\.0\.0\.0 lets every node .* npx pulumi config rm adminAddress$/,
   ],
 ])("%j is allowed, with a warning if it is probably a mistake", (change, warning) => {
-  const warnings = listWarnings(checkConfig({ ...defaults, ...change }));
+  const warnings = listConfigWarnings(validateLabConfig({ ...defaults, ...change }));
   expect(warnings).toEqual(warning ? [expect.stringMatching(warning)] : []);
 });
 
 test("with nodePorts 0, httpPort can be a port that nodes would otherwise use", () => {
-  expect(checkConfig({ ...defaults, nodePorts: 0, httpPort: 4001 })).toMatchObject({
+  expect(validateLabConfig({ ...defaults, nodePorts: 0, httpPort: 4001 })).toMatchObject({
     httpPort: 4001,
   });
 });
@@ -347,7 +353,7 @@ describe("keys that do not exist", () => {
 });
 
 test("for a Swarm, the error message lists every invalid key", () => {
-  expect(checkConfig(SWARM_LAB)).toBe(SWARM_LAB);
+  expect(validateLabConfig(SWARM_LAB)).toBe(SWARM_LAB);
   const bad = {
     ...SWARM_LAB,
     statsPassword: "",
@@ -365,14 +371,14 @@ test("for a Swarm, the error message lists every invalid key", () => {
       .sort(),
   );
   // A Swarm does not use adminAddress, so there is no warning.
-  expect(listWarnings({ ...SWARM_LAB, adminAddress: "0.0.0.0" })).toEqual([]);
+  expect(listConfigWarnings({ ...SWARM_LAB, adminAddress: "0.0.0.0" })).toEqual([]);
   const { nodePorts } = DEFAULTS;
-  expect(listWarnings({ ...SWARM_LAB, nodePorts })).toEqual([]);
-  expect(listWarnings({ ...SWARM_LAB, nodePorts, set: new Set(["nodePorts"]) })).toEqual([
+  expect(listConfigWarnings({ ...SWARM_LAB, nodePorts })).toEqual([]);
+  expect(listConfigWarnings({ ...SWARM_LAB, nodePorts, set: new Set(["nodePorts"]) })).toEqual([
     expect.stringMatching(/^nodePorts: this key has no effect on a Swarm/),
   ]);
   const unknown = { ...LAB, orchestrator: "nomad" as LabConfig["orchestrator"] };
-  expect(() => checkConfig(unknown)).toThrow(
+  expect(() => validateLabConfig(unknown)).toThrow(
     'orchestrator: got "nomad", expected one of docker, swarm',
   );
 });
@@ -380,7 +386,7 @@ test("for a Swarm, the error message lists every invalid key", () => {
 const REGISTRIES = ["10.0.0.5:5000", "localhost/team", "ghcr.io/owner", "docker.io/account"];
 const SUB_GROUP = "registry.gitlab.com/group/sub-group/my__project";
 test.each([...REGISTRIES, SUB_GROUP])("registry %s is allowed", (registry) => {
-  expect(checkConfig({ ...SWARM_LAB, registry })).toMatchObject({ registry });
+  expect(validateLabConfig({ ...SWARM_LAB, registry })).toMatchObject({ registry });
 });
 
 test.each<Partial<LabConfig>>([
@@ -391,6 +397,6 @@ test.each<Partial<LabConfig>>([
   { namePrefix: "my.shop-" },
 ])("on a Swarm, %j is refused, because Docker would refuse it later", (change) => {
   const [key] = Object.keys(change);
-  expect(() => checkConfig({ ...SWARM_LAB, ...change })).toThrow(`because\n  ${key}: got`);
-  expect(checkConfig({ ...LAB, ...change })).toMatchObject(change);
+  expect(() => validateLabConfig({ ...SWARM_LAB, ...change })).toThrow(`because\n  ${key}: got`);
+  expect(validateLabConfig({ ...LAB, ...change })).toMatchObject(change);
 });

@@ -44,7 +44,7 @@ const FILES = [
   "tools/pulumi",
   "tools/setup/checkNode.cjs",
   "tools/setup/dependencies.cjs",
-  "tools/stack/replaceFile.ts",
+  "tools/stack/replaceUserFile.ts",
   "tools/setup/paths.ts",
   "tools/cli/table.ts",
   "typescript.cjs",

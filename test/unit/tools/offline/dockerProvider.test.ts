@@ -2,7 +2,7 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { container, toCreateOptions } from "../../../../plugins/containers/container";
-import { plugin } from "../../../../tools/offline/docker-provider/main";
+import { fallbackProvider } from "../../../../tools/offline/docker-provider/main";
 import { buildImage, type BuildOptions } from "../../../../lib/engine/build";
 import type { Context } from "../../../../plugins/resourceType";
 import { FakeEngine } from "../../../support/fakeEngine";
@@ -61,7 +61,8 @@ test("a program can declare a container of another kind, such as a database", ()
 });
 
 test("a provider with another engine is refused", () => {
-  const refuse = (host: string) => plugin.refuse!("5.2.0", "dev", { version: "5.2.0", host });
+  const refuse = (host: string) =>
+    fallbackProvider.refuse!("5.2.0", "dev", { version: "5.2.0", host });
   expect(refuse(`${engine.address}x`)).toContain("does not support host");
   expect(refuse(engine.address)).toBe(undefined);
 });

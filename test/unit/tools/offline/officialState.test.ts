@@ -11,7 +11,7 @@ const subnet = { gateway: "10.9.8.1", ipRange: "10.9.8.224/27", subnet: "10.9.8.
 
 let mockImages: string[] = [];
 jest.mock("../../../../hosting/compose/outdated", () => ({
-  readId: async (name: string) => (mockImages.includes(name) ? "sha256:1" : undefined),
+  readLocalImageId: async (name: string) => (mockImages.includes(name) ? "sha256:1" : undefined),
 }));
 
 /** What a program declares, and the inputs that the official provider 5.2.0 records for it. */

@@ -1,5 +1,5 @@
 /** What the setup would do if no engine responds at the default address. No test runs an installation method. */
-import type { Step } from "../../../../tools/setup/step";
+import type { SetupStep } from "../../../../tools/setup/step";
 
 interface Situation {
   platform?: NodeJS.Platform;
@@ -24,7 +24,7 @@ function loadStep({ platform = "linux", kernel = "6.12.0", distribution, program
     asRoot: (command: string[]) => command,
     findOnPath: (name: string) => programs.find((program) => program === name),
   }));
-  return jest.requireActual<{ dockerEngine: Step }>("../../../../tools/setup/dockerEngine")
+  return jest.requireActual<{ dockerEngine: SetupStep }>("../../../../tools/setup/dockerEngine")
     .dockerEngine;
 }
 
@@ -43,7 +43,7 @@ test.each<[string, Situation, string[], string]>([
   ["macOS", { platform: "darwin", programs: [] }, [], "start Docker Desktop"],
 ])("on %s", async (_, situation, expected, help) => {
   const step = loadStep(situation);
-  const methods = await step.ways();
-  expect(methods.map(({ does }) => does.split(",")[0])).toEqual(expected);
+  const methods = await step.methods();
+  expect(methods.map(({ description }) => description.split(",")[0])).toEqual(expected);
   expect(step.help).toContain(help);
 });

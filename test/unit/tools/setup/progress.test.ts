@@ -1,4 +1,4 @@
-import { Progress } from "../../../../tools/setup/progress";
+import { SetupProgress } from "../../../../tools/setup/progress";
 
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
@@ -25,7 +25,7 @@ class Screen {
 
 /** Runs two steps at the same time. The first finishes after 40 s, the second after 70 s. */
 async function runTwo(screen: Screen, onSecond: (seconds: number) => void): Promise<void> {
-  const progress = new Progress(screen);
+  const progress = new SetupProgress(screen);
   const step = async (name: string, seconds: number) => {
     const work = async () => {
       progress.show(`${name} has begun`);

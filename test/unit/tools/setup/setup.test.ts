@@ -4,11 +4,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { dockerEngine } from "../../../../tools/setup/dockerEngine";
 import { progress } from "../../../../tools/setup/progress";
-import { complete, type Step, type Way } from "../../../../tools/setup/step";
+import {
+  completeSetupStep,
+  type SetupStep,
+  type InstallMethod,
+} from "../../../../tools/setup/step";
 
 test("the setup does not replace a Docker engine that the user chose", async () => {
   process.env.DOCKER_HOST = `unix://${__dirname}/no-engine.sock`;
-  await expect(complete(dockerEngine)).rejects.toThrow(
+  await expect(completeSetupStep(dockerEngine)).rejects.toThrow(
     "no-engine.sock (DOCKER_HOST) does not respond",
   );
 });
@@ -35,24 +39,27 @@ test("the official Pulumi CLI is downloaded, and if this fails, the error has th
 
 describe("a step", () => {
   /** A step that is complete once one of its installation methods has called `set`. */
-  function makeStep(listMethods: (set: (value: string) => void) => Way[], version?: string) {
+  function makeStep(
+    listMethods: (set: (value: string) => void) => InstallMethod[],
+    version?: string,
+  ) {
     const set = (value: string) => {
       version = value;
     };
-    const step: Step = {
+    const step: SetupStep = {
       name: "Thing",
       check: () => Promise.resolve(version),
-      ways: () => Promise.resolve(listMethods(set)),
+      methods: () => Promise.resolve(listMethods(set)),
       help: "get it yourself",
     };
     const printed: string[] = [];
     jest.spyOn(progress, "print").mockImplementation((line) => {
       printed.push(line);
     });
-    return { printed, done: complete(step) };
+    return { printed, done: completeSetupStep(step) };
   }
-  const method = (does: string, run: () => void): Way => ({
-    does,
+  const method = (description: string, run: () => void): InstallMethod => ({
+    description,
     run: () => Promise.resolve().then(run),
   });
 

@@ -1,32 +1,32 @@
 /** Lets the user choose the web service if the compose file is ambiguous. */
 import type { ComposeModel } from "../../hosting/compose/model";
-import { ask, PROGRAM, UsageError } from "../cli/command";
+import { promptUser, PROGRAM, UsageError } from "../cli/command";
 import { readDefaultAddress } from "../../hosting/migration/addresses";
-import { describeSite, type Site } from "../../hosting/migration/deriveSettings";
+import { deriveSiteSettings, type DerivedSite } from "../../hosting/migration/deriveSettings";
 
 /**
  * @param requested the value of `--service`
  * @param isUnattended whether the user has passed `--yes`
  */
-export async function chooseSite(
+export async function promptForWebService(
   model: ComposeModel,
   requested: string | undefined,
   isUnattended: boolean,
-): Promise<Site> {
+): Promise<DerivedSite> {
   const defaultAddress = await readDefaultAddress(model.name);
   const deriveFor = (service: string) => {
     const names = Object.keys(model.services);
-    if (names.includes(service)) return describeSite(model, service, defaultAddress);
+    if (names.includes(service)) return deriveSiteSettings(model, service, defaultAddress);
     const option = requested === undefined ? "" : "--service: ";
     throw new UsageError(`${option}got ${service}, expected one of ${names.join(", ")}`);
   };
   if (requested !== undefined) return deriveFor(requested);
 
-  const site = describeSite(model, undefined, defaultAddress);
+  const site = deriveSiteSettings(model, undefined, defaultAddress);
   const names = site.candidates?.join(", ");
   if (!names) return site;
   const mayAsk = !isUnattended || site.proxy === undefined;
-  const answer = mayAsk && (await ask(`Which service do visitors open: ${names}? `));
+  const answer = mayAsk && (await promptUser(`Which service do visitors open: ${names}? `));
   if (answer) return deriveFor(answer);
   if (site.proxy === undefined) return site;
   throw new UsageError(

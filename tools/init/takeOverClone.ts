@@ -5,7 +5,7 @@ import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { PROGRAM, UsageError } from "../cli/command";
 import { keepState, listLocks } from "../launcher/keepState";
 import { STATE } from "../setup/paths";
-import { readConfig, writeConfig } from "../stack/stackConfig";
+import { readStackConfig, writeStackConfig } from "../stack/stackConfig";
 
 /**
  * Copies the state, the passphrase and the settings of all stacks. The clone keeps its files.
@@ -13,16 +13,16 @@ import { readConfig, writeConfig } from "../stack/stackConfig";
  * @param folder the user's project, which has the same project name as the clone
  * @returns names of the copied files and folders
  */
-export function continueLab(clone: string, folder: string): string[] {
+export function takeOverClone(clone: string, folder: string): string[] {
   const stacks = readdirSync(clone).flatMap((file) => /^Pulumi\.(.+)\.yaml$/.exec(file)?.[1] ?? []);
   const files = [STATE, ...stacks.map((stack) => `Pulumi.${stack}.yaml`)];
   for (const file of files) cpSync(join(clone, file), join(folder, file), { recursive: true });
   keepState(folder);
   for (const stack of stacks) {
-    const app = readConfig(stack, "app", folder) as string | undefined;
+    const app = readStackConfig(stack, "app", folder) as string | undefined;
     if (!app || isAbsolute(app)) continue;
     // A relative path is resolved against the project's folder.
-    writeConfig(stack, "app", relative(folder, resolve(clone, app)) || ".", folder);
+    writeStackConfig(stack, "app", relative(folder, resolve(clone, app)) || ".", folder);
   }
   return files;
 }

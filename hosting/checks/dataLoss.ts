@@ -5,16 +5,20 @@ import type { DeclaredLab, Host } from "../../lib/checks/host";
 import type { HostingHost } from "../state";
 import { list } from "../../lib/checks/messages";
 import { isScratch } from "../compose/sharedData";
-import { listData } from "../compose/anonymousVolumes";
+import { listProjectVolumes } from "../compose/anonymousVolumes";
 import { connectDocker } from "../../lib/engine/connect";
 
 /** Refuses a project whose folder was renamed, because Docker Compose would give it new, empty volumes. */
-export async function checkName({ config, topology }: DeclaredLab, { recorded }: HostingHost) {
+export async function checkProjectName(
+  { config, topology }: DeclaredLab,
+  { recorded }: HostingHost,
+) {
   const name = topology.app.compose?.model.name;
   const { folder, project } = recorded.services ?? {};
   // If the recorded folder still exists, it was not renamed, and this is a different application.
   const isUnrelated = !name || !folder || config.appProject !== "" || existsSync(folder);
-  if (isUnrelated || project === name || (await listData(project!)).length === 0) return [];
+  if (isUnrelated || project === name || (await listProjectVolumes(project!)).length === 0)
+    return [];
   return [
     `app: the project is called ${name} now, but its data is in the volumes of ${project}; to keep the data, write this line ` +
       `into the compose file: name: ${project}; to begin without it, first run: npx scaling-lab clean`,
@@ -22,10 +26,10 @@ export async function checkName({ config, topology }: DeclaredLab, { recorded }:
 }
 
 /** Warns about data in the image's volumes if there is no compose file, because a new version starts without it. */
-export function mentionVolumes({ topology }: DeclaredLab, { containers }: Host): string[] {
+export function listImageVolumeWarnings({ topology }: DeclaredLab, { containers }: Host): string[] {
   const nodes = topology.app.compose ? [] : topology.nodes.map((node) => node.containerName);
   const withVolumes = containers.filter(
-    ({ name, written = [] }) => nodes.includes(name) && written[0],
+    ({ name, writableSources = [] }) => nodes.includes(name) && writableSources[0],
   );
   if (withVolumes.length === 0) return [];
   return [
@@ -38,7 +42,7 @@ export function mentionVolumes({ topology }: DeclaredLab, { containers }: Host):
 const USER_DATA_PATH = /^.*?\/(attachments|files|media|uploads?)(?=\/.)|^.*\.(db|sqlite3?)$/i;
 
 /** Warns about data in a container's writable layer, which no other container can use. */
-export async function mentionStored(container: string): Promise<string[]> {
+export async function listWritableLayerWarnings(container: string): Promise<string[]> {
   const changes: unknown = await connectDocker().getContainer(container).changes();
   // If there are no changes, the engine responds with `null`, which dockerode returns as raw bytes.
   const paths = Array.isArray(changes)

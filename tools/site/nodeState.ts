@@ -8,7 +8,7 @@ import {
 } from "../../lib/haproxy/protocol/control";
 import type { LabContainer } from "./inventory";
 
-export type State =
+export type NodeServingState =
   /** The node receives requests. */
   | "serving"
   /** The node started less than 10 s ago and has not passed a health check yet. */
@@ -27,8 +27,8 @@ export type State =
   | "missing"
   | "unknown";
 
-export interface Judgement {
-  state: State;
+export interface NodeAssessment {
+  state: NodeServingState;
   /** Why the node does not serve. */
   reason?: string;
   /** The command that fixes the problem or shows its cause. A state without a command is not a problem. */
@@ -36,13 +36,13 @@ export interface Judgement {
 }
 
 /** What the parts of the site know about one node. */
-export interface Facts {
+export interface NodeFacts {
   container?: LabContainer;
   /** The node's server in HAProxy. */
   server?: ServerStatus;
   isInConfig: boolean;
   isDeclared: boolean;
-  isByHand: boolean;
+  isManuallyAdded: boolean;
   /** The node's gossip status, if it has ever joined. */
   gossip?: string;
   /** Whether the node's agent has just left the cluster, as after `docker stop`. */
@@ -54,11 +54,11 @@ export const commandToRepair = (stack: string) => `npx pulumi up --refresh --sta
 const commandToExplain = ({ containerName, engine }: LabContainer) =>
   `docker ${engine ? "service " : ""}logs ${containerName}`;
 
-export function judgeBalancer(
+export function assessBalancer(
   container: LabContainer,
   stack: string,
   cluster?: ClusterView,
-): Judgement {
+): NodeAssessment {
   if (container.state !== "running") return judgeStopped(container, stack);
   if (container.isElsewhere || cluster?.servers) return { state: "serving" };
   const reason = cluster ? "HAProxy does not run" : "it does not respond";
@@ -66,7 +66,7 @@ export function judgeBalancer(
 }
 
 /** @param container a container that is not running */
-function judgeStopped(container: LabContainer, stack: string): Judgement {
+function judgeStopped(container: LabContainer, stack: string): NodeAssessment {
   const { containerName, state } = container;
   if (STOPPED_STATES.includes(state)) {
     const command = commandToStart(containerName, state, stack);
@@ -79,8 +79,8 @@ function judgeStopped(container: LabContainer, stack: string): Judgement {
   return { state: "starting", reason };
 }
 
-export function judgeNode(facts: Facts, stack: string, cluster?: ClusterView): Judgement {
-  const { container, server, isInConfig, isDeclared, isByHand, gossip } = facts;
+export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterView): NodeAssessment {
+  const { container, server, isInConfig, isDeclared, isManuallyAdded, gossip } = facts;
   const repair = commandToRepair(stack);
   if (container === undefined && isDeclared) {
     return { state: "missing", reason: "its container was removed", command: repair };
@@ -105,7 +105,7 @@ export function judgeNode(facts: Facts, stack: string, cluster?: ClusterView): J
     return { state: "unknown", reason: "it has no container of the site", command };
   }
   // An update takes a node out of rotation before replacing it.
-  if (!server && !isDeclared && (!isByHand || container.isSpare)) {
+  if (!server && !isDeclared && (!isManuallyAdded || container.isSpare)) {
     const isManaged = container.origin === "pulumi" || container.isSpare;
     return { state: "idle", reason: isManaged ? "its update is not finished" : reason };
   }
@@ -113,7 +113,7 @@ export function judgeNode(facts: Facts, stack: string, cluster?: ClusterView): J
   const isNew = /^Up (Less than a|\d) second/.test(container.status ?? "");
   if (isNew) return { state: "starting", reason };
   if (facts.hasJustLeft) return { state: "leaving", reason: "it finishes its open requests" };
-  if (isByHand && !server && [undefined, "alive"].includes(gossip)) {
+  if (isManuallyAdded && !server && [undefined, "alive"].includes(gossip)) {
     const { containerName, name } = container;
     const command = `docker rm -f ${containerName} && npx scaling-lab node add ${name} --stack ${stack}`;
     const reason = gossip

@@ -2,13 +2,13 @@
 
 /** The parts that report changes, in the order in which they notice a new node. */
 const PARTS = ["container", "gossip", "/nodes", "cfg", "HAProxy"] as const;
-export type Part = (typeof PARTS)[number];
+export type ReportingPart = (typeof PARTS)[number];
 
 /** Reports that are further apart than this belong to different changes. */
 const SAME_CHANGE_MS = 10_000;
 
-export interface Stop {
-  part: Part;
+export interface PropagationStop {
+  part: ReportingPart;
   /** The part's current view of the node, such as `alive`. */
   says: string;
   /** Time since the first part noticed the change, ms. */
@@ -21,11 +21,11 @@ export interface Stop {
  * @param since clock time, ms
  * @returns the parts in the order in which they noticed the last change; empty if that change is older than `since`
  */
-export function describeJourney(
+export function tracePropagation(
   details: Record<string, string>,
-  times: Partial<Record<Part, number>>,
+  times: Partial<Record<ReportingPart, number>>,
   since: number,
-): Stop[] {
+): PropagationStop[] {
   const stops = PARTS.flatMap((part) => {
     const at = times[part];
     return at === undefined ? [] : [{ part, says: details[part] ?? "-", at }];

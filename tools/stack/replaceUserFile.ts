@@ -5,7 +5,7 @@ import { rmSync, statSync, writeFileSync } from "node:fs";
  * Replaces a user's file atomically, so that a full disk or a killed process leaves it intact. Preserves symbolic
  * links, mode and owner.
  */
-export function replaceFile(path: string, content: string | Buffer): void {
+export function replaceUserFile(path: string, content: string | Buffer): void {
   if (!existsSync(path)) return writeFileSync(path, content);
   const file = realpathSync(path);
   const { gid, mode, uid } = statSync(file);

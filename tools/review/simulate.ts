@@ -2,10 +2,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { formatResources, isForeign, SITE_PACKAGES } from "../stack/ownership";
 import { parseEvents } from "./events";
-import type { Version } from "./version";
+import type { GitRevision } from "./version";
 
 /** Runs the Pulumi CLI for one version, and returns its output. */
-export type Pulumi = (...words: string[]) => Promise<string>;
+export type PulumiRunner = (...words: string[]) => Promise<string>;
 
 /** URN patterns for all resources of these providers, directly below the stack or inside a component. */
 const DRY_RUN_URNS = SITE_PACKAGES.flatMap((name) => [`**::${name}:*:*::**`, `**$${name}:*:*::**`]);
@@ -14,7 +14,7 @@ const DRY_RUN_URNS = SITE_PACKAGES.flatMap((name) => [`**::${name}:*:*::**`, `**
  * @param log a file for Pulumi's events
  * @throws before the update, if the preview has a resource whose provider has no dry-run mode
  */
-export async function pretendDeployment(version: Version, pulumi: Pulumi, log: string) {
+export async function simulateDeployment(version: GitRevision, pulumi: PulumiRunner, log: string) {
   let declared: ReturnType<typeof readDeclared>;
   try {
     await pulumi("preview", "--suppress-progress", "--event-log", log);
@@ -36,7 +36,7 @@ const readDeclared = (log: string) =>
     ({ resourcePreEvent }) => resourcePreEvent?.metadata.new ?? [],
   );
 
-function refuseForeign({ name }: Version, declared: ReturnType<typeof readDeclared>): void {
+function refuseForeign({ name }: GitRevision, declared: ReturnType<typeof readDeclared>): void {
   const foreign = declared.filter(isForeign);
   if (foreign.length === 0) return;
   throw new Error(
