@@ -17,30 +17,30 @@ import type { Ignored } from "../lib/engine/dockerignore";
 import { isStray } from "../lib/engine/strayFiles";
 import { refuse } from "../lib/settings/refuseIfAny";
 
-/** The folder of this program: a checkout or an installed package. */
-const program = join(__dirname, "..");
+/** The root folder of this package: a checkout or an installed copy. */
+const packageRoot = join(__dirname, "..");
 
-/** Where the build contexts are. Git ignores this folder. */
+/** The folder of the build contexts. Git ignores it. */
 const contexts = join(__dirname, "dist");
 
 /**
  * The build context of one of the lab's images, as Pulumi records it: relative to the project. An inline program of the
- * Automation API does not run in the folder of its providers, so it gets an absolute path.
+ * Automation API runs in a different folder than its providers, so it gets an absolute path.
  */
 export function contextOf(image: string): string {
   return isInline() ? join(contexts, image) : relative(process.cwd(), join(contexts, image));
 }
 
-/** The sources of the bundled programs, and their files in the build contexts without `.js`. */
+/** The entry points of the bundled programs, and their paths in the build contexts without `.js`. */
 const PROGRAMS = [
   { in: "images/ha/src/main.ts", out: "ha/configurator" },
   { in: "images/webapp/src/server.ts", out: "webapp/server" },
 ];
 
 /**
- * With these options, the bytes of a program depend on the content of its modules, but not on their names and folders.
- * Otherwise, moving a source file would replace the containers. Short lines and the names of functions keep the messages
- * of unexpected errors readable.
+ * With these options, a bundle depends on the content of its modules, but not on their names and folders. Otherwise,
+ * moving a source file would replace the containers. Short lines and the original function names keep stack traces
+ * readable.
  */
 export const BUNDLING = {
   bundle: true,
@@ -61,14 +61,14 @@ const TYPE_OPTIONS =
 const IMAGES = ["base", "ha", "webapp"];
 
 /**
- * Writes one folder per image with everything that Docker needs to build it: the Dockerfile, the files of `rootfs` and the
- * bundled program. If no source has changed, nothing is written, because every preview would wait half a second for it.
+ * Writes one folder per image with everything that Docker needs to build it: the Dockerfile, the files of `rootfs` and
+ * the bundled program. If no source has changed, nothing is written, which saves half a second in every preview.
  *
  * Pulumi replaces the containers of an image if a path, a mode or the content of a file in its build
  * context changes. The folders are therefore the same in every checkout: the modes depend neither on the
  * umask nor on the file system, and the programs contain no path of the checkout.
  *
- * @throws with the file and the line if a program has a syntax error, or in a clone a wrong type
+ * @throws with the file and the line if a program has a syntax error or, in a clone, a type error
  */
 export function prepareBuildContexts(): void {
   const record = join(contexts, "sources");
@@ -78,7 +78,7 @@ export function prepareBuildContexts(): void {
     rmSync(contexts, { recursive: true, force: true });
     buildSync({
       ...BUNDLING,
-      absWorkingDir: program,
+      absWorkingDir: packageRoot,
       entryPoints: PROGRAMS,
       outdir: contexts,
     });
@@ -90,8 +90,8 @@ export function prepareBuildContexts(): void {
 
 const STRAY: Ignored = { has: isStray, hasExceptions: () => false };
 
-/** The programs in the images contain packages with the versions in package.json, so this file counts for each folder. */
-const sourcesIn = (folder: string) => ({ folder, dockerfile: join(program, "package.json") });
+/** The bundles contain packages whose versions are in package.json, so that file is part of each folder's digest. */
+const sourcesIn = (folder: string) => ({ folder, dockerfile: join(packageRoot, "package.json") });
 
 /** Copies file by file, so that a folder with only a `.DS_Store` does not become a service of s6. */
 function copyFiles(image: string): void {
@@ -100,26 +100,26 @@ function copyFiles(image: string): void {
   }
 }
 
-/** Checks the changed sources of the bundled programs, because esbuild ignores types. Only a clone has the file tsconfig.json. */
-function checkTypes(lastBuild: string): void {
-  if (!existsSync(lastBuild) || !existsSync(join(program, "tsconfig.json"))) return;
-  const built = statSync(lastBuild).mtimeMs;
+/** Type-checks the changed sources of the bundles, because esbuild ignores types. Only a clone has tsconfig.json. */
+function checkTypes(record: string): void {
+  if (!existsSync(record) || !existsSync(join(packageRoot, "tsconfig.json"))) return;
+  const builtAt = statSync(record).mtimeMs;
   const changed = PROGRAMS.map((program) => dirname(program.in))
-    .flatMap((folder) => readdirSync(join(program, folder)).map((name) => join(folder, name)))
-    .filter((file) => !isStray(file) && statSync(join(program, file)).mtimeMs > built);
+    .flatMap((folder) => readdirSync(join(packageRoot, folder)).map((name) => join(folder, name)))
+    .filter((file) => !isStray(file) && statSync(join(packageRoot, file)).mtimeMs > builtAt);
   if (changed.length === 0) return;
   const args = [require.resolve("typescript/bin/tsc"), ...TYPE_OPTIONS.split(" "), ...changed];
-  const { status, stdout } = spawnSync("node", args, { cwd: program, encoding: "utf8" });
+  const { status, stdout } = spawnSync("node", args, { cwd: packageRoot, encoding: "utf8" });
   if (status !== 0) refuse(stdout.trimEnd());
 }
 
-/** The programs in the images contain parts of `lib`. */
+/** The digest includes `lib`, because the bundles contain parts of it. */
 const digestSources = () =>
-  [join(program, "lib"), ...IMAGES.map((image) => join(__dirname, image))]
+  [join(packageRoot, "lib"), ...IMAGES.map((image) => join(__dirname, image))]
     .map((folder) => digestFiles(sourcesIn(folder), STRAY))
     .join("\n");
 
-/** Removes what a desktop or an editor has left here. Makes folders and scripts executable, and all other files not. */
+/** Removes stray files of desktops and editors. Makes folders and scripts executable, and no other files. */
 function normalize(folder: string): void {
   for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);

@@ -3,27 +3,27 @@ import { setTimeout as delay } from "node:timers/promises";
 
 export interface PollOptions {
   everyMs: number;
-  /** Longest wait. `look` runs at least once, even if no time is left. */
+  /** Longest wait. `read` runs at least once, even if no time is left. */
   withinMs: number;
-  /** Ends the wait with an AbortError, after the current `look` has ended. */
+  /** Aborts the wait with an AbortError, after the current `read` has finished. */
   signal?: AbortSignal;
 }
 
 /**
- * Calls `look` until its result is enough or the time is over.
+ * Calls `read` until `isDone` accepts its result or the time is up.
  *
- * @param look gets the remaining time in ms; its errors end the wait
- * @returns the last result of `look`, which may not be enough
+ * @param read gets the remaining time in ms; if it throws, so does this function
+ * @returns the last result of `read`, also after a timeout
  */
 export async function poll<T>(
-  look: (leftMs: number) => Promise<T>,
-  isEnough: (seen: T) => boolean,
+  read: (remainingMs: number) => Promise<T>,
+  isDone: (result: T) => boolean,
   { everyMs, withinMs, signal }: PollOptions,
 ): Promise<T> {
   const deadline = performance.now() + withinMs;
   for (;;) {
-    const seen = await look(deadline - performance.now());
-    if (isEnough(seen) || performance.now() > deadline) return seen;
+    const result = await read(deadline - performance.now());
+    if (isDone(result) || performance.now() > deadline) return result;
     await delay(everyMs, undefined, { signal });
   }
 }

@@ -14,12 +14,12 @@ export interface ProxyNode {
   port: number;
 }
 
-/** A valid name of a node added by hand (RFC 1123 label): as a server in HAProxy, as a file in /nodes and as a host name. */
+/** Valid names of manually added nodes (RFC 1123 labels). A name is also used as an HAProxy server and in /nodes. */
 export const NODE_NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
 const naturally = new Intl.Collator("en", { numeric: true });
 
-/** Sorts the nodes in natural order: s2 before s10. Those of other services, such as api.1, come last. */
+/** Sorts the nodes in natural order: s2 before s10. The nodes of other services, such as api.1, come last. */
 export function sortNodes<T extends { name: string }>(nodes: readonly T[]): T[] {
   return [...nodes].sort(
     ({ name: a }, { name: b }) =>
@@ -36,7 +36,7 @@ export function sortNodes<T extends { name: string }>(nodes: readonly T[]): T[] 
  *
  * @param template text of haproxy.cfg.hbs
  * @param settings `settings` in the template
- * @param nodes `nodes` in the template: in a backend its own, elsewhere those of the first service
+ * @param nodes `nodes` in the template: inside a backend that backend's nodes, elsewhere the main service's
  * @throws Error if the template does not compile or reads a value that does not exist
  */
 export function renderHaproxyConfig(
@@ -44,22 +44,25 @@ export function renderHaproxyConfig(
   settings: ProxySettings,
   nodes: readonly ProxyNode[],
 ): string {
-  const placed = settings.byName ? nodes.map((node) => ({ ...node, address: node.name })) : nodes;
+  const addressed = settings.byName
+    ? nodes.map((node) => ({ ...node, address: node.name }))
+    : nodes;
   const { health, nodeCapacity, others, relayPort } = settings;
   const backends = [{ suffix: "", health, relayPort }, ...others].map((backend) => ({
     ...backend,
     // The autoscaler adds no nodes to the other services.
     nodeCapacity: backend.suffix ? 0 : nodeCapacity,
     settings,
-    changes: settings.routes.flatMap((it) => (it.suffix === backend.suffix && it.change) || []),
-    nodes: sortNodes(placed.filter(({ name }) => suffixOf(name) === backend.suffix)),
+    changes: settings.routes.flatMap(
+      (route) => (route.suffix === backend.suffix && route.change) || [],
+    ),
+    nodes: sortNodes(addressed.filter(({ name }) => suffixOf(name) === backend.suffix)),
   }));
   const hosts = settings.routes.flatMap(({ host }) => host ?? []).join(" ");
-  const { nodes: own } = backends[0];
   return compile(template)({
     settings,
     backends,
-    nodes: own,
+    nodes: backends[0].nodes,
     hosts,
     isReplacing: !!settings.isReplacing,
     hasPassword: !!settings.hasPassword,
@@ -91,13 +94,13 @@ export const STATS_USER = "admin";
  * Renders users.cfg, which HAProxy reads in addition to haproxy.cfg. Therefore previews, diffs and logs of haproxy.cfg
  * do not contain the hashes.
  *
- * @param statistics bcrypt hash of the statistics' password; undefined if they have none
- * @param site the same for the visitors' password
+ * @param statistics bcrypt hash of the statistics password; undefined if there is none
+ * @param site bcrypt hash of the site password; undefined if there is none
  */
 export function renderUsers(statistics?: string, site?: string): string {
   const list = (name: string, user: string, hash?: string) =>
     `userlist ${name}\n${hash ? `  user ${user} password ${hash}\n` : ""}`;
-  // Who has this text in a cookie knows the password.
+  // A cookie with this value proves that the visitor has entered the password.
   const pass = site && createHash("sha256").update(site).digest("hex");
   const variable = pass ? `global\n  set-var proc.pass str(${pass})\n` : "";
   return list("statistics", STATS_USER, statistics) + list("visitors", "visitor", site) + variable;

@@ -1,9 +1,9 @@
-/** Certificates with their private keys, in the forms in which other tools save them. */
+/** Parses certificates and private keys in the various PEM layouts in which other tools save them. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----/gs;
 
-/** Finds the parts in any order, with any line ends, and with other text between them. `own` is the key's certificate. */
+/** Finds the PEM blocks in any order, with any line endings or text between them. `leaf` matches the private key. */
 function parse(text: string) {
   // A file in UTF-16 arrives with zeros between the letters.
   const blocks = [...text.replace(/[\0\r]/g, "").matchAll(BLOCK)];
@@ -15,21 +15,28 @@ function parse(text: string) {
   const [key] = find(/PRIVATE KEY$/)
     .slice(0, 1)
     .map((part) => createPrivateKey(part));
-  return { certificates, key, own: certificates.find((it) => key && it.checkPrivateKey(key)) };
+  return {
+    certificates,
+    key,
+    leaf: certificates.find((certificate) => key && certificate.checkPrivateKey(key)),
+  };
 }
 
 /**
- * Brings a certificate into the form that HAProxy needs: the certificate of the key, those of its issuers, then the
- * key. A text that cannot be used stays as it is, and {@link expectCertificate} says why.
+ * Puts the blocks into the order that HAProxy needs: the leaf certificate, its issuers, then the key. An unusable text
+ * is returned unchanged, and {@link expectCertificate} says what is wrong with it.
  */
 export function orderCertificate(text: string): string {
   try {
-    const { certificates, key, own } = parse(text);
-    if (own === undefined) return text;
+    const { certificates, key, leaf } = parse(text);
+    if (leaf === undefined) return text;
     const chain: X509Certificate[] = [];
-    for (let next: X509Certificate | undefined = own; next;) {
+    let next: X509Certificate | undefined = leaf;
+    while (next) {
       chain.push(next);
-      next = certificates.find((it) => !chain.includes(it) && chain.at(-1)!.checkIssued(it));
+      next = certificates.find(
+        (issuer) => !chain.includes(issuer) && chain.at(-1)!.checkIssued(issuer),
+      );
     }
     return [...chain.map(String), key.export({ type: "pkcs8", format: "pem" })].join("");
   } catch {
@@ -39,16 +46,16 @@ export function orderCertificate(text: string): string {
 
 /** If HAProxy cannot use a certificate, returns what is expected instead. */
 export function expectCertificate(text: string): string | undefined {
-  const join = "join both with: cat certificate.pem key.pem";
+  const hint = "join both with: cat certificate.pem key.pem";
   try {
     const parsed = parse(text);
     if (parsed.certificates.length === 0) {
       return parsed.key
-        ? `a certificate too; ${join}`
+        ? `a certificate too; ${hint}`
         : "certificate and private key in PEM format";
     }
-    if (parsed.key === undefined) return `the certificate's private key too; ${join}`;
-    return parsed.own ? undefined : "the private key of the certificate";
+    if (parsed.key === undefined) return `the certificate's private key too; ${hint}`;
+    return parsed.leaf ? undefined : "the private key of the certificate";
   } catch {
     return /ENCRYPTED/.test(text)
       ? "a private key without a password; remove it with: openssl pkey -in key.pem -out plain.pem"
@@ -61,16 +68,16 @@ export function expectRoot(text: string): string | undefined {
   try {
     if (parse(text).certificates.length > 0) return undefined;
   } catch {
-    // The part is damaged.
+    // A damaged block gets the same message as a missing one.
   }
   return "a certificate in PEM format";
 }
 
 /**
- * Name of the balancer's volume with the certificates for `domain`. It does not have the lab's id, so that a lab that was
- * destroyed and created again needs no new certificates.
+ * Name of the balancer's volume with the certificates for `domain`. The name does not contain the lab's id, so a lab
+ * that is destroyed and created again needs no new certificates.
  */
 export const certificateVolume = (namePrefix: string) => `${namePrefix}heig-certificates`;
 
 /** The time after which browsers refuse the certificate. */
-export const findExpiry = (text: string): Date => new Date(parse(text).own!.validTo);
+export const findExpiry = (text: string): Date => new Date(parse(text).leaf!.validTo);

@@ -1,8 +1,8 @@
-/** What the name of a node says about the service that it runs. */
+/** Derives a node's service from the node's name. */
 
 /**
- * What the names end with that belong to the service of a node: `.api` for `api.1`, and nothing for `s1`, which runs the
- * service that visitors open. No node added by hand has a dot in its name.
+ * The suffix of all names that belong to a node's service: `.api` for `api.1`, and empty for `s1`, which runs the main
+ * service. Manually added nodes never have a dot in their names.
  */
 export function suffixOf(node: string): string {
   const service = node.slice(0, Math.max(node.lastIndexOf("."), 0));

@@ -1,4 +1,4 @@
-/** Tells the owner of the site about problems that the balancer sees. */
+/** Sends alerts about the site to the webhook in the setting `alertUrl`. */
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -12,139 +12,153 @@ import { readWorker, type Worker } from "./haproxyProcess";
 import { paths } from "./paths";
 import { readPushed, type Pushed } from "./pushed";
 
-const LOOK_EVERY_MS = 10_000;
-/** A site without nodes, or without HAProxy, for a shorter time is being updated or restarted. */
+const CHECK_EVERY_MS = 10_000;
+/** Shorter outages are normal during an update or a restart, and cause no alert. */
 const SITE_DOWN_MS = 30_000;
 const NODE_DOWN_S = 300;
-/** So many changes of a node's state within this time are no update. */
-const OFTEN = { times: 4, withinMs: 600_000 };
+/** A node is flapping if its state changes this often within this time. An update causes fewer changes. */
+const FLAPPING = { times: 4, withinMs: 600_000 };
 /** Errors that begin later than this after a release probably have another cause. */
 const ROLLBACK_WITHIN_MS = 30 * 60_000;
-const ANSWER_WITHIN_MS = 10_000;
+const WEBHOOK_TIMEOUT_MS = 10_000;
 const GIBIBYTE = 2 ** 30;
 
-/** Texts by the kind of the problem. */
+/** Alert messages, by the kind of problem. */
 type Problems = Record<string, string>;
 
 export class Alerts {
-  /** Since when no node of a service has served, by the end of the nodes' names. */
+  /** When each service lost its last healthy node, by the suffix of the nodes' names. */
   private readonly downSince = new Map<string, number>();
-  /** Times at which the state of each node has changed. */
+  /** Times at which the state of each node changed. */
   private readonly changes = new Map<string, number[]>();
-  private last = { at: Date.now(), worker: "" };
+  private lastCheck = { at: Date.now(), worker: "" };
 
   /** @param listCertificates a line for each certificate that is not renewed */
   constructor(private readonly listCertificates: (settings: ProxySettings) => Promise<string[]>) {}
 
-  /** Looks for problems without end. */
+  /** Checks for problems at regular intervals. Never returns. */
   async follow(): Promise<never> {
-    for (; ; await delay(LOOK_EVERY_MS)) {
-      await this.look().catch(({ message }: Error) => console.error(`alertUrl: ${message}`));
+    for (;;) {
+      await this.check().catch(({ message }: Error) => console.error(`alertUrl: ${message}`));
+      await delay(CHECK_EVERY_MS);
     }
   }
 
-  /** Sends each problem once, and once when it is over. What the address has not accepted is sent again later. */
-  async look(): Promise<void> {
+  /** Sends one alert when a problem appears and one when it is resolved. The next check retries a failed delivery. */
+  async check(): Promise<void> {
     const pushed = await readPushed();
     if (!pushed?.alerts) return;
-    const [disk, worker] = [await findFullDisk(), await readWorker()];
-    const found: Problems = {
+    const disk = await findFullDisk();
+    const worker = await readWorker();
+    const problems: Problems = {
       ...this.findFailing(worker, pushed.settings),
       ...findErrors(worker, pushed),
       ...(disk && { disk }),
     };
     for (const text of await this.listCertificates(pushed.settings)) {
-      found[`certificate ${text.split(" ", 1)[0]}`] = text;
+      problems[`certificate ${text.split(" ", 1)[0]}`] = text;
     }
     const sent = JSON.parse((await readIfThere(paths.alerts)) ?? "{}") as Problems;
-    for (const kind of new Set([...Object.keys(found), ...Object.keys(sent)])) {
-      const isOver = !(kind in found);
-      // While a whole service is away, only that is known of its nodes.
-      if (isOver ? this.downSince.has(suffixOf(kind)) : kind in sent) continue;
-      await send(pushed.alerts, isOver ? `It is over: ${sent[kind]}` : found[kind]);
-      if (isOver) delete sent[kind];
-      else sent[kind] = found[kind];
+    for (const kind of new Set([...Object.keys(problems), ...Object.keys(sent)])) {
+      if (kind in problems) {
+        if (kind in sent) continue;
+        await send(pushed.alerts, problems[kind]);
+        sent[kind] = problems[kind];
+      } else {
+        // While a whole service is down, its nodes are not checked individually, so their problems may persist.
+        if (this.downSince.has(suffixOf(kind))) continue;
+        await send(pushed.alerts, `Resolved: ${sent[kind]}`);
+        delete sent[kind];
+      }
       await replaceFile(paths.alerts, JSON.stringify(sent));
     }
   }
 
   private findFailing(worker: Worker | undefined, settings: ProxySettings): Problems {
-    const [now, last] = [Date.now(), this.last];
-    this.last = { at: now, worker: worker?.id ?? "" };
-    const servers = (worker?.servers ?? []).filter((it) => !isHeld(it));
+    const now = Date.now();
+    const last = this.lastCheck;
+    this.lastCheck = { at: now, worker: worker?.id ?? "" };
+    const servers = (worker?.servers ?? []).filter((server) => !isHeld(server));
     const down = servers.filter(({ status }) => !status.startsWith("UP"));
-    const found: Problems = {};
-    const isDown = new Set(["", ...settings.others.map(({ suffix }) => suffix)]);
-    for (const { name } of servers.filter((it) => !down.includes(it)))
-      isDown.delete(suffixOf(name));
-    for (const suffix of this.downSince.keys()) {
-      if (!isDown.has(suffix)) this.downSince.delete(suffix);
+    const problems: Problems = {};
+
+    const downServices = new Set(["", ...settings.others.map(({ suffix }) => suffix)]);
+    for (const server of servers) {
+      if (!down.includes(server)) downServices.delete(suffixOf(server.name));
     }
-    for (const suffix of isDown) {
+    for (const suffix of this.downSince.keys()) {
+      if (!downServices.has(suffix)) this.downSince.delete(suffix);
+    }
+    for (const suffix of downServices) {
       const since = this.downSince.get(suffix) ?? now;
       this.downSince.set(suffix, since);
       const text = `No node${suffix.replace(".", " of ")} serves.`;
-      if (now - since >= SITE_DOWN_MS) found[`site${suffix}`] = text;
+      if (now - since >= SITE_DOWN_MS) problems[`site${suffix}`] = text;
     }
-    if (!worker) return found.site ? { site: "HAProxy does not run." } : {};
-    for (const server of servers.filter(({ name }) => !isDown.has(suffixOf(name)))) {
+    if (!worker) return problems.site ? { site: "HAProxy is not running." } : {};
+
+    for (const server of servers.filter(({ name }) => !downServices.has(suffixOf(name)))) {
       const { name, unchangedFor } = server;
-      // A new worker begins to count anew.
+      // A reload resets `unchangedFor`, which is not a change of state.
       const hasChanged = worker.id === last.worker && now - 1000 * unchangedFor > last.at;
       const changes = [...(this.changes.get(name) ?? []), ...(hasChanged ? [now] : [])];
-      const recent = changes.filter((at) => at > now - OFTEN.withinMs);
+      const recent = changes.filter((at) => at > now - FLAPPING.withinMs);
       this.changes.set(name, recent);
-      if (recent.length >= OFTEN.times) found[name] = `${name} fails again and again.`;
-      else if (down.includes(server) && unchangedFor >= NODE_DOWN_S) {
-        found[name] =
-          `${name} does not serve: ${describeCheck(server, healthOf(settings, name).path)}.`;
+      if (recent.length >= FLAPPING.times) {
+        problems[name] = `${name} is flapping: it keeps going down and up.`;
+      } else if (down.includes(server) && unchangedFor >= NODE_DOWN_S) {
+        const reason = describeCheck(server, healthOf(settings, name).path);
+        problems[name] = `${name} does not serve: ${reason}.`;
       }
     }
-    return found;
+    return problems;
   }
 }
 
-/** Errors since a new version. Its predecessor is gone, so nothing can compare them any more, and the owner decides. */
+/**
+ * Finds services whose error rate has risen since their last release. The previous version is gone, so there is no
+ * control group, and the owner has to decide about a rollback.
+ */
 function findErrors(worker: Worker | undefined, { versions = {} }: Pushed): Problems {
-  const found: Problems = {};
+  const problems: Problems = {};
   for (const [backend, { at, start, before }] of Object.entries(versions)) {
     const now = countBetween(start, worker?.services[backend]);
     const service = backend.replace(/^nodes/, "");
-    // In the long run, a smaller share can have many reasons.
+    // Over a long time, an error rate below 1 % can have many other causes.
     if (isWorse(now, before) && now.failed >= 0.01 * now.requests) {
       const isRecent = Date.now() - at < ROLLBACK_WITHIN_MS;
-      found[`version${service}`] =
+      problems[`version${service}`] =
         `${percent(now)} of the requests${service.replace(".", " to ")} have failed since the last release, ` +
         `and ${percent(before)} before it.` +
         (isRecent ? " If the release is the cause, run: npx scaling-lab rollback" : "");
     }
   }
-  return found;
+  return problems;
 }
 
-/** So much of a small or a large disk has to be free, for a build and the logs. */
-const LEAST_FREE = { part: 0.1, bytes: 5 * GIBIBYTE };
+/** Free space for a build and the logs: a fraction of a small disk, or a fixed amount on a large one. */
+const MIN_FREE = { part: 0.1, bytes: 5 * GIBIBYTE };
 
 /**
- * The balancer's own file system is usually on the disk with all images, volumes and logs of the engine.
+ * Checks the balancer's file system, which is usually on the same disk as the engine's images, volumes and logs.
  *
- * @returns a text if the disk is nearly full
+ * @returns a message if the disk is nearly full
  */
 export async function findFullDisk(): Promise<string | undefined> {
   const { bavail, blocks, bsize } = await statfs(dirname(paths.alerts));
   const free = bavail * bsize;
-  if (bavail / blocks >= LEAST_FREE.part || free >= LEAST_FREE.bytes) return undefined;
+  if (bavail / blocks >= MIN_FREE.part || free >= MIN_FREE.bytes) return undefined;
   return `The disk is nearly full: ${(free / GIBIBYTE).toFixed(1)} GiB are free.`;
 }
 
-/** Slack, Mattermost and Discord show one of these fields. */
+/** Posts an alert. Slack and Mattermost show the field `text`, and Discord shows `content`. */
 async function send({ site, url }: NonNullable<Pushed["alerts"]>, text: string): Promise<void> {
   const line = `${site}: ${text}`;
-  const answer = await fetch(url, {
+  const response = await fetch(url, {
     method: "POST",
     headers: { "content-type": "application/json" },
     body: JSON.stringify({ text: line, content: line }),
-    signal: AbortSignal.timeout(ANSWER_WITHIN_MS),
+    signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS),
   });
-  if (!answer.ok) throw new Error(`the address answered ${answer.status}`);
+  if (!response.ok) throw new Error(`the webhook returned ${response.status}`);
 }

@@ -1,4 +1,4 @@
-/** Turns the text of a haproxy.cfg into the configuration on which HAProxy runs. */
+/** Applies a haproxy.cfg to the running HAProxy. */
 import { rename } from "node:fs/promises";
 import { readIfThere, replaceFile, writeCandidate } from "./files";
 import { checkConfig, readWorker, reload, type Worker } from "./haproxyProcess";
@@ -8,14 +8,14 @@ import { changeServers, differInServersOnly, hasServers, listServers } from "./s
 
 /** Everything on which {@link decideApply} depends. */
 export interface Snapshot {
-  /** The wanted haproxy.cfg. */
+  /** The desired haproxy.cfg. */
   text: string;
-  /** Whether to overwrite a haproxy.cfg that only a person has changed. Otherwise, a refresh can show the change. */
+  /** Whether to overwrite haproxy.cfg if a manual edit is the only difference. If not, a refresh can show the edit. */
   isRepair: boolean;
   /** The file on disk. */
   live?: string;
   worker?: Worker;
-  /** The text on which this worker runs; undefined if that is not certain. */
+  /** The configuration that the worker runs on; undefined if unknown. */
   running?: string;
 }
 
@@ -34,30 +34,30 @@ export function decideApply({ text, isRepair, live, worker, running }: Snapshot)
 
 /** A change that was applied. */
 export interface Applied {
-  way: ApplyMethod;
+  method: ApplyMethod;
   /** Duration, ms. */
   ms: number;
-  /** The text on which HAProxy ran before, if any. */
+  /** The configuration that HAProxy ran on before, if any. */
   before?: string;
-  /** Whether a person had changed the file, which is overwritten now. */
+  /** Whether the change overwrote a manual edit of the file. */
   isEditGone: boolean;
 }
 
-/** Knows on which text HAProxy runs. After a restart of the configurator, the first apply is a reload. */
+/** Tracks the configuration that HAProxy runs on. After a restart of the configurator, the first apply is a reload. */
 export class RunningConfig {
   /**
    * The last text that was applied, and the worker that runs on it or is about to start. Undefined during a change and
-   * after one that failed.
+   * after a failed change.
    */
   private last?: { text: string; worker?: string };
 
   /**
-   * Applies a text if HAProxy does not run on it yet. If only servers differ, the Runtime API changes them and the worker
-   * continues with its connections and counters. Otherwise, or if that fails, HAProxy checks the new file and reloads. The
-   * file is always written first, so HAProxy also starts with it after a crash.
+   * Applies a text unless HAProxy already runs on it. If only servers differ, the Runtime API changes them, and the
+   * worker keeps its connections and counters. Otherwise, or if that fails, HAProxy checks the new file and reloads.
+   * The file is always written first, so HAProxy also starts with it after a crash.
    *
    * @returns undefined if there was nothing to do
-   * @throws Error with HAProxy's message; the file is then as before
+   * @throws Error with HAProxy's message, after the previous file has been restored
    */
   async apply(text: string, isRepair: boolean): Promise<Applied | undefined> {
     const started = Date.now();
@@ -66,25 +66,27 @@ export class RunningConfig {
     // After a crash, s6 has started a new worker on the file.
     const running =
       last && (last.worker === worker?.id || last.text === live) ? last.text : undefined;
-    const step = decideApply({ text, isRepair, live, worker, running });
-    if (step === "none") return undefined;
-    this.forget();
-    const isChanged = step === "servers" && (await changeRunning(worker!, running!, text));
-    if (!isChanged) await replaceConfig(text, live, worker);
-    // If there was a file, a worker that is just starting can have read that one.
+    const action = decideApply({ text, isRepair, live, worker, running });
+    if (action === "none") return undefined;
+    this.invalidate();
+    const isChangedAtRuntime =
+      action === "servers" && (await changeRunning(worker!, running!, text));
+    if (!isChangedAtRuntime) await replaceConfig(text, live, worker);
+    // A worker that is just starting may have read the previous file, if there was one.
     if (worker || live === undefined) this.last = { text, worker: (await readWorker())?.id };
-    const way = isChanged ? "Runtime API" : worker ? "reload" : "start";
+    let method: ApplyMethod = worker ? "reload" : "start";
+    if (isChangedAtRuntime) method = "Runtime API";
     const isEditGone = running !== undefined && live !== running && live !== text;
-    return { way, ms: Date.now() - started, before: running ?? live, isEditGone };
+    return { method, ms: Date.now() - started, before: running ?? live, isEditGone };
   }
 
-  /** Makes the next apply a reload, because something else than haproxy.cfg has changed. */
-  forget(): void {
+  /** Makes the next apply a reload. Needed when something other than haproxy.cfg has changed. */
+  invalidate(): void {
     this.last = undefined;
   }
 }
 
-/** @returns whether the Runtime API has made the change */
+/** @returns whether the change through the Runtime API succeeded */
 async function changeRunning(worker: Worker, before: string, text: string): Promise<boolean> {
   try {
     await replaceFile(paths.config, text);
@@ -96,16 +98,16 @@ async function changeRunning(worker: Worker, before: string, text: string): Prom
   }
 }
 
-/** Without a worker, s6 starts HAProxy as soon as the file is there. */
+/** Checks and installs a new file, and reloads. Without a worker, s6 starts HAProxy as soon as the file exists. */
 async function replaceConfig(text: string, before?: string, worker?: Worker): Promise<void> {
   try {
     const candidate = await writeCandidate(paths.config, text);
-    const complaint = await checkConfig(candidate);
-    if (complaint !== undefined) throw new Error(`haproxy -c refused the config: ${complaint}`);
+    const problem = await checkConfig(candidate);
+    if (problem !== undefined) throw new Error(`haproxy -c refused the config: ${problem}`);
     await rename(candidate, paths.config);
     if (worker) await reload();
   } catch (error) {
-    // The previous worker continues. If it ends, HAProxy has to start again.
+    // The previous worker keeps running. If it crashes, HAProxy needs a valid file to start again.
     if (before !== undefined) await replaceFile(paths.config, before);
     throw error;
   }

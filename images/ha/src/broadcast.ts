@@ -18,10 +18,7 @@ const MAX_DIFF_LINES = 60;
 /** Sends one line to a watcher. */
 export type Send = (reply: WatchReply) => void;
 
-/**
- * Sends events, views and HAProxy's counters to the programs that watch the lab. It reads the counters only if there
- * are such programs.
- */
+/** Sends events, views and HAProxy's counters to watchers, such as the live page. Samples only while there is one. */
 export class Broadcast {
   private readonly events: LabEvent[] = [];
   private lastNote = "";
@@ -29,36 +26,38 @@ export class Broadcast {
 
   constructor(private readonly readViews: () => Promise<Views>) {}
 
-  /** Keeps an event and sends it. */
-  tell(happening: LabEventDetails): void {
+  /** Sends an event to the current watchers, and keeps it for later ones. */
+  publish(happening: LabEventDetails): void {
     const event = { id: randomUUID(), at: Date.now(), ...happening };
     this.events.push(event);
     if (this.events.length > MAX_EVENTS) this.events.shift();
     for (const send of this.watchers) send({ event });
   }
 
-  /** Logs a problem and sends it, once if it repeats. */
-  complain(text: string): void {
+  /** Logs and publishes a problem, unless it repeats the previous one. */
+  reportProblem(text: string): void {
     if (text === this.lastNote) return;
     this.lastNote = text;
     console.error(text);
-    this.tell({ what: "note", text });
+    this.publish({ what: "note", text });
   }
 
-  /** Sends the events so far, and then everything new until the watcher has ended. */
-  async serve(send: Send, ended: Promise<void>): Promise<void> {
+  /** Sends the stored events, and then everything new until the watcher disconnects. */
+  async serve(send: Send, disconnected: Promise<void>): Promise<void> {
     for (const event of this.events) send({ event });
     this.watchers.add(send);
-    void ended.then(() => this.watchers.delete(send));
-    for (let last = ""; this.watchers.has(send); await delay(SAMPLE_EVERY_MS)) {
+    void disconnected.then(() => this.watchers.delete(send));
+    let lastViews = "";
+    while (this.watchers.has(send)) {
       const [views, sample] = await Promise.all([
         this.readViews().catch(() => undefined),
         readTraffic(),
       ]);
       const text = JSON.stringify(views);
-      if (views && text !== last) send({ views });
-      last = text;
+      if (views && text !== lastViews) send({ views });
+      lastViews = text;
       send({ sample });
+      await delay(SAMPLE_EVERY_MS);
     }
   }
 }
@@ -73,6 +72,6 @@ export function listDifferences(before: string, after: string): string[] {
           .map((line) => `${added ? "+" : "-"} ${line.trim()}`)
       : [],
   );
-  const more = lines.length - MAX_DIFF_LINES;
-  return more > 0 ? [...lines.slice(0, MAX_DIFF_LINES), `… and ${more} more`] : lines;
+  const omitted = lines.length - MAX_DIFF_LINES;
+  return omitted > 0 ? [...lines.slice(0, MAX_DIFF_LINES), `… and ${omitted} more`] : lines;
 }

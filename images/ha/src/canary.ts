@@ -1,4 +1,4 @@
-/** The canary check: some of the requests go to the new version, and their outcomes are compared with those of the others. */
+/** The canary check: sends some requests to the new version, and compares their outcomes with those of the rest. */
 import { setTimeout as delay } from "node:timers/promises";
 import { reportDown, reportPass, reportWorse, type CanaryResult } from "./canaryReport";
 import { tallyBefore, tallyPages } from "./canaryRounds";
@@ -17,27 +17,27 @@ import type { Wait } from "./readiness";
 import { sendCommands, setState } from "./servers";
 import { pairNodes, type Routing, type Successors } from "./successors";
 
-const LOOK_EVERY_MS = 250;
-/** If the last visitor came so long ago, there is nothing to compare. */
+const POLL_EVERY_MS = 250;
+/** If the last request is older than this, the site is idle and there is nothing to compare. */
 const IDLE_S = 5;
-/** Number of looks at which a node may be down. A program that has just started can be too slow for a moment. */
-const MOST_DOWN = 6;
-/** If the new version has had no request after this time, the chosen clients are not visiting. */
+/** Number of polls at which a canary may be down. An application that has just started can be slow for a moment. */
+const MAX_DOWN_POLLS = 6;
+/** If the new version gets no request within this time, the chosen clients are inactive, and more are sent to it. */
 const WIDEN_AFTER_MS = 2000;
-const MOST_ATTEMPTS = 3;
-/** Time in which HAProxy starts again and gets requests. */
+const MAX_ATTEMPTS = 3;
+/** Time that HAProxy needs to restart and get requests again. */
 const RESTART_MS = 2000;
 
-/** The nodes are given by their names. */
+/** The input of a canary check. Nodes are given by name. */
 interface CanaryCheck {
-  /** They have the new version. */
+  /** Nodes with the new version. */
   canaries: string[];
-  /** They have the current version. There are none if the only group was stopped first. */
+  /** Nodes with the current version. Empty if the only group was stopped first. */
   current: string[];
-  /** Those of `current` whose sticky clients can be sent to the canaries. */
+  /** The nodes in `current` whose sticky clients can be sent to the canaries. */
   replaced: string[];
   before: ReadonlyMap<string, Tally>;
-  /** Longest duration. */
+  /** Maximum duration. */
   seconds: number;
 }
 
@@ -65,14 +65,14 @@ function planRouting({ canaries, current, replaced }: CanaryCheck, isWide: boole
 const serversOf = ({ servers }: Worker, names: string[]) =>
   servers.filter(({ name }) => names.includes(name));
 
-/** Compares the versions until the result is clear, or the time is over. Afterwards, all nodes get requests as usual. */
+/** Compares the versions until the result is clear or the time is up. Afterwards, all nodes get requests as usual. */
 export async function runCanary(
   check: CanaryCheck,
   successors: Successors,
   wait: Omit<Wait, "deadline">,
 ): Promise<CanaryResult> {
   // A new worker has lost the counters and the maps. That must not let a version pass unchecked.
-  for (let attempt = 1; attempt <= MOST_ATTEMPTS; attempt++) {
+  for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     const result = await compare(check, successors, wait);
     if (result) return result;
     await delay(RESTART_MS, undefined, { signal: wait.signal });
@@ -80,7 +80,7 @@ export async function runCanary(
   throw new Error("HAProxy keeps restarting during the canary check");
 }
 
-/** @returns undefined if HAProxy has restarted or reloaded meanwhile */
+/** @returns undefined if HAProxy restarted or reloaded during the comparison */
 async function compare(
   check: CanaryCheck,
   successors: Successors,
@@ -99,44 +99,48 @@ async function compare(
 
   const began = Date.now();
   const roundMs = (1000 * seconds) / ROUNDS;
-  /** When each round has ended, by its name. */
-  const ends = new Map<string, number>();
-  const roundName = () => `${began}-${ends.size}`;
+  /** End time of each finished round, by the round's name. */
+  const roundEnds = new Map<string, number>();
+  const roundName = () => `${began}-${roundEnds.size}`;
   const route = (isWide: boolean) =>
     successors.route(canaries[0], planRouting(check, isWide), 2000 * seconds);
-  // HAProxy's load balancing skips a server in the state `drain`, so the version of each request is known when it begins.
+  // The load balancing skips a draining server, so the version of each request is known when the request begins.
   const setCanaries = (state: "drain" | "ready") =>
     sendCommands(canaries.map((name) => setState(name, state)));
   let isWide = false;
-  let down = 0;
+  let downPolls = 0;
   try {
     await route(isWide);
     if (current.length > 0) await setCanaries("drain");
     await successors.beginRound(canaries[0], roundName());
-    for (let worker: Worker | undefined = start; ;) {
+    let worker = start;
+    for (;;) {
       const hasControl = serversOf(worker, current).some(({ status }) => status.startsWith("UP"));
       await setCanaries(hasControl ? "drain" : "ready");
-      await delay(LOOK_EVERY_MS, undefined, { signal });
-      if (Date.now() - began >= roundMs * (ends.size + 1)) {
-        ends.set(roundName(), Date.now());
+      await delay(POLL_EVERY_MS, undefined, { signal });
+      if (Date.now() - began >= roundMs * (roundEnds.size + 1)) {
+        roundEnds.set(roundName(), Date.now());
         await successors.beginRound(canaries[0], roundName());
       }
-      const ages = [...ends].map(([name, end]) => [name, (Date.now() - end) / 1000] as const);
+      const ages = [...roundEnds].map(([name, end]) => [name, (Date.now() - end) / 1000] as const);
       const rounds = new Map([...ages, [roundName(), -1]]);
       const table = await readStickTable("rollout-pages");
-      worker = await readWorker();
-      if (worker?.id !== start.id) return undefined;
+      const latest = await readWorker();
+      if (latest?.id !== start.id) return undefined;
+      worker = latest;
       const pages = tallyPages(table, { backend, before, canaries, rounds });
       pages.push(tallyTruncated(check, pages, start, worker));
 
       const isDown = (names: string[]) =>
         serversOf(worker, names).some(({ status }) => status.startsWith("DOWN"));
-      if (hasControl && isDown(canaries) && !isDown(current)) down++;
-      if (down > MOST_DOWN) return reportDown();
-      const verdict = judgeCanary(pages, before, ends.size);
+      if (hasControl && isDown(canaries) && !isDown(current)) downPolls++;
+      if (downPolls > MAX_DOWN_POLLS) return reportDown();
+      const verdict = judgeCanary(pages, before, roundEnds.size);
       if (verdict === "fail") return reportWorse(pages);
-      // A node that has been down gets the whole time.
-      if (verdict === "pass" && (down === 0 || ends.size >= ROUNDS)) return reportPass(pages);
+      // If a canary has been down, the check runs for its full duration.
+      if (verdict === "pass" && (downPolls === 0 || roundEnds.size >= ROUNDS)) {
+        return reportPass(pages);
+      }
 
       const isUnused = totalErrors(pages, "canary").requests === 0;
       if (isUnused && !isWide && Date.now() - began > WIDEN_AFTER_MS) {
@@ -152,12 +156,12 @@ async function compare(
 }
 
 /**
- * Responses that break off after their headers, as one more page. HAProxy counts them only for each server, together with
- * the connections that break earlier.
+ * Counts the responses that break off after their headers, as if they were one more page. HAProxy counts them only per
+ * server, together with the connections that break earlier.
  */
 function tallyTruncated(check: CanaryCheck, pages: Page[], start: Worker, now: Worker): Page {
   const total = (worker: Worker, names: string[], counter: "aborts" | "requests") =>
-    serversOf(worker, names).reduce((all, server) => all + server[counter], 0);
+    serversOf(worker, names).reduce((sum, server) => sum + server[counter], 0);
   const tally = (requests: number, aborts: number): Tally => {
     const broken = Math.max(0, Math.min(aborts, requests));
     return { ...NO_REQUESTS, ok: requests - broken, broken };

@@ -1,4 +1,4 @@
-/** What the user reads about a canary check. */
+/** Formats the result of a canary check for the user. */
 import { HANGS_AFTER_S } from "./canaryRounds";
 import { percent } from "./errorRates";
 import {
@@ -12,10 +12,10 @@ import {
 } from "./judgeCanary";
 import type { Report } from "./readiness";
 
-const MOST_PAGES_SHOWN = 5;
+const MAX_PAGES_SHOWN = 5;
 
 export interface CanaryResult extends Report {
-  /** Why the canary check has failed. */
+  /** Why the canary check failed; absent if it passed. */
   worse?: string;
 }
 
@@ -28,10 +28,10 @@ const fail = (lines: string[]): CanaryResult => ({
 export const reportDown = () => fail(["the new version stopped passing its health check"]);
 
 export const reportWorse = (pages: Page[]) =>
-  fail(["the new version is worse", ...formatPages(listWorsePages(pages))]);
+  fail(["the new version has a higher error rate", ...formatPages(listWorsePages(pages))]);
 
-export function reportPass(all: Page[]): CanaryResult {
-  const pages = all.filter(({ name }) => name !== TRUNCATED);
+export function reportPass(allPages: Page[]): CanaryResult {
+  const pages = allPages.filter(({ name }) => name !== TRUNCATED);
   const canary = totalErrors(pages, "canary");
   const current = totalErrors(pages, "current");
   if (canary.requests === 0) {
@@ -57,17 +57,17 @@ const FAILURES: [keyof Tally, string][] = [
 
 /** A line for each page, the worst first. */
 function formatPages(pages: Page[]): string[] {
-  const failed = (tally: Tally) => FAILURES.reduce((all, [kind]) => all + tally[kind], 0);
+  const failed = (tally: Tally) => FAILURES.reduce((sum, [kind]) => sum + tally[kind], 0);
   const sorted = pages.toSorted((a, b) => failed(b.canary) - failed(a.canary));
-  return sorted.slice(0, MOST_PAGES_SHOWN).map(({ before, canary, current, name }) => {
-    const [kind, words] = FAILURES.toSorted(([a], [b]) => canary[b] - canary[a])[0];
+  return sorted.slice(0, MAX_PAGES_SHOWN).map(({ before, canary, current, name }) => {
+    const [kind, outcome] = FAILURES.toSorted(([a], [b]) => canary[b] - canary[a])[0];
     const ratio = (tally: Tally) => `${tally[kind]} of ${countErrors([tally]).requests}`;
     const hasControl = countErrors([current]).requests > 0;
     const other = hasControl
       ? `${ratio(current)} on the current version`
       : `${ratio(before)} before`;
-    // Visitors choose the paths. Pulumi and terminals would take some characters for commands.
+    // Visitors choose the paths, and Pulumi and terminals interpret some characters as control sequences.
     const page = name.replace(/[^\w /.*~@%:+,=-]/g, "?");
-    return `${page}: ${ratio(canary)} requests ${words}, and ${other}`;
+    return `${page}: ${ratio(canary)} requests ${outcome}, and ${other}`;
   });
 }

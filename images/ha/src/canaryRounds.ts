@@ -1,6 +1,7 @@
 /**
- * Turns HAProxy's table `rollout-pages` into the numbers that judgeCanary.ts compares. HAProxy counts a request when it begins, under
- * the name of the current round, and again at its response. So it is known how long the requests without one have waited.
+ * Turns HAProxy's table `rollout-pages` into the numbers that judgeCanary.ts compares. HAProxy counts a request when it
+ * begins, under the name of the current round, and again at its response. The round therefore shows how long the
+ * requests without a response have been waiting.
  */
 import type { TableEntry } from "./haproxyProcess";
 import { NO_REQUESTS, type Page, type Tally } from "./judgeCanary";
@@ -12,7 +13,7 @@ export const HANGS_AFTER_S = 5;
 interface Row {
   /** Empty outside a canary check. */
   round: string;
-  /** The node to which the rollout has sent the requests; empty if it has left them to the load balancing. */
+  /** The node to which the rollout routed the requests; empty if the load balancing chose the node. */
   node: string;
   page: string;
   counters: TableEntry["counters"];
@@ -25,31 +26,34 @@ function parseRows(entries: TableEntry[], backend: string): Row[] {
   });
 }
 
-/** @param unanswered as what the requests without a response count; undefined if they have only just begun */
+/** @param countOpenAs the outcome for requests without a response; undefined ignores them because they just began */
 function toTally(
   requests: number,
   outcomes: number[],
-  unanswered?: "ok" | "late" | "hanging",
+  countOpenAs?: "ok" | "late" | "hanging",
 ): Tally {
   const [below500, clientErrors, serverErrors, broken] = outcomes;
   const open = Math.max(0, requests - below500 - serverErrors - broken);
   const ok = Math.max(0, below500 - clientErrors);
-  const answered = { ...NO_REQUESTS, ok, clientErrors, serverErrors, broken };
-  return unanswered ? { ...answered, [unanswered]: answered[unanswered] + open } : answered;
+  const tally = { ...NO_REQUESTS, ok, clientErrors, serverErrors, broken };
+  return countOpenAs ? { ...tally, [countOpenAs]: tally[countOpenAs] + open } : tally;
 }
 
 function add(a: Tally, b: Tally): Tally {
   const outcomes = Object.keys(a) as (keyof Tally)[];
-  return { ...a, ...Object.fromEntries(outcomes.map((it) => [it, a[it] + b[it]])) };
+  return {
+    ...a,
+    ...Object.fromEntries(outcomes.map((outcome) => [outcome, a[outcome] + b[outcome]])),
+  };
 }
 
 const OUTCOMES = ["gpc0", "gpc1", "gpc2", "gpc3"];
 
-/** The requests of the last minute for each page, without those of earlier canary checks. `late` counts the slow responses. */
+/** Tallies the last minute's requests per page, excluding earlier canary checks. `late` counts slow responses. */
 export function tallyBefore(entries: TableEntry[], backend: string): Map<string, Tally> {
   const pages = new Map<string, Tally>();
-  for (const { counters, page } of parseRows(entries, backend).filter((it) => it.round === "")) {
-    const outcomes = OUTCOMES.map((it) => counters[`${it}_rate`]);
+  for (const { counters, page } of parseRows(entries, backend).filter((row) => row.round === "")) {
+    const outcomes = OUTCOMES.map((counter) => counters[`${counter}_rate`]);
     const tally = {
       ...toTally(counters.http_req_rate, outcomes, "hanging"),
       late: counters.gpc4_rate,
@@ -64,28 +68,32 @@ export interface Trial {
   /** Names of the nodes with the new version. */
   canaries: string[];
   before: ReadonlyMap<string, Tally>;
-  /** Seconds since each round has ended, by its name; negative for the current round. */
+  /** Seconds since the end of each round, by the round's name; negative for the current round. */
   rounds: ReadonlyMap<string, number>;
 }
 
 /** A page with this fraction of slow responses is slow by nature, like an export or long polling. */
 const SLOW_PAGE_RATE = 0.25;
 
-/** As what the requests without a response count. @param age seconds since their round has ended */
+/**
+ * Decides how the requests without a response count.
+ *
+ * @param age seconds since the end of their round
+ */
 function classifyOpen(age: number, before: Tally) {
   if (age < 0) return undefined;
   if (before.late > SLOW_PAGE_RATE * before.ok) return "ok";
   return age >= HANGS_AFTER_S ? "hanging" : "late";
 }
 
-/** The requests of a canary check for each page. */
+/** Tallies the requests of a canary check per page. */
 export function tallyPages(entries: TableEntry[], trial: Trial): Page[] {
   const { backend, before, canaries, rounds } = trial;
   const pages = new Map<string, Page>();
   for (const { counters, node, page: name, round } of parseRows(entries, backend)) {
     const age = rounds.get(round);
     if (age === undefined) continue;
-    const outcomes = OUTCOMES.map((it) => counters[it]);
+    const outcomes = OUTCOMES.map((counter) => counters[counter]);
     const page = pages.get(name) ?? {
       name,
       canary: NO_REQUESTS,

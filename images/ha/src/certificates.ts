@@ -1,6 +1,6 @@
 /**
- * Gets and renews the certificates for the config key `domain`. dehydrated speaks with the authority. The results are in
- * a volume, so that a new balancer has them too.
+ * Obtains and renews the certificates for the setting `domain`, with the ACME client dehydrated. The certificates are
+ * stored in a volume, so they survive a replacement of the balancer.
  */
 import { execFile } from "node:child_process";
 import { createHash, X509Certificate } from "node:crypto";
@@ -21,8 +21,8 @@ import {
   type Certificate,
 } from "./renewal";
 
-const LOOK_EVERY_MS = 10_000;
-const ORDER_WITHIN_MS = 300_000;
+const CHECK_EVERY_MS = 10_000;
+const ORDER_TIMEOUT_MS = 300_000;
 
 type Settings = Pick<ProxySettings, "acmeRoot" | "acmeServer" | "domain">;
 
@@ -33,60 +33,62 @@ const pemOf = (name: string) => `${paths.acme}/${name}.pem`;
 const recordOf = (name: string) => `${paths.acme}/${name}.json`;
 
 export class Certificates {
-  private askedAt = 0;
-  private last: Promise<void> = Promise.resolve();
+  private requestedAt = 0;
+  private queue: Promise<void> = Promise.resolve();
 
   /** @param apply makes HAProxy read the certificates */
   constructor(private readonly apply: (reason: string) => Promise<void>) {}
 
-  /** Renews the certificates when it is time, without end. */
+  /** Renews the certificates when they are due. Never returns. */
   async follow(): Promise<never> {
-    for (; ; await delay(LOOK_EVERY_MS)) {
+    for (;;) {
       await this.renew().catch((error: Error) => console.error(error.message));
+      await delay(CHECK_EVERY_MS);
     }
   }
 
-  /** Orders the certificates that are missing, also after a failure. */
+  /** Orders the missing certificates now, without waiting for the backoff after a failure. */
   order(): Promise<void> {
-    this.askedAt = Date.now();
+    this.requestedAt = Date.now();
     return this.renew();
   }
 
   private renew(): Promise<void> {
-    this.last = this.last.catch(() => undefined).then(() => this.renewNow());
-    return this.last;
+    this.queue = this.queue.catch(() => undefined).then(() => this.renewNow());
+    return this.queue;
   }
 
   private async renewNow(): Promise<void> {
     const settings = (await readPushed())?.settings;
-    // Each name has its own certificate, so that a name that no longer leads here does not stop the others.
+    // Each name has its own certificate, so a name that no longer resolves to this host does not block the others.
     for (const name of settings ? listNames(settings) : []) {
-      const { server, failures, ...before } = await readCertificate(name);
-      const next = planOrder({ server, failures, ...before }, settings!.acmeServer, this.askedAt);
+      const certificate = await readCertificate(name);
+      const { server, failures } = certificate;
+      const next = planOrder(certificate, settings!.acmeServer, this.requestedAt);
       if (Date.now() < next) continue;
-      // An order counts as a failure until it has succeeded. Otherwise, a full disk or a crash would lead to many orders.
-      const begun = { server, failures: [...failures, Date.now()].slice(-REMEMBERED_FAILURES) };
-      await replaceFile(recordOf(name), JSON.stringify(begun));
-      const after = await order(settings!, name, begun);
-      await replaceFile(recordOf(name), JSON.stringify(after));
-      if (after.problem) console.error(`${name} gets no new certificate: ${after.problem}`);
+      // An order counts as failed until it succeeds. Otherwise, a full disk or a crash would cause a flood of orders.
+      const attempt = { server, failures: [...failures, Date.now()].slice(-REMEMBERED_FAILURES) };
+      await replaceFile(recordOf(name), JSON.stringify(attempt));
+      const result = await order(settings!, name, attempt);
+      await replaceFile(recordOf(name), JSON.stringify(result));
+      if (result.problem) console.error(`${name} gets no new certificate: ${result.problem}`);
       else await this.apply(`the new certificate of ${name}`);
     }
   }
 
-  /** A line for each name that has no valid certificate, or soon has none. */
+  /** Returns a line for each name whose certificate is missing, expired or about to expire. */
   async listProblems(settings: Settings): Promise<string[]> {
     const now = Date.now();
     const texts = listNames(settings).map(async (name) => {
       const certificate = await readCertificate(name);
-      const next = planOrder(certificate, settings.acmeServer, this.askedAt);
+      const next = planOrder(certificate, settings.acmeServer, this.requestedAt);
       return describeProblem(name, certificate, next, now) ?? [];
     });
     return (await Promise.all(texts)).flat();
   }
 }
 
-/** HAProxy would refuse a damaged file, and with it every change. */
+/** Reads a certificate, and treats a damaged one as missing. HAProxy would refuse it, and with it every change. */
 async function readPem(name: string): Promise<string | undefined> {
   const pem = await readIfThere(pemOf(name));
   return pem !== undefined && expectCertificate(pem) === undefined ? pem : undefined;
@@ -94,17 +96,22 @@ async function readPem(name: string): Promise<string | undefined> {
 
 async function readCertificate(name: string): Promise<Certificate> {
   const [pem, record] = await Promise.all([readPem(name), readIfThere(recordOf(name))]);
-  const known = record ? (JSON.parse(record) as Certificate) : { failures: [] };
-  if (pem === undefined) return known;
+  const stored = record ? (JSON.parse(record) as Certificate) : { failures: [] };
+  if (pem === undefined) return stored;
   const { validFrom, validTo } = new X509Certificate(pem);
-  return { ...known, valid: { from: Date.parse(validFrom), to: Date.parse(validTo) } };
+  return { ...stored, valid: { from: Date.parse(validFrom), to: Date.parse(validTo) } };
 }
 
-/** Orders a certificate and stores it. @param begun the record of this attempt @returns what to remember about it */
+/**
+ * Orders a certificate and stores it.
+ *
+ * @param attempt the record that counts this order as failed
+ * @returns the record with the actual result
+ */
 async function order(
   { acmeRoot, acmeServer }: Settings,
   name: string,
-  begun: Certificate,
+  attempt: Certificate,
 ): Promise<Certificate> {
   const folder = await mkdtemp("/tmp/order-");
   try {
@@ -115,7 +122,7 @@ async function order(
       ...(acmeRoot && { CURL_CA_BUNDLE: `${folder}/root` }),
     };
     const args = ["--cron", "--accept-terms", "--no-lock", "--ca", acmeServer, "--domain", name];
-    await run("dehydrated", args, { env, timeout: ORDER_WITHIN_MS });
+    await run("dehydrated", args, { env, timeout: ORDER_TIMEOUT_MS });
     const [chain, key] = await Promise.all(
       ["fullchain", "privkey"].map((part) => readFile(`${folder}/${name}/${part}.pem`, "utf8")),
     );
@@ -129,19 +136,19 @@ async function order(
       await rm(`${paths.acme}/accounts`, { recursive: true });
     const notBefore = Date.now() + findWait(output);
     const problem = findReason(output);
-    return { ...begun, problem, notBefore };
+    return { ...attempt, problem, notBefore };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
-/** The files that tell HAProxy which certificates there are, by their paths. */
+/** Builds the files that list the certificates for HAProxy, by path. */
 export async function describeCertificates(settings: Settings): Promise<Record<string, string>> {
   const pems = await Promise.all(
     listNames(settings).map(async (name) => ({ name, pem: await readPem(name) })),
   );
   const issued = pems.flatMap(({ name, pem }) => (pem === undefined ? [] : [{ name, pem }]));
-  // The digest makes another text, and therefore a reload, of a renewed certificate.
+  // The digest changes the text when a certificate is renewed, and that causes a reload.
   const digest = createHash("sha256").update(issued.map(({ pem }) => pem).join());
   return {
     [paths.certificates]: [

@@ -1,13 +1,13 @@
 import type { ChangedParts, Member } from "../../../lib/haproxy/protocol/control";
 
-/** The live page shows changes for so long. */
+/** How long the live page shows a change. */
 const KEPT_MS = 600_000;
 
-/** Remembers when the parts of the balancer learned of the last change of each node. */
+/** Records when each part of the balancer noticed the last change of each node. */
 export class ChangeTimes {
   private readonly times = new Map<string, ChangedParts>();
 
-  /** @param names of nodes that a part now knows, does not know any more, or knows with another state */
+  /** @param names the nodes that the part has added, removed or seen in a new state */
   note(part: keyof ChangedParts, names: string[], at = Date.now()): void {
     for (const name of names) this.times.set(name, { ...this.times.get(name), [part]: at });
   }
@@ -20,13 +20,17 @@ export class ChangeTimes {
   }
 }
 
-/** A node or a member. */
-type Known = Pick<Member, "name" | "address"> & { status?: string };
+type NodeOrMember = Pick<Member, "name" | "address"> & { status?: string };
 
 /** Names of the nodes that only one of the lists has with this address and status. */
-export function listDifferent(before: readonly Known[], after: readonly Known[]): string[] {
-  const isIn = (list: readonly Known[], { name, address, status }: Known) =>
-    list.some((it) => it.name === name && it.address === address && it.status === status);
+export function listDifferent(
+  before: readonly NodeOrMember[],
+  after: readonly NodeOrMember[],
+): string[] {
+  const isIn = (list: readonly NodeOrMember[], { name, address, status }: NodeOrMember) =>
+    list.some(
+      (other) => other.name === name && other.address === address && other.status === status,
+    );
   const different = [
     ...before.filter((node) => !isIn(after, node)),
     ...after.filter((node) => !isIn(before, node)),

@@ -1,4 +1,4 @@
-/** Closes the site: visitors get a page. Its owner has a key, and still gets the application. */
+/** Maintenance mode: visitors of a closed site get a static page. With a key, the owner still gets the site. */
 import { randomBytes } from "node:crypto";
 import { createServer } from "node:http";
 import { existsSync, statSync } from "node:fs";
@@ -8,7 +8,7 @@ import { readWorker } from "./haproxyProcess";
 import { paths } from "./paths";
 import { sendCommands } from "./servers";
 
-/** Answers each request with the page. */
+/** Responds to every request with the maintenance page. */
 export const pageServer = createServer((_request, response) => {
   const headers = {
     "content-type": "text/html; charset=utf-8",
@@ -19,7 +19,7 @@ export const pageServer = createServer((_request, response) => {
   void readIfThere(paths.page).then((page) => response.writeHead(503, headers).end(page));
 });
 
-/** The page while no node serves. HAProxy reads it when it starts, and its buffers have no room for a larger one. */
+/** Reads the page that is shown while no node serves. HAProxy loads it at startup, and it must fit into one buffer. */
 export async function readOutagePage(): Promise<string> {
   const pages = await Promise.all([paths.page, paths.plainPage].map(readIfThere));
   return pages.find((page) => page && Buffer.byteLength(page) <= MAX_OUTAGE_BYTES) ?? "";
@@ -29,15 +29,15 @@ export async function readOutagePage(): Promise<string> {
 export async function closeSite(request: Extract<ControlRequest, { page: string }>) {
   if (!request.isPlain || !existsSync(paths.page)) await replaceFile(paths.page, request.page);
   if (request.do === "page") return undefined;
-  const [, present] = ((await readIfThere(paths.closed)) ?? "").split(/\s/);
-  const key = present || randomBytes(16).toString("hex");
-  if (!present) await writeMap(`key ${key}`);
+  const [, currentKey] = ((await readIfThere(paths.closed)) ?? "").split(/\s/);
+  const key = currentKey || randomBytes(16).toString("hex");
+  if (!currentKey) await writeMap(`key ${key}`);
   return key;
 }
 
 export const openSite = () => writeMap();
 
-/** HAProxy reads the file when it starts. The Runtime API also changes the site for open connections, without a reload. */
+/** HAProxy reads the map file at startup. The Runtime API applies the change at once, also to open connections. */
 async function writeMap(entry?: string): Promise<void> {
   await replaceFile(paths.closed, entry ? `${entry}\n` : "", 0o600);
   if (!(await readWorker())) return;
@@ -45,8 +45,8 @@ async function writeMap(entry?: string): Promise<void> {
   await sendCommands([`clear map ${paths.closed}`, ...add]);
 }
 
-/** Since when the site is closed, as a clock time in ms; undefined if it is open. */
+/** When the site was closed, as a timestamp in ms; undefined if it is open. */
 export function findClosedSince(): number | undefined {
-  const found = statSync(paths.closed, { throwIfNoEntry: false });
-  return found?.size ? found.mtimeMs : undefined;
+  const stats = statSync(paths.closed, { throwIfNoEntry: false });
+  return stats?.size ? stats.mtimeMs : undefined;
 }

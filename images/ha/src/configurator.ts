@@ -46,7 +46,7 @@ import { Broadcast } from "./broadcast";
 const hasBackend = ({ others }: ProxySettings, node: string) =>
   [{ suffix: "" }, ...others].some(({ suffix }) => suffix === suffixOf(node));
 
-/** Does the work for the requests that main.ts receives. */
+/** Handles the requests that main.ts receives. */
 export class Configurator {
   readonly broadcast = new Broadcast(() => this.views());
   private readonly reconciler = new Reconciler(this.broadcast);
@@ -55,21 +55,21 @@ export class Configurator {
   private readonly successors = new Successors();
   /** Nodes that only get the requests which the canary check sends them. */
   private canaries: string[] = [];
-  /** Ends the push or the roll that is under way. */
-  private current = new AbortController();
-  private last: Promise<unknown> = Promise.resolve();
+  /** Aborts the push or roll in progress. */
+  private currentRequest = new AbortController();
+  private queue: Promise<unknown> = Promise.resolve();
 
   async start(): Promise<void> {
-    await importDeclaration().catch((error: Error) => this.broadcast.complain(error.message));
+    await importDeclaration().catch((error: Error) => this.broadcast.reportProblem(error.message));
     const parts = [this.reconciler, this.certificates, this.alerts].map((part) => part.follow());
     await Promise.all(parts);
   }
 
   /**
-   * Applies a new declaration. Waits until HAProxy has passed a new health check of every declared node, and until
-   * removed nodes have no open connections.
+   * Applies a new declaration. Waits until every declared node has passed a new health check, and until removed nodes
+   * have no open connections.
    *
-   * @returns lines that a person should see after the update
+   * @returns lines for the user to see after the update
    * @throws Error if the declaration cannot be applied; the previous one is then active again
    * @throws Error if nodes do not serve at the deadline; the message contains their last health checks
    */
@@ -81,13 +81,13 @@ export class Configurator {
       const previous = await readPushed();
       const secrets = { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate };
       const pushed = { ...declaration, ...secrets, versions: previous?.versions };
-      // HAProxy would send no requests to the nodes that do not pass a new health check.
+      // Try a changed health check first, because HAProxy would stop sending requests to the nodes that fail it.
       const findCheck = (name: string) => healthOf(declaration.settings, name);
       const isNew = ({ name }: ProxyNode) =>
         previous && !isDeepStrictEqual(findCheck(name), healthOf(previous.settings, name));
       await waitUntilHealthy(declaration.nodes.filter(isNew), findCheck, wait);
       const worker = await readWorker();
-      // Nothing waits between these two. Otherwise, a regular check could apply the declaration first.
+      // Await nothing between the write and the reconcile, or a periodic run could apply the declaration first.
       await writePushed(pushed);
       try {
         await this.reconciler.reconcile(`Pulumi update ${revisionOf(declaration)}`, "push");
@@ -101,14 +101,14 @@ export class Configurator {
       await waitUntilServing(pushed, worker, wait);
       await waitUntilDrained(this.reconciler.removals, pushed.drainTimeout, wait);
       if (declaration.settings.acmeServer) onProgress("waiting for the certificates", []);
-      const late = delay(wait.deadline - Date.now(), undefined, { ref: false });
-      await Promise.race([this.certificates.order(), late]);
+      const timeout = delay(wait.deadline - Date.now(), undefined, { ref: false });
+      await Promise.race([this.certificates.order(), timeout]);
       return reportDrains(this.reconciler.removals, pushed.drainTimeout);
     });
   }
 
   /**
-   * Does one phase of a rollout; see {@link RollRequest}. Before the first push there is nothing to do.
+   * Runs one phase of a rollout; see {@link RollRequest}. Before the first push there is nothing to do.
    *
    * @throws Error naming the arrived nodes that are not healthy at the deadline, with their last checks
    */
@@ -117,15 +117,15 @@ export class Configurator {
       const { arrived, leaving, health, deadlineMs, compareSeconds } = request;
       const names = arrived.map(({ name }) => name);
       const { replaces = leaving, successors = names } = request;
-      const last = await readPushed();
+      const previous = await readPushed();
       const node = [...names, ...leaving][0] ?? "";
       // Visitors do not reach this service yet.
-      if (last === undefined || !hasBackend(last.settings, node))
+      if (previous === undefined || !hasBackend(previous.settings, node))
         return { notes: [], warnings: [] };
-      const { drainTimeout = last.drainTimeout, stopAfter = last.stopAfter } = request;
-      const others = last.nodes.filter(({ name }) => !names.includes(name));
-      const pushed = { ...last, drainTimeout, stopAfter, nodes: [...others, ...arrived] };
-      const deadline = Date.now() + deadlineMs - last.drainTimeout * 1000;
+      const { drainTimeout = previous.drainTimeout, stopAfter = previous.stopAfter } = request;
+      const others = previous.nodes.filter(({ name }) => !names.includes(name));
+      const pushed = { ...previous, drainTimeout, stopAfter, nodes: [...others, ...arrived] };
+      const deadline = Date.now() + deadlineMs - previous.drainTimeout * 1000;
       const wait = { deadline, onProgress, signal };
       const backend = backendOf(node);
       const before = compareSeconds === undefined ? undefined : await readPagesBefore(backend);
@@ -133,11 +133,13 @@ export class Configurator {
 
       let result: CanaryResult = { notes: [], warnings: [] };
       if (before && compareSeconds) {
-        const current = others.map(({ name }) => name).filter((it) => backendOf(it) === backend);
+        const current = others
+          .map(({ name }) => name)
+          .filter((name) => backendOf(name) === backend);
         const replaced = replaces.filter((name) => current.includes(name));
-        const trial = { canaries: names, current, replaced, before, seconds: compareSeconds };
+        const check = { canaries: names, current, replaced, before, seconds: compareSeconds };
         this.canaries = names;
-        result = await runCanary(trial, this.successors, wait).finally(() => (this.canaries = []));
+        result = await runCanary(check, this.successors, wait).finally(() => (this.canaries = []));
       }
       if (before && !result.worse) {
         const start = (await readWorker())?.services[backend];
@@ -145,7 +147,8 @@ export class Configurator {
         pushed.versions = { ...pushed.versions, [backend]: release };
       }
 
-      const [gone, staying] = result.worse ? [names, replaces] : [leaving, successors];
+      const gone = result.worse ? names : leaving;
+      const staying = result.worse ? replaces : successors;
       const moves = pairNodes(gone, staying);
       if (moves.length > 0) await this.successors.route(node, { moves }, deadlineMs);
       const nodes = pushed.nodes.filter(({ name }) => !gone.includes(name));
@@ -160,7 +163,11 @@ export class Configurator {
     });
   }
 
-  /** Sends requests to the arrived nodes as soon as they pass their health check. @param pushed has these nodes */
+  /**
+   * Sends requests to the arrived nodes as soon as they pass their health check.
+   *
+   * @param pushed the declaration that includes these nodes
+   */
   private async admit(pushed: Pushed, arrived: DeclaredNode[], health: HealthCheck, wait: Wait) {
     const isCheckOutdated = !isDeepStrictEqual(health, healthOf(pushed.settings, arrived[0].name));
     if (isCheckOutdated) await waitUntilHealthy(arrived, () => health, wait);
@@ -173,31 +180,36 @@ export class Configurator {
   }
 
   /**
-   * Does the work after the previous push or roll has ended. That one only ends early if its update has failed or was
-   * interrupted, because one update makes its requests one after the other.
+   * Aborts the previous push or roll, waits for it, and then does the work. An update sends its requests one after the
+   * other, so a request that is still running belongs to an update that failed or was interrupted.
    */
   private takeTurn<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    this.current.abort(new Error("a newer update has begun"));
-    const { signal } = (this.current = new AbortController());
-    const previous = this.last.catch(() => undefined);
+    this.currentRequest.abort(new Error("a newer update has begun"));
+    this.currentRequest = new AbortController();
+    const { signal } = this.currentRequest;
+    const previous = this.queue.catch(() => undefined);
     const done = previous.then(() => {
       signal.throwIfAborted();
       this.reconciler.removals.cutRequests.clear();
       this.reconciler.removals.endedStreams.clear();
       return work(signal);
     });
-    this.last = done;
+    this.queue = done;
     return done;
   }
 
-  /** @throws Error that names the nodes whose answers do not pass this health check of the service that visitors open */
+  /**
+   * Tries a health check on the nodes of the main service.
+   *
+   * @throws Error naming the nodes whose responses fail the check
+   */
   async check(health: HealthCheck): Promise<void> {
-    const all = await readNodes(paths.nodes);
-    const nodes = all.filter(({ name }) => suffixOf(name) === "");
-    const results = await Promise.all(nodes.map((node) => checkHealth(node, health)));
-    // A node that does not answer is not reported, because it also fails the present check.
-    const failing = results.flatMap((it, i) =>
-      it?.status ? `${nodes[i].name}: ${it.reason}` : [],
+    const allNodes = await readNodes(paths.nodes);
+    const nodes = allNodes.filter(({ name }) => suffixOf(name) === "");
+    const failures = await Promise.all(nodes.map((node) => checkHealth(node, health)));
+    // A node that does not respond is not reported, because it also fails the current check.
+    const failing = failures.flatMap((failure, i) =>
+      failure?.status ? `${nodes[i].name}: ${failure.reason}` : [],
     );
     if (failing.length > 0) throw new Error(failing.join(", "));
   }
@@ -207,20 +219,20 @@ export class Configurator {
     await this.reconciler.reconcile(reason, "roll");
   }
 
-  /** Compares haproxy.cfg and the running HAProxy with what the configurator makes of the declaration. */
+  /** Compares haproxy.cfg and the running HAProxy with the configuration that the declaration renders to. */
   async status(): Promise<ConfigStatus> {
     const live = await readIfThere(paths.config);
     try {
       const pushed = await readPushed();
       if (pushed === undefined) throw new Error("nothing has been pushed yet");
       const { template, settings, nodes } = pushed;
-      const present = await readNodes(paths.nodes);
-      const declared = nodes.filter(({ name }) => present.some((node) => node.name === name));
+      const current = await readNodes(paths.nodes);
+      const declared = nodes.filter(({ name }) => current.some((node) => node.name === name));
       return {
         declared: renderHaproxyConfig(template, settings, declared),
-        expected: renderHaproxyConfig(template, settings, present),
+        expected: renderHaproxyConfig(template, settings, current),
         live,
-        // With these, the next `up --refresh` has something to do, and orders again.
+        // Certificate problems count as drift, so that the next `up --refresh` pushes and orders again.
         runtime: [...(await this.drift()), ...(await this.certificates.listProblems(settings))],
       };
     } catch (error) {

@@ -1,53 +1,55 @@
-/** The nodes of a Swarm that Docker's DNS knows. They need no Serf agent for this. */
+/** Discovers the nodes of a Swarm through Docker's DNS, so that they need no Serf agent. */
 import { lookup, lookupService } from "node:dns/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Member } from "../../../lib/haproxy/protocol/control";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import { checkHealth } from "./checkHealth";
 
-/** The balancers and the nodes have this alias: lib/plan/containerSettings.ts. */
-const EVERYTHING = "members";
-const LOOK_EVERY_MS = 200;
+/** Network alias of all balancers and nodes; see lib/plan/containerSettings.ts. */
+const MEMBERS_ALIAS = "members";
+const POLL_EVERY_MS = 200;
 
 /**
- * Reads the name of a node from the name that Docker's DNS gives its address: `x-s1.1.TASK.x-heig` for a lab with the
- * prefix `x-`. The name of a balancer has the id of an engine instead of the number.
+ * Parses a node's name from the reverse DNS name of its task, such as `x-s1.1.TASK.x-heig` with the prefix `x-`.
+ * A balancer does not match, because its name has an engine id instead of the number.
  */
 export function parseTaskName(name: string): string | undefined {
   return /^(.*)([a-z0-9-]+)\.\d+\.\w+\.\1heig$/.exec(name)?.[2];
 }
 
 /**
- * Follows the nodes in Docker's DNS. A node is alive when it has passed its first health check. It has left when DNS no
- * longer has it: a Swarm removes a task from DNS two seconds before it sends the stop signal.
+ * Tracks the nodes in Docker's DNS. A node is alive once it has passed its first health check, and has left once DNS no
+ * longer lists it. A Swarm removes a task from DNS two seconds before it sends the stop signal.
  */
 export class DnsNodes {
   private readonly nodes = new Map<string, Member>();
   private addresses = new Set<string>();
 
-  /** @param onNews called when a node has arrived or left */
+  /** @param onChange called when a node has arrived or left */
   constructor(
     private readonly declaration: Pick<Declaration, "settings" | "handMade">,
-    private readonly onNews: () => void,
+    private readonly onChange: () => void,
   ) {}
 
   get members(): Member[] {
     return [...this.nodes.values()];
   }
 
-  /** Never ends. */
+  /** Polls the DNS. Never returns. */
   async follow(): Promise<never> {
-    for (; ; await delay(LOOK_EVERY_MS)) {
-      // Node's own resolver would remember the answer for ten minutes.
-      const found = await lookup(EVERYTHING, { all: true, family: 4 }).catch(() => undefined);
-      // Without an answer of the DNS, the nodes are as before.
-      if (found === undefined) continue;
+    for (; ; await delay(POLL_EVERY_MS)) {
+      // The resolver of Node.js would cache the result for ten minutes, so this uses the system's.
+      const records = await lookup(MEMBERS_ALIAS, { all: true, family: 4 }).catch(() => undefined);
+      // If the lookup fails, the nodes stay as they are.
+      if (records === undefined) continue;
       const before = this.addresses;
-      this.addresses = new Set(found.map(({ address }) => address));
-      for (const address of this.addresses) if (!before.has(address)) void this.add(address);
+      this.addresses = new Set(records.map(({ address }) => address));
+      for (const address of this.addresses) {
+        if (!before.has(address)) void this.add(address);
+      }
       for (const node of this.nodes.values()) {
         if (node.status === "left" || this.addresses.has(node.address)) continue;
-        this.note({ ...node, status: "left" });
+        this.update({ ...node, status: "left" });
       }
     }
   }
@@ -55,28 +57,39 @@ export class DnsNodes {
   private async add(address: string): Promise<void> {
     const { settings, handMade } = this.declaration;
     const { port } = handMade;
-    const found = await lookupService(address, port).catch(() => undefined);
-    // The next look tries this address again.
-    if (found === undefined) return void this.addresses.delete(address);
-    const name = parseTaskName(found.hostname);
+    const entry = await lookupService(address, port).catch(() => undefined);
+    if (entry === undefined) {
+      // The next poll then treats the address as new and retries.
+      this.addresses.delete(address);
+      return;
+    }
+    const name = parseTaskName(entry.hostname);
     if (name === undefined) return;
     while (await checkHealth({ name, address, port }, settings.health)) {
       if (!this.addresses.has(address)) return;
-      await delay(LOOK_EVERY_MS);
+      await delay(POLL_EVERY_MS);
     }
-    const member = { role: "backend", origin: "pulumi", hasAgent: false };
-    this.note({ name, address, status: "alive", ...member });
+    this.update({
+      name,
+      address,
+      status: "alive",
+      role: "backend",
+      origin: "pulumi",
+      hasAgent: false,
+    });
   }
 
-  private note(node: Member): void {
+  private update(node: Member): void {
     this.nodes.set(node.name, node);
-    this.onNews();
+    this.onChange();
   }
 }
 
-/** The members that Serf knows, and the nodes of which only DNS knows whether they run. */
+/** Merges the members that Serf knows with the nodes whose state only DNS knows. */
 export function joinMembers(gossip: readonly Member[], dns: readonly Member[]): Member[] {
-  const knows = ({ name, address }: Member) =>
-    gossip.some((it) => it.name === name && (it.status === "alive" || it.address === address));
-  return [...gossip, ...dns.filter((node) => !knows(node))];
+  const isInGossip = ({ name, address }: Member) =>
+    gossip.some(
+      (member) => member.name === name && (member.status === "alive" || member.address === address),
+    );
+  return [...gossip, ...dns.filter((node) => !isInGossip(node))];
 }

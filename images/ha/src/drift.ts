@@ -6,18 +6,18 @@ const ADMIN = { maintenance: 0x01, drain: 0x08 };
 const CHECK = { configured: 0x02, enabled: 0x04 };
 
 /**
- * Finds changes that a person has made in the running worker with the admin CLI, compared with haproxy.cfg.
+ * Finds manual changes to the running worker, made with the admin CLI, by comparing it with haproxy.cfg.
  *
  * @param nodes the servers in haproxy.cfg; all others are being removed
  * @returns a line for each difference; none if no worker runs
  */
 export async function readDrift(nodes: readonly ProxyNode[]): Promise<string[]> {
-  const asked = askWorker("show stat -1 1 -1", "show servers state");
-  return asked.then(([stat, states]) => listDrift(stat, states, nodes)).catch(() => []);
+  const responses = askWorker("show stat -1 1 -1", "show servers state");
+  return responses.then(([stat, states]) => listDrift(stat, states, nodes)).catch(() => []);
 }
 
 /**
- * Finds the changes in HAProxy's answers.
+ * Lists the manual changes in HAProxy's output.
  *
  * @param stat frontends, in the format of `show stat`
  * @param states servers, in the format of `show servers state`
@@ -30,16 +30,21 @@ export function listDrift(stat: string, states: string, nodes: readonly ProxyNod
   const servers = parseTable(states, " ")
     .filter((cell) => !isOfNodes(cell("be_name")) || applied.has(cell("srv_name")))
     .flatMap((cell) => {
-      const [admin, check] = [Number(cell("srv_admin_state")), Number(cell("srv_check_state"))];
-      const [weight, inFile] = [cell("srv_uweight"), cell("srv_iweight")];
-      return [
-        ...(admin & ADMIN.maintenance ? ["got MAINT, expected ready"] : []),
-        ...(admin & ADMIN.drain ? ["got DRAIN, expected ready"] : []),
-        ...(check & CHECK.configured && !(check & CHECK.enabled)
-          ? ["got health checks off, expected on"]
-          : []),
-        ...(weight !== inFile ? [`got weight ${weight}, expected ${inFile}`] : []),
-      ].map((difference) => `server ${cell("be_name")}/${cell("srv_name")}: ${difference}`);
+      const admin = Number(cell("srv_admin_state"));
+      const check = Number(cell("srv_check_state"));
+      const weight = cell("srv_uweight");
+      const weightInFile = cell("srv_iweight");
+      const differences: string[] = [];
+      if (admin & ADMIN.maintenance) differences.push("got MAINT, expected ready");
+      if (admin & ADMIN.drain) differences.push("got DRAIN, expected ready");
+      if (check & CHECK.configured && !(check & CHECK.enabled)) {
+        differences.push("got health checks off, expected on");
+      }
+      if (weight !== weightInFile)
+        differences.push(`got weight ${weight}, expected ${weightInFile}`);
+      return differences.map(
+        (difference) => `server ${cell("be_name")}/${cell("srv_name")}: ${difference}`,
+      );
     });
   return [...frontends, ...servers];
 }

@@ -17,7 +17,7 @@ export async function readIfThere(path: string): Promise<string | undefined> {
 /**
  * Writes the text to a temporary file beside the target, for {@link replaceFile} or a check.
  *
- * @param mode permissions; a file with a secret must not be readable for others
+ * @param mode permissions; a file with a secret must not be readable by others
  */
 export async function writeCandidate(path: string, text: string, mode = 0o644): Promise<string> {
   const candidate = `${path}.candidate`;
@@ -31,12 +31,12 @@ export async function writeCandidate(path: string, text: string, mode = 0o644): 
   return candidate;
 }
 
-/** Replaces a file in one step. Readers get either the old text or the new text, also after a crash. */
+/** Replaces a file atomically. Readers get either the old text or the new text, even after a crash. */
 export async function replaceFile(path: string, text: string, mode?: number): Promise<void> {
   await rename(await writeCandidate(path, text, mode), path);
 }
 
-/** Replaces a file if its text differs. @returns whether it did */
+/** Replaces a file if its text differs, and returns whether it did. */
 export async function writeChanged(path: string, text: string, mode?: number): Promise<boolean> {
   if ((await readIfThere(path)) === text) return false;
   await replaceFile(path, text, mode);

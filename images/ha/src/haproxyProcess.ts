@@ -11,9 +11,9 @@ const CLI_TIMEOUT_MS = 20_000;
 /** `dump stats-file` prints the frontends and then the backends. Each part ends with an empty line. */
 const STATS_SECTIONS = 2;
 
-/** The proxy whose servers are the nodes of the service that visitors open. */
+/** The backend of the main service, which visitors open. */
 const BACKEND = "nodes";
-/** Whether the servers of a proxy are nodes. Those of another service have a backend such as `nodes.api`. */
+/** Whether the servers of a proxy are nodes. Other services have backends such as `nodes.api`. */
 export const isOfNodes = (proxy: string) => /^nodes(\.|$)/.test(proxy);
 export const backendOf = (node: string) => BACKEND + suffixOf(node);
 /** A node's server in commands of the Runtime API. */
@@ -24,7 +24,7 @@ const FRONTEND = "localnodes";
 
 /** A server with its open requests. */
 export interface BusyServer extends ServerStatus, Counters {
-  /** Requests whose connection the node has closed before the end of the response. */
+  /** Requests whose connection the node closed before the end of the response. */
   aborts: number;
 }
 
@@ -33,14 +33,14 @@ export interface Worker {
   /** Identifies the process: its pid and its start time. */
   id: string;
   servers: BusyServer[];
-  /** By the name of the backend. The time since the last request is -1 if there was none. */
+  /** Counters by backend name. `idleSeconds` is the time since the last request, or -1 if there was none. */
   services: Record<string, Counters & { idleSeconds: number }>;
-  /** Requests that the nodes answer, and those that wait for a node. */
+  /** Requests that the nodes are processing, plus queued requests. */
   load: number;
 }
 
 /**
- * Checks a haproxy.cfg with HAProxy itself, together with the present users.cfg.
+ * Checks a haproxy.cfg with HAProxy itself, together with the current users.cfg.
  *
  * @returns undefined if the file is valid, otherwise HAProxy's messages
  */
@@ -56,58 +56,60 @@ export function checkConfig(path: string): Promise<string | undefined> {
 /**
  * Sends commands to the master CLI, on one connection.
  *
- * @param parts number of parts in the answer; each ends with an empty line. Most commands have one part
+ * @param parts number of parts in the response; each ends with an empty line. Most commands have one part
  */
 export function askMaster(commands: string[], parts = commands.length): Promise<string[]> {
   return new Promise((resolve, reject) => {
     const socket = createConnection(paths.master);
     let text = "";
     socket.setEncoding("utf8").setTimeout(CLI_TIMEOUT_MS, () => {
-      socket.destroy(new Error(`haproxy did not answer "${commands[0]}" in ${CLI_TIMEOUT_MS} ms`));
+      socket.destroy(
+        new Error(`haproxy did not respond to "${commands[0]}" within ${CLI_TIMEOUT_MS} ms`),
+      );
     });
-    // The connection stays open until the answer is complete. Otherwise, the master cuts off a long answer.
+    // Keep the connection open until the response is complete. Otherwise, the master truncates a long response.
     socket.on("connect", () => socket.write(`${commands.join("; ")}\n`));
     socket.on("data", (chunk: string) => {
       text += chunk;
-      if (chunk.endsWith("\n") && splitAnswers(text).length >= parts) socket.end();
+      if (chunk.endsWith("\n") && splitResponses(text).length >= parts) socket.end();
     });
     socket.on("error", reject);
     socket.on("close", () => {
-      const answers = splitAnswers(text);
-      if (answers.length >= parts) resolve(answers);
-      else reject(new Error(`haproxy went away while it answered "${commands[0]}"`));
+      const responses = splitResponses(text);
+      if (responses.length >= parts) resolve(responses);
+      else reject(new Error(`haproxy closed the connection during "${commands[0]}"`));
     });
   });
 }
 
 /**
- * Splits the CLI's output into the answers. Each answer ends with an empty line; see management.txt, 9.3. The message
- * that a worker has ended lacks this line.
+ * Splits the CLI's output into responses. Each response ends with an empty line; see management.txt, 9.3. The error
+ * for a worker that has exited lacks this line.
  */
-function splitAnswers(text: string): string[] {
-  const answers = text.replace(/^Can't find the target PID .*\n(?!\n)/gm, "$&\n");
-  return answers.split(/^\n/m).slice(0, -1);
+function splitResponses(text: string): string[] {
+  const responses = text.replace(/^Can't find the target PID .*\n(?!\n)/gm, "$&\n");
+  return responses.split(/^\n/m).slice(0, -1);
 }
 
 /**
- * Sends commands of the Runtime API to the current worker. They go through the master, so that an old worker cannot
- * answer.
+ * Sends Runtime API commands to the current worker. The commands go through the master, so that they cannot reach an
+ * old worker.
  */
 export function askWorker(...commands: string[]): Promise<string[]> {
   return askMaster(commands.map((command) => `@1 ${command}`));
 }
 
 /**
- * Reloads haproxy.cfg and waits until the new worker has taken over. The new worker continues with the counters of the
- * old one.
+ * Reloads haproxy.cfg and waits until the new worker has taken over. The new worker inherits the old one's counters.
  *
- * @throws Error with HAProxy's messages if the old worker continues
+ * @throws Error with HAProxy's messages if the reload fails; the old worker then keeps running
  */
 export async function reload(): Promise<void> {
   const counters = await askMaster(["@1 dump stats-file"], STATS_SECTIONS);
   await replaceFile(paths.statsFile, counters.join("\n"));
-  const [answer] = await askMaster(["reload"]);
-  if (!answer.startsWith("Success=1")) throw new Error(`haproxy did not reload: ${answer.trim()}`);
+  const [response] = await askMaster(["reload"]);
+  if (!response.startsWith("Success=1"))
+    throw new Error(`haproxy did not reload: ${response.trim()}`);
 }
 
 /** The current worker and its servers in the backend; undefined if no worker runs. */
@@ -115,7 +117,7 @@ export async function readWorker(): Promise<Worker | undefined> {
   try {
     const [info, stat, totals] = await askWorker("show info", SHOW_SERVERS, "show stat -1 2 -1");
     const field = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(info)?.[1];
-    // Without a worker, the master answers with a message of its own.
+    // Without a worker, the master responds with an error message.
     if (field("Pid") === undefined) return undefined;
     const id = `${field("Pid")} ${field("Start_time_sec")}`;
     const backends = parseTable(totals, ",").map((cell) => {
@@ -144,9 +146,9 @@ export async function readOldWorkers(): Promise<OldWorker[]> {
     const [stat] = await askMaster([`${prefix} ${SHOW_SERVERS}`]);
     return { prefix, servers: parseServers(stat) };
   };
-  // A worker may end at any time.
+  // An old worker can exit at any time.
   const workers = await Promise.allSettled(prefixes.map(read));
-  return workers.flatMap((it) => (it.status === "fulfilled" ? [it.value] : []));
+  return workers.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
 }
 
 /** An entry of a stick table: its key, and its counters by name, such as `gpc0`. */
@@ -156,7 +158,7 @@ export interface TableEntry {
 }
 
 /**
- * Reads a stick table. It is empty if the template has none of this name, or if the worker has ended.
+ * Reads a stick table. The result is empty if the template has no such table, or if the worker has exited.
  *
  * @param prefix directs the command to a worker
  */
@@ -174,8 +176,8 @@ export async function readStickTable(name: string, prefix = "@1"): Promise<Table
 
 /** Reads the counters of the frontend and of each server. Without a worker, there are none. */
 export async function readTraffic(): Promise<Sample> {
-  const asked = askWorker(`show stat ${FRONTEND} 1 -1`, SHOW_SERVERS);
-  const [frontend, servers] = await asked.catch(() => ["", ""]);
+  const responses = askWorker(`show stat ${FRONTEND} 1 -1`, SHOW_SERVERS);
+  const [frontend, servers] = await responses.catch(() => ["", ""]);
   const at = Date.now();
   const times = await readStickTable(BACKEND);
   return {
@@ -198,9 +200,9 @@ const parseServers = (stat: string): BusyServer[] =>
 /** Returns the cell of a row in this column. */
 type Cell = (column: string) => string;
 
-/** Splits a row of CSV. Cells can contain commas, for example the reason in an application's answer. */
+/** Splits a row of CSV. Cells can contain commas, for example the reason phrase of an application's response. */
 export function splitRow(row: string): string[] {
-  // This is faster. Most rows have no quotes, and there can be hundreds of them.
+  // Fast path: most rows have no quotes, and there can be hundreds of rows.
   if (!row.includes('"')) return row.split(",");
   const cells = row.match(/("([^"]|"")*"|[^,]*)(,|$)/g) ?? [];
   return cells.map((cell) =>
@@ -213,10 +215,10 @@ export function splitRow(row: string): string[] {
  */
 export function parseTable(text: string, separator: string): Cell[] {
   const lines = text.trim().split("\n");
-  const at = lines.findIndex((line) => line.startsWith("# "));
-  if (at < 0) return [];
-  const columns = lines[at].slice(2).split(separator);
-  return lines.slice(at + 1).map((line) => {
+  const headerIndex = lines.findIndex((line) => line.startsWith("# "));
+  if (headerIndex < 0) return [];
+  const columns = lines[headerIndex].slice(2).split(separator);
+  return lines.slice(headerIndex + 1).map((line) => {
     const cells = separator === "," ? splitRow(line) : line.split(separator);
     return (column) => cells[columns.indexOf(column)] ?? "";
   });
@@ -224,7 +226,7 @@ export function parseTable(text: string, separator: string): Cell[] {
 
 /** @param requests column with the requests; for a server, each request counts as a session */
 function parseCounters(cell: Cell, requests: "req_tot" | "stot"): Counters {
-  // A server's lost answers are twice in `eresp`. Most of these requests are repeated, and then also in `wredis`.
+  // `eresp` counts each lost response of a server twice. Most of these requests are retried and also count in `wredis`.
   const lost = requests === "stot" ? Number(cell("eresp")) / 2 : 0;
   return {
     sessions: Number(cell("scur")),

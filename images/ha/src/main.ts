@@ -21,6 +21,8 @@ function serve(): void {
 }
 
 const [command, argument] = process.argv.slice(2);
-if (command === "probe")
+if (command === "probe") {
   void probe(JSON.parse(argument) as Probe).then((code) => process.exit(code));
-else serve();
+} else {
+  serve();
+}

@@ -6,7 +6,7 @@ import { readIfThere, writeChanged } from "./files";
 
 const EXTENSION = ".yaml";
 
-/** Makes the folder contain exactly one file per node. Files that are already right are not written again. */
+/** Makes the folder contain exactly one file per node. Files that are up to date are not rewritten. */
 export async function writeNodes(folder: string, nodes: readonly ProxyNode[]): Promise<void> {
   for (const node of nodes) {
     await writeChanged(join(folder, node.name + EXTENSION), stringify(node));

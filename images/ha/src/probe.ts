@@ -1,12 +1,12 @@
 /**
- * Makes health checks where there is no balancer yet; rollout/health/probe.ts runs it. The argument is a {@link Probe} as JSON.
- * Prints why the nodes are not healthy, and ends with one of {@link PROBE_EXIT}.
+ * Runs health checks before a balancer exists; rollout/health/probe.ts starts it. The argument is a {@link Probe} as
+ * JSON. Prints why the nodes are unhealthy, and exits with one of {@link PROBE_EXIT}.
  */
 import { PROBE_EXIT, type Probe } from "../../../lib/haproxy/protocol/probe";
 import { speaksOnlyHttp2 } from "./checkHealth";
 import { ONLY_HTTP2, waitUntilHealthy } from "./readiness";
 
-/** A node that restarts gets a new network namespace, which only a new container can join. */
+/** A probe is short, because a node that restarts gets a new network namespace, which only a new container can join. */
 const PROBE_FOR_MS = 3000;
 
 export async function probe({ nodes, health }: Probe): Promise<number> {

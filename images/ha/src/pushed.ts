@@ -6,11 +6,11 @@ import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import type { Count } from "../../../lib/haproxy/protocol/watch";
 
 export interface Release {
-  /** Clock time, ms. */
+  /** Timestamp, ms. */
   at: number;
-  /** What HAProxy had counted until then. */
+  /** HAProxy's counters at the time of the release. */
   start?: Count;
-  /** The requests of the minute before. */
+  /** The requests of the minute before the release. */
   before: Count;
 }
 

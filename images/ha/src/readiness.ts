@@ -15,35 +15,35 @@ import { readConfigured } from "./reconciler";
 import type { Connections, Removals } from "./removals";
 
 const POLL_MS = 50;
-/** Shortest time between two lines about open connections, whose number changes all the time. */
-const COUNT_EVERY_MS = 1000;
-/** Time in which HAProxy closes connections, ms. */
+/** Minimum time between two progress lines about open connections, whose number changes constantly. */
+const REPORT_EVERY_MS = 1000;
+/** Time that HAProxy needs to close connections. */
 const CLOSED_WITHIN_MS = 5000;
 export const ONLY_HTTP2 =
   "the application speaks only HTTP/2, as a gRPC server does, but the balancer speaks HTTP/1.1 with the nodes; gRPC-Web works";
 const NOT_APPLIED = "not in haproxy.cfg, because it is not in the cluster";
 
-/** Gets a line for people, and the names of the nodes that do not serve yet or still have open connections. */
+/** Receives a progress line, and the names of the nodes that do not serve yet or still have open connections. */
 export type Progress = (line: string, waitingFor: string[]) => void;
 
 /** Options of a wait. */
 export interface Wait {
-  /** Clock time, ms. */
+  /** Timestamp, ms. */
   deadline: number;
   onProgress: Progress;
-  /** Aborts when nobody waits any more. */
+  /** Aborts when the result is no longer needed. */
   signal: AbortSignal;
 }
 
 /** A node that does not serve yet. */
 interface Waiting extends Failure {
   name: string;
-  /** Absent if the node is not what fails. */
+  /** Absent if the cause is not the node itself. */
   node?: ProxyNode;
 }
 
 /**
- * Waits until HAProxy has passed a new health check of each node.
+ * Waits until each node has passed a new health check of HAProxy.
  *
  * @param before the worker before the change
  * @throws Error as {@link waitForNodes} does
@@ -53,41 +53,38 @@ export async function waitUntilServing(
   before: Worker | undefined,
   wait: Wait,
 ): Promise<void> {
-  const old = new Set(before?.servers.map(({ name }) => name));
-  // The next check of a server that was there before begins within this time.
-  const provenAt = Date.now() + settings.checkIntervalMs + POLL_MS;
-  const isNew = (worker: Worker, { name, checking }: ServerStatus) =>
-    worker.id !== before?.id || !old.has(name) || (Date.now() > provenAt && !checking);
+  const oldNames = new Set(before?.servers.map(({ name }) => name));
+  // For a server that already existed, the next check begins by this time.
+  const recheckedAt = Date.now() + settings.checkIntervalMs + POLL_MS;
+  const hasNewCheck = (worker: Worker, { name, checking }: ServerStatus) =>
+    worker.id !== before?.id || !oldNames.has(name) || (Date.now() > recheckedAt && !checking);
 
-  const last = new Map<string, Waiting>();
-  const look = async (): Promise<Waiting[]> => {
+  const lastFailures = new Map<string, Waiting>();
+  const listWaiting = async (): Promise<Waiting[]> => {
     const worker = await readWorker();
     if (worker === undefined) return [{ name: "ha", reason: "HAProxy does not run" }];
     const servers = new Map(worker.servers.map((server) => [server.name, server]));
     return nodes.flatMap((node): Waiting[] => {
       const { name } = node;
       const server = servers.get(name);
-      if (server && isServing(server)) return isNew(worker, server) ? [] : [{ name }];
+      if (server && isServing(server)) return hasNewCheck(worker, server) ? [] : [{ name }];
       const status = server?.check === "L7STS" ? Number(server.checkStatus) : undefined;
-      // During the next check, HAProxy reports status 0 for the last one.
-      const isUnderWay = status === 0 && last.has(name);
-      if (!isUnderWay)
-        last.set(name, {
-          name,
-          node,
-          reason: describeWait(name, server, healthOf(settings, name).path),
-          status,
-        });
-      return [last.get(name)!];
+      // During the next check, HAProxy reports status 0 for the lastFailures one.
+      const isChecking = status === 0 && lastFailures.has(name);
+      if (!isChecking) {
+        const reason = formatWaitReason(name, server, healthOf(settings, name).path);
+        lastFailures.set(name, { name, node, reason, status });
+      }
+      return [lastFailures.get(name)!];
     });
   };
-  await waitForNodes(look, wait);
+  await waitForNodes(listWaiting, wait);
 }
 
 /**
- * Waits until the nodes pass a health check that HAProxy does not make yet.
+ * Waits until the nodes pass a health check that HAProxy does not run yet.
  *
- * @param findCheck returns the one of a node
+ * @param findCheck returns the health check of a node
  * @throws Error as {@link waitForNodes} does
  */
 export async function waitUntilHealthy(
@@ -95,13 +92,13 @@ export async function waitUntilHealthy(
   findCheck: (node: string) => HealthCheck,
   wait: Wait,
 ): Promise<void> {
-  const look = async () => {
+  const listWaiting = async () => {
     const results = await Promise.all(nodes.map((node) => checkHealth(node, findCheck(node.name))));
     return results.flatMap((result, i) =>
       result ? [{ ...result, name: nodes[i].name, node: nodes[i] }] : [],
     );
   };
-  await waitForNodes(look, wait);
+  await waitForNodes(listWaiting, wait);
 }
 
 /**
@@ -110,54 +107,54 @@ export async function waitUntilHealthy(
  * @throws Error naming the nodes without a server at the deadline
  */
 export async function waitUntilApplied(nodes: readonly ProxyNode[], wait: Wait): Promise<void> {
-  const look = async () => {
-    const present = new Set((await readConfigured()).map(({ name }) => name));
-    const missing = nodes.filter(({ name }) => !present.has(name));
+  const listWaiting = async () => {
+    const configured = new Set((await readConfigured()).map(({ name }) => name));
+    const missing = nodes.filter(({ name }) => !configured.has(name));
     return missing.map(({ name }) => ({ name, reason: NOT_APPLIED }));
   };
-  await waitForNodes(look, wait);
+  await waitForNodes(listWaiting, wait);
 }
 
 /**
- * Looks at the nodes until each of them serves.
+ * Polls the nodes until all of them serve.
  *
- * @param look returns the nodes that do not serve yet
+ * @param listWaiting returns the nodes that do not serve yet
  * @throws Error naming the nodes that do not serve at the deadline, each with its last health check
  */
 async function waitForNodes(
-  look: () => Promise<Waiting[]>,
+  listWaiting: () => Promise<Waiting[]>,
   { deadline, onProgress, signal }: Wait,
 ): Promise<void> {
   let reported = "";
-  const describe = (waiting: Waiting[]) =>
+  const format = (waiting: Waiting[]) =>
     waiting.flatMap(({ name, reason }) => (reason ? [`${name} (${reason})`] : [])).join(", ");
 
-  const lookOnce = async () => {
-    const waiting = await look();
-    const line = describe(waiting);
+  const listAndReport = async () => {
+    const waiting = await listWaiting();
+    const line = format(waiting);
     if (line && line !== reported) {
+      reported = line;
       const names = waiting.map(({ name }) => name);
-      onProgress(`waiting for ${(reported = line)}`, names);
+      onProgress(`waiting for ${line}`, names);
     }
     return waiting;
   };
   const withinMs = deadline - Date.now();
   const isDone = (waiting: Waiting[]) => waiting.length === 0;
-  const left = await poll(lookOnce, isDone, { everyMs: POLL_MS, withinMs, signal });
-  if (left.length > 0) {
-    const [{ node }] = left;
-    const help =
+  const remaining = await poll(listAndReport, isDone, { everyMs: POLL_MS, withinMs, signal });
+  if (remaining.length > 0) {
+    const [{ node }] = remaining;
+    const hint =
       node && (await speaksOnlyHttp2(node))
         ? ONLY_HTTP2
-        : left.flatMap(({ name, status }) => explainStatus(name, status) ?? [])[0];
-    throw new Error(
-      `not serving at the deadline: ${describe(left) || "no new health check"}${help ? `; ${help}` : ""}`,
-    );
+        : remaining.flatMap(({ name, status }) => findHint(name, status) ?? [])[0];
+    const nodes = format(remaining) || "no new health check";
+    throw new Error(`not serving at the deadline: ${nodes}${hint ? `; ${hint}` : ""}`);
   }
 }
 
-/** What probably has to change if a node answers the health check with this status. */
-function explainStatus(node: string, status = 0): string | undefined {
+/** Suggests the setting to change if a node's health check returns this status. */
+function findHint(node: string, status = 0): string | undefined {
   const set = (key: string) => commandToSet(key, node);
   if ([400, 403, 421].includes(status)) {
     return `if the application accepts only its own host name: ${set("healthHost")} NAME`;
@@ -171,8 +168,8 @@ function explainStatus(node: string, status = 0): string | undefined {
 }
 
 /**
- * Waits until no removed node has open connections. They are closed after `drainTimeout`. While HAProxy does not run, nothing
- * notices their end.
+ * Waits until no removed node has open connections. HAProxy closes them after `drainTimeout`. The wait has its own
+ * timeout, because the list of connections is not updated while HAProxy is down.
  */
 export async function waitUntilDrained(
   removals: Pick<Removals, "open">,
@@ -180,10 +177,10 @@ export async function waitUntilDrained(
   { onProgress, signal }: Omit<Wait, "deadline">,
 ): Promise<void> {
   let reported = { line: "", at: 0 };
-  const look = async () => {
+  const readOpen = async () => {
     const { open } = removals;
     const line = `the balancer waits at most ${drainTimeout} s (drainTimeout) for open connections: ${listConnections(open)}`;
-    const isDue = line !== reported.line && Date.now() >= reported.at + COUNT_EVERY_MS;
+    const isDue = line !== reported.line && Date.now() >= reported.at + REPORT_EVERY_MS;
     if (open.size > 0 && isDue) {
       reported = { line, at: Date.now() };
       onProgress(line, [...open.keys()]);
@@ -191,16 +188,16 @@ export async function waitUntilDrained(
     return open;
   };
   const withinMs = 1000 * drainTimeout + CLOSED_WITHIN_MS;
-  await poll(look, (open) => open.size === 0, { everyMs: POLL_MS, withinMs, signal });
+  await poll(readOpen, (open) => open.size === 0, { everyMs: POLL_MS, withinMs, signal });
 }
 
-/** Lines for people about a push or a roll. */
+/** Lines for the user about a push or a roll. */
 export interface Report {
   notes: string[];
   warnings: string[];
 }
 
-/** Says which connections the drains have ended, and which setting gives them more time. */
+/** Reports the connections that the drains closed, and the setting that gives them more time. */
 export function reportDrains(
   { cutRequests, endedStreams }: Pick<Removals, "cutRequests" | "endedStreams">,
   drainTimeout: number,
@@ -224,9 +221,9 @@ export function reportDrains(
 const listConnections = (connections: Connections) =>
   [...connections].map(([name, count]) => `${count} on ${name}`).join(", ");
 
-function describeWait(name: string, server: ServerStatus | undefined, path: string): string {
+function formatWaitReason(name: string, server: ServerStatus | undefined, path: string): string {
   if (server === undefined) return NOT_APPLIED;
   const check = describeCheck(server, path);
-  const help = isHeld(server) ? `; to undo it: set server ${serverOf(name)} state ready` : "";
-  return `${check}${help}`;
+  const hint = isHeld(server) ? `; to undo it: set server ${serverOf(name)} state ready` : "";
+  return `${check}${hint}`;
 }

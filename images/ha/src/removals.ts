@@ -12,7 +12,7 @@ import { setState } from "./servers";
 /** A number of connections for each node, by the node's name. */
 export type Connections = Map<string, number>;
 
-/** What is open on a server. Streams are WebSockets and event streams, which never finish by themselves. */
+/** The open connections of a server. Streams are WebSockets and event streams, which never finish by themselves. */
 export interface Open {
   requests: number;
   streams: number;
@@ -20,13 +20,13 @@ export interface Open {
 
 type Limits = Pick<Declaration, "drainTimeout" | "stopAfter">;
 
-/** Time in which a drained node can get its stop signal and end its streams itself. Then HAProxy closes them. */
+/** Time for a drained node to get its stop signal and close its streams itself. After that, HAProxy closes them. */
 const STREAMS_END_WITHIN_MS = 1000;
 
 /**
  * Decides whether the drain of a server with open connections continues.
  *
- * @param seconds since the server has had its last new request
+ * @param seconds time since the server stopped getting new requests
  */
 export function decideDrain(
   { requests }: Open,
@@ -40,17 +40,17 @@ export function decideDrain(
 /**
  * Removes the servers of nodes that are gone. They get no new requests, and disappear after their last connection.
  *
- * A reload leaves an old worker with the connections that were open, and this worker keeps the servers of its own
- * haproxy.cfg. Without these commands it would send the next request of such a connection to a removed node.
+ * After a reload, an old worker keeps its open connections and the servers of its own haproxy.cfg. Old workers are
+ * therefore updated too. Otherwise, they would send the next request on such a connection to a removed node.
  */
 export class Removals {
-  /** For each removed server with connections: when its drain began, and when HAProxy closes them. Clock times, ms. */
+  /** For each removed server with connections: when its drain began, and when HAProxy closes them. Timestamps, ms. */
   private readonly drains = new Map<string, { since: number; closeAt?: number }>();
   /** The connections for which a drain still waits. */
   open: Connections = new Map();
-  /** The requests that were still open after `drainTimeout`. The reader empties it. */
+  /** The requests that were still open after `drainTimeout`. The caller clears this map. */
   readonly cutRequests: Connections = new Map();
-  /** The streams that were open at the end of a drain. The reader empties it. */
+  /** The streams that were open at the end of a drain. The caller clears this map. */
   readonly endedStreams: Connections = new Map();
 
   /** Whether {@link proceed} has to be called again soon. */
@@ -58,14 +58,18 @@ export class Removals {
     return this.drains.size > 0;
   }
 
-  /** Takes the next step. @param wanted names of the servers in haproxy.cfg */
+  /**
+   * Advances all drains by one step.
+   *
+   * @param wanted names of the servers in haproxy.cfg
+   */
   async proceed(
     current: Worker,
     wanted: ReadonlySet<string>,
     { settings, ...limits }: Limits & Pick<Declaration, "settings">,
   ): Promise<void> {
-    const old = await readOldWorkers();
-    const removed = [{ prefix: "@1", servers: current.servers }, ...old].flatMap(
+    const oldWorkers = await readOldWorkers();
+    const removed = [{ prefix: "@1", servers: current.servers }, ...oldWorkers].flatMap(
       ({ prefix, servers }) =>
         servers.filter(({ name }) => !wanted.has(name)).map((server) => ({ ...server, prefix })),
     );
@@ -74,7 +78,7 @@ export class Removals {
     const isOverdue = (name: string) => Date.now() >= (this.drains.get(name)!.closeAt ?? Infinity);
 
     const commands = [
-      ...old.flatMap((worker) => alignWithCurrent(worker, current, wanted)),
+      ...oldWorkers.flatMap((worker) => alignWithCurrent(worker, current, wanted)),
       ...busy
         .filter(({ name }) => isOverdue(name))
         .map(({ name, prefix }) => `${prefix} shutdown sessions server ${serverOf(name)}`),
@@ -83,7 +87,7 @@ export class Removals {
         .filter(({ prefix, sessions }) => prefix === "@1" && sessions === 0 && !settings.byName)
         .map(({ name }) => `@1 del server ${serverOf(name)}`),
     ];
-    // An old worker can end at any time, and a server can have got a connection. The next step repeats what failed.
+    // An old worker can exit at any time, and a server can get a new connection. The next step retries what failed.
     for (const command of commands) await askMaster([command]).catch(() => undefined);
   }
 
@@ -108,8 +112,8 @@ export class Removals {
 }
 
 /**
- * Adds up what is open on each server in all workers. The streams are read after the sessions, so a stream that ends
- * between the two readings counts as a request, and a request never counts as a stream.
+ * Sums the open connections of each server over all workers. The streams are read after the sessions, so a stream that
+ * closes between the two readings counts as a request, and a request never counts as a stream.
  */
 async function countOpen(servers: { name: string; prefix: string; sessions: number }[]) {
   const open = new Map<string, Open>();
@@ -128,7 +132,7 @@ async function countOpen(servers: { name: string; prefix: string; sessions: numb
   return open;
 }
 
-/** Commands after which an old worker sends requests only to the servers that the current one uses. */
+/** Builds the commands that make an old worker use only the servers that the current worker uses. */
 function alignWithCurrent(
   { prefix, servers }: OldWorker,
   current: Worker,
@@ -136,7 +140,7 @@ function alignWithCurrent(
 ): string[] {
   const isUsed = (name: string) =>
     wanted.has(name) &&
-    current.servers.some((it) => it.name === name && !it.status.startsWith("MAINT"));
+    current.servers.some((server) => server.name === name && !server.status.startsWith("MAINT"));
   return servers
     .filter(({ name, status }) => status.startsWith("MAINT") === isUsed(name))
     .map(({ name }) => `${prefix} ${setState(name, isUsed(name) ? "ready" : "maint")}`);

@@ -1,52 +1,52 @@
-/** When the balancer orders a certificate, and what people read about it. Pure functions; all times are in ms. */
+/** Decides when to order a certificate, and formats its problems. Pure functions; all times are in ms. */
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 /** Let's Encrypt allows five failed orders of a name per hour. */
 const FAILURES_PER_HOUR = 4;
 /** Let's Encrypt blocks a name after 1,152 failures without a success. */
-const LONGEST_PAUSE = 24 * HOUR;
-/** Enough for the longest pause, which comes after a minute and 11 doublings. */
+const MAX_BACKOFF = 24 * HOUR;
+/** Enough failures to reach the maximum backoff, which starts at a minute and doubles 11 times. */
 export const REMEMBERED_FAILURES = 12;
-/** Shorter certificates are renewed earlier, so that the remaining time is enough for repeated orders. */
-const SHORT = 10 * 24 * HOUR;
+/** Certificates with a shorter lifetime are renewed earlier, to leave enough time for retries. */
+const SHORT_LIFETIME = 10 * 24 * HOUR;
 
 /** What the balancer knows about the certificate of one host name. */
 export interface Certificate {
-  /** Time in which it is valid; absent if there is none. */
+  /** The validity period; absent if there is no certificate. */
   valid?: { from: number; to: number };
-  /** The authority that issued it. */
+  /** ACME directory of the certificate authority that issued the certificate. */
   server?: string;
-  /** Times of the failed orders since then. */
+  /** Times of the failed orders since the certificate was issued. */
   failures: number[];
-  /** The reason of the last one. */
+  /** Why the last order failed. */
   problem?: string;
-  /** The authority accepts no order before this time. */
+  /** The certificate authority accepts no order before this time. */
   notBefore?: number;
 }
 
-/** When a certificate is renewed: after two thirds of its time, or after half of it if it is short. */
+/** When a certificate is renewed: after two thirds of its lifetime, or after half of a short lifetime. */
 const renewAt = ({ from, to }: Required<Certificate>["valid"]) =>
-  from + (to - from) * (to - from < SHORT ? 1 / 2 : 2 / 3);
+  from + (to - from) * (to - from < SHORT_LIFETIME ? 1 / 2 : 2 / 3);
 
 /**
  * The time of the next order.
  *
- * @param askedAt when a person last ran an update, which does not wait for the end of a pause
+ * @param requestedAt time of the last update, which skips the backoff
  */
 export function planOrder(
   { valid, server, failures, notBefore = 0 }: Certificate,
-  wanted: string,
-  askedAt: number,
+  wantedServer: string,
+  requestedAt: number,
 ): number {
-  const due = valid && server === wanted ? renewAt(valid) : 0;
+  const due = valid && server === wantedServer ? renewAt(valid) : 0;
   const last = failures.at(-1) ?? 0;
-  const pause = Math.min(MINUTE * 2 ** (failures.length - 1), LONGEST_PAUSE);
+  const backoff = Math.min(MINUTE * 2 ** (failures.length - 1), MAX_BACKOFF);
   const limit = (failures.at(-FAILURES_PER_HOUR) ?? -HOUR) + HOUR;
-  return Math.max(due, limit, notBefore, last < askedAt ? 0 : last + pause);
+  return Math.max(due, limit, notBefore, last < requestedAt ? 0 : last + backoff);
 }
 
-/** What a person should know: a name has no valid certificate, or soon has none. */
+/** Formats a warning if the certificate of a name is missing, expired or about to expire. */
 export function describeProblem(
   name: string,
   certificate: Certificate,
@@ -54,29 +54,30 @@ export function describeProblem(
   now: number,
 ): string | undefined {
   const { valid, problem } = certificate;
-  // Half of the time that remains for a renewal is over.
+  // Warn only when half of the renewal period has passed.
   if (valid && now < (renewAt(valid) + valid.to) / 2) return undefined;
-  const day = valid && new Date(valid.to).toISOString().slice(0, 10);
-  const state = !valid
-    ? "has no certificate yet"
-    : `has a certificate that ${valid.to < now ? "ended" : "ends"} on ${day}`;
+  let state = "has no certificate yet";
+  if (valid) {
+    const day = new Date(valid.to).toISOString().slice(0, 10);
+    state = `has a certificate that ${valid.to < now ? "expired" : "expires"} on ${day}`;
+  }
   if (problem === undefined || next <= now) return `${name} ${state}, and its order is under way`;
   const time = new Date(next).toISOString().slice(0, 16).replace("T", " ");
   return `${name} ${state}: ${problem}. The balancer tries again at ${time} UTC`;
 }
 
-/** The reason why an order failed, in the words of the authority or of curl. */
+/** Extracts the reason for a failed order from the messages of the certificate authority or of curl. */
 export function findReason(output: string): string {
   const [, detail] = /"detail"\]?\s*:?\s*("(?:[^"\\]|\\.)*")/.exec(output) ?? [];
-  const words = detail
+  const reason = detail
     ? (JSON.parse(detail) as string)
     : (/^curl: \(\d+\) (.*)/m.exec(output) ?? /^ *(?:\+ )?ERROR: (.*)/m.exec(output))?.[1];
-  return (words ?? output.trim().split("\n").at(-1) ?? "")
+  return (reason ?? output.trim().split("\n").at(-1) ?? "")
     .replace(/[^ -~]+/g, " ")
     .slice(0, 400)
     .replace(/\.$/, "");
 }
 
-/** How long the authority wants to get no order. */
+/** The delay that the certificate authority requests with the header Retry-After. */
 export const findWait = (output: string) =>
   1000 * Number(/^retry-after: *(\d+)/im.exec(output)?.[1] ?? 0);

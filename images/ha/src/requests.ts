@@ -5,12 +5,12 @@ import type { Configurator } from "./configurator";
 import type { ControlReply, ControlRequest } from "../../../lib/haproxy/protocol/control";
 import type { WatchReply } from "../../../lib/haproxy/protocol/watch";
 
-/** A watcher that reads too slowly is disconnected when this much is waiting for it. */
+/** A watcher that reads too slowly is disconnected when this many bytes are buffered for it. */
 const MAX_UNREAD_BYTES = 2 ** 22;
 
 type Send = (reply: ControlReply | WatchReply) => void;
 
-/** Answers the request of one connection. An unknown or malformed request gets an error. */
+/** Handles the request of one connection. An unknown or malformed request gets an error. */
 export async function serveRequest(socket: Socket, configurator: Configurator): Promise<void> {
   const send: Send = (reply) => {
     socket.write(`${JSON.stringify(reply)}\n`);
@@ -18,9 +18,9 @@ export async function serveRequest(socket: Socket, configurator: Configurator): 
   };
   try {
     const request = JSON.parse(await readLine(socket)) as ControlRequest;
-    await answer(request, configurator, send, socket);
+    await dispatch(request, configurator, send, socket);
   } catch (error) {
-    configurator.broadcast.complain((error as Error).message);
+    configurator.broadcast.reportProblem((error as Error).message);
     send({ error: (error as Error).message });
   }
   socket.end();
@@ -32,7 +32,7 @@ async function readLine(socket: Socket): Promise<string> {
   return "";
 }
 
-async function answer(
+async function dispatch(
   request: ControlRequest,
   configurator: Configurator,
   send: Send,
@@ -56,7 +56,7 @@ async function answer(
       await configurator.check(request.health);
       return send({ done: true });
     case "note":
-      configurator.broadcast.tell({ what: "note", text: request.text });
+      configurator.broadcast.publish({ what: "note", text: request.text });
       return send({ done: true });
     case "close":
     case "page":
@@ -69,9 +69,11 @@ async function answer(
     case "push":
       return send({ done: true, ...(await configurator.push(request, onProgress)) });
     case "watch": {
-      const ended = new Promise<void>((resolve) => socket.on("end", resolve).on("close", resolve));
+      const disconnected = new Promise<void>((resolve) =>
+        socket.on("end", resolve).on("close", resolve),
+      );
       socket.resume();
-      return configurator.broadcast.serve(send, ended);
+      return configurator.broadcast.serve(send, disconnected);
     }
     default:
       throw new Error(

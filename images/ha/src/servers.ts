@@ -8,7 +8,7 @@ import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
 const COMMANDS_AT_ONCE = 40;
 
 /** A haproxy.cfg, split into the server lines of the nodes and everything else. */
-interface Split {
+interface SplitConfig {
   rest: string;
   /** Arguments of the lines `default-server`, by backend. HAProxy does not apply them to servers added at run time. */
   defaults: Map<string, string[]>;
@@ -16,7 +16,7 @@ interface Split {
   servers: Map<string, string>;
 }
 
-function splitServers(text: string): Split {
+function splitServers(text: string): SplitConfig {
   const servers = new Map<string, string>();
   const defaults = new Map<string, string[]>();
   const rest: string[] = [];
@@ -48,12 +48,13 @@ export function listServers(text: string): ProxyNode[] {
  * addresses. HAProxy cannot add a server with a host name at run time.
  */
 export function differInServersOnly(before: string, after: string): boolean {
-  const [old, now] = [splitServers(before), splitServers(after)];
+  const old = splitServers(before);
+  const next = splitServers(after);
   const added = listServers(after).filter(({ name }) => !old.servers.has(name));
   return (
-    old.rest === now.rest &&
+    old.rest === next.rest &&
     added.every(({ address }) => isIPv4(address)) &&
-    [...now.servers].every(([name, args]) => (old.servers.get(name) ?? args) === args)
+    [...next.servers].every(([name, args]) => (old.servers.get(name) ?? args) === args)
   );
 }
 
@@ -63,12 +64,12 @@ export function differInServersOnly(before: string, after: string): boolean {
  */
 export function hasServers(actual: readonly ServerStatus[], wanted: readonly ProxyNode[]): boolean {
   const names = new Map(wanted.map((node) => [node.name, node]));
-  const present = actual.filter(
+  const active = actual.filter(
     ({ name, status }) => names.has(name) || !status.startsWith("MAINT"),
   );
   return (
-    present.length === wanted.length &&
-    present.every(({ name, address, port }) => {
+    active.length === wanted.length &&
+    active.every(({ name, address, port }) => {
       const node = names.get(name);
       if (node === undefined) return false;
       return !isIPv4(node.address) || (node.address === address && node.port === port);
@@ -76,11 +77,11 @@ export function hasServers(actual: readonly ServerStatus[], wanted: readonly Pro
   );
 }
 
-/** HAProxy's answers to commands that succeed. */
-const DONE = ["", "New server registered."];
+/** HAProxy's responses to commands that succeed. */
+const SUCCESS_RESPONSES = ["", "New server registered."];
 
 /**
- * Brings the current worker from one haproxy.cfg to another by the Runtime API, without a reload. Removed servers
+ * Moves the current worker from one haproxy.cfg to another through the Runtime API, without a reload. Removed servers
  * get no new requests; removals.ts deletes them later.
  *
  * @param servers the servers that the worker has
@@ -104,7 +105,7 @@ export async function changeServers(
       const settings = [args, ...(defaults.get(backendOf(name)) ?? [])].join(" ");
       commands.push(`add server ${serverOf(name)} ${settings}`);
     }
-    // A server that is applied and in maintenance was stopped by a person and stays so.
+    // A server that was already configured and is in maintenance was disabled manually, and stays disabled.
     if (server === undefined || (server.status === "MAINT" && !applied.has(name))) {
       commands.push(`enable health ${serverOf(name)}`);
       // No requests before the first health check, because the node may only just be starting. A server that
@@ -119,19 +120,19 @@ export async function changeServers(
 
 /** @throws Error with HAProxy's message when it refuses a command */
 export async function sendCommands(commands: string[]): Promise<void> {
-  for (let at = 0; at < commands.length; at += COMMANDS_AT_ONCE) {
-    const some = commands.slice(at, at + COMMANDS_AT_ONCE);
-    const answers = await askWorker(...some);
-    some.forEach((command, i) => {
-      const answer = answers[i].trim();
-      if (!DONE.includes(answer)) throw new Error(`${command}: ${answer}`);
+  for (let start = 0; start < commands.length; start += COMMANDS_AT_ONCE) {
+    const batch = commands.slice(start, start + COMMANDS_AT_ONCE);
+    const responses = await askWorker(...batch);
+    batch.forEach((command, i) => {
+      const response = responses[i].trim();
+      if (!SUCCESS_RESPONSES.includes(response)) throw new Error(`${command}: ${response}`);
     });
   }
 }
 
 /**
- * Sends requests to servers without health checks, until the next reload. HAProxy checks all servers with the same
- * path, and these nodes have a new one.
+ * Marks servers as healthy and disables their health checks until the next reload. These nodes have a new health check,
+ * but HAProxy checks all servers of a backend in the same way.
  */
 export async function useUnchecked(names: readonly string[]): Promise<void> {
   const commands = names.flatMap((name) => [

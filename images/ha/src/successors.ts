@@ -11,18 +11,18 @@ const HALVES = [0, 1];
 export interface Move {
   from: string;
   to: string;
-  /** By default, both. */
+  /** Which halves of the clients move; by default, both. */
   halves?: number[];
 }
 
-/** Which requests go to certain nodes, whatever the load balancing and their cookies say. */
+/** Rules that send requests to certain nodes, overriding the load balancing and the cookies. */
 export interface Routing {
   moves: Move[];
   /** These nodes get this fraction of the requests without a cookie. */
   sample?: { nodes: string[]; fraction: number };
 }
 
-/** Gives each leaving node a successor. The last successors have not got the clients of another node yet. */
+/** Gives each leaving node a successor. Uses the last successors, which have not taken over any clients yet. */
 export function pairNodes(leaving: string[], successors: string[]): Move[] {
   const free = successors.slice(-leaving.length);
   return leaving.slice(0, free.length).map((from, i) => ({ from, to: free[i] }));
@@ -30,27 +30,28 @@ export function pairNodes(leaving: string[], successors: string[]): Move[] {
 
 /** Writes the maps with which haproxy.cfg routes requests during a rollout: lib/haproxy/parts/rollout.hbs. */
 export class Successors {
-  private readonly ends = new Map<string, NodeJS.Timeout>();
+  private readonly resetTimers = new Map<string, NodeJS.Timeout>();
 
   /**
    * @param node any node of the service
-   * @param forMs after this time the maps are emptied, because the update can have ended early
+   * @param forMs the maps are cleared after this time, in case the update is interrupted
    */
   async route(node: string, routing: Routing, forMs: number): Promise<void> {
     const suffix = suffixOf(node);
-    clearTimeout(this.ends.get(suffix));
+    clearTimeout(this.resetTimers.get(suffix));
     await writeMaps(suffix, routing);
-    this.ends.set(suffix, setTimeout(() => void writeMaps(suffix, { moves: [] }), forMs).unref());
+    const timer = setTimeout(() => void writeMaps(suffix, { moves: [] }), forMs).unref();
+    this.resetTimers.set(suffix, timer);
   }
 
-  /** HAProxy counts the following requests of a service under the name of this round, or of none. */
+  /** Makes HAProxy count the following requests of a service under this round. Without a round, the check is over. */
   async beginRound(node: string, round?: string): Promise<void> {
     const map = `virt@round${suffixOf(node)}`;
     await askWorker(`clear map ${map}`, ...(round ? [`add map ${map} name ${round}`] : []));
   }
 }
 
-/** @param suffix end of the nodes' names; see nodeName.ts */
+/** @param suffix suffix of the nodes' names; see nodeName.ts */
 async function writeMaps(suffix: string, { moves, sample }: Routing): Promise<void> {
   const successors = `virt@successors${suffix}`;
   const cookies = `virt@cookies${suffix}`;

@@ -1,6 +1,4 @@
-/**
- * The state that the balancers of a Swarm send each other with Serf. An answer of Serf has space for only a few bytes.
- */
+/** The state that the balancers of a Swarm send each other. It has to fit into the small response of a Serf query. */
 import { createHash } from "node:crypto";
 import {
   type BalancerView,
@@ -8,11 +6,11 @@ import {
   isServing,
 } from "../../../lib/haproxy/protocol/control";
 
-/** Serf limits an answer to 1024 bytes, including Serf's own data. */
-const MOST_CHARACTERS = 700;
+/** Serf limits a response to 1024 bytes, including Serf's own data. */
+const MAX_CHARACTERS = 700;
 
 /**
- * Describes a balancer in one line: a digest of haproxy.cfg and of the servers that serve, with their addresses, then
+ * Formats a balancer's state as one line: a digest of haproxy.cfg and of the servers that serve, with addresses, then
  * the name and status of all other servers.
  */
 export function describeView(
@@ -29,12 +27,12 @@ export function describeView(
     .filter((server) => wanted.has(server.name) && !isServing(server))
     .map(({ name, status }) => `${name} is ${status}`);
   const digest = createHash("sha256").update(`${text}\n${serving}`).digest("hex").slice(0, 12);
-  return `${digest} ${others.join(", ")}`.slice(0, MOST_CHARACTERS).trim();
+  return `${digest} ${others.join(", ")}`.slice(0, MAX_CHARACTERS).trim();
 }
 
-/** Parses the answers. @param answers by the balancer's name */
-export function parseViews(answers: Record<string, string>): BalancerView[] {
-  return Object.entries(answers).map(([name, line]) => {
+/** Parses the lines of {@link describeView}, which are given by balancer name. */
+export function parseViews(responses: Record<string, string>): BalancerView[] {
+  return Object.entries(responses).map(([name, line]) => {
     const [serving, ...waiting] = line.trim().split(" ");
     return { name, serving, waiting: waiting.join(" ") };
   });

@@ -4,7 +4,7 @@ import cookie from "@fastify/cookie";
 import Fastify, { type FastifyInstance } from "fastify";
 import { PAGE } from "./page";
 
-/** How a node identifies itself in each answer. */
+/** How a node identifies itself in each response. */
 export interface Identity {
   /** Host name of the container. */
   host: string;
@@ -14,21 +14,21 @@ export interface Identity {
   ip: string;
 }
 
-/** What POST /delay takes, in ms. */
+/** Schema for the body of POST /delay. The delay is in ms. */
 const DELAY = {
   type: "object",
   required: ["delay"],
   properties: { delay: { type: "integer", minimum: 0, maximum: 60_000 } },
 };
-/** Longest wait of a stopping application for the first data on a connection. */
+/** During shutdown, how long to wait for the first data on a connection. */
 const SILENCE_MS = 500;
 const SESSION_COOKIE = "NODESESSID";
 const SESSION_SECONDS = 30 * 60;
 
 /**
- * Makes close() end as soon as the open requests are answered. By itself, close() closes only the connections that are
- * idle at that moment. Connections with an open request would stay open after the answer. HAProxy and browsers also
- * open connections in advance, and these would stay open for a minute.
+ * Makes close() return as soon as the open requests are finished. By itself, close() closes only the connections that
+ * are idle at that moment. Connections with an open request would stay open after the response. HAProxy and browsers
+ * also open connections in advance, and these would stay open for a minute.
  */
 function closeSoon(app: FastifyInstance): void {
   const connections = new Set<Socket>();
@@ -51,13 +51,13 @@ function closeSoon(app: FastifyInstance): void {
 /**
  * Creates the lab's web application. It does not listen yet.
  *
- * @param delayMs delay of each answer, until POST /delay changes it
+ * @param delayMs delay of each response, until POST /delay changes it
  */
 export function createApp(identity: Identity, delayMs = 0): FastifyInstance {
   const app = Fastify({
     exposeHeadRoutes: false,
     forceCloseConnections: "idle",
-    // During a stop, requests on open connections still get their normal answer. Clients would see a 503.
+    // During shutdown, requests on open connections still get their normal response instead of a 503.
     return503OnClosing: false,
   });
 
@@ -92,7 +92,7 @@ export function createApp(identity: Identity, delayMs = 0): FastifyInstance {
 
   app.get("/", { onRequest: answerLate }, (request, reply) => {
     reply.header("vary", "accept");
-    // Browsers ask for HTML by its name. Programs such as curl accept anything and get JSON.
+    // Browsers ask for HTML explicitly. Programs such as curl accept anything and get JSON.
     if (request.headers.accept?.includes("text/html")) {
       return reply.type("text/html; charset=utf-8").send(PAGE);
     }

@@ -5,7 +5,7 @@ export function hueOf(name: string): number {
   return Math.round(start + Number(number) * 137.508) % 360;
 }
 
-/** Shows the JSON that other clients get, and which node answers each request. */
+/** The page's script. Shows the JSON that other clients get, and which node handles each request. */
 const SCRIPT = `
 const hueOf = ${hueOf.toString()};
 const headers = { accept: "application/json" };

@@ -10,7 +10,7 @@ async function serve(): Promise<void> {
   const { address: ip } = await lookup(host, 4);
   const app = createApp({ host, tag, ip }, delayMs);
 
-  // A POST can take effect even if its answer is lost.
+  // A POST is logged on arrival, because it can take effect even if its response is lost.
   app.addHook("onRequest", (request, _reply, done) => {
     if (request.method === "POST") console.log(`${request.method} ${request.url} received`);
     done();
@@ -24,7 +24,7 @@ async function serve(): Promise<void> {
     done();
   });
 
-  // Requests in flight are answered before the process ends; new ones go to another node.
+  // Requests in flight finish before the process exits; new requests go to another node.
   process.once("SIGTERM", () => {
     console.log("stopping");
     void app.close().then(() => process.exit(0));

@@ -4,24 +4,24 @@ import { suffixOf } from "../../settings/nodeName";
 import type { HealthCheck } from "../../settings/version";
 
 /**
- * Requests of the lab provider and the tools to the configurator in `ha`, over the standard input and output of
- * `configurator call`. A request is one JSON object. The reply is JSON objects, one per line.
+ * Requests from the lab provider and the tools to the configurator in `ha`, over the standard input and output of
+ * `configurator call`. A request is one JSON object. The reply is a series of JSON objects, one per line.
  *
- * The balancer of a running site can be older than the program, and also newer. Therefore, no request and no reply loses
- * a field, and no field gets another meaning. A field that an older balancer must not ignore needs a new request.
+ * The balancer of a running site can be older or newer than the program. Therefore, no request or reply may lose a
+ * field, and no field may change its meaning. A field that an older balancer must not ignore needs a new request.
  */
 export type ControlRequest =
   | { do: "status" }
   | { do: "cluster" }
   /** On a Swarm: the views of all balancers. */
   | { do: "balancers" }
-  /** Whether the nodes would pass another health check. */
+  /** Tests whether the nodes would pass a different health check. */
   | { do: "check"; health: HealthCheck }
   /** An event for the live page. */
   | { do: "note"; text: string }
   /**
-   * `close` closes the site for visitors, who get this HTML page. The reply has the owner's key. With `page`, they get it only
-   * while no node serves. A plain page does not replace that of the owner.
+   * `close` closes the site, and visitors get this HTML page. The reply has the owner's key. `page` only stores the
+   * page, which visitors then get while no node serves. With `isPlain`, a page that is already stored is kept.
    */
   | { do: "close" | "page"; page: string; isPlain?: boolean }
   | { do: "open" }
@@ -30,26 +30,26 @@ export type ControlRequest =
   /** The reply is a stream of `WatchReply` that ends when the client closes its side. */
   | { do: "watch" };
 
-/** A larger page is only for visitors of a closed site. */
+/** Maximum size of the page that is shown while no node serves. A larger page is only used for a closed site. */
 export const MAX_OUTAGE_BYTES = 30_000;
 
 /**
  * One phase of a rollout; see rollout/machine.ts. The balancer waits until the arrived nodes are healthy and sends them
- * requests, makes the canary check, and then drains the leaving nodes. Each of these parts can be empty.
+ * requests, runs the canary check, and then drains the leaving nodes. Each of these parts can be empty.
  */
 export interface RollRequest {
   do: "roll";
   arrived: DeclaredNode[];
   /** Names of the nodes that get no more requests. */
   leaving: string[];
-  /** Health check of the arrived nodes. HAProxy has the previous one until the next push. */
+  /** Health check of the arrived nodes. HAProxy keeps the previous check until the next push. */
   health: HealthCheck;
-  /** Longest time for all of this, ms. The balancer keeps its current `drainTimeout` of it for the open connections. */
+  /** Timeout of the whole request, ms. The balancer reserves its current `drainTimeout` of it for open connections. */
   deadlineMs: number;
-  /** See Declaration. If they are absent, the balancer keeps its current values. */
+  /** See Declaration for this field and the next. If one is absent, the balancer keeps its current value. */
   drainTimeout?: number;
   stopAfter?: number;
-  /** Present if the arrived nodes are the first with a new version: longest duration of the canary check, s; 0 for none. */
+  /** Maximum duration of the canary check, s; 0 for none. Set if the arrived nodes are the first with a new version. */
   compareSeconds?: number;
   /** Names of the nodes whose sticky clients take part in the canary check; by default, the leaving ones. */
   replaces?: string[];
@@ -60,20 +60,20 @@ export interface RollRequest {
 export interface PushRequest {
   do: "push";
   declaration: Declaration;
-  /** bcrypt hash of the statistics' password; absent if they have none. */
+  /** bcrypt hash of the statistics password; absent if there is none. */
   statsPasswordHash?: string;
-  /** The same for the visitors' password. */
+  /** bcrypt hash of the site password; absent if there is none. */
   sitePasswordHash?: string;
   /** Certificate and key for HTTPS, PEM; absent without HTTPS. */
   tlsCertificate?: string;
-  /** Where the balancer tells of problems, and the name of the site in these texts. */
+  /** The webhook for alerts, and the name of the site in their messages. */
   alerts?: { url: string; site: string };
   /** Longest wait until every declared node serves, ms. */
   deadlineMs: number;
 }
 
 /**
- * One line of the reply. Progress lines name the nodes that do not serve yet. The last line is one of the other two.
+ * One line of the reply. Progress lines name the nodes that do not serve yet. The last line has `done` or `error`.
  */
 export type ControlReply =
   | { progress: string; waitingFor: string[] }
@@ -82,18 +82,18 @@ export type ControlReply =
       status?: ConfigStatus;
       cluster?: ClusterView;
       balancers?: BalancerView[];
-      /** Lines about a push or a roll that a person should also see after its end. */
+      /** Lines about a push or a roll that the user should still see after it has finished. */
       notes?: string[];
-      /** The same for what visitors have noticed, such as requests that a limit has cut. */
+      /** Like `notes`, for problems that affected visitors, such as requests that were cut by a timeout. */
       warnings?: string[];
-      /** Why the canary check has failed. The arrived nodes then get no more requests, and the leaving ones stay. */
+      /** Why the canary check failed. The arrived nodes then get no more requests, and the leaving ones stay. */
       worse?: string;
       /** With this key, the owner can open a closed site. */
       key?: string;
     }
   | { error: string };
 
-/** What the balancer runs on, and what it should run on. */
+/** The balancer's actual and desired configuration. */
 export interface ConfigStatus {
   /** haproxy.cfg with those declared nodes that are in /nodes; absent before the first push. */
   declared?: string;
@@ -110,21 +110,21 @@ export interface ClusterView {
   declared: DeclaredNode[];
   /** Path of the health check; absent before the first push. */
   healthPath?: string;
-  /** The same for the other services that nodes run, by the end of the nodes' names; see nodeName.ts. */
+  /** Paths of the other services' health checks, by the suffix of the nodes' names; see nodeName.ts. */
   healthPaths?: Record<string, string>;
-  /** A line for each host name of `domain` that has no valid certificate, or soon has none. */
+  /** A line for each host name of `domain` whose certificate is missing, expired or about to expire. */
   certificates?: string[];
-  /** Present if the engine's disk is nearly full. */
+  /** A warning if the engine's disk is nearly full. */
   disk?: string;
-  /** Since when visitors get a page instead of the application: clock time, ms. */
+  /** When the site was closed, as a timestamp in ms; absent if it is open. */
   closedSince?: number;
-  /** Members of the gossip cluster; absent if the agent does not answer. */
+  /** Members of the gossip cluster; absent if the agent does not respond. */
   members?: Member[];
   /** The folder /nodes. */
   nodes: ProxyNode[];
   /** The server lines of haproxy.cfg on disk. */
   file: ProxyNode[];
-  /** HAProxy's own list; absent when it does not run. */
+  /** The servers of the running HAProxy; absent if it is not running. */
   servers?: ServerStatus[];
   /** As in {@link ConfigStatus}. */
   runtime?: string[];
@@ -132,24 +132,24 @@ export interface ClusterView {
   changed?: Record<string, ChangedParts>;
 }
 
-/** When the parts of the balancer noticed the last change of a node: clock times, ms. */
+/** When each part of the balancer noticed the last change of a node: timestamps, ms. */
 export type ChangedParts = Partial<Record<"gossip" | "/nodes" | "cfg", number>>;
 
 /** Path of a node's health check. */
 export const pathOf = ({ healthPath = "/", healthPaths }: Partial<ClusterView>, node: string) =>
   healthPaths?.[suffixOf(node)] ?? healthPath;
 
-/** What a balancer of a Swarm runs on. */
+/** The state of one balancer of a Swarm. */
 export interface BalancerView {
   /** Name of its Serf agent. */
   name: string;
   /** Digest of haproxy.cfg and of the servers that serve, with their addresses. */
   serving: string;
-  /** The servers that do not serve, as a text for people. */
+  /** The servers that do not serve, formatted for the user. */
   waiting: string;
 }
 
-/** A member of the gossip cluster. The member itself chooses all texts except the status. */
+/** A member of the gossip cluster. The member itself chooses all values except the status. */
 export interface Member {
   name: string;
   address: string;
@@ -170,7 +170,7 @@ export interface ServerStatus extends ProxyNode {
   unchangedFor: number;
   /** Result of the last health check, L7OK when it passed; INI or empty before the first. */
   check: string;
-  /** HTTP status of the answer to the last health check; empty or absent if there was none. */
+  /** HTTP status of the last health check; empty or absent if there was no response. */
   checkStatus?: string;
   /** Message of HAProxy or the system about the last health check, such as `Connection refused`. */
   checkDetail?: string;
@@ -186,13 +186,13 @@ export function isServing(server: ServerStatus | undefined): boolean {
 /** Status of a server whose host name has no address. */
 export const UNRESOLVED = "MAINT (resolution)";
 
-/** Whether a person has taken the server out of rotation. */
+/** Whether the server was manually taken out of rotation. */
 export const isHeld = ({ status }: Pick<ServerStatus, "status">) => /^(MAINT|DRAIN)$/.test(status);
 
 /**
- * Why a server does not serve: its last health check in words, with HAProxy's code for it in brackets.
+ * Explains why a server does not serve: the result of its last health check, with HAProxy's code in brackets.
  *
- * @param path what the check asks for
+ * @param path the path that the health check requests
  */
 export function describeCheck(
   { address, check, checkDetail, checkStatus, port, status }: ServerStatus,
@@ -201,22 +201,22 @@ export function describeCheck(
   if (isHeld({ status })) return `HAProxy's admin CLI set it to ${status}`;
   if (status === UNRESOLVED) return "Docker's DNS does not know its name";
   const get = `GET ${path}`;
-  const place = `${address}:${port}`;
+  const endpoint = `${address}:${port}`;
   const isRefused = checkDetail?.startsWith("Connection refused");
-  const words: Record<string, string> = {
-    SOCKERR: `${place} closed the connection before it had answered ${get}`,
-    L4CON: isRefused ? `${place} refused the connection` : `no connection to ${place}`,
-    L4TOUT: `no connection to ${place} in time`,
-    L7OK: `${get} answered ${checkStatus}`,
-    L7RSP: `${get} got no HTTP answer`,
-    L7STS: `${get} answered ${checkStatus}`,
-    L7TOUT: `${get} not answered in time`,
+  const reasons: Record<string, string> = {
+    SOCKERR: `${endpoint} closed the connection before it responded to ${get}`,
+    L4CON: isRefused ? `${endpoint} refused the connection` : `no connection to ${endpoint}`,
+    L4TOUT: `no connection to ${endpoint} in time`,
+    L7OK: `${get} returned ${checkStatus}`,
+    L7RSP: `${get} got no valid HTTP response`,
+    L7STS: `${get} returned ${checkStatus}`,
+    L7TOUT: `${get} timed out`,
   };
   if (["", "INI", "UNK"].includes(check)) return "not checked yet";
-  // The user's own lines for haproxy.cfg can lead to other codes.
-  return `${words[check] ?? (checkDetail || "last check")} [${check}]`;
+  // Custom rules in haproxy.cfg can cause other codes.
+  return `${reasons[check] ?? (checkDetail || "last check")} [${check}]`;
 }
 
-/** @param since clock time, ms */
+/** @param since when the site was closed, as a timestamp in ms */
 export const describeClosed = (since: number): string =>
   `The site has been closed for visitors since ${new Date(since).toLocaleString()}. To open it, run: npx scaling-lab open`;

@@ -3,7 +3,7 @@ import type { ProxyNode } from "../render";
 import type { ProxySettings } from "../proxySettings";
 
 export interface DeclaredNode extends ProxyNode {
-  /** Whether it has a Serf agent. A node without one is in the configuration as long as it is declared. */
+  /** Whether the node has a Serf agent. A node without one is in the configuration as long as it is declared. */
   hasAgent: boolean;
 }
 
@@ -15,15 +15,15 @@ export interface Declaration {
   template: string;
   settings: ProxySettings;
   nodes: DeclaredNode[];
-  /** For nodes added by hand: their address range in CIDR form, and the port of their application. */
+  /** For manually added nodes: their address range in CIDR form, and the port of their application. */
   handMade: { range: string; port: number };
   /** Longest wait for the open connections of a removed node, s; then they are closed. */
   drainTimeout: number;
-  /** The same for its WebSockets and event streams, s; absent if they have the whole `drainTimeout`. */
+  /** Longest wait for a removed node's WebSockets and event streams, s; if absent, `drainTimeout` applies. */
   stopAfter?: number;
 }
 
-/** Names a declaration by its content: the same declaration has the same revision. */
+/** A short digest of a declaration: equal declarations have the same revision. */
 export function revisionOf(declaration: Declaration): string {
   return createHash("sha256").update(JSON.stringify(declaration)).digest("hex").slice(0, 12);
 }

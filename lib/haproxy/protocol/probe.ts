@@ -1,11 +1,11 @@
 import type { HealthCheck } from "../../settings/version";
 import type { ProxyNode } from "../render";
 
-/** The health checks that the balancer's image makes in a container of its own, before there is a balancer. */
+/** Health checks that a temporary container of the balancer's image runs before the balancer exists. */
 export interface Probe {
   nodes: ProxyNode[];
   health: HealthCheck;
 }
 
-/** Exit codes of that container. Node.js itself uses 1 for an unexpected error. */
+/** Exit codes of the probe container. Node.js itself uses 1 for an unexpected error. */
 export const PROBE_EXIT = { healthy: 0, notYet: 20, hopeless: 21 } as const;

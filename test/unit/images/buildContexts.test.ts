@@ -52,13 +52,13 @@ function prepare(name: string, umask: string, ...options: string[]): Record<stri
   const run = 'node --require ./typescript.cjs --eval "$1"';
   // The second run finds the folders complete, but with other modes.
   shell(`${run} && chmod -R g+w images/dist && ${run}`, clone, PREPARE);
-  return describeContexts(clone);
+  return digestContexts(clone);
 }
 
-function describeContexts(clone: string): Record<string, string> {
+function digestContexts(clone: string): Record<string, string> {
   const contexts = join(clone, "images/dist");
   const entries = readdirSync(contexts, { recursive: true, withFileTypes: true });
-  // Only this program reads the record of its sources.
+  // The file `sources` is not part of any build context.
   const files = entries.filter(({ name }) => name !== "sources");
   return Object.fromEntries(
     files.map((entry) => {
@@ -75,7 +75,9 @@ test("the build contexts do not depend on the path, the umask or the line ending
   expect(Object.keys(usual)).toEqual(
     expect.arrayContaining(["base/Dockerfile", "ha/configurator.js", "webapp/server.js"]),
   );
-  expect(Object.values(usual).filter((it) => !/^(40755|100755|100644) /.test(it))).toEqual([]);
+  expect(Object.values(usual).filter((entry) => !/^(40755|100755|100644) /.test(entry))).toEqual(
+    [],
+  );
   const options = ["--config", "core.autocrlf=true", "--config", "core.fileMode=false"];
   expect(prepare("with a space", "077", ...options)).toEqual(usual);
 });
@@ -86,7 +88,7 @@ test("files of desktops and editors change no build context", () => {
   const prepareAgain = () => {
     const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
     execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
-    return describeContexts(clone);
+    return digestContexts(clone);
   };
   const folders = ["lib/haproxy/parts", "images/base", "images/ha/src", "images/dist/webapp"];
   // Git leaves the folder of a removed service if it has such files.
@@ -94,7 +96,7 @@ test("files of desktops and editors change no build context", () => {
   for (const path of [...folders, ...services])
     leaveFiles(join(clone, path), listStrayFiles("main.ts"));
   expect(prepareAgain()).toEqual(before);
-  // Now the contexts are written again.
+  // A changed source makes the next run rewrite the contexts.
   writeFileSync(join(clone, "lib/unused.ts"), "");
   expect(prepareAgain()).toEqual(before);
 });
@@ -111,7 +113,7 @@ const bundle = (absWorkingDir: string, entryPoint: string) =>
   });
 
 test.each(["images/ha/src/main.ts", "images/webapp/src/server.ts"])(
-  "%s stays the same program if its sources get other names and folders in an installed package",
+  "the bundle of %s stays the same if its sources are renamed and moved into an installed package",
   (entryPoint) => {
     const { metafile, outputFiles } = bundle(original, entryPoint);
     const inputs = Object.entries(metafile.inputs);

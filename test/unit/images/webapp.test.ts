@@ -8,15 +8,15 @@ let url: string;
 beforeAll(async () => (url = await app.listen({ host: "127.0.0.1", port: 0 })));
 afterAll(() => app.close());
 
-interface Answer {
+interface Body {
   id: string;
 }
 
-/** Sends `GET /`. Returns the answer and its cookie. */
+/** Sends `GET /`. Returns the response, its JSON and its cookie. */
 async function visit(cookie = "") {
   const response = await fetch(url, { headers: { cookie } });
-  const answer = (await response.json()) as Answer;
-  return { response, answer, cookie: response.headers.get("set-cookie")?.split(";")[0] };
+  const json = (await response.json()) as Body;
+  return { response, json, cookie: response.headers.get("set-cookie")?.split(";")[0] };
 }
 
 const setDelay = (body: string, type = "application/json") =>
@@ -25,10 +25,10 @@ const setDelay = (body: string, type = "application/json") =>
 test("GET / returns the name of the node, and counts the views of a session", async () => {
   const first = await visit();
   const second = await visit(first.cookie);
-  const { id } = first.answer;
-  const answer = { hello: "world", ip: "10.0.0.1", host: "s1", tag: "s1", id };
-  expect(first.answer).toEqual({ ...answer, sessionViews: 1 });
-  expect(second.answer).toEqual({ ...answer, sessionViews: 2 });
+  const { id } = first.json;
+  const json = { hello: "world", ip: "10.0.0.1", host: "s1", tag: "s1", id };
+  expect(first.json).toEqual({ ...json, sessionViews: 1 });
+  expect(second.json).toEqual({ ...json, sessionViews: 2 });
   expect(first.cookie).toMatch(/^NODESESSID=/);
   expect(first.response.headers.get("x-backend-ip")).toBe("10.0.0.1");
 });
@@ -39,7 +39,7 @@ const CHROMIUM =
 test("a program gets exactly this JSON, with the header Vary: accept", async () => {
   const response = await fetch(url, { headers: { accept: "*/*" } });
   const body = await response.text();
-  const { id } = JSON.parse(body) as Answer;
+  const { id } = JSON.parse(body) as Body;
   expect(body).toBe(
     `{"hello":"world","ip":"10.0.0.1","host":"s1","tag":"s1","sessionViews":1,"id":"${id}"}`,
   );
@@ -62,28 +62,28 @@ test("a node's colour depends only on its name, and successive nodes differ clea
 test("each client has its own session", async () => {
   const one = await visit();
   const two = await visit();
-  expect(one.answer.id).not.toBe(two.answer.id);
+  expect(one.json.id).not.toBe(two.json.id);
 });
 
 test("a node does not continue the session of another node", async () => {
-  const { answer, cookie } = await visit();
+  const { json, cookie } = await visit();
   const other = createApp({ host: "s2", tag: "s2", ip: "10.0.0.2" });
   const { body } = await other.inject({ url: "/", headers: { cookie } });
   expect(JSON.parse(body)).toMatchObject({ sessionViews: 1 });
-  expect(body).not.toContain(answer.id);
+  expect(body).not.toContain(json.id);
   await other.close();
 });
 
 test("an unknown session id from a client is not used", async () => {
-  const { answer } = await visit("NODESESSID=chosen");
-  expect(answer).toMatchObject({ sessionViews: 1 });
-  expect(answer.id).not.toBe("chosen");
+  const { json } = await visit("NODESESSID=chosen");
+  expect(json).toMatchObject({ sessionViews: 1 });
+  expect(json.id).not.toBe("chosen");
 });
 
 test.each([
   ["GET", "/health", '{"status":"ok"}'],
   ["HEAD", "/", ""],
-])("%s %s answers 200 and creates no session", async (method, path, body) => {
+])("%s %s returns 200 and creates no session", async (method, path, body) => {
   const response = await fetch(url + path, { method });
   expect(response.status).toBe(200);
   expect(await response.text()).toBe(body);
@@ -114,7 +114,7 @@ test("POST /delay refuses other content types than JSON", async () => {
   expect((await setDelay("delay=5", "application/x-www-form-urlencoded")).status).toBe(415);
 });
 
-test("POST /delay delays later answers, but not the health check", async () => {
+test("POST /delay delays later responses, but not the health check", async () => {
   const set = await setDelay('{"delay":200}');
   expect(await set.json()).toEqual({ delay: 200 });
   const started = performance.now();
@@ -128,7 +128,7 @@ test("POST /delay delays later answers, but not the health check", async () => {
   await setDelay('{"delay":0}');
 });
 
-test("while the application stops, it still answers requests on open connections", async () => {
+test("while the application stops, it still serves requests on open connections", async () => {
   const stopping = createApp({ host: "s1", tag: "s1", ip: "10.0.0.1" });
   await stopping.listen({ host: "127.0.0.1", port: 0 });
   const accepted = new Promise((resolve) => stopping.server.once("connection", resolve));
@@ -137,9 +137,9 @@ test("while the application stops, it still answers requests on open connections
   const closed = stopping.close();
   while (stopping.server.listening) await new Promise(setImmediate);
   client.write("GET / HTTP/1.1\r\nHost: s1\r\n\r\n");
-  const answer = await text(client);
-  expect(answer).toMatch(/^HTTP\/1.1 200 OK\r\n/);
-  expect(answer).toMatch(/^connection: close\r$/im);
+  const response = await text(client);
+  expect(response).toMatch(/^HTTP\/1.1 200 OK\r\n/);
+  expect(response).toMatch(/^connection: close\r$/im);
   await closed;
 });
 
@@ -156,8 +156,12 @@ test("when the application stops, it does not wait for silent or keep-alive conn
   busy.write("GET / HTTP/1.1\r\nHost: s1\r\n\r\n");
   await received;
   // By default, Fastify would keep both connections open for longer than the time limit of a test.
-  const [answer, unsaid] = await Promise.all([text(busy), text(silent), stopping.close()]);
-  expect(answer).toMatch(/^HTTP\/1.1 200 OK\r\n/);
-  expect(answer).toMatch(/^connection: close\r$/im);
-  expect(unsaid).toBe("");
+  const [response, silentResponse] = await Promise.all([
+    text(busy),
+    text(silent),
+    stopping.close(),
+  ]);
+  expect(response).toMatch(/^HTTP\/1.1 200 OK\r\n/);
+  expect(response).toMatch(/^connection: close\r$/im);
+  expect(silentResponse).toBe("");
 });

@@ -1,4 +1,4 @@
-/** When the balancer tells the owner of a problem. */
+/** When the balancer sends alerts. */
 import { once } from "node:events";
 import { mkdtempSync, rmSync, type StatsFs } from "node:fs";
 import fs from "node:fs/promises";
@@ -60,23 +60,24 @@ const server = (name: string, status: string, unchangedFor = 1000) => {
   return { name, address: "10.0.0.1", port: 80, status, unchangedFor, check: "L4CON" };
 };
 
-/** @returns what arrives after this time, s */
+/** Advances the clock, runs one check with these servers, and returns the alerts that arrive. */
 async function after(seconds: number, ...servers: object[]): Promise<string[]> {
-  now.mockReturnValue((time += 1000 * seconds));
+  time += 1000 * seconds;
+  now.mockReturnValue(time);
   mockServers = servers;
   received.length = 0;
-  await alerts.look().catch(() => undefined);
+  await alerts.check().catch(() => undefined);
   return [...received];
 }
 
-test("each problem is sent once, and once when it is over", async () => {
+test("each problem causes one alert when it appears, and one when it is resolved", async () => {
   const up = server("s1", "UP");
   expect(await after(10, up)).toEqual([]);
   // During an update or a restart, there can be no node for a moment.
   expect(await after(10, server("s1", "DOWN", 5))).toEqual([]);
   expect(await after(40, server("s1", "DOWN", 45))).toEqual(["shop.test: No node serves."]);
   expect(await after(10, server("s1", "DOWN", 55))).toEqual([]);
-  expect(await after(10, up)).toEqual(["shop.test: It is over: No node serves."]);
+  expect(await after(10, up)).toEqual(["shop.test: Resolved: No node serves."]);
 
   certificates = ["shop.test gets no certificate"];
   expect(await after(10, up)).toEqual(["shop.test: shop.test gets no certificate"]);
@@ -86,31 +87,31 @@ test("each problem is sent once, and once when it is over", async () => {
   const down = server("s2", "DOWN", 400);
   const text = "shop.test: s2 does not serve: no connection to 10.0.0.1:80 [L4CON].";
   expect(await after(10, up, down)).toEqual([text]);
-  // A person has taken it out of use.
+  // A node that was manually taken out of rotation is no problem.
   expect(await after(10, up, server("s2", "MAINT"))).toHaveLength(1);
 });
 
-test("a node that fails again and again is a problem, although it serves in between", async () => {
+test("a flapping node causes an alert, although it serves in between", async () => {
   const seen: string[] = [];
   for (let i = 0; i < 5; i++) {
     seen.push(...(await after(60, server("s1", "UP"), server("s3", "UP", 7))));
   }
-  expect(seen).toEqual(["shop.test: s3 fails again and again."]);
+  expect(seen).toEqual(["shop.test: s3 is flapping: it keeps going down and up."]);
   expect(await after(700, server("s1", "UP"), server("s3", "UP"))).toHaveLength(1);
 });
 
-test("the problem of a node is not over when no node serves, or HAProxy does not run", async () => {
+test("the problem of a node is not resolved while the whole site or HAProxy is down", async () => {
   const up = server("s1", "UP");
   const down = server("s2", "DOWN", 400);
   expect(await after(10, up, down)).toHaveLength(1);
   expect(await after(10, server("s1", "DOWN", 5), down)).toEqual([]);
   expect(await after(10)).toEqual([]);
   expect(await after(40, server("s1", "DOWN", 55), down)).toEqual(["shop.test: No node serves."]);
-  expect(await after(10, up, down)).toEqual(["shop.test: It is over: No node serves."]);
+  expect(await after(10, up, down)).toEqual(["shop.test: Resolved: No node serves."]);
   expect(await after(10, up, server("s2", "UP"))).toHaveLength(1);
 });
 
-test("if clearly more requests fail since a new version, the text recommends a rollback only at first", async () => {
+test("the alert about a higher error rate recommends a rollback only soon after the release", async () => {
   const count = async (requests: number, failed: number) => {
     const services = { nodes: { requests: 1000 + requests, failed: 900 + failed } };
     mockServices = { ...services, "nodes.api": { requests: 400, failed: 50 } };
@@ -122,15 +123,15 @@ test("if clearly more requests fail since a new version, the text recommends a r
   const text = `${rates} If the release is the cause, run: npx scaling-lab rollback`;
   expect(await count(800, 40)).toEqual([`shop.test: ${text}`]);
   expect(await count(900, 45)).toEqual([]);
-  expect(await count(9000, 45)).toEqual([`shop.test: It is over: ${text}`]);
+  expect(await count(9000, 45)).toEqual([`shop.test: Resolved: ${text}`]);
 
-  // An hour later, the release is hardly the cause.
+  // An hour later, the release is probably not the cause.
   await after(3600, server("s1", "UP"));
   expect(await count(10_000, 500)).toEqual([`shop.test: ${rates}`]);
   expect(await count(90_000, 500)).toHaveLength(1);
 });
 
-test("what the address refuses is sent again", async () => {
+test("an alert that the webhook refuses is sent again", async () => {
   certificates = ["a.test gets no certificate"];
   status = 500;
   expect(await after(10, server("s1", "UP"))).toHaveLength(1);
@@ -148,5 +149,5 @@ test("a nearly full disk is a problem, whatever its size", async () => {
   };
   expect(await withFree(20, 1000)).toEqual([]);
   expect(await withFree(2, 25)).toEqual(["shop.test: The disk is nearly full: 2.0 GiB are free."]);
-  expect(await withFree(4, 25)).toEqual([expect.stringMatching(/It is over/)]);
+  expect(await withFree(4, 25)).toEqual([expect.stringMatching(/Resolved/)]);
 });

@@ -37,13 +37,18 @@ describe("how a change is applied", () => {
       failed: 0,
       aborts: 0,
     }));
-  const on = (text: string) => ({ id: "7 1", servers: serversOf(text), services: {}, load: 0 });
+  const workerOn = (text: string) => ({
+    id: "7 1",
+    servers: serversOf(text),
+    services: {},
+    load: 0,
+  });
   const settled: Snapshot = {
     text: two,
     isRepair: false,
     live: two,
     running: two,
-    worker: on(two),
+    worker: workerOn(two),
   };
   const wanting = (text: string) => ({ text });
 
@@ -59,7 +64,7 @@ describe("how a change is applied", () => {
     ["one more server and a manual change", { ...wanting(three), live: "by hand" }, "servers"],
     ["a deleted file (repair)", { live: undefined, isRepair: true }, "servers"],
     ["an interrupted apply", { running: undefined }, "file"],
-    ["a worker with wrong servers", { worker: on(three) }, "servers"],
+    ["a worker with wrong servers", { worker: workerOn(three) }, "servers"],
     ["one more server with a host name", wanting(three.replace("10.20.30.13:", "s3:")), "file"],
     ["no worker, right file", { worker: undefined }, "none"],
     ["no worker, manual change", { worker: undefined, live: "by hand" }, "file"],
@@ -110,7 +115,7 @@ describe("applying a haproxy.cfg", () => {
   });
 
   const apply = async (text: string, isRepair = false) =>
-    (await running.apply(text, isRepair))?.way;
+    (await running.apply(text, isRepair))?.method;
   const read = (file: string) => {
     try {
       return readFileSync(file, "utf8");
@@ -129,7 +134,7 @@ describe("applying a haproxy.cfg", () => {
     live: text,
     servers: listServers(text).map(({ name }) => name),
   });
-  const isQuestion = (command: string) => /^show /.test(command);
+  const isQuery = (command: string) => /^show /.test(command);
 
   test("the first haproxy.cfg starts HAProxy; later, all changes except servers need a reload", async () => {
     expect(await apply(two)).toBe("start");
@@ -137,18 +142,21 @@ describe("applying a haproxy.cfg", () => {
     const first = haproxy.id;
 
     haproxy.commands.length = 0;
-    let atFirst: ReturnType<typeof state> | undefined;
-    haproxy.onCommand = (command) => void (isQuestion(command) || (atFirst ??= state()));
+    let atFirstChange: ReturnType<typeof state> | undefined;
+    haproxy.onCommand = (command) => {
+      if (!isQuery(command)) atFirstChange ??= state();
+      return undefined;
+    };
     expect(await apply(three)).toBe("Runtime API");
-    const settings = [...three.matchAll(/default-server (.*)/g)].map(([, some]) => some);
+    const settings = [...three.matchAll(/default-server (.*)/g)].map(([, line]) => line);
     const s3 = [/server s3 (.*)/.exec(three)![1], ...settings].join(" ");
-    expect(haproxy.commands.filter((command) => !isQuestion(command))).toEqual([
+    expect(haproxy.commands.filter((command) => !isQuery(command))).toEqual([
       `add server nodes/s3 ${s3}`,
       "enable health nodes/s3",
       ...["state drain", "health down", "state ready"].map((to) => `set server nodes/s3 ${to}`),
     ]);
     // If HAProxy dies here, it starts with the new file.
-    expect(atFirst).toEqual({ live: three, servers: ["s1", "s2"] });
+    expect(atFirstChange).toEqual({ live: three, servers: ["s1", "s2"] });
     expect([haproxy.id, state()]).toEqual([first, settledOn(three)]);
 
     expect(await apply(two)).toBe("Runtime API");
@@ -230,8 +238,8 @@ describe("applying a haproxy.cfg", () => {
     writeFileSync(paths.config, `${two}# by hand\n`);
     expect(await applyNow(two)).toBeUndefined();
     expect(read(paths.config)).toBe(`${two}# by hand\n`);
-    expect(await applyNow(three)).toMatchObject({ way: "Runtime API", isEditGone: true });
-    expect(await applyNow(two)).toMatchObject({ way: "Runtime API", isEditGone: false });
+    expect(await applyNow(three)).toMatchObject({ method: "Runtime API", isEditGone: true });
+    expect(await applyNow(two)).toMatchObject({ method: "Runtime API", isEditGone: false });
   });
 
   test("a worker that s6 has started after a crash needs no reload", async () => {
@@ -243,7 +251,7 @@ describe("applying a haproxy.cfg", () => {
 
   test("if another file has changed, HAProxy is reloaded once", async () => {
     await apply(two);
-    running.forget();
+    running.invalidate();
     expect([await apply(two), await apply(two)]).toEqual(["reload", undefined]);
   });
 });

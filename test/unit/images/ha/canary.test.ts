@@ -1,4 +1,4 @@
-/** How often the canary check fails, with simulated visitors. docs/updates.md has the rates for the number of updates of `LONG`. */
+/** How often the canary check fails, with simulated visitors. docs/updates.md has the rates of a `LONG` run. */
 import { BAD, GOOD, simulate, type Load, type Scenario } from "../../../support/canarySimulation";
 import { LONG } from "../../../support/long";
 
@@ -16,7 +16,7 @@ const LOADS = [{ perSecond: 1, fraction: 0.5 }, ...WITH_CONTROL, ALONE];
 test.each(Object.keys(GOOD))("%s: less than 1 %% of the releases fail", (name) => {
   const rates = LOADS.map((load) => simulateMany(GOOD[name], load).failed);
   // A short run has too few updates to measure 1 % for each load.
-  const rate = LONG ? Math.max(...rates) : rates.reduce((sum, it) => sum + it) / rates.length;
+  const rate = LONG ? Math.max(...rates) : rates.reduce((sum, value) => sum + value) / rates.length;
   expect(rate).toBeLessThan(0.01);
 });
 
@@ -41,7 +41,7 @@ test("a version without errors passes after a quarter of the time", () => {
 test("on a busy site, the check ends earlier, but not before it has seen each regular page", () => {
   const busy = { perSecond: 200, fraction: 0.5 };
   expect(simulate({}, busy, 3).seconds).toBeLessThan(3);
-  // One client asks for a page in each second. If it stays on the current version, the new one never shows that page.
+  // One client requests a page every second. If it stays on the current version, the new one never serves that page.
   const client = () => ({ page: "/rare", result: 200 });
   expect(simulate({ client }, busy, 6).seconds).toBeGreaterThan(3);
 });

@@ -1,4 +1,4 @@
-/** How the balancer orders certificates. A small script stands for dehydrated. */
+/** How the balancer orders certificates. A small script replaces dehydrated. */
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -28,7 +28,9 @@ const folder = mkdtempSync(join(tmpdir(), "certificates-"));
 const topology = planTopology({ ...LAB, domain: "bad.test,good.test" });
 const settings = topology.balancer.proxy;
 const applied: string[] = [];
-const certificates = new Certificates(async (reason) => void applied.push(reason));
+const certificates = new Certificates(async (reason) => {
+  applied.push(reason);
+});
 const read = (file: string) => readFileSync(join(folder, file), "utf8");
 
 beforeAll(async () => {
@@ -68,7 +70,7 @@ test("a damaged certificate is ordered again and never reaches HAProxy", async (
   expect((await describeCertificates(settings))[paths.certified]).toBe("good.test\n");
 });
 
-test("the authority gets at most four orders of a name per hour", async () => {
+test("the certificate authority gets at most four orders per name and hour", async () => {
   for (let i = 0; i < 6; i++) await certificates.order();
   expect(read("orders").match(/bad.test/g)).toHaveLength(4);
 });

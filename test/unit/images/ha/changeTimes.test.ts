@@ -1,8 +1,12 @@
 import { ChangeTimes, listDifferent } from "../../../../images/ha/src/changeTimes";
 
 const NOON = 1_800_000_000_000;
-beforeEach(() => void jest.useFakeTimers({ now: NOON }));
-afterEach(() => void jest.useRealTimers());
+beforeEach(() => {
+  jest.useFakeTimers({ now: NOON });
+});
+afterEach(() => {
+  jest.useRealTimers();
+});
 
 test("the balancer remembers the last change of each node for ten minutes", () => {
   const changes = new ChangeTimes();
@@ -18,8 +22,8 @@ test("the balancer remembers the last change of each node for ten minutes", () =
 });
 
 test("a node that is new, gone or at another address has changed", () => {
-  const list = (...places: string[]) =>
-    places.map((it) => ({ name: it.slice(0, 2), address: it, port: 3000 }));
+  const list = (...addresses: string[]) =>
+    addresses.map((address) => ({ name: address.slice(0, 2), address, port: 3000 }));
   expect(listDifferent(list("s1", "s2", "s3 a"), list("s1", "s3 b", "s4")).sort()).toEqual([
     "s2",
     "s3",

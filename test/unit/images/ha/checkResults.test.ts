@@ -4,10 +4,10 @@ import { describeCheck } from "../../../../lib/haproxy/protocol/control";
 test.each([
   ["", "", "", "not checked yet"],
   ["INI", "", "", "not checked yet"],
-  ["L7OK", "200", "", "GET /health answered 200 [L7OK]"],
-  ["L7STS", "404", "Not Found", "GET /health answered 404 [L7STS]"],
-  ["L7RSP", "", "", "GET /health got no HTTP answer [L7RSP]"],
-  ["L7TOUT", "", "", "GET /health not answered in time [L7TOUT]"],
+  ["L7OK", "200", "", "GET /health returned 200 [L7OK]"],
+  ["L7STS", "404", "Not Found", "GET /health returned 404 [L7STS]"],
+  ["L7RSP", "", "", "GET /health got no valid HTTP response [L7RSP]"],
+  ["L7TOUT", "", "", "GET /health timed out [L7TOUT]"],
   ["L4TOUT", "", "", "no connection to 10.0.0.11:3000 in time [L4TOUT]"],
   ["L4CON", "", "Connection refused", "10.0.0.11:3000 refused the connection [L4CON]"],
   ["L4CON", "", "No route to host", "no connection to 10.0.0.11:3000 [L4CON]"],
@@ -15,26 +15,29 @@ test.each([
     "SOCKERR",
     "",
     "",
-    "10.0.0.11:3000 closed the connection before it had answered GET /health [SOCKERR]",
+    "10.0.0.11:3000 closed the connection before it responded to GET /health [SOCKERR]",
   ],
-])("the description of a health check with %s %s %s", (check, checkStatus, checkDetail, words) => {
-  const server = {
-    name: "s1",
-    address: "10.0.0.11",
-    port: 3000,
-    status: "DOWN",
-    checking: false,
-    unchangedFor: 0,
-  };
-  expect(describeCheck({ ...server, check, checkStatus, checkDetail }, "/health")).toBe(words);
-});
+])(
+  "the description of a health check with %s %s %s",
+  (check, checkStatus, checkDetail, message) => {
+    const server = {
+      name: "s1",
+      address: "10.0.0.11",
+      port: 3000,
+      status: "DOWN",
+      checking: false,
+      unchangedFor: 0,
+    };
+    expect(describeCheck({ ...server, check, checkStatus, checkDetail }, "/health")).toBe(message);
+  },
+);
 
 test.each([
   ["MAINT", "HAProxy's admin CLI set it to MAINT"],
   ["MAINT (resolution)", "Docker's DNS does not know its name"],
-])("the description of a server with the status %s", (status, words) => {
+])("the description of a server with the status %s", (status, message) => {
   const server = { name: "s1", address: "", port: 0, check: "L7OK", checking: false };
-  expect(describeCheck({ ...server, status, unchangedFor: 0 }, "/health")).toBe(words);
+  expect(describeCheck({ ...server, status, unchangedFor: 0 }, "/health")).toBe(message);
 });
 
 test.each([

@@ -1,4 +1,4 @@
-/** The steps of an update, as the balancer does them. Every server passes its health checks at once. */
+/** The balancer's side of an update. Every server passes its health checks at once. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -88,7 +88,7 @@ test("during an update, the clients of each node go to one that has the new vers
   ]);
 });
 
-test("a new drainTimeout counts from the first step, which names the connections that it closes", async () => {
+test("a new drainTimeout applies from the first step, which reports the connections that it closes", async () => {
   // The first change is a reload, and the simulated HAProxy keeps no connections then.
   await roll([spare], []);
   const s1 = haproxy.servers!.get("s1")!;
@@ -97,12 +97,12 @@ test("a new drainTimeout counts from the first step, which names the connections
     if (command.startsWith("shutdown sessions")) s1.sessions = 0;
     return undefined;
   };
-  let isOver = false;
+  let isDone = false;
   const { reconciler } = configurator as unknown as { reconciler: Reconciler };
   const follow = async () => {
-    while (!isOver) await reconciler.reconcile("the test");
+    while (!isDone) await reconciler.reconcile("the test");
   };
-  const done = roll([], ["s1"], { drainTimeout: 0 }).finally(() => (isOver = true));
+  const done = roll([], ["s1"], { drainTimeout: 0 }).finally(() => (isDone = true));
   const [{ warnings }] = await Promise.all([done, follow()]);
   expect(warnings).toEqual([expect.stringContaining("still open after 0 s: 3 on s1; to wait")]);
   expect((await readPushed())!.drainTimeout).toBe(0);
@@ -117,8 +117,12 @@ describe("the canary check", () => {
       (command) => /^add map virt@successors (of-.*)/.exec(command)?.[1] ?? [],
     );
 
-  /** Both versions get 20 requests in the current round. @param look is called at each look at the table */
-  function visit(failures: number, look: () => void = () => undefined) {
+  /**
+   * Simulates 20 requests to each version in the current round.
+   *
+   * @param onPoll called each time the canary check reads the table
+   */
+  function visit(failures: number, onPoll: () => void = () => undefined) {
     const { onCommand } = haproxy;
     haproxy.idleSeconds = 0;
     let round: string | undefined;
@@ -127,7 +131,7 @@ describe("the canary check", () => {
     haproxy.onCommand = (command) => {
       if (command.includes("map virt@round")) round = command.split(" ")[4];
       if (command !== "show table rollout-pages" || !round) return onCommand(command);
-      look();
+      onPoll();
       return [row("spare1", failures), row("", 0)].join("\n");
     };
   }
@@ -142,7 +146,7 @@ describe("the canary check", () => {
     expect(haproxy.servers!.get("spare1")!.status).toBe("UP");
   });
 
-  test("a worse one leaves, and its clients return to their nodes", async () => {
+  test("a version with more errors is removed, and its clients return to their nodes", async () => {
     visit(15);
     const { worse } = await canary(["s1"]);
     expect(worse).toMatch(
@@ -152,13 +156,13 @@ describe("the canary check", () => {
     expect(listMoves().at(-1)).toBe("of-spare1/1 s1");
   });
 
-  test("an earlier program, which sends the whole step in one request, gets the same check", async () => {
+  test("an older program, which sends the whole step in one request, gets the same check", async () => {
     visit(15);
     expect(await roll([spare], ["s1"], { compareSeconds: 2 })).toHaveProperty("worse");
     expect(await listDeclared()).toEqual(["s1", "s2"]);
   });
 
-  test("one that stops serving leaves", async () => {
+  test("a version that becomes unhealthy fails", async () => {
     visit(0, () => (haproxy.servers!.get("spare1")!.status = "DOWN 1/2"));
     expect((await canary(["s1"], undefined, 20)).worse).toMatch(/stopped passing its health check/);
   });
@@ -169,18 +173,18 @@ describe("the canary check", () => {
     expect(await canary(["s1"])).toHaveProperty("worse");
   });
 
-  test("if nobody visits, there is none", async () => {
+  test("an idle site gets no check", async () => {
     expect(await canary(["s1"])).toEqual({ notes: [], warnings: [] });
   });
 
-  test("the only node keeps a half of its sticky clients, as the control group", async () => {
+  test("the only node keeps half of its sticky clients, as the control group", async () => {
     await roll([], ["s2"]);
     visit(0);
     await canary(["s1"]);
     expect(listMoves().filter((move) => move.startsWith("of-s1"))).toEqual(["of-s1/0 spare1"]);
   });
 
-  test("it is no manual change of HAProxy, and the next request ends it", async () => {
+  test("a running check does not count as drift, and the next request aborts it", async () => {
     visit(0);
     await new Promise((resolve) => void canary(["s1"], resolve, 600).catch(() => undefined));
     await eventually(async () =>

@@ -1,6 +1,6 @@
 import { listDrift } from "../../../../images/ha/src/drift";
 
-/** Answers of HAProxy 3.0, without the last columns, which are not used. */
+/** Output of HAProxy 3.0, without the last columns, which are not used. */
 const STAT = `# pxname,svname,qcur,qmax,scur,smax,slim,stot,bin,bout,dreq,dresp,ereq,econ,eresp,wretr,wredis,status,weight
 stats,FRONTEND,,,0,0,9971,0,0,0,0,0,0,,,,,OPEN,
 admin,FRONTEND,,,1,2,9971,18,46549,6763,11,0,0,,,,,OPEN,
@@ -59,6 +59,6 @@ test.each<[string, [from: string, to: string], string[]]>([
 });
 
 test("while HAProxy has no worker, no differences are listed", () => {
-  const words = "Can't find the target PID matching the prefix '@1'.\n\n";
-  expect(listDrift(words, words, applied)).toEqual([]);
+  const message = "Can't find the target PID matching the prefix '@1'.\n\n";
+  expect(listDrift(message, message, applied)).toEqual([]);
 });

@@ -30,27 +30,27 @@ test("members are read with their addresses and tags; without an agent, there ar
 });
 
 test("changes and queries are reported, also after a restart of the agent", async () => {
-  const news = jest.fn();
-  const heard = () => new Promise<void>((resolve) => news.mockImplementationOnce(resolve));
-  void followSerf(news);
+  const onChange = jest.fn();
+  const nextChange = () => new Promise<void>((resolve) => onChange.mockImplementationOnce(resolve));
+  void followSerf(onChange);
   for (const text of [
     "serf: EventMemberFailed: s1 10.20.30.11",
     "agent: Received event: query: load",
   ]) {
-    const said = heard();
+    const reported = nextChange();
     serf.logs[0].write("2026/12/22 12:00:00 [INFO] agent.ipc: Accepted client: 127.0.0.1:5000\n");
     serf.logs[0].write(`2026/12/22 12:00:00 [INFO] ${text}\n`);
-    await said;
+    await reported;
   }
-  expect(news).toHaveBeenCalledTimes(2);
-  const ended = heard();
-  // The engine could not start it. Without a listener, this throws the error.
+  expect(onChange).toHaveBeenCalledTimes(2);
+  const exited = nextChange();
+  // Simulates a failed spawn. Without a listener, emit() throws the error.
   jest.spyOn(console, "error").mockReturnValue();
   serf.process.emit("error", new Error("spawn serf EAGAIN"));
   serf.logs[0].end();
-  await ended;
+  await exited;
   while (serf.logs.length < 2) await new Promise((resolve) => setTimeout(resolve, 10));
-  const again = heard();
+  const again = nextChange();
   serf.logs[1].write("2026/12/22 12:00:01 [INFO] serf: EventMemberJoin: ha 10.20.30.42\n");
   await again;
 });

@@ -1,4 +1,4 @@
-/** Answers of HAProxy's master process, as HAProxy 3.0 sends them. */
+/** Responses of HAProxy's master process, as HAProxy 3.0 sends them. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
@@ -19,7 +19,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test("a command for a worker that has ended returns without a time-out", async () => {
+test("a command for a worker that has exited returns without a timeout", async () => {
   const gone = "Can't find the target PID matching the prefix '@!99999'\n";
   master = createServer({ allowHalfOpen: false }, (socket) => {
     socket.on("data", () => socket.write(gone));

@@ -77,7 +77,7 @@ test("a new node can use the address of a failed node", () => {
   expect(namesFor({ members, current: [s9] })).toEqual(["s10"]);
 });
 
-test("a node added by hand gets its new address from gossip", () => {
+test("a manually added node gets its new address from gossip", () => {
   const moved = { ...s9, address: "10.0.0.235" };
   const nodes = decideNodes({
     declaration,
@@ -116,7 +116,7 @@ test("with any members, declared nodes keep their addresses, and all other nodes
   );
 });
 
-test("a server counts as down when it has had no health or no address for 3 s", () => {
+test("a server counts as down after 3 s of failed health checks or without an address", () => {
   const server = (name: string, status: string, unchangedFor: number) => ({
     name,
     status,

@@ -50,34 +50,34 @@ const serving = { status: "UP", check: "L7OK" };
 
 /** Waits at most `withinMs`. Returns the progress messages and the result. */
 async function wait(withinMs: number, during: (line: string) => void = () => undefined) {
-  const told: [line: string, waitingFor: string[]][] = [];
+  const progress: [line: string, waitingFor: string[]][] = [];
   const worker = await readWorker();
   const onProgress = (...line: [string, string[]]) => {
-    told.push(line);
+    progress.push(line);
     during(line[0]);
   };
   const { signal } = new AbortController();
   const deadline = Date.now() + withinMs;
-  const ended = await waitUntilServing(pushed, worker, { deadline, onProgress, signal }).then(
+  const result = await waitUntilServing(pushed, worker, { deadline, onProgress, signal }).then(
     () => "all serve",
     (error: Error) => error.message,
   );
-  return { told, ended };
+  return { progress, result };
 }
 
 test("the wait ends when every node has passed a check; until then, it names the others", async () => {
-  expect(await wait(9000)).toEqual({ told: [], ended: "all serve" });
+  expect(await wait(9000)).toEqual({ progress: [], result: "all serve" });
   set("s1", { status: "DOWN", check: "L4CON" });
   set("s2", { status: "DOWN", check: "L7STS" });
-  const course = await wait(9000, (line) =>
+  const outcome = await wait(9000, (line) =>
     line.includes("s1") ? set("s1", serving) : set("s2", serving),
   );
-  expect(course).toEqual({
-    told: [
+  expect(outcome).toEqual({
+    progress: [
       [expect.stringMatching(/^waiting for s1 \(.*\), s2 \(.*\)$/), ["s1", "s2"]],
       [expect.stringMatching(/^waiting for s2 \(.*\[L7STS\]\)$/), ["s2"]],
     ],
-    ended: "all serve",
+    result: "all serve",
   });
 });
 
@@ -92,30 +92,34 @@ test.each<[string, () => void, RegExp]>([
     () => haproxy.servers!.delete("s2"),
     /^not serving at the deadline: s2 \(not in haproxy\.cfg, .*\)$/,
   ],
-])("at the deadline, the error message names %s", async (_, prepare, ended) => {
+])("at the deadline, the error message names %s", async (_, prepare, result) => {
   prepare();
-  expect((await wait(300)).ended).toMatch(ended);
+  expect((await wait(300)).result).toMatch(result);
 });
 
-test("for a node in maintenance, the error message shows the command that ends this state", async () => {
+test("for a node in maintenance, the error message shows the command that enables it", async () => {
   set("s2", { status: "MAINT" });
-  expect((await wait(300)).ended).toContain("set server nodes/s2 state ready");
+  expect((await wait(300)).result).toContain("set server nodes/s2 state ready");
 });
 
 test("while HAProxy does not run, the wait for open connections ends after drainTimeout", async () => {
-  const told: string[] = [];
+  const progress: string[] = [];
   const { signal } = new AbortController();
-  const onProgress = (line: string) => told.push(line);
+  const onProgress = (line: string) => progress.push(line);
   // The wait is 5 s longer, because HAProxy needs some time to close the connections.
   await waitUntilDrained({ open: new Map([["s2", 3]]) }, -4.9, { onProgress, signal });
-  expect(told).toEqual([
+  expect(progress).toEqual([
     "the balancer waits at most -4.9 s (drainTimeout) for open connections: 3 on s2",
   ]);
 });
 
 test("the saved declaration is read without changes", async () => {
-  const whole: Pushed = { ...pushed, template: "", statsPasswordHash: `$2b$04$${"x".repeat(53)}` };
+  const declaration: Pushed = {
+    ...pushed,
+    template: "",
+    statsPasswordHash: `$2b$04$${"x".repeat(53)}`,
+  };
   expect(await readPushed()).toBeUndefined();
-  await writePushed(whole);
-  expect(await readPushed()).toEqual(whole);
+  await writePushed(declaration);
+  expect(await readPushed()).toEqual(declaration);
 });

@@ -1,4 +1,4 @@
-/** When the configurator works: at once after a change, and hardly ever while nothing happens. */
+/** When the configurator reconciles: at once after a change, and rarely while nothing happens. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -25,7 +25,7 @@ jest.mock("../../../../images/ha/src/paths", () =>
   jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
 );
 
-// The long pause of a quiet configurator lasts an hour here, so that only news from Serf can end it.
+// The pause of an idle configurator lasts an hour here, so that only an event from Serf can interrupt it.
 jest.mock("node:timers/promises", () => {
   const timers = jest.requireActual<typeof import("node:timers/promises")>("node:timers/promises");
   const setTimeout: typeof timers.setTimeout = (ms = 0, ...rest) =>
@@ -34,11 +34,11 @@ jest.mock("node:timers/promises", () => {
 });
 
 /** The simulated Serf agent. */
-const agent = { members: [] as Member[], tell: () => undefined as void, hasEnded: false };
+const agent = { members: [] as Member[], notify: () => undefined as void, hasExited: false };
 jest.mock("../../../../images/ha/src/serf", () => ({
-  followSerf: (onNews: () => void) => (agent.tell = onNews),
+  followSerf: (onChange: () => void) => (agent.notify = onChange),
   readMembers: () =>
-    agent.hasEnded ? new Promise(() => undefined) : Promise.resolve(agent.members),
+    agent.hasExited ? new Promise(() => undefined) : Promise.resolve(agent.members),
 }));
 
 const PATH = process.env.PATH;
@@ -53,7 +53,7 @@ const memberOf = (name: string, address: string): Member => ({
   origin: "hand",
 });
 
-test("a new node is added at once, and HAProxy is asked nothing while nothing happens", async () => {
+test("an idle configurator sends HAProxy no commands, and a new member wakes it", async () => {
   jest.spyOn(console, "log").mockReturnValue();
   const folder = mkdtempSync(join(tmpdir(), "reconciler-"));
   const haproxy = await FakeHaproxy.start(folder, paths);
@@ -76,12 +76,12 @@ test("a new node is added at once, and HAProxy is asked nothing while nothing ha
     const [first] = declaration.handMade.range.split("/");
     const address = first.replace(/\d+$/, (last) => String(Number(last) + 1));
     agent.members = [...agent.members, memberOf("s9", address)];
-    agent.tell();
-    const isThere = () => Promise.resolve(haproxy.servers!.has("s9"));
-    expect(await poll(isThere, Boolean, wait)).toBe(true);
+    agent.notify();
+    const isAdded = () => Promise.resolve(haproxy.servers!.has("s9"));
+    expect(await poll(isAdded, Boolean, wait)).toBe(true);
   } finally {
-    agent.hasEnded = true;
-    agent.tell();
+    agent.hasExited = true;
+    agent.notify();
     await delay(100);
     await haproxy.stop();
     rmSync(folder, { recursive: true });

@@ -24,8 +24,8 @@ const OLD_WORKER = `#<PID> <type> <reloads> <uptime> <version>
 6 worker 1 0d00h01m09s 3.0.11
 # programs
 `;
-/** The answer of the master for a worker that is ending. It closes the connection. */
-const ENDING = "Can't connect to the target CLI!";
+/** The master's response for a worker that is exiting. The master then closes the connection. */
+const EXITING = "Can't connect to the target CLI!";
 
 let folder: string;
 let haproxy: FakeHaproxy;
@@ -44,7 +44,7 @@ afterEach(async () => {
 const set = (name: string, change: Partial<FakeServer>) =>
   Object.assign(haproxy.servers!.get(name)!, change);
 
-/** Takes one step for a haproxy.cfg with only s1. Returns the changing commands. */
+/** Takes one step for a haproxy.cfg with only s1. Returns the commands that change something. */
 async function proceed(removals: Removals, lab = LAB, drainTimeout = 60): Promise<string[]> {
   const worker = (await readWorker())!;
   haproxy.commands.length = 0;
@@ -108,7 +108,7 @@ test("a request in an old worker keeps the drain open, although the current one 
   await proceed(removals);
   expect([...removals.open]).toEqual([["s2", 3]]);
   sessions = 0;
-  // The node first gets a moment to end its streams itself.
+  // The node first gets a moment to close its streams itself.
   expect(await proceed(removals)).toEqual([]);
   expect([removals.open.size, [...removals.endedStreams]]).toEqual([0, [["s2", 2]]]);
   await eventually(async () =>
@@ -126,12 +126,12 @@ test("on a Swarm, a removal ends with the last request, because HAProxy cannot d
   expect(removals.open.size).toBe(0);
 });
 
-test("an old worker that ends during a removal causes no error", async () => {
+test("an old worker that exits during a removal causes no error", async () => {
   const stat = "# pxname,svname,status,addr,scur\nnodes,s2,UP,10.20.30.12:8000,1\n";
   haproxy.onCommand = (command) => {
     if (command === "show proc") return OLD_WORKER;
     if (command.startsWith("@!6 show stat")) return stat;
-    return command.startsWith("@!6 ") ? { last: ENDING } : undefined;
+    return command.startsWith("@!6 ") ? { last: EXITING } : undefined;
   };
   set("s2", { status: "MAINT" });
   expect(await proceed(new Removals())).toEqual([

@@ -1,4 +1,4 @@
-/** The protocol between this program and the configurator in `ha`, of which each can be the older one. */
+/** The protocol between this program and the configurator in `ha`. Either side can be the older one. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createConnection, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
@@ -16,12 +16,12 @@ jest.mock("../../../../lib/engine/connect", () => ({
 
 const lines: string[] = [];
 /** `drainTimeout` in the declaration of the balancer; absent before the first push. */
-let present: number | undefined;
+let currentDrainTimeout: number | undefined;
 const evaluate = (code: string) => {
   expect(code).toBe(`require('${paths.declaration}').drainTimeout`);
-  return present === undefined
+  return currentDrainTimeout === undefined
     ? { exitCode: 1, stdout: "" }
-    : { exitCode: 0, stdout: `${present}\n` };
+    : { exitCode: 0, stdout: `${currentDrainTimeout}\n` };
 };
 let reply: (request: { do: string }) => string[];
 jest.mock("../../../../lib/engine/exec", () => ({
@@ -39,7 +39,7 @@ jest.mock("../../../../lib/engine/exec", () => ({
 
 describe("the configurator", () => {
   const configurator = {
-    broadcast: { complain: jest.fn() },
+    broadcast: { reportProblem: jest.fn() },
     status: () => Promise.resolve({ live: "global\n" }),
     cluster: () => Promise.reject(new Error("no")),
   } as unknown as Configurator;
@@ -58,16 +58,16 @@ describe("the configurator", () => {
     rmSync(folder, { recursive: true });
   });
 
-  async function ask(request: string): Promise<unknown> {
+  async function send(request: string): Promise<unknown> {
     const socket = createConnection(join(folder, "socket"));
     socket.end(request);
     return JSON.parse(await text(socket));
   }
 
-  test("answers with JSON, also if it fails", async () => {
+  test("replies with JSON, also if the request fails", async () => {
     const status = { live: "global\n" };
-    expect(await ask('{"do":"status"}')).toEqual({ done: true, status });
-    expect(await ask('{"do":"cluster"}')).toEqual({ error: "no" });
+    expect(await send('{"do":"status"}')).toEqual({ done: true, status });
+    expect(await send('{"do":"cluster"}')).toEqual({ error: "no" });
   });
 
   test.each([
@@ -75,12 +75,12 @@ describe("the configurator", () => {
     ["{}", "does not know the request undefined"],
     ['{"do":"dance"}', 'does not know the request "dance"'],
   ])("refuses the request %s", async (request, message) => {
-    expect(await ask(request)).toEqual({ error: expect.stringContaining(message) as string });
+    expect(await send(request)).toEqual({ error: expect.stringContaining(message) as string });
   });
 });
 
 describe("a request to a balancer of an older version", () => {
-  /** Answers of the first released version, which does not answer unknown requests. */
+  /** Replies of the first released version, which ignores unknown requests. */
   const firstVersion: Record<string, string[]> = {
     status: ['{"done":true,"status":{"live":"global\\n","runtime":[]}}'],
     note: ['{"done":true}'],
@@ -93,7 +93,7 @@ describe("a request to a balancer of an older version", () => {
   });
   afterEach(() => jest.restoreAllMocks());
 
-  test("gets an answer of the first version", async () => {
+  test("understands the replies of the first version", async () => {
     expect(await callConfigurator("ha", note)).toEqual({ done: true });
     expect(lines).toEqual([JSON.stringify(note)]);
     const onProgress = jest.fn();
@@ -108,7 +108,7 @@ describe("a request to a balancer of an older version", () => {
     ["a larger", 1, 61_000],
     ["the first", undefined, 65_000],
   ])("with %s drainTimeout, new nodes have the same time to start", async (_, before, deadline) => {
-    present = before;
+    currentDrainTimeout = before;
     const health = { path: "/", status: "200" };
     const request: Omit<RollRequest, "deadlineMs"> = {
       do: "roll",
@@ -119,7 +119,7 @@ describe("a request to a balancer of an older version", () => {
     };
     // A minute to start, and 5 s for the open connections.
     await callConfigurator("ha", { ...request, deadlineMs: 65_000 });
-    // The balancer subtracts the value that it has.
+    // The balancer subtracts its current drainTimeout.
     expect(JSON.parse(lines[0])).toMatchObject({ deadlineMs: deadline });
   });
 });
