@@ -1,6 +1,6 @@
 /** How the lab's resources send requests to the configurator in the balancer, and how long they wait for it. */
 import {
-  describeCheck,
+  formatCheckResult,
   isServing,
   pathOf,
   type ControlRequest,
@@ -143,7 +143,7 @@ export const awaitServing = (balancer: string, context: Context): Promise<unknow
         const server = servers.find((server) => server.name === name);
         if (isServing(server)) return [];
         const path = pathOf(outcome.cluster!, name);
-        return `${name} (${server ? describeCheck(server, path) : "not in haproxy.cfg"})`;
+        return `${name} (${server ? formatCheckResult(server, path) : "not in haproxy.cfg"})`;
       });
       return waiting.length > 0 ? { unavailable: waiting.join(", ") } : undefined;
     },

@@ -1,7 +1,7 @@
 import { styleText } from "node:util";
 import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
-import { describeClosed } from "../lib/haproxy/protocol/control";
+import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../lib/settings/labConfig";
 import { listAccessHints, detectThisComputer } from "./site/access";
 import type { LabModel } from "./site/siteModel";
@@ -42,7 +42,7 @@ export function formatStartSummary(
   return [
     `The site is up: ${styleText("green", url)}`,
     ...access,
-    ...(closedSince ? [describeClosed(closedSince)] : []),
+    ...(closedSince ? [formatClosedNotice(closedSince)] : []),
     `${serving} of ${nodes.length} nodes serve version ${versions} behind ${balancers.length} balancer${balancers.length === 1 ? "" : "s"}.`,
     "",
     "Watch the nodes and the traffic in a browser:",

@@ -1,5 +1,5 @@
 import { styleText } from "node:util";
-import { describeClosed } from "../lib/haproxy/protocol/control";
+import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { command, STACK, UsageError } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
@@ -67,7 +67,7 @@ function format(model: LabModel, hasDetails: boolean): string {
       "The image of the nodes has no gossip agent, so only health checks tell who serves.",
     );
   }
-  if (closedSince) lines.push(describeClosed(closedSince));
+  if (closedSince) lines.push(formatClosedNotice(closedSince));
   if (readStackConfig(stack, "rollback")) lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack));
   for (const { text, command } of problems) {
     lines.push(`${styleText("red", text)} Run:\n  ${command}`);

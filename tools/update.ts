@@ -2,7 +2,7 @@ import { readCluster } from "../lib/checks/readCluster";
 import { listContainers } from "../hosting/compose/stopped";
 import { STOPPED_STATES } from "../lib/engine/containerState";
 import { Interruption, INTERRUPTIONS } from "../lib/engine/spawnAsync";
-import { describeClosed, type ClusterView } from "../lib/haproxy/protocol/control";
+import { formatClosedNotice, type ClusterView } from "../lib/haproxy/protocol/control";
 import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { command, STACK } from "./cli/command";
@@ -49,7 +49,8 @@ async function updateSite(stack: string, signal: AbortSignal): Promise<number> {
     );
   }
   const cluster = await readCluster(balancer);
-  if (cluster.closedSince) return skip(`${NOTHING_UPDATED} ${describeClosed(cluster.closedSince)}`);
+  if (cluster.closedSince)
+    return skip(`${NOTHING_UPDATED} ${formatClosedNotice(cluster.closedSince)}`);
 
   const site = state.services;
   const services = site && {

@@ -4,7 +4,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { restartContainer, startAgain } from "../../lib/engine/lifecycle";
 import { callConfigurator } from "../../lib/haproxy/client";
-import { isHeld } from "../../lib/haproxy/protocol/control";
+import { isManuallyDisabled } from "../../lib/haproxy/protocol/control";
 import { toWarnOptions, type Context } from "../../plugins/resourceType";
 
 const POLL_INTERVAL_MS = 1000;
@@ -57,7 +57,7 @@ export async function restartFailing(
     const isUp = ({ status }: (typeof servers)[number]) => status.startsWith("UP");
     const hasRecovered = servers.some((server) => server.name === restarted.name && isUp(server));
     if (!hasRecovered && Date.now() < restarted.until) continue;
-    const failing = servers.filter((server) => !isUp(server) && !isHeld(server));
+    const failing = servers.filter((server) => !isUp(server) && !isManuallyDisabled(server));
     for (const { name, unchangedFor } of failing) {
       if (!candidates.has(name) || unchangedFor < FAILING_FOR_S) continue;
       const container = connectDocker().getContainer(candidates.get(name)!);

@@ -1,7 +1,7 @@
 /** Pure functions that list what an update on a Swarm still waits for. */
 import type { ServiceTasks, Task } from "../../lib/engine/tasks";
 import {
-  describeCheck,
+  formatCheckResult,
   isServing,
   type BalancerView,
   type ControlReply,
@@ -43,7 +43,7 @@ export function listWaiting(
     else if (!Object.values(task.addresses).includes(server.address)) {
       lines.push(`${name} (still at ${server.address})`);
     } else if (!isServing(server)) {
-      lines.push(`${name} (${describeCheck(server, cluster.healthPath ?? "/")})`);
+      lines.push(`${name} (${formatCheckResult(server, cluster.healthPath ?? "/")})`);
     }
   }
   if (isLastStep && status?.live !== status?.expected) {

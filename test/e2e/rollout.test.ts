@@ -120,7 +120,7 @@ describe("the canary check", () => {
     ["missing", /GET \/checkout: \d+ of \d+ requests returned 4xx, and 0 of/],
     ["hangs", /GET \/checkout: \d+ of \d+ requests got no response within 5 s, and 0 of/],
     ["resets", /GET \/checkout: \d+ of \d+ requests lost their connection, and 0 of/],
-    ["truncates", /responses that had begun: \d+ of \d+ requests lost their connection/],
+    ["truncates", /truncated responses: \d+ of \d+ requests lost their connection/],
   ])("fails for the fault %s", async (fault, line) => {
     const before = await site.readVersions();
     site.change(fault);

@@ -198,7 +198,7 @@ describe("after a mistake, up fails with an explanation, and the nodes continue 
       "a health path that does not exist",
       () => lab.configure("healthPath", "/status/404"),
       () => lab.configure("healthPath", "/status/200"),
-      /GET \/status\/404 answered 404.*; set the path of a page that exists/,
+      /GET \/status\/404 returned 404.*; set the path of a page that exists/,
     ],
   ];
 

@@ -1,7 +1,7 @@
 /** Determines the state of one web node or balancer of the running site. Pure functions. */
 import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState";
 import {
-  describeCheck,
+  formatCheckResult,
   pathOf,
   type ClusterView,
   type ServerStatus,
@@ -93,7 +93,7 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
   const status = server?.status.split(" ")[0];
   if (status === "UP") return { state: "serving" };
   const reason = server
-    ? describeCheck(server, pathOf(cluster, server.name))
+    ? formatCheckResult(server, pathOf(cluster, server.name))
     : "it is not in haproxy.cfg";
   if (server && status !== "DOWN") {
     return isInConfig

@@ -2,12 +2,12 @@
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { describeCheck, isHeld } from "../../../lib/haproxy/protocol/control";
+import { formatCheckResult, isManuallyDisabled } from "../../../lib/haproxy/protocol/control";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { healthOf } from "../../../lib/haproxy/render";
 import { suffixOf } from "../../../lib/settings/nodeName";
-import { countBetween, isWorse, percent } from "./errorRates";
-import { readIfThere, replaceFile } from "./files";
+import { subtractCounts, isWorse, percent } from "./errorRates";
+import { readFileIfExists, writeFileAtomically } from "./files";
 import { readWorker, type Worker } from "./haproxyProcess";
 import { paths } from "./paths";
 import { readPushed, type Pushed } from "./pushed";
@@ -58,7 +58,7 @@ export class Alerts {
     for (const text of await this.listCertificates(pushed.settings)) {
       problems[`certificate ${text.split(" ", 1)[0]}`] = text;
     }
-    const sent = JSON.parse((await readIfThere(paths.alerts)) ?? "{}") as Problems;
+    const sent = JSON.parse((await readFileIfExists(paths.alerts)) ?? "{}") as Problems;
     for (const kind of new Set([...Object.keys(problems), ...Object.keys(sent)])) {
       if (kind in problems) {
         if (kind in sent) continue;
@@ -70,7 +70,7 @@ export class Alerts {
         await send(pushed.alerts, `Resolved: ${sent[kind]}`);
         delete sent[kind];
       }
-      await replaceFile(paths.alerts, JSON.stringify(sent));
+      await writeFileAtomically(paths.alerts, JSON.stringify(sent));
     }
   }
 
@@ -78,7 +78,7 @@ export class Alerts {
     const now = Date.now();
     const last = this.lastCheck;
     this.lastCheck = { at: now, worker: worker?.id ?? "" };
-    const servers = (worker?.servers ?? []).filter((server) => !isHeld(server));
+    const servers = (worker?.servers ?? []).filter((server) => !isManuallyDisabled(server));
     const down = servers.filter(({ status }) => !status.startsWith("UP"));
     const problems: Problems = {};
 
@@ -107,7 +107,7 @@ export class Alerts {
       if (recent.length >= FLAPPING.times) {
         problems[name] = `${name} is flapping: it keeps going down and up.`;
       } else if (down.includes(server) && unchangedFor >= NODE_DOWN_S) {
-        const reason = describeCheck(server, healthOf(settings, name).path);
+        const reason = formatCheckResult(server, healthOf(settings, name).path);
         problems[name] = `${name} does not serve: ${reason}.`;
       }
     }
@@ -122,7 +122,7 @@ export class Alerts {
 function findErrors(worker: Worker | undefined, { versions = {} }: Pushed): Problems {
   const problems: Problems = {};
   for (const [backend, { at, start, before }] of Object.entries(versions)) {
-    const now = countBetween(start, worker?.services[backend]);
+    const now = subtractCounts(start, worker?.services[backend]);
     const service = backend.replace(/^nodes/, "");
     // Over a long time, an error rate below 1 % can have many other causes.
     if (isWorse(now, before) && now.failed >= 0.01 * now.requests) {

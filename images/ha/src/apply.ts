@@ -1,13 +1,13 @@
 /** Applies a haproxy.cfg to the running HAProxy. */
 import { rename } from "node:fs/promises";
-import { readIfThere, replaceFile, writeCandidate } from "./files";
-import { checkConfig, readWorker, reload, type Worker } from "./haproxyProcess";
+import { readFileIfExists, writeFileAtomically, writeCandidate } from "./files";
+import { checkWithHaproxy, readWorker, reload, type Worker } from "./haproxyProcess";
 import { paths } from "./paths";
 import type { ApplyMethod } from "../../../lib/haproxy/protocol/watch";
 import { changeServers, differInServersOnly, hasServers, listServers } from "./servers";
 
 /** Everything on which {@link decideApply} depends. */
-export interface Snapshot {
+export interface ApplyState {
   /** The desired haproxy.cfg. */
   text: string;
   /** Whether to overwrite haproxy.cfg if a manual edit is the only difference. If not, a refresh can show the edit. */
@@ -22,7 +22,7 @@ export interface Snapshot {
 /** `servers` uses the Runtime API, and `file` writes a new file and reloads HAProxy. */
 export type Action = "none" | "servers" | "file";
 
-export function decideApply({ text, isRepair, live, worker, running }: Snapshot): Action {
+export function decideApply({ text, isRepair, live, worker, running }: ApplyState): Action {
   // Without a worker, s6 is about to start one on the file.
   if (worker === undefined) return live === text ? "none" : "file";
   // The Runtime API only works from a known configuration.
@@ -61,7 +61,7 @@ export class RunningConfig {
    */
   async apply(text: string, isRepair: boolean): Promise<Applied | undefined> {
     const started = Date.now();
-    const [worker, live] = await Promise.all([readWorker(), readIfThere(paths.config)]);
+    const [worker, live] = await Promise.all([readWorker(), readFileIfExists(paths.config)]);
     const { last } = this;
     // After a crash, s6 has started a new worker on the file.
     const running =
@@ -89,7 +89,7 @@ export class RunningConfig {
 /** @returns whether the change through the Runtime API succeeded */
 async function changeRunning(worker: Worker, before: string, text: string): Promise<boolean> {
   try {
-    await replaceFile(paths.config, text);
+    await writeFileAtomically(paths.config, text);
     await changeServers(worker.servers, before, text);
     return true;
   } catch (error) {
@@ -102,13 +102,13 @@ async function changeRunning(worker: Worker, before: string, text: string): Prom
 async function replaceConfig(text: string, before?: string, worker?: Worker): Promise<void> {
   try {
     const candidate = await writeCandidate(paths.config, text);
-    const problem = await checkConfig(candidate);
+    const problem = await checkWithHaproxy(candidate);
     if (problem !== undefined) throw new Error(`haproxy -c refused the config: ${problem}`);
     await rename(candidate, paths.config);
     if (worker) await reload();
   } catch (error) {
     // The previous worker keeps running. If it crashes, HAProxy needs a valid file to start again.
-    if (before !== undefined) await replaceFile(paths.config, before);
+    if (before !== undefined) await writeFileAtomically(paths.config, before);
     throw error;
   }
 }

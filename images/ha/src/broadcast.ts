@@ -27,8 +27,8 @@ export class Broadcast {
   constructor(private readonly readViews: () => Promise<Views>) {}
 
   /** Sends an event to the current watchers, and keeps it for later ones. */
-  publish(happening: LabEventDetails): void {
-    const event = { id: randomUUID(), at: Date.now(), ...happening };
+  publish(details: LabEventDetails): void {
+    const event = { id: randomUUID(), at: Date.now(), ...details };
     this.events.push(event);
     if (this.events.length > MAX_EVENTS) this.events.shift();
     for (const send of this.watchers) send({ event });

@@ -1,6 +1,6 @@
 /** The canary check: sends some requests to the new version, and compares their outcomes with those of the rest. */
 import { setTimeout as delay } from "node:timers/promises";
-import { reportDown, reportPass, reportWorse, type CanaryResult } from "./canaryReport";
+import { reportDown, reportPass, reportHigherErrorRate, type CanaryResult } from "./canaryReport";
 import { tallyBefore, tallyPages } from "./canaryRounds";
 import { backendOf, readStickTable, readWorker, type Worker } from "./haproxyProcess";
 import {
@@ -13,7 +13,7 @@ import {
   type Page,
   type Tally,
 } from "./judgeCanary";
-import type { Wait } from "./readiness";
+import type { NodeWaitOptions } from "./readiness";
 import { sendCommands, setState } from "./servers";
 import { pairNodes, type Routing, type Successors } from "./successors";
 
@@ -69,7 +69,7 @@ const serversOf = ({ servers }: Worker, names: string[]) =>
 export async function runCanary(
   check: CanaryCheck,
   successors: Successors,
-  wait: Omit<Wait, "deadline">,
+  wait: Omit<NodeWaitOptions, "deadline">,
 ): Promise<CanaryResult> {
   // A new worker has lost the counters and the maps. That must not let a version pass unchecked.
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
@@ -84,7 +84,7 @@ export async function runCanary(
 async function compare(
   check: CanaryCheck,
   successors: Successors,
-  { onProgress, signal }: Omit<Wait, "deadline">,
+  { onProgress, signal }: Omit<NodeWaitOptions, "deadline">,
 ): Promise<CanaryResult | undefined> {
   const { before, canaries, current, seconds } = check;
   const backend = backendOf(canaries[0]);
@@ -136,7 +136,7 @@ async function compare(
       if (hasControl && isDown(canaries) && !isDown(current)) downPolls++;
       if (downPolls > MAX_DOWN_POLLS) return reportDown();
       const verdict = judgeCanary(pages, before, roundEnds.size);
-      if (verdict === "fail") return reportWorse(pages);
+      if (verdict === "fail") return reportHigherErrorRate(pages);
       // If a canary has been down, the check runs for its full duration.
       if (verdict === "pass" && (downPolls === 0 || roundEnds.size >= ROUNDS)) {
         return reportPass(pages);

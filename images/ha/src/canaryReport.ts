@@ -27,7 +27,7 @@ const fail = (lines: string[]): CanaryResult => ({
 
 export const reportDown = () => fail(["the new version stopped passing its health check"]);
 
-export const reportWorse = (pages: Page[]) =>
+export const reportHigherErrorRate = (pages: Page[]) =>
   fail(["the new version has a higher error rate", ...formatPages(listWorsePages(pages))]);
 
 export function reportPass(allPages: Page[]): CanaryResult {

@@ -63,7 +63,7 @@ export function tallyBefore(entries: TableEntry[], backend: string): Map<string,
   return pages;
 }
 
-export interface Trial {
+export interface CanaryRounds {
   backend: string;
   /** Names of the nodes with the new version. */
   canaries: string[];
@@ -87,7 +87,7 @@ function classifyOpen(age: number, before: Tally) {
 }
 
 /** Tallies the requests of a canary check per page. */
-export function tallyPages(entries: TableEntry[], trial: Trial): Page[] {
+export function tallyPages(entries: TableEntry[], trial: CanaryRounds): Page[] {
   const { backend, before, canaries, rounds } = trial;
   const pages = new Map<string, Page>();
   for (const { counters, node, page: name, round } of parseRows(entries, backend)) {

@@ -9,13 +9,13 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expectCertificate } from "../../../lib/settings/certificate";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
-import { readIfThere, replaceFile } from "./files";
+import { readFileIfExists, writeFileAtomically } from "./files";
 import { paths } from "./paths";
 import { readPushed } from "./pushed";
 import {
-  describeProblem,
-  findReason,
-  findWait,
+  formatCertificateProblem,
+  findOrderFailureReason,
+  findRetryAfterMs,
   planOrder,
   REMEMBERED_FAILURES,
   type Certificate,
@@ -68,9 +68,9 @@ export class Certificates {
       if (Date.now() < next) continue;
       // An order counts as failed until it succeeds. Otherwise, a full disk or a crash would cause a flood of orders.
       const attempt = { server, failures: [...failures, Date.now()].slice(-REMEMBERED_FAILURES) };
-      await replaceFile(recordOf(name), JSON.stringify(attempt));
+      await writeFileAtomically(recordOf(name), JSON.stringify(attempt));
       const result = await order(settings!, name, attempt);
-      await replaceFile(recordOf(name), JSON.stringify(result));
+      await writeFileAtomically(recordOf(name), JSON.stringify(result));
       if (result.problem) console.error(`${name} gets no new certificate: ${result.problem}`);
       else await this.apply(`the new certificate of ${name}`);
     }
@@ -82,7 +82,7 @@ export class Certificates {
     const texts = listNames(settings).map(async (name) => {
       const certificate = await readCertificate(name);
       const next = planOrder(certificate, settings.acmeServer, this.requestedAt);
-      return describeProblem(name, certificate, next, now) ?? [];
+      return formatCertificateProblem(name, certificate, next, now) ?? [];
     });
     return (await Promise.all(texts)).flat();
   }
@@ -90,12 +90,12 @@ export class Certificates {
 
 /** Reads a certificate, and treats a damaged one as missing. HAProxy would refuse it, and with it every change. */
 async function readPem(name: string): Promise<string | undefined> {
-  const pem = await readIfThere(pemOf(name));
+  const pem = await readFileIfExists(pemOf(name));
   return pem !== undefined && expectCertificate(pem) === undefined ? pem : undefined;
 }
 
 async function readCertificate(name: string): Promise<Certificate> {
-  const [pem, record] = await Promise.all([readPem(name), readIfThere(recordOf(name))]);
+  const [pem, record] = await Promise.all([readPem(name), readFileIfExists(recordOf(name))]);
   const stored = record ? (JSON.parse(record) as Certificate) : { failures: [] };
   if (pem === undefined) return stored;
   const { validFrom, validTo } = new X509Certificate(pem);
@@ -126,7 +126,7 @@ async function order(
     const [chain, key] = await Promise.all(
       ["fullchain", "privkey"].map((part) => readFile(`${folder}/${name}/${part}.pem`, "utf8")),
     );
-    await replaceFile(pemOf(name), chain + key, 0o600);
+    await writeFileAtomically(pemOf(name), chain + key, 0o600);
     return { server: acmeServer, failures: [] };
   } catch (error) {
     const { message, stderr = message, stdout = "" } = error as Error & Record<string, string>;
@@ -134,8 +134,8 @@ async function order(
     // The next order creates a new account.
     if (output.includes("accountDoesNotExist"))
       await rm(`${paths.acme}/accounts`, { recursive: true });
-    const notBefore = Date.now() + findWait(output);
-    const problem = findReason(output);
+    const notBefore = Date.now() + findRetryAfterMs(output);
+    const problem = findOrderFailureReason(output);
     return { ...attempt, problem, notBefore };
   } finally {
     await rm(folder, { recursive: true, force: true });
@@ -143,7 +143,7 @@ async function order(
 }
 
 /** Builds the files that list the certificates for HAProxy, by path. */
-export async function describeCertificates(settings: Settings): Promise<Record<string, string>> {
+export async function buildCertificateLists(settings: Settings): Promise<Record<string, string>> {
   const pems = await Promise.all(
     listNames(settings).map(async (name) => ({ name, pem: await readPem(name) })),
   );

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { createServer } from "node:http";
 import { existsSync, statSync } from "node:fs";
 import { MAX_OUTAGE_BYTES, type ControlRequest } from "../../../lib/haproxy/protocol/control";
-import { readIfThere, replaceFile } from "./files";
+import { readFileIfExists, writeFileAtomically } from "./files";
 import { readWorker } from "./haproxyProcess";
 import { paths } from "./paths";
 import { sendCommands } from "./servers";
@@ -16,30 +16,31 @@ export const pageServer = createServer((_request, response) => {
     // Search engines come back after this time, s.
     "retry-after": "600",
   };
-  void readIfThere(paths.page).then((page) => response.writeHead(503, headers).end(page));
+  void readFileIfExists(paths.page).then((page) => response.writeHead(503, headers).end(page));
 });
 
 /** Reads the page that is shown while no node serves. HAProxy loads it at startup, and it must fit into one buffer. */
 export async function readOutagePage(): Promise<string> {
-  const pages = await Promise.all([paths.page, paths.plainPage].map(readIfThere));
+  const pages = await Promise.all([paths.page, paths.plainPage].map(readFileIfExists));
   return pages.find((page) => page && Buffer.byteLength(page) <= MAX_OUTAGE_BYTES) ?? "";
 }
 
 /** @returns the owner's key, which stays the same until the site is opened */
 export async function closeSite(request: Extract<ControlRequest, { page: string }>) {
-  if (!request.isPlain || !existsSync(paths.page)) await replaceFile(paths.page, request.page);
+  if (!request.isPlain || !existsSync(paths.page))
+    await writeFileAtomically(paths.page, request.page);
   if (request.do === "page") return undefined;
-  const [, currentKey] = ((await readIfThere(paths.closed)) ?? "").split(/\s/);
+  const [, currentKey] = ((await readFileIfExists(paths.closed)) ?? "").split(/\s/);
   const key = currentKey || randomBytes(16).toString("hex");
   if (!currentKey) await writeMap(`key ${key}`);
   return key;
 }
 
-export const openSite = () => writeMap();
+export const reopenSite = () => writeMap();
 
 /** HAProxy reads the map file at startup. The Runtime API applies the change at once, also to open connections. */
 async function writeMap(entry?: string): Promise<void> {
-  await replaceFile(paths.closed, entry ? `${entry}\n` : "", 0o600);
+  await writeFileAtomically(paths.closed, entry ? `${entry}\n` : "", 0o600);
   if (!(await readWorker())) return;
   const add = entry ? [`add map ${paths.closed} ${entry}`] : [];
   await sendCommands([`clear map ${paths.closed}`, ...add]);

@@ -8,7 +8,7 @@ import { Alerts, findFullDisk } from "./alerts";
 import { Certificates } from "./certificates";
 import { findClosedSince } from "./closed";
 import { readDrift } from "./drift";
-import { readIfThere } from "./files";
+import { readFileIfExists } from "./files";
 import { backendOf, readWorker } from "./haproxyProcess";
 import { readNodes } from "./nodesFolder";
 import { checkHealth } from "./checkHealth";
@@ -27,10 +27,10 @@ import { revisionOf, type DeclaredNode } from "../../../lib/haproxy/protocol/dec
 import type { Views } from "../../../lib/haproxy/protocol/watch";
 import { readPushed, importDeclaration, writePushed, type Pushed } from "./pushed";
 import {
-  type Progress,
+  type WaitProgressListener,
   type Report,
   reportDrains,
-  type Wait,
+  type NodeWaitOptions,
   waitUntilApplied,
   waitUntilDrained,
   waitUntilHealthy,
@@ -38,7 +38,7 @@ import {
 } from "./readiness";
 import { readConfigured, Reconciler } from "./reconciler";
 import { queryBalancers } from "./serf";
-import { useUnchecked } from "./servers";
+import { enableWithoutChecks } from "./servers";
 import { pairNodes, Successors } from "./successors";
 import { parseViews } from "./views";
 import { Broadcast } from "./broadcast";
@@ -73,7 +73,7 @@ export class Configurator {
    * @throws Error if the declaration cannot be applied; the previous one is then active again
    * @throws Error if nodes do not serve at the deadline; the message contains their last health checks
    */
-  push(request: PushRequest, onProgress: Progress): Promise<Report> {
+  push(request: PushRequest, onProgress: WaitProgressListener): Promise<Report> {
     return this.takeTurn(async (signal) => {
       const { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate } = request;
       const { declaration, deadlineMs } = request;
@@ -112,7 +112,7 @@ export class Configurator {
    *
    * @throws Error naming the arrived nodes that are not healthy at the deadline, with their last checks
    */
-  roll(request: RollRequest, onProgress: Progress): Promise<CanaryResult> {
+  roll(request: RollRequest, onProgress: WaitProgressListener): Promise<CanaryResult> {
     return this.takeTurn(async (signal) => {
       const { arrived, leaving, health, deadlineMs, compareSeconds } = request;
       const names = arrived.map(({ name }) => name);
@@ -168,7 +168,12 @@ export class Configurator {
    *
    * @param pushed the declaration that includes these nodes
    */
-  private async admit(pushed: Pushed, arrived: DeclaredNode[], health: HealthCheck, wait: Wait) {
+  private async admit(
+    pushed: Pushed,
+    arrived: DeclaredNode[],
+    health: HealthCheck,
+    wait: NodeWaitOptions,
+  ) {
     const isCheckOutdated = !isDeepStrictEqual(health, healthOf(pushed.settings, arrived[0].name));
     if (isCheckOutdated) await waitUntilHealthy(arrived, () => health, wait);
     const worker = await readWorker();
@@ -176,7 +181,7 @@ export class Configurator {
     if (!isCheckOutdated) return waitUntilServing({ ...pushed, nodes: arrived }, worker, wait);
     await waitUntilApplied(arrived, wait);
     await this.reconciler.finish();
-    await useUnchecked(arrived.map(({ name }) => name));
+    await enableWithoutChecks(arrived.map(({ name }) => name));
   }
 
   /**
@@ -221,7 +226,7 @@ export class Configurator {
 
   /** Compares haproxy.cfg and the running HAProxy with the configuration that the declaration renders to. */
   async status(): Promise<ConfigStatus> {
-    const live = await readIfThere(paths.config);
+    const live = await readFileIfExists(paths.config);
     try {
       const pushed = await readPushed();
       if (pushed === undefined) throw new Error("nothing has been pushed yet");

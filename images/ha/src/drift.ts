@@ -1,5 +1,5 @@
 import type { ProxyNode } from "../../../lib/haproxy/render";
-import { askWorker, isOfNodes, parseTable } from "./haproxyProcess";
+import { sendToWorker, isNodeBackend, parseTable } from "./haproxyProcess";
 
 /** Bits of srv_admin_state and srv_check_state; management.txt, "show servers state". */
 const ADMIN = { maintenance: 0x01, drain: 0x08 };
@@ -12,7 +12,7 @@ const CHECK = { configured: 0x02, enabled: 0x04 };
  * @returns a line for each difference; none if no worker runs
  */
 export async function readDrift(nodes: readonly ProxyNode[]): Promise<string[]> {
-  const responses = askWorker("show stat -1 1 -1", "show servers state");
+  const responses = sendToWorker("show stat -1 1 -1", "show servers state");
   return responses.then(([stat, states]) => listDrift(stat, states, nodes)).catch(() => []);
 }
 
@@ -28,7 +28,7 @@ export function listDrift(stat: string, states: string, nodes: readonly ProxyNod
     .filter((cell) => cell("status") !== "OPEN")
     .map((cell) => `frontend ${cell("pxname")}: got ${cell("status")}, expected OPEN`);
   const servers = parseTable(states, " ")
-    .filter((cell) => !isOfNodes(cell("be_name")) || applied.has(cell("srv_name")))
+    .filter((cell) => !isNodeBackend(cell("be_name")) || applied.has(cell("srv_name")))
     .flatMap((cell) => {
       const admin = Number(cell("srv_admin_state"));
       const check = Number(cell("srv_check_state"));

@@ -10,7 +10,7 @@ export const sum = (counts: Count[]): Count =>
   );
 
 /** The difference between two readings of HAProxy's counters. After a crash, the counters restart at 0. */
-export function countBetween(before: Count = ZERO, now: Count = ZERO): Count {
+export function subtractCounts(before: Count = ZERO, now: Count = ZERO): Count {
   const start = now.requests < before.requests ? ZERO : before;
   const requests = now.requests - start.requests;
   return { requests, failed: Math.min(now.failed - start.failed, requests) };

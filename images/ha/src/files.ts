@@ -5,7 +5,7 @@ import { rename, rm, writeFile } from "node:fs/promises";
  * Returns the text of a file, or undefined if it does not exist. Reads synchronously, because the files are small and
  * the configurator reads one for each node in each run.
  */
-export async function readIfThere(path: string): Promise<string | undefined> {
+export async function readFileIfExists(path: string): Promise<string | undefined> {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
@@ -15,7 +15,7 @@ export async function readIfThere(path: string): Promise<string | undefined> {
 }
 
 /**
- * Writes the text to a temporary file beside the target, for {@link replaceFile} or a check.
+ * Writes the text to a temporary file beside the target, for {@link writeFileAtomically} or a check.
  *
  * @param mode permissions; a file with a secret must not be readable by others
  */
@@ -32,13 +32,17 @@ export async function writeCandidate(path: string, text: string, mode = 0o644): 
 }
 
 /** Replaces a file atomically. Readers get either the old text or the new text, even after a crash. */
-export async function replaceFile(path: string, text: string, mode?: number): Promise<void> {
+export async function writeFileAtomically(
+  path: string,
+  text: string,
+  mode?: number,
+): Promise<void> {
   await rename(await writeCandidate(path, text, mode), path);
 }
 
 /** Replaces a file if its text differs, and returns whether it did. */
 export async function writeChanged(path: string, text: string, mode?: number): Promise<boolean> {
-  if ((await readIfThere(path)) === text) return false;
-  await replaceFile(path, text, mode);
+  if ((await readFileIfExists(path)) === text) return false;
+  await writeFileAtomically(path, text, mode);
   return true;
 }

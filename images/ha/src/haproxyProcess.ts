@@ -3,7 +3,7 @@ import { createConnection } from "node:net";
 import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
 import type { Counters, Sample } from "../../../lib/haproxy/protocol/watch";
 import { suffixOf } from "../../../lib/settings/nodeName";
-import { replaceFile } from "./files";
+import { writeFileAtomically } from "./files";
 import { paths } from "./paths";
 
 const CLI_TIMEOUT_MS = 20_000;
@@ -14,7 +14,7 @@ const STATS_SECTIONS = 2;
 /** The backend of the main service, which visitors open. */
 const BACKEND = "nodes";
 /** Whether the servers of a proxy are nodes. Other services have backends such as `nodes.api`. */
-export const isOfNodes = (proxy: string) => /^nodes(\.|$)/.test(proxy);
+export const isNodeBackend = (proxy: string) => /^nodes(\.|$)/.test(proxy);
 export const backendOf = (node: string) => BACKEND + suffixOf(node);
 /** A node's server in commands of the Runtime API. */
 export const serverOf = (node: string) => `${backendOf(node)}/${node}`;
@@ -44,7 +44,7 @@ export interface Worker {
  *
  * @returns undefined if the file is valid, otherwise HAProxy's messages
  */
-export function checkConfig(path: string): Promise<string | undefined> {
+export function checkWithHaproxy(path: string): Promise<string | undefined> {
   return new Promise((resolve) => {
     const args = ["-c", "-f", paths.users, "-f", path];
     execFile("haproxy", args, { maxBuffer: 2 ** 24 }, (error, stdout, stderr) =>
@@ -58,7 +58,7 @@ export function checkConfig(path: string): Promise<string | undefined> {
  *
  * @param parts number of parts in the response; each ends with an empty line. Most commands have one part
  */
-export function askMaster(commands: string[], parts = commands.length): Promise<string[]> {
+export function sendToMaster(commands: string[], parts = commands.length): Promise<string[]> {
   return new Promise((resolve, reject) => {
     const socket = createConnection(paths.master);
     let text = "";
@@ -95,8 +95,8 @@ function splitResponses(text: string): string[] {
  * Sends Runtime API commands to the current worker. The commands go through the master, so that they cannot reach an
  * old worker.
  */
-export function askWorker(...commands: string[]): Promise<string[]> {
-  return askMaster(commands.map((command) => `@1 ${command}`));
+export function sendToWorker(...commands: string[]): Promise<string[]> {
+  return sendToMaster(commands.map((command) => `@1 ${command}`));
 }
 
 /**
@@ -105,9 +105,9 @@ export function askWorker(...commands: string[]): Promise<string[]> {
  * @throws Error with HAProxy's messages if the reload fails; the old worker then keeps running
  */
 export async function reload(): Promise<void> {
-  const counters = await askMaster(["@1 dump stats-file"], STATS_SECTIONS);
-  await replaceFile(paths.statsFile, counters.join("\n"));
-  const [response] = await askMaster(["reload"]);
+  const counters = await sendToMaster(["@1 dump stats-file"], STATS_SECTIONS);
+  await writeFileAtomically(paths.statsFile, counters.join("\n"));
+  const [response] = await sendToMaster(["reload"]);
   if (!response.startsWith("Success=1"))
     throw new Error(`haproxy did not reload: ${response.trim()}`);
 }
@@ -115,7 +115,7 @@ export async function reload(): Promise<void> {
 /** The current worker and its servers in the backend; undefined if no worker runs. */
 export async function readWorker(): Promise<Worker | undefined> {
   try {
-    const [info, stat, totals] = await askWorker("show info", SHOW_SERVERS, "show stat -1 2 -1");
+    const [info, stat, totals] = await sendToWorker("show info", SHOW_SERVERS, "show stat -1 2 -1");
     const field = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(info)?.[1];
     // Without a worker, the master responds with an error message.
     if (field("Pid") === undefined) return undefined;
@@ -139,11 +139,11 @@ export interface OldWorker {
 }
 
 export async function readOldWorkers(): Promise<OldWorker[]> {
-  const [processes] = await askMaster(["show proc"]);
+  const [processes] = await sendToMaster(["show proc"]);
   const [, old = ""] = /^# old workers\n((?:\d.*\n?)*)/m.exec(processes) ?? [];
   const prefixes = [...old.matchAll(/^\d+/gm)].map(([pid]) => `@!${pid}`);
   const read = async (prefix: string) => {
-    const [stat] = await askMaster([`${prefix} ${SHOW_SERVERS}`]);
+    const [stat] = await sendToMaster([`${prefix} ${SHOW_SERVERS}`]);
     return { prefix, servers: parseServers(stat) };
   };
   // An old worker can exit at any time.
@@ -163,7 +163,7 @@ export interface TableEntry {
  * @param prefix directs the command to a worker
  */
 export async function readStickTable(name: string, prefix = "@1"): Promise<TableEntry[]> {
-  const [text] = await askMaster([`${prefix} show table ${name}`]).catch(() => [""]);
+  const [text] = await sendToMaster([`${prefix} show table ${name}`]).catch(() => [""]);
   return [...text.matchAll(/^\S+ key=((?:\\.|[^ \\])*) (.*)$/gm)].map(([, key, fields]) => {
     // The name of a rate ends with its period in parentheses.
     const pairs = [...fields.matchAll(/(\w+)(?:\(\d+\))?=(\d+)/g)];
@@ -176,7 +176,7 @@ export async function readStickTable(name: string, prefix = "@1"): Promise<Table
 
 /** Reads the counters of the frontend and of each server. Without a worker, there are none. */
 export async function readTraffic(): Promise<Sample> {
-  const responses = askWorker(`show stat ${FRONTEND} 1 -1`, SHOW_SERVERS);
+  const responses = sendToWorker(`show stat ${FRONTEND} 1 -1`, SHOW_SERVERS);
   const [frontend, servers] = await responses.catch(() => ["", ""]);
   const at = Date.now();
   const times = await readStickTable(BACKEND);
@@ -190,7 +190,7 @@ export async function readTraffic(): Promise<Sample> {
 
 const parseServers = (stat: string): BusyServer[] =>
   parseTable(stat, ",")
-    .filter((cell) => isOfNodes(cell("pxname")))
+    .filter((cell) => isNodeBackend(cell("pxname")))
     .map((cell) => ({
       ...parseServer(cell),
       ...parseCounters(cell, "stot"),

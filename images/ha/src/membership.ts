@@ -10,7 +10,7 @@ import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 const DOWN_FOR_S = 3;
 
 /** What is known about the nodes. */
-export interface Situation {
+export interface MembershipState {
   declaration: Pick<Declaration, "nodes" | "handMade">;
   /**
    * The members that the balancer's Serf agent reports, and on a Swarm also Docker's DNS (dnsNodes.ts). Anyone who has
@@ -52,7 +52,7 @@ export function listDown(servers: readonly ServerStatus[]): Set<string> {
  *
  * @returns the nodes in no particular order
  */
-export function decideNodes({ declaration, members, current, down }: Situation): ProxyNode[] {
+export function decideNodes({ declaration, members, current, down }: MembershipState): ProxyNode[] {
   const { nodes: declared, handMade } = declaration;
   const declaredNames = new Set(declared.map(({ name }) => name));
   const agentlessNames = new Set(declared.filter((node) => !node.hasAgent).map(({ name }) => name));

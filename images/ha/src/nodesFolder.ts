@@ -2,7 +2,7 @@ import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { type ProxyNode, sortNodes } from "../../../lib/haproxy/render";
-import { readIfThere, writeChanged } from "./files";
+import { readFileIfExists, writeChanged } from "./files";
 
 const EXTENSION = ".yaml";
 
@@ -20,6 +20,6 @@ export async function writeNodes(folder: string, nodes: readonly ProxyNode[]): P
 /** The nodes in the folder, in natural order. */
 export async function readNodes(folder: string): Promise<ProxyNode[]> {
   const files = (await readdir(folder)).filter((file) => file.endsWith(EXTENSION));
-  const texts = await Promise.all(files.map((file) => readIfThere(join(folder, file))));
+  const texts = await Promise.all(files.map((file) => readFileIfExists(join(folder, file))));
   return sortNodes(texts.flatMap((text) => (text ? [parse(text) as ProxyNode] : [])));
 }

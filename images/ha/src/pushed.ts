@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { readIfThere, replaceFile } from "./files";
+import { readFileIfExists, writeFileAtomically } from "./files";
 import { paths } from "./paths";
 import type { PushRequest } from "../../../lib/haproxy/protocol/control";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
@@ -23,17 +23,17 @@ export type Pushed = Declaration &
 
 /** Only HAProxy's user may read the password hash and the key. */
 export const writePushed = (pushed: Pushed) =>
-  replaceFile(paths.declaration, JSON.stringify(pushed), 0o600);
+  writeFileAtomically(paths.declaration, JSON.stringify(pushed), 0o600);
 
 /** The last declaration; undefined before the first push. */
 export async function readPushed(): Promise<Pushed | undefined> {
-  const text = await readIfThere(paths.declaration);
+  const text = await readFileIfExists(paths.declaration);
   return text === undefined ? undefined : (JSON.parse(text) as Pushed);
 }
 
 /** On a Swarm, there are no pushes. The configurator takes the declaration from the service's config and secrets. */
 export async function importDeclaration(): Promise<void> {
-  const text = await readIfThere(paths.given);
+  const text = await readFileIfExists(paths.given);
   if (text === undefined) return;
   // Root opens the secrets: images/ha/rootfs/etc/s6/configurator/run.
   const read = (descriptor?: string) =>

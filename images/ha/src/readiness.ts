@@ -5,8 +5,8 @@ import { poll } from "../../../lib/engine/poll";
 import { checkHealth, speaksOnlyHttp2, type Failure } from "./checkHealth";
 import { readWorker, serverOf, type Worker } from "./haproxyProcess";
 import {
-  describeCheck,
-  isHeld,
+  formatCheckResult,
+  isManuallyDisabled,
   isServing,
   type ServerStatus,
 } from "../../../lib/haproxy/protocol/control";
@@ -24,13 +24,13 @@ export const ONLY_HTTP2 =
 const NOT_APPLIED = "not in haproxy.cfg, because it is not in the cluster";
 
 /** Receives a progress line, and the names of the nodes that do not serve yet or still have open connections. */
-export type Progress = (line: string, waitingFor: string[]) => void;
+export type WaitProgressListener = (line: string, waitingFor: string[]) => void;
 
 /** Options of a wait. */
-export interface Wait {
+export interface NodeWaitOptions {
   /** Timestamp, ms. */
   deadline: number;
-  onProgress: Progress;
+  onProgress: WaitProgressListener;
   /** Aborts when the result is no longer needed. */
   signal: AbortSignal;
 }
@@ -51,7 +51,7 @@ interface Waiting extends Failure {
 export async function waitUntilServing(
   { nodes, settings }: Declaration,
   before: Worker | undefined,
-  wait: Wait,
+  wait: NodeWaitOptions,
 ): Promise<void> {
   const oldNames = new Set(before?.servers.map(({ name }) => name));
   // For a server that already existed, the next check begins by this time.
@@ -90,7 +90,7 @@ export async function waitUntilServing(
 export async function waitUntilHealthy(
   nodes: readonly ProxyNode[],
   findCheck: (node: string) => HealthCheck,
-  wait: Wait,
+  wait: NodeWaitOptions,
 ): Promise<void> {
   const listWaiting = async () => {
     const results = await Promise.all(nodes.map((node) => checkHealth(node, findCheck(node.name))));
@@ -106,7 +106,10 @@ export async function waitUntilHealthy(
  *
  * @throws Error naming the nodes without a server at the deadline
  */
-export async function waitUntilApplied(nodes: readonly ProxyNode[], wait: Wait): Promise<void> {
+export async function waitUntilApplied(
+  nodes: readonly ProxyNode[],
+  wait: NodeWaitOptions,
+): Promise<void> {
   const listWaiting = async () => {
     const configured = new Set((await readConfigured()).map(({ name }) => name));
     const missing = nodes.filter(({ name }) => !configured.has(name));
@@ -123,7 +126,7 @@ export async function waitUntilApplied(nodes: readonly ProxyNode[], wait: Wait):
  */
 async function waitForNodes(
   listWaiting: () => Promise<Waiting[]>,
-  { deadline, onProgress, signal }: Wait,
+  { deadline, onProgress, signal }: NodeWaitOptions,
 ): Promise<void> {
   let reported = "";
   const format = (waiting: Waiting[]) =>
@@ -174,7 +177,7 @@ function findHint(node: string, status = 0): string | undefined {
 export async function waitUntilDrained(
   removals: Pick<Removals, "open">,
   drainTimeout: number,
-  { onProgress, signal }: Omit<Wait, "deadline">,
+  { onProgress, signal }: Omit<NodeWaitOptions, "deadline">,
 ): Promise<void> {
   let reported = { line: "", at: 0 };
   const readOpen = async () => {
@@ -223,7 +226,9 @@ const listConnections = (connections: Connections) =>
 
 function formatWaitReason(name: string, server: ServerStatus | undefined, path: string): string {
   if (server === undefined) return NOT_APPLIED;
-  const check = describeCheck(server, path);
-  const hint = isHeld(server) ? `; to undo it: set server ${serverOf(name)} state ready` : "";
+  const check = formatCheckResult(server, path);
+  const hint = isManuallyDisabled(server)
+    ? `; to undo it: set server ${serverOf(name)} state ready`
+    : "";
   return `${check}${hint}`;
 }

@@ -6,12 +6,12 @@ import {
   type ProxyNode,
 } from "../../../lib/haproxy/render";
 import { RunningConfig } from "./apply";
-import { describeCertificates } from "./certificates";
+import { buildCertificateLists } from "./certificates";
 import { ChangeTimes, listDifferent } from "./changeTimes";
 import { DnsNodes, joinMembers } from "./dnsNodes";
 import { readOutagePage } from "./closed";
 import { readDrift } from "./drift";
-import { readIfThere, writeChanged } from "./files";
+import { readFileIfExists, writeChanged } from "./files";
 import { readWorker, type Worker } from "./haproxyProcess";
 import { decideNodes, listDown } from "./membership";
 import { readNodes, writeNodes } from "./nodesFolder";
@@ -21,7 +21,7 @@ import { readPushed, type Pushed } from "./pushed";
 import { followSerf, readMembers } from "./serf";
 import { Removals } from "./removals";
 import { listServers } from "./servers";
-import { describeView } from "./views";
+import { formatBalancerView } from "./views";
 import { listDifferences, type Broadcast } from "./broadcast";
 
 /** Changes within this time are applied together, for example when many nodes start. */
@@ -155,7 +155,7 @@ export class Reconciler {
       [paths.users]: renderUsers(statsPasswordHash, sitePasswordHash),
       [paths.outage]: await readOutagePage(),
       ...(tlsCertificate && { [paths.certificate]: tlsCertificate }),
-      ...(await describeCertificates(settings)),
+      ...(await buildCertificateLists(settings)),
     };
     for (const [path, text] of Object.entries(files)) {
       if (await writeChanged(path, text, 0o600)) this.running.invalidate();
@@ -183,7 +183,7 @@ export class Reconciler {
     // Serf responds to queries with these files; see images/ha/rootfs/etc/serf/balancer.json.
     await writeChanged(paths.load, String(currentWorker?.load ?? 0));
     if (settings.byName) {
-      const view = describeView({ servers: currentWorker?.servers, file: nodes }, text);
+      const view = formatBalancerView({ servers: currentWorker?.servers, file: nodes }, text);
       await writeChanged(paths.serving, view);
     }
     const isSettled =
@@ -195,7 +195,7 @@ export class Reconciler {
 }
 
 /** The servers in haproxy.cfg. */
-export const readConfigured = async () => listServers((await readIfThere(paths.config)) ?? "");
+export const readConfigured = async () => listServers((await readFileIfExists(paths.config)) ?? "");
 
 function formatChange(before: readonly ProxyNode[], after: readonly ProxyNode[]): string {
   const minus = (nodes: readonly ProxyNode[], others: readonly ProxyNode[]) =>

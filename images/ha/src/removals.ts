@@ -1,6 +1,6 @@
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import {
-  askMaster,
+  sendToMaster,
   readOldWorkers,
   readStickTable,
   serverOf,
@@ -13,7 +13,7 @@ import { setState } from "./servers";
 export type Connections = Map<string, number>;
 
 /** The open connections of a server. Streams are WebSockets and event streams, which never finish by themselves. */
-export interface Open {
+export interface OpenConnections {
   requests: number;
   streams: number;
 }
@@ -29,7 +29,7 @@ const STREAMS_END_WITHIN_MS = 1000;
  * @param seconds time since the server stopped getting new requests
  */
 export function decideDrain(
-  { requests }: Open,
+  { requests }: OpenConnections,
   seconds: number,
   { drainTimeout, stopAfter = drainTimeout }: Limits,
 ): "wait" | "end streams" | "cut" {
@@ -88,10 +88,10 @@ export class Removals {
         .map(({ name }) => `@1 del server ${serverOf(name)}`),
     ];
     // An old worker can exit at any time, and a server can get a new connection. The next step retries what failed.
-    for (const command of commands) await askMaster([command]).catch(() => undefined);
+    for (const command of commands) await sendToMaster([command]).catch(() => undefined);
   }
 
-  private advance(servers: Map<string, Open>, limits: Limits): void {
+  private advance(servers: Map<string, OpenConnections>, limits: Limits): void {
     const now = Date.now();
     for (const name of this.drains.keys()) if (!servers.has(name)) this.drains.delete(name);
     this.open = new Map();
@@ -116,7 +116,7 @@ export class Removals {
  * closes between the two readings counts as a request, and a request never counts as a stream.
  */
 async function countOpen(servers: { name: string; prefix: string; sessions: number }[]) {
-  const open = new Map<string, Open>();
+  const open = new Map<string, OpenConnections>();
   for (const worker of new Set(servers.map(({ prefix }) => prefix))) {
     const table = await readStickTable("rollout-streams", worker);
     for (const { name, sessions } of servers.filter(({ prefix }) => prefix === worker)) {

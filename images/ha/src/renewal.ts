@@ -47,7 +47,7 @@ export function planOrder(
 }
 
 /** Formats a warning if the certificate of a name is missing, expired or about to expire. */
-export function describeProblem(
+export function formatCertificateProblem(
   name: string,
   certificate: Certificate,
   next: number,
@@ -67,7 +67,7 @@ export function describeProblem(
 }
 
 /** Extracts the reason for a failed order from the messages of the certificate authority or of curl. */
-export function findReason(output: string): string {
+export function findOrderFailureReason(output: string): string {
   const [, detail] = /"detail"\]?\s*:?\s*("(?:[^"\\]|\\.)*")/.exec(output) ?? [];
   const reason = detail
     ? (JSON.parse(detail) as string)
@@ -79,5 +79,5 @@ export function findReason(output: string): string {
 }
 
 /** The delay that the certificate authority requests with the header Retry-After. */
-export const findWait = (output: string) =>
+export const findRetryAfterMs = (output: string) =>
   1000 * Number(/^retry-after: *(\d+)/im.exec(output)?.[1] ?? 0);

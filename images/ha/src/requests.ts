@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { createInterface } from "node:readline";
-import { closeSite, openSite } from "./closed";
+import { closeSite, reopenSite } from "./closed";
 import type { Configurator } from "./configurator";
 import type { ControlReply, ControlRequest } from "../../../lib/haproxy/protocol/control";
 import type { WatchReply } from "../../../lib/haproxy/protocol/watch";
@@ -62,7 +62,7 @@ async function dispatch(
     case "page":
       return send({ done: true, key: await closeSite(request) });
     case "open":
-      await openSite();
+      await reopenSite();
       return send({ done: true });
     case "roll":
       return send({ done: true, ...(await configurator.roll(request, onProgress)) });

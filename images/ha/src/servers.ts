@@ -1,7 +1,7 @@
 /** The servers in a haproxy.cfg and in the running HAProxy. */
 import { isIPv4 } from "node:net";
 import type { ProxyNode } from "../../../lib/haproxy/render";
-import { askWorker, backendOf, isOfNodes, serverOf } from "./haproxyProcess";
+import { sendToWorker, backendOf, isNodeBackend, serverOf } from "./haproxyProcess";
 import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
 
 /** HAProxy reads one line of at most 16 kB at a time. */
@@ -25,10 +25,10 @@ function splitServers(text: string): SplitConfig {
     if (/^\S/.test(line) && !line.startsWith("#")) section = line.trim();
     const [, backend = ""] = section.split("backend ");
     const server = /^\s+server (\S+) (.*)$/.exec(line);
-    if (isOfNodes(backend) && server) servers.set(server[1], server[2]);
+    if (isNodeBackend(backend) && server) servers.set(server[1], server[2]);
     else rest.push(line);
     const settings = /^\s+default-server (.*)$/.exec(line);
-    if (isOfNodes(backend) && settings) {
+    if (isNodeBackend(backend) && settings) {
       defaults.set(backend, [...(defaults.get(backend) ?? []), settings[1]]);
     }
   }
@@ -122,7 +122,7 @@ export async function changeServers(
 export async function sendCommands(commands: string[]): Promise<void> {
   for (let start = 0; start < commands.length; start += COMMANDS_AT_ONCE) {
     const batch = commands.slice(start, start + COMMANDS_AT_ONCE);
-    const responses = await askWorker(...batch);
+    const responses = await sendToWorker(...batch);
     batch.forEach((command, i) => {
       const response = responses[i].trim();
       if (!SUCCESS_RESPONSES.includes(response)) throw new Error(`${command}: ${response}`);
@@ -134,7 +134,7 @@ export async function sendCommands(commands: string[]): Promise<void> {
  * Marks servers as healthy and disables their health checks until the next reload. These nodes have a new health check,
  * but HAProxy checks all servers of a backend in the same way.
  */
-export async function useUnchecked(names: readonly string[]): Promise<void> {
+export async function enableWithoutChecks(names: readonly string[]): Promise<void> {
   const commands = names.flatMap((name) => [
     `disable health ${serverOf(name)}`,
     `set server ${serverOf(name)} health up`,

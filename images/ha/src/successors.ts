@@ -1,5 +1,5 @@
 import { suffixOf } from "../../../lib/settings/nodeName";
-import { askWorker, parseTable, SHOW_SERVERS } from "./haproxyProcess";
+import { sendToWorker, parseTable, SHOW_SERVERS } from "./haproxyProcess";
 import { sendCommands } from "./servers";
 
 /** haproxy.cfg draws one of this many numbers for a request without a sticky cookie. */
@@ -47,7 +47,7 @@ export class Successors {
   /** Makes HAProxy count the following requests of a service under this round. Without a round, the check is over. */
   async beginRound(node: string, round?: string): Promise<void> {
     const map = `virt@round${suffixOf(node)}`;
-    await askWorker(`clear map ${map}`, ...(round ? [`add map ${map} name ${round}`] : []));
+    await sendToWorker(`clear map ${map}`, ...(round ? [`add map ${map} name ${round}`] : []));
   }
 }
 
@@ -60,7 +60,7 @@ async function writeMaps(suffix: string, { moves, sample }: Routing): Promise<vo
     return `add map ${successors} ${slot} ${nodes[slot % nodes.length]}`;
   });
   try {
-    const [stat] = await askWorker(SHOW_SERVERS);
+    const [stat] = await sendToWorker(SHOW_SERVERS);
     const cookieOf = new Map(parseTable(stat, ",").map((cell) => [cell("svname"), cell("cookie")]));
     // Without sticky sessions, no server has a cookie.
     const sticky = moves.filter(({ from, to }) => cookieOf.get(from) && cookieOf.get(to));

@@ -13,7 +13,7 @@ const MAX_CHARACTERS = 700;
  * Formats a balancer's state as one line: a digest of haproxy.cfg and of the servers that serve, with addresses, then
  * the name and status of all other servers.
  */
-export function describeView(
+export function formatBalancerView(
   { servers = [], file }: Pick<ClusterView, "servers" | "file">,
   text: string,
 ): string {
@@ -30,7 +30,7 @@ export function describeView(
   return `${digest} ${others.join(", ")}`.slice(0, MAX_CHARACTERS).trim();
 }
 
-/** Parses the lines of {@link describeView}, which are given by balancer name. */
+/** Parses the lines of {@link formatBalancerView}, which are given by balancer name. */
 export function parseViews(responses: Record<string, string>): BalancerView[] {
   return Object.entries(responses).map(([name, line]) => {
     const [serving, ...waiting] = line.trim().split(" ");

@@ -187,18 +187,19 @@ export function isServing(server: ServerStatus | undefined): boolean {
 export const UNRESOLVED = "MAINT (resolution)";
 
 /** Whether the server was manually taken out of rotation. */
-export const isHeld = ({ status }: Pick<ServerStatus, "status">) => /^(MAINT|DRAIN)$/.test(status);
+export const isManuallyDisabled = ({ status }: Pick<ServerStatus, "status">) =>
+  /^(MAINT|DRAIN)$/.test(status);
 
 /**
  * Explains why a server does not serve: the result of its last health check, with HAProxy's code in brackets.
  *
  * @param path the path that the health check requests
  */
-export function describeCheck(
+export function formatCheckResult(
   { address, check, checkDetail, checkStatus, port, status }: ServerStatus,
   path: string,
 ): string {
-  if (isHeld({ status })) return `HAProxy's admin CLI set it to ${status}`;
+  if (isManuallyDisabled({ status })) return `HAProxy's admin CLI set it to ${status}`;
   if (status === UNRESOLVED) return "Docker's DNS does not know its name";
   const get = `GET ${path}`;
   const endpoint = `${address}:${port}`;
@@ -218,5 +219,5 @@ export function describeCheck(
 }
 
 /** @param since when the site was closed, as a timestamp in ms */
-export const describeClosed = (since: number): string =>
+export const formatClosedNotice = (since: number): string =>
   `The site has been closed for visitors since ${new Date(since).toLocaleString()}. To open it, run: npx scaling-lab open`;

@@ -138,7 +138,7 @@ test("up refuses a new appPort and a healthPath that returns 404, and changes no
   expect((await up()).output).toMatch(/appPort: got 8081, expected port 8080, because/);
   await configure("appPort", "8080");
   await configure("healthPath", "/missing");
-  expect((await up()).output).toMatch(/healthPath: got "\/missing", .*answered 404/);
+  expect((await up()).output).toMatch(/healthPath: got "\/missing", .*returned 404/);
   swarm.lab.config.healthPath = "/healthy";
   await configure("healthPath", "/healthy");
   await swarm.lab.up();

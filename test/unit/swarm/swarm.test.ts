@@ -4,7 +4,7 @@ import type {
   ClusterView,
   ServerStatus,
 } from "../../../lib/haproxy/protocol/control";
-import { describeView, parseViews } from "../../../images/ha/src/views";
+import { formatBalancerView, parseViews } from "../../../images/ha/src/views";
 import type { ServiceTasks, Task } from "../../../lib/engine/tasks";
 import { readServices } from "../../../lib/engine/tasks";
 import { swarmImages, type SwarmImagesProperties } from "../../../swarm/resources/images";
@@ -215,7 +215,8 @@ describe("the status that balancers exchange", () => {
     { name: "s2", address: "s2", port: 3000 },
   ];
   const both = [server("s1", "10.0.0.1"), server("s2", "10.0.0.2")];
-  const digest = (servers: ServerStatus[], text = "text") => describeView({ servers, file }, text);
+  const digest = (servers: ServerStatus[], text = "text") =>
+    formatBalancerView({ servers, file }, text);
 
   test("has a digest that does not depend on the order of the servers", () => {
     expect(digest(both)).toMatch(/^[0-9a-f]{12}$/);
@@ -247,7 +248,7 @@ describe("the status that balancers exchange", () => {
     const many = Array.from({ length: 200 }, (_, i) =>
       server(`s${i}`, "10.0.0.1", { status: "DOWN" }),
     );
-    expect(describeView({ servers: many, file: many }, "").length).toBeLessThanOrEqual(700);
+    expect(formatBalancerView({ servers: many, file: many }, "").length).toBeLessThanOrEqual(700);
   });
 });
 

@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { decideApply, RunningConfig, type Snapshot } from "../../../../images/ha/src/apply";
+import { decideApply, RunningConfig, type ApplyState } from "../../../../images/ha/src/apply";
 import { paths } from "../../../../images/ha/src/paths";
 import { listServers } from "../../../../images/ha/src/servers";
 import { FakeHaproxy, NOT_PARSED, NOT_STARTED } from "../../../support/fakeHaproxy";
@@ -43,7 +43,7 @@ describe("how a change is applied", () => {
     services: {},
     load: 0,
   });
-  const settled: Snapshot = {
+  const settled: ApplyState = {
     text: two,
     isRepair: false,
     live: two,
@@ -52,7 +52,7 @@ describe("how a change is applied", () => {
   };
   const wanting = (text: string) => ({ text });
 
-  test.each<[string, Partial<Snapshot>, ReturnType<typeof decideApply>]>([
+  test.each<[string, Partial<ApplyState>, ReturnType<typeof decideApply>]>([
     ["no change", {}, "none"],
     ["no change (repair)", { isRepair: true }, "none"],
     ["one more server", wanting(three), "servers"],

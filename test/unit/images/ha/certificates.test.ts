@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { Certificates, describeCertificates } from "../../../../images/ha/src/certificates";
+import { Certificates, buildCertificateLists } from "../../../../images/ha/src/certificates";
 import { paths } from "../../../../images/ha/src/paths";
 import { writePushed } from "../../../../images/ha/src/pushed";
 import { declare } from "../../../../lib/plan/declare";
@@ -59,15 +59,15 @@ test("a name that fails does not stop the others", async () => {
       /^bad.test has no certificate yet: no address\. The balancer tries again/,
     ),
   ]);
-  const files = await describeCertificates(settings);
+  const files = await buildCertificateLists(settings);
   expect(files[paths.certified]).toBe("good.test\n");
 });
 
 test("a damaged certificate is ordered again and never reaches HAProxy", async () => {
   writeFileSync(join(folder, "good.test.pem"), read("good.test.pem").slice(9));
-  expect((await describeCertificates(settings))[paths.certified]).toBe("");
+  expect((await buildCertificateLists(settings))[paths.certified]).toBe("");
   await certificates.order();
-  expect((await describeCertificates(settings))[paths.certified]).toBe("good.test\n");
+  expect((await buildCertificateLists(settings))[paths.certified]).toBe("good.test\n");
 });
 
 test("the certificate authority gets at most four orders per name and hour", async () => {

@@ -1,5 +1,5 @@
 import { splitRow } from "../../../../images/ha/src/haproxyProcess";
-import { describeCheck } from "../../../../lib/haproxy/protocol/control";
+import { formatCheckResult } from "../../../../lib/haproxy/protocol/control";
 
 test.each([
   ["", "", "", "not checked yet"],
@@ -28,7 +28,9 @@ test.each([
       checking: false,
       unchangedFor: 0,
     };
-    expect(describeCheck({ ...server, check, checkStatus, checkDetail }, "/health")).toBe(message);
+    expect(formatCheckResult({ ...server, check, checkStatus, checkDetail }, "/health")).toBe(
+      message,
+    );
   },
 );
 
@@ -37,7 +39,7 @@ test.each([
   ["MAINT (resolution)", "Docker's DNS does not know its name"],
 ])("the description of a server with the status %s", (status, message) => {
   const server = { name: "s1", address: "", port: 0, check: "L7OK", checking: false };
-  expect(describeCheck({ ...server, status, unchangedFor: 0 }, "/health")).toBe(message);
+  expect(formatCheckResult({ ...server, status, unchangedFor: 0 }, "/health")).toBe(message);
 });
 
 test.each([

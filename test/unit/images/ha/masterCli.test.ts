@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { askMaster } from "../../../../images/ha/src/haproxyProcess";
+import { sendToMaster } from "../../../../images/ha/src/haproxyProcess";
 import { paths } from "../../../../images/ha/src/paths";
 
 jest.mock("../../../../images/ha/src/paths", () => ({ paths: {} }));
@@ -25,5 +25,5 @@ test("a command for a worker that has exited returns without a timeout", async (
     socket.on("data", () => socket.write(gone));
   });
   await new Promise<void>((resolve) => master.listen(paths.master, resolve));
-  expect(await askMaster(["@!99999 set server web/s1 state maint"])).toEqual([gone]);
+  expect(await sendToMaster(["@!99999 set server web/s1 state maint"])).toEqual([gone]);
 });

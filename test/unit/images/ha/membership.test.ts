@@ -1,5 +1,5 @@
 import type { Member } from "../../../../lib/haproxy/protocol/control";
-import { decideNodes, listDown, type Situation } from "../../../../images/ha/src/membership";
+import { decideNodes, listDown, type MembershipState } from "../../../../images/ha/src/membership";
 import type { ProxyNode } from "../../../../lib/haproxy/render";
 import { fc } from "../../../support/random";
 
@@ -24,7 +24,7 @@ const member = (node: Partial<Member>, status: Member["status"] = "alive"): Memb
   ...node,
 });
 
-function namesFor(situation: Partial<Situation>): string[] {
+function namesFor(situation: Partial<MembershipState>): string[] {
   const nothing = { declaration, members: [], current: [], down: new Set<string>() };
   return decideNodes({ ...nothing, ...situation }).map(({ name }) => name);
 }
@@ -45,7 +45,7 @@ test.each<
   ["unknown", s9, [true, false, false]],
 ])("whether a node is used if its gossip status is %s: $name", (status, node, isIn) => {
   const members = status === "unknown" ? [] : [member(node, status)];
-  const situations: Partial<Situation>[] = [
+  const situations: Partial<MembershipState>[] = [
     { members, current: [node] },
     { members, current: [node], down: new Set([node.name]) },
     { members },

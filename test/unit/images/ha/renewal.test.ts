@@ -1,7 +1,7 @@
 import {
-  describeProblem,
-  findReason,
-  findWait,
+  formatCertificateProblem,
+  findOrderFailureReason,
+  findRetryAfterMs,
   planOrder,
   REMEMBERED_FAILURES,
   type Certificate,
@@ -59,7 +59,7 @@ test.each<[string, Certificate, string | undefined]>([
   ],
   ["the first order", failed(), "a.test has no certificate yet, and its order is under way"],
 ])("the warning for %s", (_, certificate, text) => {
-  expect(describeProblem("a.test", certificate, NOW + MINUTE, NOW)).toBe(text);
+  expect(formatCertificateProblem("a.test", certificate, NOW + MINUTE, NOW)).toBe(text);
 });
 
 test.each([
@@ -71,6 +71,6 @@ test.each([
   ["ERROR: curl returned with 7\ncurl: (7) Connection refused\n", "Connection refused"],
   ["# INFO: x\nERROR: the disk is full\n", "the disk is full"],
 ])("the reason in %j is found", (output, reason) => {
-  expect(findReason(output)).toBe(reason);
-  expect(findWait(output)).toBe(output.includes("retry-after") ? 60_000 : 0);
+  expect(findOrderFailureReason(output)).toBe(reason);
+  expect(findRetryAfterMs(output)).toBe(output.includes("retry-after") ? 60_000 : 0);
 });
