@@ -17,7 +17,7 @@ export function readRolloutHints(node: ComposeNodeModel): RolloutHints {
   const { deploy, healthcheck } = node.service;
   return {
     order: deploy?.update_config?.order,
-    startSeconds: healthcheck ? countStartSeconds(healthcheck as ServiceCheck) : 0,
+    startSeconds: healthcheck ? countStartSeconds(healthcheck) : 0,
     writableMounts: listWritable(node.service, node),
   };
 }

@@ -20,7 +20,7 @@ interface ManualNodesProperties {
 }
 
 /**
- * Represents the manually added nodes. Only the deletion of this resource does something; see components/commands.ts.
+ * Represents the manually added nodes. Only the deletion of this resource does something; see components/release.ts.
  *
  * @param beforeRemoval gets the site's other containers, which the deletion removes too
  */

@@ -23,7 +23,7 @@ const listRunning = ({ registered }: Run) =>
 const listChanged = (before: Run, after: Run) =>
   after.registered
     .filter(({ type }) => /:(Container|SwarmService|Image|Network)$/.test(type))
-    .filter((it) => !before.registered.some((other) => isDeepStrictEqual(it, other)))
+    .filter((resource) => !before.registered.some((other) => isDeepStrictEqual(resource, other)))
     .map(({ name }) => name);
 
 test.each(ORCHESTRATORS)(
@@ -41,7 +41,8 @@ test.each(ORCHESTRATORS)(
 );
 
 test.each(ORCHESTRATORS)("on %s, centralLogs adds one collector", async (_, config) => {
-  const list = async (it: LabConfig) => listRunning(await runProgram(it)).map(({ name }) => name);
+  const list = async (settings: LabConfig) =>
+    listRunning(await runProgram(settings)).map(({ name }) => name);
   const before = await list(config);
   const after = await list({ ...config, centralLogs: true });
   expect(after.filter((name) => !before.includes(name))).toEqual(["logs"]);
@@ -75,7 +76,9 @@ function withoutSecrets(value: unknown): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map(withoutSecrets);
   if ("4dabf18193072939515e22adb298388d" in value) return "secret";
-  return Object.fromEntries(Object.entries(value).map(([key, it]) => [key, withoutSecrets(it)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([key, part]) => [key, withoutSecrets(part)]),
+  );
 }
 
 test.each(ORCHESTRATORS)(
