@@ -1,4 +1,5 @@
 /** The arguments and options of `docker.Container` that the nodes, the balancer and the log collector share. */
+import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import type { Existing } from "../lib/checks/planSite";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
@@ -10,7 +11,7 @@ import {
   KEY_FILE,
   SECRETS,
 } from "../lib/plan/containerSettings";
-import { prepareContainer, type Mount } from "./hooks";
+import { containerHooks, type Mount } from "./hooks";
 import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";
 
@@ -29,20 +30,30 @@ const NO_APP = { env: {}, hasAgent: false, secrets: {} };
 
 export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) {
   const { image, network, identity, existing, app = NO_APP, mounts } = args;
+  // Manually added nodes get the same settings, with the origin "hand" instead of "pulumi".
   const settings = buildContainerSettings(plan, "pulumi", app);
-  // If someone has removed the container, this label changes, so that Pulumi creates it again.
+  // The plan raises the generation of a container that someone has removed. The new label makes Pulumi create it again.
   const generation = existing.generations[plan.containerName];
-  const renewal = generation ? [{ label: GENERATION_LABEL, value: String(generation) }] : [];
+  const generationLabel = generation
+    ? [{ label: GENERATION_LABEL, value: String(generation) }]
+    : [];
   return {
-    ...settings,
     name: plan.containerName,
     hostname: plan.name,
     image,
+    envs: settings.envs,
     ports: plan.ports,
     networksAdvanced: [{ name: network.name, ipv4Address: plan.address, aliases: aliasesOf(plan) }],
-    labels: [...identity.labels, ...settings.labels, ...renewal],
+    labels: [...identity.labels, ...settings.labels, ...generationLabel],
+    restart: settings.restart,
     destroyGraceSeconds: plan.stopSeconds,
-    // The hook `prepareContainer` applies the volume options.
+    memory: settings.memory,
+    memorySwap: settings.memorySwap,
+    capabilities: settings.capabilities,
+    securityOpts: settings.securityOpts,
+    logDriver: settings.logDriver,
+    logOpts: settings.logOpts,
+    // The provider refuses `volumeOptions` before Docker 26, so a hook creates such volumes instead.
     mounts: mounts?.map((mount) => ({ ...mount, volumeOptions: undefined })),
     // Secrets are files, because every user of the host can read a container's environment and command line.
     uploads: [
@@ -53,24 +64,31 @@ export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) 
         permissions: SECRETS.permissions,
       })),
     ],
-  };
+  } satisfies docker.ContainerArgs;
 }
 
 export function buildContainerOptions(
   plan: ContainerPlan,
   { existing, mounts = [] }: LabContainerArgs,
 ): pulumi.CustomResourceOptions {
-  // Older states have `volumeOptions`. Removing them alone is no reason to replace a container.
-  const withOptions = existing.mounts.get(plan.containerName)?.filter((old) => old.volumeOptions);
-  const ignoreChanges = mounts.flatMap(({ target }, i) =>
-    withOptions?.some((old) => old.target === target) ? [`mounts[${i}].volumeOptions`] : [],
-  );
   return {
     // The container stays the same resource when a site stops using a compose file.
     aliases: [{ type: "lab:index:ComposeNode" }],
     // Two containers cannot have the same name, address and ports.
     deleteBeforeReplace: true,
-    hooks: prepareContainer(mounts),
-    ignoreChanges,
+    hooks: containerHooks(mounts),
+    ignoreChanges: listRecordedVolumeOptions(mounts, existing.mounts.get(plan.containerName)),
   };
+}
+
+/** Older states have `volumeOptions` in their mounts. Dropping them is no reason to replace a container. */
+function listRecordedVolumeOptions(
+  mounts: Mount[],
+  recorded: { target: string; volumeOptions?: object | null }[] = [],
+): string[] {
+  return mounts.flatMap(({ target }, i) =>
+    recorded.some((old) => old.target === target && old.volumeOptions)
+      ? [`mounts[${i}].volumeOptions`]
+      : [],
+  );
 }

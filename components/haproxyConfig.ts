@@ -22,8 +22,6 @@ export interface HaproxyConfigArgs {
   existing: Pick<Existing, "waiting">;
   /** Further inputs for the balancer, such as a certificate. */
   extraInputs?: Partial<HaproxyConfigInputs>;
-  /** Further resources that have to be ready first. */
-  dependsOn?: pulumi.Resource[];
 }
 
 /**
@@ -31,7 +29,7 @@ export interface HaproxyConfigArgs {
  * of the file. An update is complete when every declared node has passed a health check.
  */
 export class HaproxyConfig extends LabResource {
-  constructor(name: string, args: HaproxyConfigArgs) {
+  constructor(name: string, args: HaproxyConfigArgs, opts: pulumi.CustomResourceOptions) {
     const { declaration, statsPassword, timeoutSeconds, balancer, nodes, identity } = args;
     const { waiting } = args.existing;
     const inputs: HaproxyConfigInputs = {
@@ -44,8 +42,8 @@ export class HaproxyConfig extends LabResource {
       __steps: pulumi.all(nodes.steps),
       ...args.extraInputs,
     };
-    const dependsOn = [...nodes.replaced, ...(args.dependsOn ?? [])];
-    super("HaproxyConfig", name, inputs, { parent: balancer, dependsOn, timeoutSeconds });
+    const afterNodes = pulumi.mergeOptions({ dependsOn: nodes.rolloutDone }, opts);
+    super("HaproxyConfig", name, inputs, { ...afterNodes, timeoutSeconds });
   }
 }
 

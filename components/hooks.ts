@@ -38,7 +38,7 @@ function belongsToSite(found: Record<string, string> | undefined, { labels = [] 
  * Creates the volumes that have labels, because the official provider refuses `volumeOptions` on engines before Docker 26.
  * Removes a container with the same name that belongs to the site but is not in the state, as after an interrupted update.
  */
-export const prepareContainer = (mounts: Mount[]) =>
+export const containerHooks = (mounts: Mount[]) =>
   beforeCreate(async (inputs: Labelled) => {
     const docker = connectDocker();
     for (const { source, volumeOptions } of await resolve(mounts)) {
@@ -51,7 +51,7 @@ export const prepareContainer = (mounts: Mount[]) =>
   });
 
 /** Removes a network with the same name that belongs to the site but is not in the state, and first its containers. */
-export const prepareNetwork = () =>
+export const networkHooks = () =>
   beforeCreate(async (inputs: Labelled) => {
     const network = connectDocker().getNetwork(inputs.name);
     const found = await network.inspect().catch(ignoreNotFound);

@@ -37,7 +37,7 @@ export function readApps(config: LabConfig): [main: AppService, ...others: AppSe
   if (!file) return [{ config, app: addNodeModel(config, readApp(config)) }];
   const opened = openComposeFile(file, config.appProject);
   const { services } = opened.model;
-  const main = { config, app: readComposeApp(config, opened, false) };
+  const main = { config, app: buildServiceApp(config, opened, false) };
   const { frontProxies = {}, service } = main.app.compose!;
   const routable = Object.keys(services).filter(
     (name) => name !== service && !(name in frontProxies),
@@ -62,7 +62,7 @@ export function readApps(config: LabConfig): [main: AppService, ...others: AppSe
       const serviceConfig = configOf(config, name, countReplicas(services[name]) || 1);
       return {
         config: serviceConfig,
-        app: readComposeApp(serviceConfig, { ...opened, model }, true),
+        app: buildServiceApp(serviceConfig, { ...opened, model }, true),
       };
     });
   return [main, ...others];
@@ -102,7 +102,7 @@ function addNodeModel(config: LabConfig, app: App, paths: string[] = []): App {
   return { ...app, node, rollout: readRolloutHints(node) };
 }
 
-function readComposeApp(
+function buildServiceApp(
   config: LabConfig,
   file: ReturnType<typeof openComposeFile>,
   isRouted: boolean,
@@ -112,5 +112,6 @@ function readComposeApp(
   const health = chooseHealth(config, DEFAULT_APP_HEALTH);
   const { port } = compose;
   const rollout = readRolloutHints(node);
+  // After `npx scaling-lab rollback`, the earlier version overrides the port and the health check, and adds its image.
   return { compose, node, rollout, hasAgent: false, port, health, env: {}, secrets, ...rollback };
 }

@@ -16,7 +16,7 @@ import {
   type Backend,
   type Topology,
 } from "../lib/plan/topology";
-import { readApps, type AppService } from "./apps";
+import type { AppService } from "./apps";
 
 /** The recorded addresses of the nodes, by node name. */
 export type NodeAddresses = ReadonlyMap<string, string>;
@@ -25,37 +25,20 @@ export type NodeAddresses = ReadonlyMap<string, string>;
  * Plans a site that runs the user's application. For a compose file, the plan also has relays, through which other
  * services call the nodes, and nodes for the services in `routes`.
  *
+ * @param services the web service, and then the routed services
  * @param recorded the addresses of the nodes in Pulumi's state
  */
 export function planHosting(
   config: LabConfig,
+  [web, ...routedServices]: AppService[],
   recorded: NodeAddresses = new Map(),
-  [{ app }, ...parts]: [main: AppService, ...others: AppService[]] = readApps(config),
 ): Topology {
-  const site = planOnEngine(config, app);
-  const { relay: address } = planAddresses(config.subnet);
+  // The web service's nodes get the same names and addresses as in the lab.
+  const site = planOnEngine(config, web.app);
+  const routed = planRouted(config, routedServices, recorded);
   const hasRelay = site.app.compose?.hasCallers ?? false;
+  const { relay: address } = planAddresses(config.subnet);
   const relay = { ...planContainer(config, RELAY_NAME, "relay"), address };
-  const planned = parts.map(({ config: { appService, nodeCount } }) =>
-    planNodes(config, `${appService}.`, nodeCount),
-  );
-  const addresses = chooseAddresses(config, planned.flat(), recorded);
-  const routed = parts.map(({ config: serviceConfig, app }, i): Backend => {
-    const { hasCallers, model, service } = app.compose!;
-    const nodes = planned[i].map((node) => ({ ...node, address: addresses.get(node.name)! }));
-    // The relay also publishes the service's ports from the compose file.
-    const isCalled = hasCallers || listPorts(model.services[service]).length > 0;
-    return {
-      service,
-      config: serviceConfig,
-      app,
-      nodes,
-      ...(isCalled && {
-        relay: { ...planContainer(config, `${RELAY_NAME}.${service}`, "relay"), address: "" },
-      }),
-      relayPort: isCalled ? OTHER_RELAY_PORTS + offsetIn(config.subnet, nodes[0].address) : 0,
-    };
-  });
   const relayPort = hasRelay ? RELAY_PORT : 0;
   const others = routed.map(({ app, relayPort, service }) => {
     return { suffix: `.${service}`, health: completeHealth(app.health), relayPort };
@@ -71,7 +54,37 @@ export function planHosting(
   return { ...site, balancer, ...(hasRelay && { relay }), relayPort, routed, drainTimeout };
 }
 
-/** A site with a compose file always gets `gaps`, even if empty, so that `close` can recognize older deployments. */
+/** Plans the nodes of the services in `routes`, such as api.1 and api.2, and their relays. */
+function planRouted(config: LabConfig, services: AppService[], recorded: NodeAddresses): Backend[] {
+  const nodesByService = services.map(({ config: { appService, nodeCount } }) =>
+    planNodes(config, `${appService}.`, nodeCount),
+  );
+  const addresses = chooseAddresses(config, nodesByService.flat(), recorded);
+  return services.map(({ config: serviceConfig, app }, i) => {
+    const { hasCallers, model, service } = app.compose!;
+    const nodes = nodesByService[i].map((node) => ({
+      ...node,
+      address: addresses.get(node.name)!,
+    }));
+    // The relay also publishes the service's ports from the compose file.
+    const hasRelay = hasCallers || listPorts(model.services[service]).length > 0;
+    return {
+      service,
+      config: serviceConfig,
+      app,
+      nodes,
+      ...(hasRelay && {
+        relay: { ...planContainer(config, `${RELAY_NAME}.${service}`, "relay"), address: "" },
+      }),
+      relayPort: hasRelay ? OTHER_RELAY_PORTS + offsetIn(config.subnet, nodes[0].address) : 0,
+    };
+  });
+}
+
+/**
+ * Finds the gaps: paths of visitors on which the balancer's access rules do not hold. A site with a compose file always
+ * gets the list, even if empty, so that `npx scaling-lab close` can recognize older deployments.
+ */
 function planVisitorPaths({ app, balancer, config }: Topology, routed: Backend[]) {
   if (!app.compose) return {};
   const served = [app.compose, ...routed.map((backend) => backend.app.compose!)];
@@ -103,7 +116,7 @@ function chooseAddresses(
   recorded: NodeAddresses,
 ): NodeAddresses {
   const { nodeCount, subnet } = config;
-  const candidates = planAddresses(subnet).listSpare(nodeCount);
+  const candidates = planAddresses(subnet).listUnreserved(nodeCount);
   const taken = [...recorded.values()];
   const free = candidates.filter((address) => !taken.includes(address));
   const allowed = `a larger network, for ${nodeCount + nodes.length} nodes`;

@@ -42,6 +42,7 @@ type Attempt = (
 
 /**
  * Retries a request until the configurator has completed it, for example while the balancer starts or restarts.
+ * Meanwhile, a {@link StartupWatcher} checks the containers in `awaited` for crashes.
  *
  * @param seconds the timeout
  * @returns why the canary check has failed, if it has

@@ -9,7 +9,7 @@ import { suffixOf } from "../lib/settings/nodeName";
 import { toWarnOptions, type Context } from "../plugins/resourceType";
 import { containerNameOf, type Spares, type StepProperties } from "./inputs";
 import type { NodeStarter } from "./starter";
-import type { Containers, ContainerIds } from "./rollout";
+import type { Containers, ContainerIds } from "./stage";
 
 /** The containers that `surge` starts. */
 export interface TrialContainers {

@@ -5,11 +5,19 @@
  * version, either on spare nodes (`start-first`) or in place (`stop-first`). The last stage removes the spare nodes. If
  * Docker Compose still runs the site, `migration` then hands the ports over to the balancer.
  *
- * One rule shapes the table: nothing that can serve is removed before something else is known to serve. So a failure
+ * One rule shapes the table `STAGES`: nothing that can serve is removed before something else is known to serve. So a failure
  * never leads straight to `withdraw` while the spare nodes may be the only ones in the balancer: `restore` comes first.
  *
- * phases.ts does the work of each phase, run.ts follows the table, and provider.ts starts a stage for each Pulumi
- * resource. The balancer does its part in images/ha/src: canary.ts runs the canary check, and removals.ts the drain.
+ * If a spare node fails, the outcome depends on whether the old nodes are still there:
+ *
+ * - Up to the end of the first `drain`, the phase fails, `restore` puts the old nodes back, and `withdraw` removes the spare
+ *   nodes. health/watch.ts detects a container that stops or keeps crashing, and `guardDrain` in traffic.ts detects that
+ *   no spare node is healthy any more.
+ * - From `replace` on, the rollout no longer watches the spare nodes, because the way back is gone. HAProxy stops using a
+ *   failed one, Docker restarts it if it has crashed, and the update succeeds if the replaced nodes pass `verify`.
+ *
+ * phases.ts does the work of each phase, run.ts follows the table, and provider.ts starts the stages for Pulumi's
+ * resources. The balancer does its part in images/ha/src: canary.ts runs the canary check, and removals.ts the drain.
  */
 export type Stage = "start-first" | "stop-first" | "next group" | "last stage" | "migration";
 
@@ -63,7 +71,10 @@ interface Transition {
   interruption?: Phase | StageResult;
 }
 
-/** The transitions of each stage. A stage begins with the phase that is listed first. */
+/**
+ * The transitions of each stage. A stage begins with the phase that is listed first. A recovery that succeeds still leads to
+ * `failed`, because the stage has not deployed the new version.
+ */
 const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
   "start-first": {
     surge: { success: "canary", failure: "restore" },
@@ -89,6 +100,7 @@ const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
     restore: { success: "failed", failure: "failed" },
   },
   "next group": {
+    // `verify` checks the nodes that Pulumi has replaced since the previous stage.
     verify: { success: "drain", failure: "restore", interruption: "failed" },
     drain: { success: "replace", failure: "restore" },
     replace: { success: "done", failure: "failed" },

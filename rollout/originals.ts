@@ -9,7 +9,7 @@ import { probeNodes } from "./health/probe";
 import { toWarnOptions, type Context } from "../plugins/resourceType";
 import { finishAll } from "./containers";
 import { containerNameOf, type StepProperties } from "./inputs";
-import type { Originals } from "./rollout";
+import type { Originals } from "./stage";
 
 /** Time for open requests once the application has closed its port. Kept short, because the site is down meanwhile. */
 const FINISH_MS = 1000;

@@ -2,11 +2,11 @@
 import { poll } from "../lib/engine/poll";
 import { suffixOf } from "../lib/settings/nodeName";
 import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
-import { namesOf, type Rollout, type RolloutTools, type BalancerNodes } from "./rollout";
+import { namesOf, type StageState, type RolloutTools, type BalancerNodes } from "./stage";
 
 /** @param isInterrupted whether Pulumi is exiting, so that little time is left */
 type PhaseHandler = (
-  rollout: Rollout,
+  rollout: StageState,
   tools: RolloutTools,
   isInterrupted: boolean,
 ) => Promise<void>;
@@ -62,6 +62,7 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     const names = namesOf(arriving);
     const view = await traffic.view();
     const serving = namesOf(await listServing(tools, view));
+    // The roles are reversed here: the old nodes take the clients back from the new ones.
     const successors = leaving.filter((name) => serving.includes(name));
     const seconds = isInterrupted && stage === "stop-first" ? INTERRUPTED_DRAIN_S : undefined;
     // After a failed canary check, the balancer has already sent the clients back.
@@ -80,19 +81,12 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 };
 
 /** @throws Error if nodes served before the stage, and none of them serves now */
-async function restore({ before, previousHealth: health }: Rollout, tools: RolloutTools) {
+async function restore({ before, previousHealth: health }: StageState, tools: RolloutTools) {
   const { containers, traffic } = tools;
   const wanted = before.serving.length > 0 ? before.serving : namesOf(before.declared);
   const declared = namesOf((await traffic.view()).declared);
-  const started: string[] = [];
-  const gone: string[] = [];
-  for (const name of wanted) {
-    const container = await containers.inspect(name);
-    if (container?.isRunning) continue;
-    const hasStarted = container && (await succeeds(containers.start(name)));
-    if (hasStarted) started.push(name);
-    else gone.push(name);
-  }
+  const { started, gone } = await startStoppedNodes(wanted, containers);
+
   const returning = before.declared.filter(
     ({ name }) => !declared.includes(name) || started.includes(name),
   );
@@ -101,12 +95,27 @@ async function restore({ before, previousHealth: health }: Rollout, tools: Rollo
   // One serving node is enough, so errors are ignored here and the poll below decides.
   await succeeds(traffic.admit(others, { health, seconds: 0 }));
   await succeeds(traffic.admit(awaited, { health }));
+
   if (before.serving.length === 0) return;
   const isAnyServing = async () =>
     (await listServing(tools)).some(({ name }) => wanted.includes(name));
   if (!(await poll(isAnyServing, Boolean, { everyMs: 200, withinMs: SERVING_WITHIN_MS }))) {
     throw new Error(`none of ${wanted.join(", ")} serves any more`);
   }
+}
+
+/** @returns the nodes that had to be started, and the nodes that have no container or do not start */
+async function startStoppedNodes(names: string[], containers: RolloutTools["containers"]) {
+  const started: string[] = [];
+  const gone: string[] = [];
+  for (const name of names) {
+    const container = await containers.inspect(name);
+    if (container?.isRunning) continue;
+    const hasStarted = container && (await succeeds(containers.start(name)));
+    if (hasStarted) started.push(name);
+    else gone.push(name);
+  }
+  return { started, gone };
 }
 
 /** The nodes that serve. Also checks the engine, as the balancer notices a stopped container only at a health check. */

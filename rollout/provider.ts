@@ -1,4 +1,4 @@
-/** The resource types of a rollout. Each call from Pulumi runs one stage of machine.ts. */
+/** The resource types of a rollout. They run the stages of machine.ts when Pulumi creates or updates them. */
 import { randomUUID } from "node:crypto";
 import type { Unwrap } from "@pulumi/pulumi";
 import { connectDocker } from "../lib/engine/connect";
@@ -8,7 +8,7 @@ import { diffParts, listReplaced } from "../plugins/diff";
 import { isUnknown, toWarnOptions, type Context, type ResourceType } from "../plugins/resourceType";
 import { checkImage, listSpares, type TrialContainers } from "./containers";
 import type { RollingStepInputs, SpareNodesInputs } from "./inputs";
-import { namesOf, type Rollout, type RolloutTools } from "./rollout";
+import { namesOf, type StageState, type RolloutTools } from "./stage";
 import { hasWaitingStage, resumeAfterPublish, Session } from "./session";
 import type { NodeStarter } from "./starter";
 
@@ -46,7 +46,7 @@ export const defineRollingStep = (starter: NodeStarter): ResourceType<Group, { d
       if (leaving.length > 0) {
         const previous = last ?? news;
         const common = { ...(await session.prepare()), leaving, previousHealth: previous.__health };
-        const next: Rollout = { ...common, stage: "next group" };
+        const next: StageState = { ...common, stage: "next group" };
         // Without a balancer or running nodes, there are no visitors who could notice a broken version.
         const triesFirst = session.hasBalancer && trial.nodes.length > 0;
         await session.run(triesFirst ? planFirstStage(next, trial, news, previous) : next);
@@ -120,11 +120,11 @@ function chooseTrial(
 
 /** Turns the stage of a group into a first stage, which tries the new version before it replaces a node. */
 function planFirstStage(
-  rollout: Rollout,
+  rollout: StageState,
   trial: TrialContainers,
   news: Group,
   previous: Group,
-): Rollout {
+): StageState {
   const listNodes = ({ __appPort: port }: Group) =>
     trial.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
   const arriving = listNodes(news);

@@ -8,7 +8,7 @@ import { completeHealth } from "../lib/haproxy/proxySettings";
 import { asOriginal } from "../lib/text/asOriginal";
 import { LabResource, type LabResourceOptions } from "../plugins/labResource";
 import type { RollingStepInputs, SpareNodesInputs, Spares, StepInputs } from "./inputs";
-import { planUpdate, type PlannedStep } from "./plan";
+import { planUpdate, type PlannedStep } from "./groups";
 import type { RolloutPlan } from "./planRollout";
 
 /** Creates the nodes: as `docker.Container` in the lab, or with Docker Compose. */
@@ -50,7 +50,7 @@ export interface DeclaredNodes {
   /** One value for each step, which changes when the step runs. */
   steps: pulumi.Output<string>[];
   /** Depend on these resources to wait until all running nodes are replaced. */
-  replaced: pulumi.Resource[];
+  rolloutDone: pulumi.Resource[];
 }
 
 /**
@@ -100,7 +100,7 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
     __steps: steps,
   };
   const last = new LabResource("SpareNodes", `spare${suffix}`, inputs, { parent, timeoutSeconds });
-  return { containerIds, steps, replaced: [last] };
+  return { containerIds, steps, rolloutDone: [last] };
 }
 
 /** Prepares the replacement of one group of nodes. */

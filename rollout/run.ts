@@ -12,7 +12,7 @@ import {
   type PulumiPhase,
 } from "./machine";
 import { explainReturnToCompose, listServing, PHASES } from "./phases";
-import { CanaryFailure, namesOf, type Rollout, type RolloutTools } from "./rollout";
+import { CanaryFailure, namesOf, type StageState, type RolloutTools } from "./stage";
 
 /** Returns tools whose waits end when the signal aborts. */
 export type Connect = (signal: AbortSignal) => RolloutTools;
@@ -37,11 +37,11 @@ const UNCANCELLABLE = new AbortController().signal;
  * @returns in the second case, the function that continues the stage
  * @throws Error with the cause of a failure, and with the versions that serve after the recovery
  */
-export const runStage = (rollout: Rollout, connect: Connect, signal: AbortSignal) =>
+export const runStage = (rollout: StageState, connect: Connect, signal: AbortSignal) =>
   runPhases(rollout, connect, signal, listPhases(rollout.stage)[0]);
 
 async function runPhases(
-  rollout: Rollout,
+  rollout: StageState,
   connect: Connect,
   signal: AbortSignal,
   first: Phase | StageResult,
@@ -74,7 +74,7 @@ async function runPhases(
 }
 
 const resumeAfter =
-  (phase: PulumiPhase, rollout: Rollout, connect: Connect): Resume =>
+  (phase: PulumiPhase, rollout: StageState, connect: Connect): Resume =>
   (outcome, error = new Error("the update has ended early")) => {
     const isInterruption = outcome === "interruption";
     const failure = outcome === "success" ? undefined : { phase, error, isInterruption };
@@ -84,7 +84,7 @@ const resumeAfter =
 
 /** Says which version serves where. Queries the balancer and the engine, because a recovery can fail too. */
 async function reportVersions(
-  rollout: Rollout,
+  rollout: StageState,
   { phase }: Failure,
   tools: RolloutTools,
 ): Promise<string> {
@@ -103,7 +103,7 @@ async function reportVersions(
 }
 
 /** The names of the nodes that serve, by the version that they run. */
-async function groupByVersion({ ids, spares, stage }: Rollout, tools: RolloutTools) {
+async function groupByVersion({ ids, spares, stage }: StageState, tools: RolloutTools) {
   const groups: Record<string, string[]> = {};
   for (const { id, name } of await listServing(tools)) {
     let version = id === ids[name] ? "new version" : "previous version";
@@ -116,7 +116,7 @@ async function groupByVersion({ ids, spares, stage }: Rollout, tools: RolloutToo
   return groups;
 }
 
-function listHints(rollout: Rollout, failure: Failure): string[] {
+function listHints(rollout: StageState, failure: Failure): string[] {
   const { arriving, leaving, originals = [], stage } = rollout;
   const { error, isInterruption, phase } = failure;
   if (stage === "migration") {

@@ -6,7 +6,7 @@ import { connectContainers, listSpares, type TrialContainers } from "./container
 import type { StepProperties } from "./inputs";
 import type { PhaseOutcome } from "./machine";
 import { connectOriginals } from "./originals";
-import type { Rollout } from "./rollout";
+import type { StageState } from "./stage";
 import { runStage, type Connect, type Resume } from "./run";
 import { connectTraffic, NO_TRAFFIC } from "./traffic";
 
@@ -95,7 +95,7 @@ export class Session {
   }
 
   /** Runs a stage. Pulumi's call for this stage also shows that the previous stage has succeeded. */
-  async run(rollout: Rollout): Promise<void> {
+  async run(rollout: StageState): Promise<void> {
     const { context, step } = this;
     const key = keyOf(step);
     await resume(key, "success");

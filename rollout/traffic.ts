@@ -8,12 +8,7 @@ import { suffixOf } from "../lib/settings/nodeName";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";
 import type { Context } from "../plugins/resourceType";
 import type { StepProperties } from "./inputs";
-import {
-  CanaryFailure,
-  type ContainerIds,
-  type TrafficControl,
-  type BalancerNodes,
-} from "./rollout";
+import { CanaryFailure, type ContainerIds, type TrafficControl, type BalancerNodes } from "./stage";
 
 const POLL_INTERVAL_MS = 500;
 /** A drain fails after this long without a serving successor. Requests wait 6 s, and `restore` needs the rest. */
@@ -89,7 +84,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     return result;
   }
 
-  /** Resolves once the drain has finished and one of the nodes still serves. Throws if all of them stop serving. */
+  /** Resolves once the drain has finished and one of the nodes still serves. Throws if the balancer has them, but none serves. */
   async function guardDrain(nodes: string[], drained: Promise<unknown>, signal: AbortSignal) {
     let isDrained = false;
     const drainEnd = drained.then(() => {
@@ -132,7 +127,8 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       const finished = new AbortController();
       const signal = AbortSignal.any([context.signal, finished.signal]);
       const guarded = Object.keys(ids);
-      const options = { ids, signal, isTrial: step.__arrived.length === 0 };
+      const isFirstStage = step.__arrived.length === 0;
+      const options = { ids, signal, isTrial: isFirstStage };
       const drained = roll({ leaving, successors, drainTimeout: seconds }, options);
       const guarding = guarded.length > 0 && guardDrain(guarded, drained, signal);
       await Promise.all([drained, guarding]).finally(() => finished.abort());

@@ -9,7 +9,7 @@ import type { Existing } from "../../lib/checks/planSite";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { listVisitorPorts } from "../../lib/haproxy/ipv6";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
-import { declare } from "../../lib/plan/declare";
+import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
 import { certificateVolume } from "../../lib/settings/certificate";
 import type { LabConfig } from "../../lib/settings/labConfig";
@@ -66,24 +66,27 @@ export function declareBalancer(
 
   const { alertUrl, domain, sitePassword, stack, statsPassword, tlsCertificate } = config;
   const alerts = { url: alertUrl, site: domain.split(",")[0] || stack };
-  return new HaproxyConfig("haproxy.cfg", {
-    declaration: declare(topology, serversOf(topology)),
-    statsPassword,
-    timeoutSeconds,
-    balancer,
-    nodes,
-    identity,
-    existing,
-    extraInputs: {
-      ...(sitePassword && { sitePasswordHash: hashForHaproxy(sitePassword, identity) }),
-      ...(tlsCertificate && { tlsCertificate: pulumi.secret(tlsCertificate) }),
-      ...(alertUrl && { alerts: pulumi.secret(alerts) }),
-      __steps: pulumi
-        .all([pulumi.all(nodes.steps), serviceChanges])
-        .apply(([steps, changes]) => (changes ? [...steps, changes] : steps)),
+  return new HaproxyConfig(
+    "haproxy.cfg",
+    {
+      declaration: buildDeclaration(topology, serversOf(topology)),
+      statsPassword,
+      timeoutSeconds,
+      balancer,
+      nodes,
+      identity,
+      existing,
+      extraInputs: {
+        ...(sitePassword && { sitePasswordHash: hashForHaproxy(sitePassword, identity) }),
+        ...(tlsCertificate && { tlsCertificate: pulumi.secret(tlsCertificate) }),
+        ...(alertUrl && { alerts: pulumi.secret(alerts) }),
+        __steps: pulumi
+          .all([pulumi.all(nodes.steps), serviceChanges])
+          .apply(([steps, changes]) => (changes ? [...steps, changes] : steps)),
+      },
     },
-    dependsOn: sharedProxies,
-  });
+    { parent: balancer, dependsOn: sharedProxies },
+  );
 }
 
 function buildCertificateMount({ namePrefix, stack }: LabConfig) {
@@ -127,6 +130,6 @@ function declareSharedProxies(
       __image: image,
     };
     const name = isIPv4(ip) ? "entrance" : "entrance-ipv6";
-    return new LabResource("Entrance", name, inputs, { parent, dependsOn: nodes.replaced });
+    return new LabResource("Entrance", name, inputs, { parent, dependsOn: nodes.rolloutDone });
   });
 }

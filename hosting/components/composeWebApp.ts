@@ -39,7 +39,7 @@ export interface ComposeWebAppArgs {
 export class ComposeWebApp extends LabComponent implements DeclaredNodes {
   readonly containerIds: DeclaredNodes["containerIds"];
   readonly steps: DeclaredNodes["steps"];
-  readonly replaced: DeclaredNodes["replaced"];
+  readonly rolloutDone: DeclaredNodes["rolloutDone"];
 
   constructor(name: string, args: ComposeWebAppArgs, opts: pulumi.ComponentResourceOptions) {
     super("WebApp", name, opts);
@@ -55,16 +55,16 @@ export class ComposeWebApp extends LabComponent implements DeclaredNodes {
     const earlyRelay = isRelayFirst ? declareRelay([]) : [];
     const factory = createFactory(args, this);
     const dependsOn = [network, ...after, ...earlyRelay];
-    const { containerIds, steps, replaced } = declareRollout(
+    const { containerIds, steps, rolloutDone } = declareRollout(
       { nodes: backend.nodes, factory, rollout, network, identity, dependsOn },
       this,
     );
-    const relay = isRelayFirst ? earlyRelay : declareRelay(replaced);
+    const relay = isRelayFirst ? earlyRelay : declareRelay(rolloutDone);
 
     this.containerIds = containerIds;
     this.steps = steps;
     // Services that start after the balancer call the nodes through the relay.
-    this.replaced = [...replaced, ...relay];
+    this.rolloutDone = [...rolloutDone, ...relay];
     this.registerOutputs({});
   }
 }
@@ -106,12 +106,12 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
 
     create(node, dependsOn, { tried }) {
       const isFirst = ifFirstStartsAlone && !first;
-      const marks: NodeUpdateInputs = {
+      const updateInputs: NodeUpdateInputs = {
         restarts,
         ...(tried && { __digest: tried.apply((versions) => versions[node.name]) }),
         ...(isFirst && { __first: ifFirstStartsAlone(firstCheck, undefined) }),
       };
-      const inputs = { ...buildComposeNodeInputs(node, model, args), ...marks };
+      const inputs = { ...buildComposeNodeInputs(node, model, args), ...updateInputs };
       const before = [...dependsOn, ...after];
       const resource = new LabResource("ComposeNode", node.name, inputs, {
         // In older states, the Docker provider manages the nodes.
@@ -148,7 +148,8 @@ function planFirstStart(backend: FoundBackend, image: pulumi.Input<string>): Cho
   if (running.size > 0) return undefined;
 
   const sharesData = nodes.length > 1 && listSharedMounts(app.node!.service).length > 0;
-  const isAwaited = service !== "" && app.compose?.isAwaited;
+  const isRouted = service !== "";
+  const isAwaited = isRouted && app.compose?.isAwaited;
   if (sharesData || isAwaited) return (ifAlone) => ifAlone;
 
   const mayShareImageVolume = shareable === "all" || (shareable ?? []).length > 0;

@@ -17,18 +17,18 @@ export function declareNodes(
   { backends, ...shared }: NodesArgs,
   opts: pulumi.ResourceOptions,
 ): DeclaredNodes {
-  const all: DeclaredNodes = { containerIds: {}, steps: [], replaced: [] };
+  const all: DeclaredNodes = { containerIds: {}, steps: [], rolloutDone: [] };
   for (const { backend, image, rollout } of backends) {
     const { app, nodes, service } = backend;
     const name = service ? `webapp.${service}` : "webapp";
-    const after = [...all.replaced];
+    const after = [...all.rolloutDone];
     // The lab's application, and any application on its base image, runs as in the lab.
     const declared = app.node
       ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after }, opts)
       : new WebApp(name, { ...shared, nodes, app, image, rollout }, opts);
     Object.assign(all.containerIds, declared.containerIds);
     all.steps.push(...declared.steps);
-    all.replaced.push(...declared.replaced);
+    all.rolloutDone.push(...declared.rolloutDone);
   }
   return all;
 }

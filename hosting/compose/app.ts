@@ -64,15 +64,15 @@ export function buildComposeApp(
   const nodeMemory = isSet(config, "nodeMemory") ? config.nodeMemory : undefined;
   const name = findService(fullModel, config.appService);
   const frontProxies = findFrontProxies(fullModel, name, config.httpPort, config.replacedProxy);
-  const original = withoutReplacedProxies(fullModel, frontProxies);
+  const withoutProxies = withoutReplacedProxies(fullModel, frontProxies);
   const warnings = [...fileWarnings];
   const countKey = isRouted ? `${name}: deploy.replicas` : "nodeCount";
-  const model = config.appProject ? isolateCopy(original, kindOf) : original;
-  warnings.push(...listReadOnlyFileWarnings(original, model));
+  const model = config.appProject ? isolateCopy(withoutProxies, kindOf) : withoutProxies;
+  warnings.push(...listReadOnlyFileWarnings(withoutProxies, model));
   const service = model.services[name];
   warnings.push(...listPreStartWarnings(name, service, config.nodeCount));
 
-  const { texts, missing } = readSecretVariables(file, model, service);
+  const { secretValues, missing } = readSecretVariables(file, model, service);
   const problems = [
     ...[...checkServiceKeys(service, config), ...missing].map((text) => `${name}: ${text}`),
     ...checkWebServiceSharing(model, name),
@@ -86,13 +86,13 @@ export function buildComposeApp(
   refuseIfAny(problems.map((text) => `app: ${text}`));
   const port =
     appPort ??
-    findWebPort(original.services[name]) ??
+    findWebPort(withoutProxies.services[name]) ??
     refuse(
       `appPort: expected the port on which ${name} listens; ${commandToSet("appPort", isRouted ? `${name}.` : "")} PORT`,
     );
 
   const isHttpPort = ({ published }: Port) => published === String(config.httpPort);
-  const otherPorts = listOtherPorts(original.services[name]).filter(
+  const otherPorts = listOtherPorts(withoutProxies.services[name]).filter(
     (candidate) => !isHttpPort(candidate),
   );
   const hasHttps = config.domain + config.tlsCertificate !== "";
@@ -123,7 +123,7 @@ export function buildComposeApp(
   };
   return {
     app: { ...app, hasCallers: hasCallers(model, name) || kept.length > 0 },
-    node: buildSharedNodeModel(model, name, { ...config, nodeMemory }, texts),
+    node: buildSharedNodeModel(model, name, { ...config, nodeMemory }, secretValues),
   };
 }
 
@@ -214,13 +214,13 @@ function readSecretVariables(
     ...configs.map(({ source }) => [source, model.configs![source]] as const),
   ];
   const variables = used.flatMap(([, { environment }]) => environment ?? []);
-  const texts = variables.length > 0 ? readVariables(file, variables) : {};
+  const secretValues = variables.length > 0 ? readVariables(file, variables) : {};
   const missing = used.flatMap(([source, { environment, external }]) => {
     if (external) return [`${source}: it is external, and only a Swarm has such files`];
-    const isMissing = environment && !(environment in texts);
+    const isMissing = environment && !(environment in secretValues);
     return isMissing ? [`${source}: variable ${environment} is not set`] : [];
   });
-  return { texts, missing };
+  return { secretValues, missing };
 }
 
 /** Folders in which databases keep their files. */

@@ -87,7 +87,7 @@ export function planAddresses(subnet: string) {
     node,
     mostNodes,
     /** The addresses that no web node uses, highest first. */
-    listSpare: (nodeCount: number) =>
+    listUnreserved: (nodeCount: number) =>
       Array.from({ length: mostNodes - nodeCount }, (_, i) => node(mostNodes - i)),
     /** The range from which Docker itself assigns addresses, in CIDR form. */
     dockersRange: `${at(firstDynamic)}/${bitmask + Math.log2(DYNAMIC_RANGE_DIVISOR)}`,

@@ -30,7 +30,7 @@ interface Range {
   from: number;
   to: number;
   /** What the number counts, for messages. */
-  of: string;
+  unit: string;
 }
 
 /** An integer. Without a range, `lib/settings/readConfig.ts` validates it together with other keys. */
@@ -45,13 +45,13 @@ export const integerSetting = ({
   check: (value) => (range && !isInRange(value, range) ? formatAllowedRange(range) : undefined),
 });
 
-export const isInRange = (value: unknown, { from, to }: Omit<Range, "of">) =>
+export const isInRange = (value: unknown, { from, to }: Omit<Range, "unit">) =>
   Number.isInteger(value) && (value as number) >= from && (value as number) <= to;
-export const formatAllowedRange = ({ from, to, of }: Range) => `${of} from ${from} to ${to}`;
+export const formatAllowedRange = ({ from, to, unit }: Range) => `${unit} from ${from} to ${to}`;
 
 /** A port of the host or of a container. */
 export const portSetting = (options: CommonOptions & { default: number }) =>
-  integerSetting({ ...options, range: { from: 1, to: 65535, of: "a port" } });
+  integerSetting({ ...options, range: { from: 1, to: 65535, unit: "a port" } });
 
 export const booleanSetting = (
   options: CommonOptions & { default: boolean },
@@ -64,20 +64,20 @@ export const booleanSetting = (
 
 /**
  * @param options.read normalizes the value
- * @param options.expects returns what is expected if the value is invalid
+ * @param options.validate returns what is expected if the value is invalid
  */
 export const stringSetting = (
   options: CommonOptions & {
     default?: string;
     read?: (value: string) => string;
-    expects?: (value: string) => string | undefined | false;
+    validate?: (value: string) => string | undefined | false;
   },
 ): Setting<string> => ({
   read: (value) => value,
   ...options,
   type: "string",
   default: options.default ?? "",
-  check: (value) => options.expects?.(value as string) || undefined,
+  check: (value) => options.validate?.(value as string) || undefined,
 });
 
 /** What is expected of a {@link passwordSetting}. */
@@ -88,31 +88,31 @@ export const passwordSetting = (options: CommonOptions) =>
     ...options,
     isSecret: true,
     // bcrypt reads at most 72 bytes. HTTP headers have no reliable encoding for non-ASCII characters.
-    expects: (value) => !/^([ -~]{8,72})?$/.test(value) && PASSWORD,
+    validate: (value) => !/^([ -~]{8,72})?$/.test(value) && PASSWORD,
   });
 
 /** One of a fixed set of strings. */
 export const enumSetting = <const Choice extends string>(
-  options: CommonOptions & { default: NoInfer<Choice>; of: readonly Choice[] },
+  options: CommonOptions & { default: NoInfer<Choice>; choices: readonly Choice[] },
 ): Setting<Choice> => ({
   ...options,
   type: "string",
-  allowed: options.of.map((choice) => `\`${choice}\``).join(", "),
+  allowed: options.choices.map((choice) => `\`${choice}\``).join(", "),
   read: (value) => value,
   check: (value) =>
-    options.of.includes(value as Choice) ? undefined : `one of ${options.of.join(", ")}`,
+    options.choices.includes(value as Choice) ? undefined : `one of ${options.choices.join(", ")}`,
 });
 
 /**
  * A map from names to strings.
  *
- * @param options.expects returns what is expected if one of the strings is invalid
+ * @param options.validate returns what is expected if one of the strings is invalid
  */
 export const stringMapSetting = (
   options: CommonOptions & {
     names: RegExp;
-    expected: string;
-    expects?: (text: string) => string | undefined | false;
+    expectedNames: string;
+    validate?: (text: string) => string | undefined | false;
   },
 ): Setting<Record<string, string>> => ({
   ...options,
@@ -130,8 +130,8 @@ export const stringMapSetting = (
   },
   check(value) {
     if (!isObject(value)) return "names with values";
-    if (!Object.keys(value).every((name) => options.names.test(name))) return options.expected;
-    return Object.values(value).flatMap((text: string) => options.expects?.(text) || [])[0];
+    if (!Object.keys(value).every((name) => options.names.test(name))) return options.expectedNames;
+    return Object.values(value).flatMap((text: string) => options.validate?.(text) || [])[0];
   },
 });
 

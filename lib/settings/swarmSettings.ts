@@ -6,30 +6,30 @@ export const SWARM_SETTINGS = {
     owner: "swarm",
     about:
       "Registry that every engine can reach, with a path if required: `10.0.0.5:5000`, `ghcr.io/OWNER`, `docker.io/ACCOUNT`.",
-    expects: expectRegistry,
+    validate: expectRegistry,
   }),
   registryUser: stringSetting({
     owner: "swarm",
     about: "User with push and pull access to `registry`.",
-    expects: (user) => user === "" && "the user who may push to the registry",
+    validate: (user) => user === "" && "the user who may push to the registry",
   }),
   registryPassword: stringSetting({
     owner: "swarm",
     isSecret: true,
     about: "Password of `registryUser`.",
-    expects: (password) => password === "" && "that user's password",
+    validate: (password) => password === "" && "that user's password",
   }),
   placement: stringSetting({
     owner: "swarm",
     about: "Constraint for the engines that run nodes, such as `node.labels.disk==ssd`.",
-    expects: (constraint) =>
+    validate: (constraint) =>
       !/^((node|engine)\.[\w.-]+ *[!=]= *[\w.-]+)?$/.test(constraint) &&
       "nothing, or a constraint such as node.labels.disk==ssd",
   }),
   publishMode: enumSetting({
     owner: "swarm",
     default: "host",
-    of: ["host", "ingress"],
+    choices: ["host", "ingress"],
     about:
       "How the site's ports are published. With `host`, each engine's port leads to the balancer on that engine. `ingress` uses Docker's routing mesh.",
   }),

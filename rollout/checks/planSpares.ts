@@ -2,7 +2,7 @@
  * Spare nodes run the new version while an update replaces the regular nodes. There are as many as the largest group
  * has nodes, so an update takes no capacity away, and a version that does not serve replaces no node.
  */
-import { splitIntoGroups } from "../plan";
+import { splitIntoGroups } from "../groups";
 import { containersOf, type Backend, type Topology } from "../../lib/plan/topology";
 import { commandToSet } from "../../lib/settings/nodeName";
 import { planAddresses } from "../../lib/settings/addressPlan";
@@ -39,7 +39,7 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
     ...containersOf(site).map(({ address }) => address),
   ]);
   const addresses = planAddresses(subnet)
-    .listSpare(site.config.nodeCount)
+    .listUnreserved(site.config.nodeCount)
     .filter((address) => !taken.has(address));
   const noSparesReason = explainNoSpares(backend, host);
   const [limit] = [

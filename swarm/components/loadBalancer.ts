@@ -4,7 +4,7 @@ import { hashForHaproxy } from "../../components/haproxyConfig";
 import type { Existing } from "../../lib/checks/planSite";
 import { revisionOf } from "../../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
-import { declare } from "../../lib/plan/declare";
+import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
 import { LabResource, LabComponent } from "../../plugins/labResource";
 import type { ServingInputs } from "../resources/serving";
@@ -36,7 +36,7 @@ export class SwarmLoadBalancer extends LabComponent {
     const child = { parent: this };
 
     // A change of the declaration restarts all balancers. It lists no nodes, so that scaling does not change it.
-    const declaration = declare(topology, []);
+    const declaration = buildDeclaration(topology, []);
     const data = JSON.stringify(declaration);
     const file = new docker.ServiceConfig(
       "declaration",
@@ -63,7 +63,7 @@ export class SwarmLoadBalancer extends LabComponent {
         ],
         configs: [{ ConfigID: file.id, ConfigName: file.name, File: fileAt(DECLARATION, 0o444) }],
       },
-      { ...child, dependsOn: nodes.replaced },
+      { ...child, dependsOn: nodes.rolloutDone },
     );
     const { template, settings } = declaration;
     const inputs: ServingInputs = {

@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { SECRETS } from "../../lib/plan/containerSettings";
 import { LabComponent, LabResource } from "../../plugins/labResource";
-import { splitIntoGroups } from "../../rollout/plan";
+import { splitIntoGroups } from "../../rollout/groups";
 import type { ServingInputs } from "../resources/serving";
 import { createSecret, secretFile } from "./secret";
 import { createService, type SwarmContext } from "./service";
@@ -24,7 +24,7 @@ export class SwarmWebApp extends LabComponent {
   /** The output `run` of each node's service, by node name. */
   readonly runs: Record<string, pulumi.Output<string>> = {};
   /** Depend on these resources to wait until all running nodes are replaced. */
-  readonly replaced: pulumi.Resource[];
+  readonly rolloutDone: pulumi.Resource[];
 
   constructor(name: string, args: SwarmWebAppArgs, opts: pulumi.ComponentResourceOptions) {
     super("SwarmWebApp", name, opts);
@@ -55,7 +55,7 @@ export class SwarmWebApp extends LabComponent {
       const options = { parent: this, dependsOn: previousGroup, timeoutSeconds };
       previousGroup = [new LabResource("SwarmNodesReady", `group${i + 1}`, inputs, options)];
     }
-    this.replaced = running.size > 0 ? previousGroup : [];
+    this.rolloutDone = running.size > 0 ? previousGroup : [];
     this.registerOutputs({});
   }
 }

@@ -9,7 +9,7 @@ import { request as requestSecure } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { planHosting } from "../../../hosting/plan";
+import { planFromFiles } from "../../support/planFromFiles";
 import { planRelay } from "../../../hosting/components/relay";
 import { checkAccess } from "../../../lib/checks/checkAccess";
 import { findFreeSubnet } from "../../../lib/checks/freePorts";
@@ -228,7 +228,7 @@ async function apply({ closed, hasNodes, lines = "", password }: Rules): Promise
   writeFileSync(join(folder, "lines.cfg"), `${lines}\n${PAGE}`);
   const sitePassword = password ? PASSWORD : "";
   const config = configWith({ haproxyLines: join(folder, "lines.cfg"), sitePassword });
-  const topology = planHosting(config);
+  const topology = planFromFiles(config);
   const { proxy } = topology.balancer;
   expect(checkAccess(config, proxy)).toEqual({ problems: [], warnings: [] });
   const files = {
@@ -336,7 +336,7 @@ beforeAll(async () => {
   subnet = await findFreeSubnet(engine, PROJECT);
   writeProject();
   await runCompose(
-    { ...run, model: buildSiteModel(planHosting(configWith({}))) },
+    { ...run, model: buildSiteModel(planFromFiles(configWith({}))) },
     "up",
     "--detach",
   );

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { listMigrationWarnings } from "../../../hosting/checks";
-import { planHosting } from "../../../hosting/plan";
+import { planFromFiles } from "../../support/planFromFiles";
 import { buildComposeApp } from "../../../hosting/compose/app";
 import { splitProject } from "../../../hosting/compose/split";
 import { containersOf, serversOf } from "../../../lib/plan/topology";
@@ -31,7 +31,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const plan = (change: Partial<LabConfig>, recorded?: Map<string, string>) =>
-  planHosting({ ...LAB, app: join(folder, "compose.yaml"), appPort: 3000, ...change }, recorded);
+  planFromFiles({ ...LAB, app: join(folder, "compose.yaml"), appPort: 3000, ...change }, recorded);
 const addresses = (topology: ReturnType<typeof plan>) =>
   Object.fromEntries(serversOf(topology).map(({ name, address }) => [name, address]));
 
@@ -81,7 +81,7 @@ describe("a service with more than the port of the balancer", () => {
     const extra = { image: "web", profiles: ["extra"] };
     writeFileSync(join(folder, "ports.yaml"), JSON.stringify({ services: { web, extra } }));
     const app = join(folder, "ports.yaml");
-    return planHosting({ ...LAB, app, httpPort: 8080, appPort: 80, ...change });
+    return planFromFiles({ ...LAB, app, httpPort: 8080, appPort: 80, ...change });
   };
 
   test.each<[Partial<LabConfig>, string[]]>([
@@ -121,7 +121,7 @@ test("host networking is refused before the missing port is reported", () => {
     "services: { home: { image: home, network_mode: host } }",
   );
   const app = join(folder, "host.yaml");
-  expect(() => planHosting({ ...LAB, app })).toThrow("home: network_mode: the balancer reaches");
+  expect(() => planFromFiles({ ...LAB, app })).toThrow("home: network_mode: the balancer reaches");
 });
 
 test("a node keeps its address when other services and nodes are added", () => {

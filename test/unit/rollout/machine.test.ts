@@ -9,7 +9,7 @@ import {
   type Stage,
 } from "../../../rollout/machine";
 import { PHASES } from "../../../rollout/phases";
-import { CanaryFailure, type Rollout } from "../../../rollout/rollout";
+import { CanaryFailure, type StageState } from "../../../rollout/stage";
 import { runStage } from "../../../rollout/run";
 import { FakeSite, toNode, type FakeContainer } from "../../support/fakeSite";
 
@@ -73,7 +73,7 @@ function setUp({ isAdopted, leaving, replaced = [], serving, stage, trial }: Sta
   for (const [name, version] of Object.entries(serving)) site.add(name, version);
   site.isOriginalRunning = stage === "migration";
   const names = Object.keys(serving);
-  const rollout: Rollout = {
+  const rollout: StageState = {
     stage,
     arriving: (trial ?? replaced).map(toNode),
     ids: Object.fromEntries(replaced.map((name) => [name, site.add(name, "new", false)])),

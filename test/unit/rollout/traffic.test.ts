@@ -2,7 +2,7 @@
 import type { ControlRequest } from "../../../lib/haproxy/protocol/control";
 import type { Context } from "../../../plugins/resourceType";
 import type { StepProperties } from "../../../rollout/inputs";
-import { CanaryFailure } from "../../../rollout/rollout";
+import { CanaryFailure } from "../../../rollout/stage";
 import { connectTraffic } from "../../../rollout/traffic";
 import { toNode } from "../../support/fakeSite";
 

@@ -4,7 +4,7 @@ import type { RecordedServices } from "../../../hosting/compose/stopped";
 import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
 import type { ForwardPhase, Stage } from "../../../rollout/machine";
 import { PHASES } from "../../../rollout/phases";
-import type { Rollout } from "../../../rollout/rollout";
+import type { StageState } from "../../../rollout/stage";
 import { runStage } from "../../../rollout/run";
 import { nameMark } from "../../../tools/site/imageMarks";
 import type { LabContainer } from "../../../tools/site/inventory";
@@ -165,7 +165,7 @@ describe("an image is refused", () => {
     const site = new FakeSite(trial);
     site.add("s1", "previous");
     site.containers.get("s1")!.isBroken = isOldBroken;
-    const rollout: Rollout = {
+    const rollout: StageState = {
       stage,
       arriving: trial.map(toNode),
       ids: {},

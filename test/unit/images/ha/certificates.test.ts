@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { Certificates, buildCertificateLists } from "../../../../images/ha/src/certificates";
 import { paths } from "../../../../images/ha/src/paths";
 import { writePushed } from "../../../../images/ha/src/pushed";
-import { declare } from "../../../../lib/plan/declare";
+import { buildDeclaration } from "../../../../lib/plan/declaration";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { createTestCertificate } from "../../../support/certificate";
 import { LAB } from "../../../support/labConfig";
@@ -47,7 +47,7 @@ cp ${folder}/new $TMPDIR/good.test/fullchain.pem
   writeFileSync(join(folder, "new"), createTestCertificate());
   chmodSync(join(folder, "dehydrated"), 0o755);
   mkdirSync(join(folder, "accounts"));
-  await writePushed(declare(topology, []));
+  await writePushed(buildDeclaration(topology, []));
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { declare } from "../../../../lib/plan/declare";
+import { buildDeclaration } from "../../../../lib/plan/declaration";
 import { renderHaproxyConfig } from "../../../../lib/haproxy/render";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { serversOf } from "../../../../lib/plan/topology";
@@ -26,7 +26,7 @@ jest.mock("../../../../images/ha/src/paths", () =>
 
 const PATH = process.env.PATH;
 const topology = planTopology({ ...LAB, nodeCount: 2, drainTimeout: 60 });
-const declaration = declare(topology, serversOf(topology));
+const declaration = buildDeclaration(topology, serversOf(topology));
 const { settings, template, nodes } = declaration;
 const spare = { ...nodes[0], name: "spare1", address: "10.20.30.200", hasAgent: false };
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Member } from "../../../../lib/haproxy/protocol/control";
-import { declare } from "../../../../lib/plan/declare";
+import { buildDeclaration } from "../../../../lib/plan/declaration";
 import { renderHaproxyConfig } from "../../../../lib/haproxy/render";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { serversOf } from "../../../../lib/plan/topology";
@@ -43,7 +43,7 @@ jest.mock("../../../../images/ha/src/serf", () => ({
 
 const PATH = process.env.PATH;
 const topology = planTopology({ ...LAB, nodeCount: 2 });
-const declaration = declare(topology, serversOf(topology));
+const declaration = buildDeclaration(topology, serversOf(topology));
 const { settings, template, nodes } = declaration;
 const memberOf = (name: string, address: string): Member => ({
   name,

@@ -14,7 +14,7 @@ export interface BalancerNodes {
 }
 
 /** One stage of a rollout. Nodes are given by their names. */
-export interface Rollout {
+export interface StageState {
   stage: Stage;
   /** The nodes that have the new version, or get it in the phase `surge`. */
   arriving: DeclaredNode[];
@@ -22,7 +22,7 @@ export interface Rollout {
   ids: ContainerIds;
   /** The nodes that get no more requests after the phase `drain`. */
   leaving: string[];
-  /** The spare nodes that exist before this stage. */
+  /** The spare nodes that exist before this stage. Spare nodes that `surge` starts are in `arriving`. */
   spares: string[];
   /** The balancer before this stage. */
   before: BalancerNodes;
@@ -53,7 +53,8 @@ export interface TrafficControl {
   /**
    * Takes nodes out of the balancer, and waits for their open requests.
    *
-   * @param successors nodes that take over the sticky clients. With `ids`, the drain fails if they stop serving
+   * @param successors nodes that take over the sticky clients
+   * @param ids containers that must keep serving: the drain fails if one of them stops, or if none is healthy
    * @param seconds the timeout; by default, `drainTimeout`
    */
   drain(

@@ -4,7 +4,7 @@ import type { ProxyNode } from "../haproxy/render";
 import { readTemplate } from "../haproxy/template";
 
 /** Builds the declaration from which the configurator in the balancer writes haproxy.cfg. */
-export function declare(
+export function buildDeclaration(
   { app, balancer, config, drainTimeout, manualNodeRange }: Topology,
   servers: ProxyNode[],
 ): Declaration {

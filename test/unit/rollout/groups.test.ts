@@ -1,4 +1,4 @@
-import { planUpdate, splitIntoGroups } from "../../../rollout/plan";
+import { planUpdate, splitIntoGroups } from "../../../rollout/groups";
 
 test("while s1 and s3 are replaced, spare nodes serve; while s2 and s4 are replaced, s1 and s3 do", () => {
   expect(planUpdate(["s1", "s2", "s3", "s4"], ["spare1", "spare2"], 2)).toEqual([

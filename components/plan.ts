@@ -1,0 +1,32 @@
+import type * as pulumi from "@pulumi/pulumi";
+import { planSite } from "../lib/checks/planSite";
+import { buildDeclaration } from "../lib/plan/declaration";
+import { planTopology } from "../lib/plan/planTopology";
+import type { Recorded } from "../lib/plan/recorded";
+import { serversOf } from "../lib/plan/topology";
+import type { LabConfig } from "../lib/settings/labConfig";
+import { inspectEngine } from "../rollout/checks/inspectEngine";
+import { planRollout } from "../rollout/planRollout";
+
+/**
+ * Turns the config into the plain data from which index.ts declares the lab.
+ *
+ * Most Pulumi programs read neither their state nor the engine. This one does, because Pulumi alone would notice a
+ * port in use only after it has deleted the old container, and would not notice a stopped node at all.
+ *
+ * @throws pulumi.RunError with all conflicts, before anything changes
+ */
+export async function planLab(config: LabConfig, state: Recorded, parent?: pulumi.Resource) {
+  const site = await planSite(
+    config,
+    state,
+    { plan: planTopology, inspect: inspectEngine },
+    parent,
+  );
+  const { topology } = site;
+  return {
+    ...site,
+    rollout: planRollout(site),
+    declaration: buildDeclaration(topology, serversOf(topology)),
+  };
+}
