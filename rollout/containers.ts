@@ -7,13 +7,13 @@ import { startAgain, stopContainer } from "../lib/engine/lifecycle";
 import { stopAndRemoveContainer } from "../lib/engine/remove";
 import { suffixOf } from "../lib/settings/nodeName";
 import { toWarnOptions, type Context } from "../plugins/resourceType";
-import { containerNameOf, type Spares, type StepProperties } from "./inputs";
+import { containerNameOf, type TrialInputs, type StepProperties } from "./inputs";
 import type { NodeStarter } from "./starter";
 import type { Containers, ContainerIds } from "./stage";
 
 /** The containers that `surge` starts. */
 export interface TrialContainers {
-  nodes: Spares["nodes"];
+  nodes: TrialInputs["nodes"];
   /** Version digests by node name, if the containers replace parked ones. */
   versions?: Record<string, string>;
   starter: NodeStarter;

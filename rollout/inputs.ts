@@ -28,7 +28,7 @@ export interface StepInputs {
 export type StepProperties = pulumi.Unwrap<StepInputs>;
 
 /** The nodes that try the new version, with the settings of their containers. */
-export interface Spares {
+export interface TrialInputs {
   nodes: { name: string; address: string; hasAgent: boolean; container: { name: string } }[];
   /** Set if there are no spare nodes. The first group then tries the new version itself, with its old nodes parked. */
   inPlace?: true;
@@ -44,7 +44,7 @@ export interface RollingStepInputs extends StepInputs {
   /** The versions before this update. Another step can have replaced these nodes last. */
   __before?: Record<string, string>;
   /** Set only for the first group. */
-  __spares?: Spares;
+  __spares?: TrialInputs;
   /** Containers of nodes that are no longer declared. They are removed first, as they can hold a lock or a port. */
   surplus?: ContainerNames;
   /** Names of the nodes that serve, but are not in the state. They are replaced too. */

@@ -23,7 +23,7 @@ export interface RolloutPlan
   compareSeconds: number;
   drainTimeout: number;
   stopAfter: number;
-  /** Time limit of one step: new nodes become healthy, and old ones drain. */
+  /** Time limit of one step: `readyTimeout` plus `drainTimeout`. The balancer subtracts the latter for its health wait. */
   timeoutSeconds: number;
 }
 

@@ -7,7 +7,7 @@ import type { Hooks } from "../lib/engine/lifecycle";
 import { completeHealth } from "../lib/haproxy/proxySettings";
 import { asOriginal } from "../lib/text/asOriginal";
 import { LabResource, type LabResourceOptions } from "../plugins/labResource";
-import type { RollingStepInputs, SpareNodesInputs, Spares, StepInputs } from "./inputs";
+import type { RollingStepInputs, SpareNodesInputs, TrialInputs, StepInputs } from "./inputs";
 import { planUpdate, type PlannedStep } from "./groups";
 import type { RolloutPlan } from "./planRollout";
 
@@ -162,7 +162,7 @@ function buildStepInputs(
 }
 
 /** The containers that try the new version: spare nodes, or with stop-first the nodes of the first group. */
-function buildTrial(nodes: ContainerPlan[], { factory, rollout }: RolloutArgs): Spares {
+function buildTrial(nodes: ContainerPlan[], { factory, rollout }: RolloutArgs): TrialInputs {
   const { app, running, spares } = rollout;
   const { warning } = spares;
   if (running.size === 0) return { nodes: [], warning };

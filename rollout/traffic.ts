@@ -84,8 +84,12 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     return result;
   }
 
-  /** Resolves once the drain has finished and one of the nodes still serves. Throws if the balancer has them, but none serves. */
-  async function guardDrain(nodes: string[], drained: Promise<unknown>, signal: AbortSignal) {
+  /** Resolves once the drain has finished and one of the successors still serves. Throws if the balancer has them, but none serves. */
+  async function requireSuccessor(
+    successors: string[],
+    drained: Promise<unknown>,
+    signal: AbortSignal,
+  ) {
     let isDrained = false;
     const drainEnd = drained.then(() => {
       isDrained = true;
@@ -96,15 +100,15 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       const isLastCheck = isDrained;
       const { declared, serving } = await view(signal);
       // The balancer ignores a service to which no route leads yet.
-      const isKnown = declared.some(({ name }) => nodes.includes(name));
-      if (!isKnown || serving.some((name) => nodes.includes(name))) {
+      const isKnown = declared.some(({ name }) => successors.includes(name));
+      if (!isKnown || serving.some((name) => successors.includes(name))) {
         if (isLastCheck) return;
         unservedSince = undefined;
         continue;
       }
       unservedSince ??= Date.now();
       if (Date.now() - unservedSince >= UNSERVED_FOR_MS) {
-        throw new Error(`${nodes.join(", ")} stopped passing the health check`);
+        throw new Error(`${successors.join(", ")} stopped passing the health check`);
       }
     }
   }
@@ -127,10 +131,10 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       const finished = new AbortController();
       const signal = AbortSignal.any([context.signal, finished.signal]);
       const guarded = Object.keys(ids);
-      const isFirstStage = step.__arrived.length === 0;
-      const options = { ids, signal, isTrial: isFirstStage };
+      // As long as no node has the new version, the successors are still on trial.
+      const options = { ids, signal, isTrial: step.__arrived.length === 0 };
       const drained = roll({ leaving, successors, drainTimeout: seconds }, options);
-      const guarding = guarded.length > 0 && guardDrain(guarded, drained, signal);
+      const guarding = guarded.length > 0 && requireSuccessor(guarded, drained, signal);
       await Promise.all([drained, guarding]).finally(() => finished.abort());
     },
   };

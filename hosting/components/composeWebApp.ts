@@ -82,7 +82,7 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
       return texts.length > 0 ? [id, ...texts].join(" ") : id;
     });
 
-  const ifFirstStartsAlone = planFirstStart(backend, image);
+  const startsAlone = mustFirstStartAlone(backend, image);
   const firstCheck = {
     address: nodes[0].address,
     health: completeHealth(app.health),
@@ -105,11 +105,11 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
     hooks: hooks && pulumi.secret(hooks),
 
     create(node, dependsOn, { tried }) {
-      const isFirst = ifFirstStartsAlone && !first;
+      const isFirst = startsAlone !== false && !first;
       const updateInputs: NodeUpdateInputs = {
         restarts,
         ...(tried && { __digest: tried.apply((versions) => versions[node.name]) }),
-        ...(isFirst && { __first: ifFirstStartsAlone(firstCheck, undefined) }),
+        ...(isFirst && { __first: choose(startsAlone, firstCheck, undefined) }),
       };
       const inputs = { ...buildComposeNodeInputs(node, model, args), ...updateInputs };
       const before = [...dependsOn, ...after];
@@ -117,7 +117,7 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
         // In older states, the Docker provider manages the nodes.
         aliases: [{ type: "docker:index/container:Container" }],
         timeoutSeconds: isFirst ? readySeconds(config, app) : undefined,
-        dependsOn: first ? ifFirstStartsAlone!([...before, first], before) : before,
+        dependsOn: first ? choose(startsAlone, [...before, first], before) : before,
         parent,
       });
       if (isFirst) first = resource;
@@ -135,30 +135,33 @@ function selectRestarts({ backend, restarts }: ComposeWebAppArgs) {
   });
 }
 
-type Choose = <T>(ifAlone: T, otherwise: T) => T | pulumi.Output<T>;
+type Condition = boolean | pulumi.Output<boolean>;
+
+/** A conditional expression whose condition may be known only during the update. */
+function choose<T>(condition: Condition, ifTrue: T, ifFalse: T): T | pulumi.Output<T> {
+  const select = (isTrue: boolean) => (isTrue ? ifTrue : ifFalse);
+  return typeof condition === "boolean" ? select(condition) : condition.apply(select);
+}
 
 /**
  * In a first deployment, one node starts before the others if it fills shared volumes, or if other services wait for it.
- * That can depend on the `VOLUME`s of an image that only the update builds or pulls, so the result is a function.
- *
- * @returns undefined if all nodes start together with any image
+ * That can depend on the `VOLUME`s of an image that only the update builds or pulls.
  */
-function planFirstStart(backend: FoundBackend, image: pulumi.Input<string>): Choose | undefined {
+function mustFirstStartAlone(backend: FoundBackend, image: pulumi.Input<string>): Condition {
   const { app, nodes, running, service, shareable } = backend;
-  if (running.size > 0) return undefined;
+  if (running.size > 0) return false;
 
   const sharesData = nodes.length > 1 && listSharedMounts(app.node!.service).length > 0;
   const isRouted = service !== "";
   const isAwaited = isRouted && app.compose?.isAwaited;
-  if (sharesData || isAwaited) return (ifAlone) => ifAlone;
+  if (sharesData || isAwaited) return true;
 
   const mayShareImageVolume = shareable === "all" || (shareable ?? []).length > 0;
-  if (!mayShareImageVolume) return undefined;
-  return <T>(ifAlone: T, otherwise: T) =>
-    pulumi
-      .output(image)
-      .apply((id) => listImageVolumes(app.node!.service, id))
-      .apply((paths) => (paths.every(isScratch) ? otherwise : ifAlone));
+  if (!mayShareImageVolume) return false;
+  return pulumi
+    .output(image)
+    .apply((id) => listImageVolumes(app.node!.service, id))
+    .apply((paths) => !paths.every(isScratch));
 }
 
 /** A single node can have fixed addresses in the compose file. Its spare node runs at the same time, so it gets none. */

@@ -7,7 +7,7 @@ import { ComposeWebApp, type ComposeWebAppArgs } from "./composeWebApp";
 type PerBackend = "backend" | "image" | "rollout";
 
 export interface NodesArgs extends Omit<ComposeWebAppArgs, PerBackend | "after"> {
-  /** The web service and the routed services. Services on which others depend come first. */
+  /** In the order of the update: the routed services, with dependencies first, and then the web service. */
   backends: Pick<ComposeWebAppArgs, PerBackend>[];
   existing: Pick<Existing, "generations" | "mounts">;
 }
