@@ -24,7 +24,10 @@ async function readCollected(node: string): Promise<{ time: string; text: string
   const files = `cat /var/log/central/${node}.log.1 /var/log/central/${node}.log 2>/dev/null || true`;
   const lines = (await inContainer(lab, "logs", "sh", "-c", files)).split("\n");
   // If the connection breaks, a line can be sent twice.
-  return linesOf([...new Set(lines)].join("\n"));
+  const distinct = [...new Set(lines)];
+  // A full disk can cut a line short. The complete line must follow directly.
+  const complete = distinct.filter((line, index) => !distinct[index + 1]?.startsWith(line));
+  return linesOf(complete.join("\n"));
 }
 
 const collector = () => lab.container("logs");
