@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { formatCommandUsage } from "../../../tools/cli/command";
-import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
-import { ALL_KINDS, listUnsupported, requireSupport } from "../../../tools/cli/scope";
-import { decideDeployedKind, runsPackageProgram } from "../../../tools/stack/kind";
-import { isForeign, isUserVolume, listOutsideSite } from "../../../tools/stack/ownership";
-import { COMMAND_TABLE, listCells } from "../../support/commandTable";
+import { formatCommandUsage } from "../../../../tools/cli/command";
+import { COMMANDS, loadCommand } from "../../../../tools/cli/commands";
+import { ALL_KINDS, listUnsupported, requireSupport } from "../../../../tools/cli/scope";
+import { decideDeployedKind, runsPackageProgram } from "../../../../tools/stack/kind";
+import { isForeign, isUserVolume, listOutsideSite } from "../../../../tools/stack/ownership";
+import { COMMAND_TABLE, listCells } from "../../../support/commandTable";
 
 const NAMES = Object.keys(COMMANDS);
 

@@ -1,8 +1,8 @@
 /** Which steps of a preview `update` and the autoscaler are allowed to apply. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { isScalingStep } from "../../../tools/autoscale/steps";
-import { parseStep } from "../../../tools/stack/limitedUpdate";
-import { isImageStep } from "../../../tools/update/steps";
+import { isScalingStep } from "../../../../tools/autoscale/steps";
+import { parseStep } from "../../../../tools/stack/limitedUpdate";
+import { isImageStep } from "../../../../tools/update/steps";
 
 const DECLARATION = { template: "", settings: { timeout: 1 }, nodes: ["s1"], drainTimeout: 60 };
 const NODE = "lab:index:WebApp$docker:index/container:Container";

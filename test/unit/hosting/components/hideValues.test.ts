@@ -1,5 +1,5 @@
 /** What previews and the state show of a compose file. */
-import { hideOptions, hideValues } from "../../../hosting/components/hideValues";
+import { hideOptions, hideValues } from "../../../../hosting/components/hideValues";
 import * as pulumi from "@pulumi/pulumi";
 
 /** Replaces each secret by `[secret]`, as previews do. */

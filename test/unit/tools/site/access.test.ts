@@ -1,6 +1,6 @@
 import { userInfo } from "node:os";
-import { findServer } from "../../../lib/engine/server";
-import { listAccessHints, detectThisComputer } from "../../../tools/site/access";
+import { findServer } from "../../../../lib/engine/server";
+import { listAccessHints, detectThisComputer } from "../../../../tools/site/access";
 
 test.each([
   ["unix:///var/run/docker.sock", undefined],

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { chooseAllowGit, type LockedPackages } from "../../../tools/init/npmConfig";
+import { chooseAllowGit, type LockedPackages } from "../../../../tools/init/npmConfig";
 
 const FROM_GIT = { resolved: "git+https://git.example/lab.git#1f2e" };
 const LOCKED: LockedPackages = {
@@ -31,18 +31,18 @@ test.each([
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "npmrc-")));
   const program = join(folder, "node_modules/lab");
   jest.resetModules();
-  jest.doMock("../../../tools/setup/paths", () => ({
-    ...jest.requireActual<object>("../../../tools/setup/paths"),
+  jest.doMock("../../../../tools/setup/paths", () => ({
+    ...jest.requireActual<object>("../../../../tools/setup/paths"),
     isPackage: true,
     programFolder: program,
   }));
-  jest.doMock("../../../lib/engine/connect", () => ({ connectDocker: () => ({}) }));
-  jest.doMock("../../../lib/checks/freePorts", () => ({
+  jest.doMock("../../../../lib/engine/connect", () => ({ connectDocker: () => ({}) }));
+  jest.doMock("../../../../lib/checks/freePorts", () => ({
     isFree: () => Promise.resolve(true),
     findFreeSubnet: () => Promise.resolve("10.0.0.0/24"),
   }));
   const init =
-    jest.requireActual<typeof import("../../../tools/init")>("../../../tools/init").default;
+    jest.requireActual<typeof import("../../../tools/init")>("../../../../tools/init").default;
   jest.spyOn(console, "log").mockImplementation();
   mkdirSync(program, { recursive: true });
   process.chdir(folder);

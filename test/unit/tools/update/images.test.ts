@@ -1,25 +1,25 @@
 /** The decisions of `update`. test/e2e/slow/unattended.test.ts runs it with a registry. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import type { RecordedServices } from "../../../hosting/compose/stopped";
-import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
-import type { ForwardPhase, Stage } from "../../../rollout/machine";
-import { PHASES } from "../../../rollout/phases";
-import type { StageState } from "../../../rollout/stage";
-import { runStage } from "../../../rollout/run";
-import { nameMark } from "../../../tools/site/imageMarks";
-import type { LabContainer } from "../../../tools/site/inventory";
-import { listHung } from "../../../tools/update/hungNodes";
+import type { RecordedServices } from "../../../../hosting/compose/stopped";
+import type { ServerStatus } from "../../../../lib/haproxy/protocol/control";
+import type { ForwardPhase, Stage } from "../../../../rollout/machine";
+import { PHASES } from "../../../../rollout/phases";
+import type { StageState } from "../../../../rollout/stage";
+import { runStage } from "../../../../rollout/run";
+import { nameMark } from "../../../../tools/site/imageMarks";
+import type { LabContainer } from "../../../../tools/site/inventory";
+import { listHung } from "../../../../tools/update/hungNodes";
 import {
   chooseWatched,
   planImageUpdate,
   listStoppedByOwner,
   selectServices,
-} from "../../../tools/update/plan";
-import type { ImageUpdateFacts } from "../../../tools/update/plan";
-import { findFailedService } from "../../../tools/update/verdict";
-import { FakeSite, toNode } from "../../support/fakeSite";
+} from "../../../../tools/update/plan";
+import type { ImageUpdateFacts } from "../../../../tools/update/plan";
+import { findFailedService } from "../../../../tools/update/verdict";
+import { FakeSite, toNode } from "../../../support/fakeSite";
 
-jest.mock("../../../lib/engine/poll", () => ({ poll: (read: () => unknown) => read() }));
+jest.mock("../../../../lib/engine/poll", () => ({ poll: (read: () => unknown) => read() }));
 afterEach(() => jest.restoreAllMocks());
 
 const STARTED = { condition: "service_started", required: true };

@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import type { Service } from "../../../hosting/compose/model";
-import { isDataFolder, listWrittenFolders } from "../../../hosting/checks/writtenFolders";
-import { digestFiles } from "../../../lib/engine/buildFiles";
-import { STRAY_FILES } from "../../../lib/engine/strayFiles";
-import { listIgnored } from "../../../tools/init/ignored";
-import { leaveFiles, listStrayFiles } from "../../support/strayFiles";
+import type { Service } from "../../../../hosting/compose/model";
+import { isDataFolder, listWrittenFolders } from "../../../../hosting/checks/writtenFolders";
+import { digestFiles } from "../../../../lib/engine/buildFiles";
+import { STRAY_FILES } from "../../../../lib/engine/strayFiles";
+import { listIgnored } from "../../../../tools/init/ignored";
+import { leaveFiles, listStrayFiles } from "../../../support/strayFiles";
 
 const before = process.cwd();
 let root: string;

@@ -3,11 +3,11 @@ import {
   toRefreshedState,
   haproxyConfig,
   type HaproxyConfigProperties,
-} from "../../../plugins/lab/haproxyConfig";
-import { planTopology } from "../../../lib/plan/planTopology";
-import { toDiffResponse } from "../../../plugins/protocol";
-import { UNKNOWN, type Context } from "../../../plugins/resourceType";
-import { LAB } from "../../support/labConfig";
+} from "../../../../plugins/lab/haproxyConfig";
+import { planTopology } from "../../../../lib/plan/planTopology";
+import { toDiffResponse } from "../../../../plugins/protocol";
+import { UNKNOWN, type Context } from "../../../../plugins/resourceType";
+import { LAB } from "../../../support/labConfig";
 
 const { DIFF_SOME } = DiffResponse.DiffChanges;
 

@@ -1,10 +1,10 @@
-import { readRolloutHints } from "../../../hosting/compose/rolloutHints";
-import type { Service } from "../../../hosting/compose/model";
-import { planSpares } from "../../../rollout/checks/planSpares";
-import type { LabConfig } from "../../../lib/settings/labConfig";
-import { planTopology } from "../../../lib/plan/planTopology";
-import type { Host } from "../../../lib/checks/host";
-import { LAB } from "../../support/labConfig";
+import { readRolloutHints } from "../../../../hosting/compose/rolloutHints";
+import type { Service } from "../../../../hosting/compose/model";
+import { planSpares } from "../../../../rollout/checks/planSpares";
+import type { LabConfig } from "../../../../lib/settings/labConfig";
+import { planTopology } from "../../../../lib/plan/planTopology";
+import type { Host } from "../../../../lib/checks/host";
+import { LAB } from "../../../support/labConfig";
 
 type Container = Host["containers"][number];
 

@@ -1,14 +1,19 @@
 import type Docker from "dockerode";
-import { MANUAL_NODE_LABEL, LAB_LABEL, ROLE_LABEL, STACK_LABEL } from "../../../lib/engine/labels";
+import {
+  MANUAL_NODE_LABEL,
+  LAB_LABEL,
+  ROLE_LABEL,
+  STACK_LABEL,
+} from "../../../../lib/engine/labels";
 import {
   toSiteInventory,
   type SiteInventory,
   type LabContainer,
-} from "../../../tools/site/inventory";
-import { findLab, requireBalancer } from "../../../tools/site/lab";
-import { formatTable } from "../../../tools/cli/table";
+} from "../../../../tools/site/inventory";
+import { findLab, requireBalancer } from "../../../../tools/site/lab";
+import { formatTable } from "../../../../tools/cli/table";
 
-jest.mock("../../../tools/stack/state", () => ({
+jest.mock("../../../../tools/stack/state", () => ({
   readState: () => Promise.resolve({ network: "1a2b" }),
 }));
 

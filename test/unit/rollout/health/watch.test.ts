@@ -1,19 +1,19 @@
 import { buffer } from "node:stream/consumers";
-import { archiveOf } from "../../../lib/engine/archive";
-import { explainPort } from "../../../rollout/health/listeners";
-import { StartupWatcher } from "../../../rollout/health/watch";
+import { archiveOf } from "../../../../lib/engine/archive";
+import { explainPort } from "../../../../rollout/health/listeners";
+import { StartupWatcher } from "../../../../rollout/health/watch";
 
 /** The files in a container that keeps crashing, and the command that starts it. */
 const mockFiles: Record<string, string> = {};
 let mockCommand = ["sh"];
 let mockState = "restarting";
 let mockExits = 0;
-jest.mock("../../../lib/engine/exec", () => ({
+jest.mock("../../../../lib/engine/exec", () => ({
   runInContainer: async () => ({
     stdout: `@40 exitcode 0 app\n@5${mockExits++} exitcode 1 serf\n`,
   }),
 }));
-jest.mock("../../../lib/engine/connect", () => ({
+jest.mock("../../../../lib/engine/connect", () => ({
   connectDocker: () => ({
     listContainers: async () => [{ Id: "1", Names: ["/x-s1"], State: mockState }],
     getContainer: () => ({

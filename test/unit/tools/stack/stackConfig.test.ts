@@ -3,7 +3,7 @@ import { chmodSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } 
 import { statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readStackConfig, writeStackConfig } from "../../../tools/stack/stackConfig";
+import { readStackConfig, writeStackConfig } from "../../../../tools/stack/stackConfig";
 
 let folder: string;
 let file: string;

@@ -1,7 +1,7 @@
-import type { ProxyNode } from "../../../lib/haproxy/render";
-import type { ClusterView, Member, ServerStatus } from "../../../lib/haproxy/protocol/control";
-import { buildSiteModel, type LabModel } from "../../../tools/site/siteModel";
-import type { SiteInventory, LabContainer } from "../../../tools/site/inventory";
+import type { ProxyNode } from "../../../../lib/haproxy/render";
+import type { ClusterView, Member, ServerStatus } from "../../../../lib/haproxy/protocol/control";
+import { buildSiteModel, type LabModel } from "../../../../tools/site/siteModel";
+import type { SiteInventory, LabContainer } from "../../../../tools/site/inventory";
 
 const addresses: Record<string, string> = { ha: "10.0.0.42", s1: "10.0.0.1", s9: "10.0.0.254" };
 const node = (name: string): ProxyNode => ({ name, address: addresses[name], port: 3000 });

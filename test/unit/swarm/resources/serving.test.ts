@@ -1,12 +1,12 @@
 /** What the steps of an update on a Swarm wait for, and how long. */
-import type { Context } from "../../../plugins/resourceType";
-import { swarmServing } from "../../../swarm/resources/serving";
-import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
-import type { SwarmSnapshot } from "../../../swarm/resources/waiting";
-import type { WatchTargets } from "../../../rollout/health/watch";
+import type { Context } from "../../../../plugins/resourceType";
+import { swarmServing } from "../../../../swarm/resources/serving";
+import type { ServerStatus } from "../../../../lib/haproxy/protocol/control";
+import type { SwarmSnapshot } from "../../../../swarm/resources/waiting";
+import type { WatchTargets } from "../../../../rollout/health/watch";
 
 const mockPoll = jest.fn();
-jest.mock("../../../lib/engine/poll", () => ({
+jest.mock("../../../../lib/engine/poll", () => ({
   async poll(look: () => Promise<unknown>, _isEnough: unknown, options: { withinMs: number }) {
     mockPoll(options.withinMs);
     await look();
@@ -14,7 +14,7 @@ jest.mock("../../../lib/engine/poll", () => ({
   },
 }));
 const mockList = jest.fn();
-jest.mock("../../../swarm/resources/waiting", () => ({
+jest.mock("../../../../swarm/resources/waiting", () => ({
   isUp: () => true,
   listWaiting({ nodes }: SwarmSnapshot, isLast: boolean) {
     mockList(Object.keys(nodes), isLast);
@@ -22,17 +22,17 @@ jest.mock("../../../swarm/resources/waiting", () => ({
   },
 }));
 let mockBalancers: object[];
-jest.mock("../../../lib/engine/tasks", () => ({
+jest.mock("../../../../lib/engine/tasks", () => ({
   readServices: () => Promise.resolve(mockBalancers),
   findLocalTaskContainer: () => Promise.resolve("balancer"),
 }));
 let mockServers: Partial<ServerStatus>[] = [];
-jest.mock("../../../lib/haproxy/client", () => ({
+jest.mock("../../../../lib/haproxy/client", () => ({
   callConfigurator: () => Promise.resolve({ done: true, cluster: { servers: mockServers } }),
 }));
 
 let awaited: WatchTargets;
-jest.mock("../../../rollout/health/watch", () => ({
+jest.mock("../../../../rollout/health/watch", () => ({
   StartupWatcher: class {
     constructor(given: WatchTargets) {
       awaited = given;

@@ -1,8 +1,8 @@
-import type { Sample, Views } from "../../../lib/haproxy/protocol/watch";
-import { Recorder } from "../../../tools/live/recorder";
-import { compareSamples } from "../../../tools/live/traffic";
-import type { NodeServingState } from "../../../tools/site/nodeState";
-import type { LabModel, LabNode } from "../../../tools/site/siteModel";
+import type { Sample, Views } from "../../../../lib/haproxy/protocol/watch";
+import { Recorder } from "../../../../tools/live/recorder";
+import { compareSamples } from "../../../../tools/live/traffic";
+import type { NodeServingState } from "../../../../tools/site/nodeState";
+import type { LabModel, LabNode } from "../../../../tools/site/siteModel";
 
 const NOON = 1_800_000_000_000;
 beforeEach(() => {

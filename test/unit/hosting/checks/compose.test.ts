@@ -1,11 +1,11 @@
-import { listWritableMounts } from "../../../lib/engine/mounts";
-import { parseRecorded } from "../../../lib/plan/recorded";
-import type { ComposeApp } from "../../../hosting/compose/app";
-import type { ComposeModel } from "../../../hosting/compose/model";
-import { findComposeProblems, withoutProject } from "../../../hosting/checks/compose";
-import type { DeclaredLab, Host } from "../../../lib/checks/host";
-import { planTopology } from "../../../lib/plan/planTopology";
-import { LAB } from "../../support/labConfig";
+import { listWritableMounts } from "../../../../lib/engine/mounts";
+import { parseRecorded } from "../../../../lib/plan/recorded";
+import type { ComposeApp } from "../../../../hosting/compose/app";
+import type { ComposeModel } from "../../../../hosting/compose/model";
+import { findComposeProblems, withoutProject } from "../../../../hosting/checks/compose";
+import type { DeclaredLab, Host } from "../../../../lib/checks/host";
+import { planTopology } from "../../../../lib/plan/planTopology";
+import { LAB } from "../../../support/labConfig";
 
 const MODEL: ComposeModel = {
   name: "shop",

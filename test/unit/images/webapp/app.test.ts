@@ -1,7 +1,7 @@
 import { connect, type AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { createApp } from "../../../images/webapp/src/app";
-import { hueOf } from "../../../images/webapp/src/page";
+import { createApp } from "../../../../images/webapp/src/app";
+import { hueOf } from "../../../../images/webapp/src/page";
 
 const app = createApp({ host: "s1", tag: "s1", ip: "10.0.0.1" });
 let url: string;

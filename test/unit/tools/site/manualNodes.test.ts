@@ -2,14 +2,14 @@ import {
   isServing,
   type ClusterView,
   type ServerStatus,
-} from "../../../lib/haproxy/protocol/control";
-import type { SiteInventory, LabContainer } from "../../../tools/site/inventory";
+} from "../../../../lib/haproxy/protocol/control";
+import type { SiteInventory, LabContainer } from "../../../../tools/site/inventory";
 import {
   checkNewNodeName,
   chooseAddress,
   chooseRemoval,
   buildManualNodeInputs,
-} from "../../../tools/site/manualNodes";
+} from "../../../../tools/site/manualNodes";
 
 const container = (name: string, overrides: Partial<LabContainer> = {}): LabContainer => ({
   id: `id-${name}`,
