@@ -117,6 +117,8 @@ export interface Program {
   listRequirements?: (topology: Topology) => { ports: HostPort[]; paths: string[] };
   /** Compares the plan with what runs. */
   inspect: (lab: DeclaredLab, host: Host) => Promise<EngineFindings>;
+  /** The address of a local engine in the site's URLs; by default 127.0.0.1. */
+  readEngineAddress?: () => Promise<string | undefined>;
 }
 
 /** What exists on the engine for one service that runs on nodes. */

@@ -26,6 +26,9 @@ export const HOOKS_LABEL = "dynamic-scaling-lab.hooks";
 /** Keys of the labels on a record of anonymous volumes: their owner, and their names as JSON; see volumeRecord.ts. */
 export const RECORD_LABEL = "dynamic-scaling-lab.record";
 export const VOLUMES_LABEL = "dynamic-scaling-lab.volumes";
+/** Keys of Docker's labels on the container of a Swarm task, with the id and the name of its service. */
+export const SERVICE_LABEL = "com.docker.swarm.service.id";
+export const SERVICE_NAME_LABEL = "com.docker.swarm.service.name";
 /** Name suffix of a container that an update has parked until its replacement serves. */
 export const PREVIOUS = "-previous";
 

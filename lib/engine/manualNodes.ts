@@ -1,6 +1,5 @@
 /** Manually added nodes, from `npx scaling-lab node add` or a plain `docker run`. */
-import { MANUAL_NODE_LABEL, LAB_LABEL, STACK_LABEL } from "./labels";
-import { SERVICE_LABEL } from "./tasks";
+import { MANUAL_NODE_LABEL, LAB_LABEL, SERVICE_LABEL, STACK_LABEL } from "./labels";
 
 /** A container from `docker run` has only its image's labels, whereas a Swarm task also has Docker's service label. */
 export const isManuallyAdded = (labels: Record<string, string>): boolean =>

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { callConfigurator } from "../../lib/haproxy/client";
-import { findLocalTaskContainer } from "../../lib/engine/tasks";
+import { findLocalTaskContainer } from "../tasks";
 import { EXAMPLE_APP_HEALTH } from "../../lib/plan/app";
 import { formatInvalidSetting } from "../../lib/settings/labConfig";
 import type { DeclaredLab, Host } from "../../lib/checks/host";

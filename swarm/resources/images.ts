@@ -4,7 +4,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
-import { readServices, type Task } from "../../lib/engine/tasks";
+import { readServices, type Task } from "../tasks";
 import { LAB_LABEL } from "../../lib/engine/labels";
 import type { Context, ResourceType } from "../../plugins/resourceType";
 import { diffParts } from "../../plugins/diff";

@@ -4,9 +4,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
-import { SERVICE_LABEL } from "../../lib/engine/tasks";
-import type { Label } from "../../lib/engine/labels";
-import { toLabelMap } from "../../lib/engine/labels";
+import { SERVICE_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 import { compareInputs, LABELS } from "../../plugins/containers/inputs";
 import type { ResourceType } from "../../plugins/resourceType";
 

@@ -1,5 +1,5 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { findLocalTaskContainer, readServices } from "../../lib/engine/tasks";
+import { findLocalTaskContainer, readServices } from "../tasks";
 import { callConfigurator } from "../../lib/haproxy/client";
 import { isServing } from "../../lib/haproxy/protocol/control";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";

@@ -1,5 +1,5 @@
 /** Pure functions that list what an update on a Swarm still waits for. */
-import type { ServiceTasks, Task } from "../../lib/engine/tasks";
+import type { ServiceTasks, Task } from "../tasks";
 import {
   formatCheckResult,
   isServing,

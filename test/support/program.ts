@@ -52,8 +52,8 @@ jest.mock("../../lib/checks/readRecorded", () => ({
 jest.mock("../../lib/engine/connect", () => ({
   connectDocker: () => ({ listContainers: () => Promise.resolve([]) }),
   readPlatform: () => Promise.resolve("linux/s390x"),
-  readSwarmAddress: () => Promise.resolve("10.0.0.11"),
 }));
+jest.mock("../../swarm/address", () => ({ readSwarmAddress: () => Promise.resolve("10.0.0.11") }));
 
 /** A resource that the program registers. */
 export interface Registered {

@@ -6,7 +6,7 @@ import { listStopped, type RecordedServices } from "../../hosting/compose/stoppe
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
 import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
-import { readServices, type ServiceTasks } from "../../lib/engine/tasks";
+import { readServices, type ServiceTasks } from "../../swarm/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
 import type { Origin } from "../../lib/plan/containerSettings";
 import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engine/labels";

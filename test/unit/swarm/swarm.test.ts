@@ -5,8 +5,8 @@ import type {
   ServerStatus,
 } from "../../../lib/haproxy/protocol/control";
 import { formatBalancerView, parseViews } from "../../../images/ha/src/views";
-import type { ServiceTasks, Task } from "../../../lib/engine/tasks";
-import { readServices } from "../../../lib/engine/tasks";
+import type { ServiceTasks, Task } from "../../../swarm/tasks";
+import { readServices } from "../../../swarm/tasks";
 import { swarmImages, type SwarmImagesProperties } from "../../../swarm/resources/images";
 import { swarmService } from "../../../swarm/resources/service";
 import { listWaiting, type SwarmSnapshot } from "../../../swarm/resources/waiting";

@@ -22,7 +22,7 @@ jest.mock("../../../../swarm/resources/waiting", () => ({
   },
 }));
 let mockBalancers: object[];
-jest.mock("../../../../lib/engine/tasks", () => ({
+jest.mock("../../../../swarm/tasks", () => ({
   readServices: () => Promise.resolve(mockBalancers),
   findLocalTaskContainer: () => Promise.resolve("balancer"),
 }));

@@ -1,11 +1,7 @@
 /** The tasks of a Swarm's services: where each task runs, or why it does not run. */
 import { isDeepStrictEqual } from "node:util";
-import { connectDocker } from "./connect";
-
-/** Swarm's own label on a task's container; its value is the id of the service. */
-export const SERVICE_LABEL = "com.docker.swarm.service.id";
-/** Swarm's label with the name of the service. */
-export const SERVICE_NAME_LABEL = "com.docker.swarm.service.name";
+import { connectDocker } from "../lib/engine/connect";
+import { SERVICE_NAME_LABEL } from "../lib/engine/labels";
 
 /** One attempt of a Swarm to run a container of a service. */
 export interface Task {
