@@ -40,7 +40,7 @@ export default tseslint.config(
     files: ["**/*.ts"],
     extends: [tseslint.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { projectService: true } },
-    // An async function that waits for nothing still gives the promise that its interface asks for.
+    // An async function without `await` is fine if its interface requires a promise.
     rules: { "@typescript-eslint/require-await": "off" },
   },
   {

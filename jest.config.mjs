@@ -1,6 +1,6 @@
 const transform = { "^.+\\.ts$": ["@swc/jest", { jsc: { target: "es2022" } }] };
 
-/** Tests on a real Docker engine. They wait for another run of them, also from another checkout. */
+/** Tests on a real Docker engine. Only one run uses the engine at a time, even across checkouts. */
 const onEngine = (displayName, folder) => ({
   displayName,
   testMatch: [`<rootDir>/test/${folder}/[a-z]*.test.ts`],
@@ -9,7 +9,7 @@ const onEngine = (displayName, folder) => ({
 });
 
 export default {
-  // Only ends tests that hang.
+  // This timeout only catches tests that hang.
   testTimeout: 900_000,
   reporters: ["default", "<rootDir>/test/support/counts.mjs"],
   projects: [

@@ -1,5 +1,5 @@
 /**
- * Node.js loads TypeScript files after `--require ./typescript.cjs`. It does not check their types: `npm run typecheck` does.
+ * Node.js loads TypeScript files after `--require ./typescript.cjs`. Only `npm run typecheck` checks their types.
  *
  * Every Pulumi command waits for this, in each plugin too. Therefore the JavaScript of each file is kept.
  */
@@ -48,7 +48,7 @@ function loadCompiler() {
   }
 }
 
-/** The place of a file's JavaScript in the cache. Its source map is beside it. */
+/** The path of a file's JavaScript in the cache, next to its source map. */
 function cachedFileOf(source) {
   const key = createHash("sha256").update(JSON.stringify(options)).update(source).digest("hex");
   return join(cache, "typescript", `${key}.js`);

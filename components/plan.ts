@@ -11,7 +11,7 @@ import { planRollout } from "../rollout/planRollout";
 /**
  * Turns the config into the plain data from which index.ts declares the lab.
  *
- * Most Pulumi programs read neither their state nor the engine. This one does, because Pulumi alone would notice a
+ * Most Pulumi programs read neither their state nor the engine. The lab reads both, because Pulumi alone would notice a
  * port in use only after it has deleted the old container, and would not notice a stopped node at all.
  *
  * @throws pulumi.RunError with all conflicts, before anything changes

@@ -36,7 +36,7 @@ export function planHosting(
   // The web service's nodes get the same names and addresses as in the lab.
   const site = planOnEngine(config, web.app);
   const routed = planRouted(config, routedServices, recorded);
-  const hasRelay = site.app.compose?.hasCallers ?? false;
+  const hasRelay = site.app.compose?.needsRelay ?? false;
   const { relay: address } = planAddresses(config.subnet);
   const relay = { ...planContainer(config, RELAY_NAME, "relay"), address };
   const relayPort = hasRelay ? RELAY_PORT : 0;
@@ -61,13 +61,13 @@ function planRouted(config: LabConfig, services: AppService[], recorded: NodeAdd
   );
   const addresses = chooseAddresses(config, nodesByService.flat(), recorded);
   return services.map(({ config: serviceConfig, app }, i) => {
-    const { hasCallers, model, service } = app.compose!;
+    const { needsRelay, model, service } = app.compose!;
     const nodes = nodesByService[i].map((node) => ({
       ...node,
       address: addresses.get(node.name)!,
     }));
     // The relay also publishes the service's ports from the compose file.
-    const hasRelay = hasCallers || listPorts(model.services[service]).length > 0;
+    const hasRelay = needsRelay || listPorts(model.services[service]).length > 0;
     return {
       service,
       config: serviceConfig,

@@ -47,7 +47,7 @@ export interface RollingStepInputs extends StepInputs {
   __spares?: TrialInputs;
   /** Containers of nodes that are no longer declared. They are removed first, as they can hold a lock or a port. */
   surplus?: ContainerNames;
-  /** Names of the nodes that serve, but are not in the state. They are replaced too. */
+  /** Names of the nodes that serve, but are not in the state. The rollout replaces these too. */
   __unrecorded?: string[];
 }
 

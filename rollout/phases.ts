@@ -25,9 +25,9 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
   verify: ({ arriving, ids }, { traffic }) => traffic.admit(arriving, { ids }),
 
-  drain({ arriving, ids, leaving, spares, stage }, { traffic }) {
+  drain({ arriving, ids, leaving, existingSpares, stage }, { traffic }) {
     // Spare nodes left by an interrupted update are outdated too. The last stage removes their containers.
-    const outdated = isFirstStage(stage) ? [...spares, ...leaving] : leaving;
+    const outdated = isFirstStage(stage) ? [...existingSpares, ...leaving] : leaving;
     const options = stage === "stop-first" ? {} : { successors: namesOf(arriving), ids };
     return traffic.drain(outdated, options);
   },

@@ -27,7 +27,7 @@ export interface RolloutPlan
   timeoutSeconds: number;
 }
 
-/** @param backend by default, the web service */
+/** @param backend by default the web service, which an update replaces last */
 export function planRollout(
   { backends, config, existing, topology }: PlannedSite,
   backend: FoundBackend = backends.at(-1)!,

@@ -70,7 +70,8 @@ export const spareNodes: ResourceType<Unwrap<SpareNodesInputs>> = {
     if (!isInProgress && !originals) return;
     const session = await Session.open(news, context);
     const common = { ...(await session.prepare()), previousHealth };
-    if (isInProgress) await session.run({ ...common, stage: "last stage", leaving: common.spares });
+    if (isInProgress)
+      await session.run({ ...common, stage: "last stage", leaving: common.existingSpares });
     if (originals) await session.run({ ...common, stage: "migration", leaving: [], originals });
   },
 };

@@ -91,7 +91,7 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
   const { originalContainers } = rollout;
   const inputs: SpareNodesInputs = {
     ...buildStepInputs(nodes, containerIds, args),
-    left: spares.left,
+    left: spares.leftovers,
     ...(originalContainers.length > 0 && {
       former: originalContainers,
       __probeImage: factory.probeImage,

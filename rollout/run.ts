@@ -103,11 +103,11 @@ async function reportVersions(
 }
 
 /** The names of the nodes that serve, by the version that they run. */
-async function groupByVersion({ ids, spares, stage }: StageState, tools: RolloutTools) {
+async function groupByVersion({ ids, existingSpares, stage }: StageState, tools: RolloutTools) {
   const groups: Record<string, string[]> = {};
   for (const { id, name } of await listServing(tools)) {
     let version = id === ids[name] ? "new version" : "previous version";
-    if (spares.includes(name)) {
+    if (existingSpares.includes(name)) {
       version = isFirstStage(stage) ? "version of an interrupted update" : "new version";
     }
     groups[version] ??= [];

@@ -91,7 +91,7 @@ export class Session {
     await startStopped(step.__containers, context);
     const { traffic } = this.connect(context.signal);
     const [before, spares] = await Promise.all([traffic.view(), listSpares(step)]);
-    return { arriving: step.__arrived, ids: step.__containers, before, spares };
+    return { arriving: step.__arrived, ids: step.__containers, before, existingSpares: spares };
   }
 
   /** Runs a stage. Pulumi's call for this stage also shows that the previous stage has succeeded. */

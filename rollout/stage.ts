@@ -23,7 +23,7 @@ export interface StageState {
   /** The nodes that get no more requests after the phase `drain`. */
   leaving: string[];
   /** The spare nodes that exist before this stage. Spare nodes that `surge` starts are in `arriving`. */
-  spares: string[];
+  existingSpares: string[];
   /** The balancer before this stage. */
   before: BalancerNodes;
   /** The health check of the nodes that leave. */

@@ -11,7 +11,7 @@ import type { StepProperties } from "./inputs";
 import { CanaryFailure, type ContainerIds, type TrafficControl, type BalancerNodes } from "./stage";
 
 const POLL_INTERVAL_MS = 500;
-/** A drain fails after this long without a serving successor. Requests wait 6 s, and `restore` needs the rest. */
+/** A drain fails after this long without a serving successor. HAProxy holds requests for 6 s, which leaves 4 s for `restore`. */
 const UNSERVED_FOR_MS = 2000;
 /** A balancer that has just started needs a moment. */
 const VIEW_WITHIN_S = 10;
@@ -84,9 +84,13 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     return result;
   }
 
-  /** Resolves once the drain has finished and one of the successors still serves. Throws if the balancer has them, but none serves. */
+  /**
+   * Waits for the end of a drain, and meanwhile watches the nodes that take over, such as the spare nodes.
+   *
+   * @throws Error if the balancer has these nodes, but none of them is healthy
+   */
   async function requireSuccessor(
-    successors: string[],
+    watchedNodes: string[],
     drained: Promise<unknown>,
     signal: AbortSignal,
   ) {
@@ -100,15 +104,15 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       const isLastCheck = isDrained;
       const { declared, serving } = await view(signal);
       // The balancer ignores a service to which no route leads yet.
-      const isKnown = declared.some(({ name }) => successors.includes(name));
-      if (!isKnown || serving.some((name) => successors.includes(name))) {
+      const isKnown = declared.some(({ name }) => watchedNodes.includes(name));
+      if (!isKnown || serving.some((name) => watchedNodes.includes(name))) {
         if (isLastCheck) return;
         unservedSince = undefined;
         continue;
       }
       unservedSince ??= Date.now();
       if (Date.now() - unservedSince >= UNSERVED_FOR_MS) {
-        throw new Error(`${successors.join(", ")} stopped passing the health check`);
+        throw new Error(`${watchedNodes.join(", ")} stopped passing the health check`);
       }
     }
   }
@@ -130,12 +134,12 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       if (leaving.length === 0) return;
       const finished = new AbortController();
       const signal = AbortSignal.any([context.signal, finished.signal]);
-      const guarded = Object.keys(ids);
+      const watchedNodes = Object.keys(ids);
       // As long as no node has the new version, the successors are still on trial.
       const options = { ids, signal, isTrial: step.__arrived.length === 0 };
       const drained = roll({ leaving, successors, drainTimeout: seconds }, options);
-      const guarding = guarded.length > 0 && requireSuccessor(guarded, drained, signal);
-      await Promise.all([drained, guarding]).finally(() => finished.abort());
+      const watching = watchedNodes.length > 0 && requireSuccessor(watchedNodes, drained, signal);
+      await Promise.all([drained, watching]).finally(() => finished.abort());
     },
   };
 }

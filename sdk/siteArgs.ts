@@ -2,7 +2,10 @@
 import type { Input, Output } from "@pulumi/pulumi";
 import type { SETTINGS } from "../lib/settings/settings";
 
-/** A component supports neither a compose file nor a Swarm. Its name is the prefix, and environment and secrets are separate arguments. */
+/**
+ * A component supports neither a compose file nor a Swarm. The component's name replaces `namePrefix`, and environment and
+ * secrets are separate arguments.
+ */
 export const NOT_FOR_COMPONENTS = [
   "app",
   "appEnv",

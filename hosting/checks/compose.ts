@@ -89,9 +89,9 @@ function checkData({ config }: DeclaredLab, app: ComposeApp, { containers }: Hos
 }
 
 /** The fixed TCP ports that the services publish; for the web service, only the relay's ports. Ranges are skipped. */
-export const listPublished = ({ kept, model, service: web }: ComposeApp) =>
+export const listPublished = ({ relayPorts, model, service: web }: ComposeApp) =>
   Object.entries(model.services).flatMap(([name, { ports = [] }]) =>
-    (name === web ? kept : ports)
+    (name === web ? relayPorts : ports)
       .filter(({ protocol, published }) => protocol !== "udp" && /^\d+$/.test(published ?? ""))
       .map(({ host_ip: ip = "0.0.0.0", published }) => ({ name, ip, port: Number(published) })),
   );

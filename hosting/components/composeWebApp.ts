@@ -93,7 +93,7 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
 
   return {
     version,
-    // A new port alone changes no container. It counts here so that spare nodes show whether the application listens there.
+    // A new port alone changes no container. The port still counts here, so that spare nodes test it.
     listFixedSettings: (node) => [
       buildComposeNodeModel(app.node!, node, topology.network.name),
       app.port,
@@ -164,7 +164,7 @@ function mustFirstStartAlone(backend: FoundBackend, image: pulumi.Input<string>)
     .apply((paths) => !paths.every(isScratch));
 }
 
-/** A single node can have fixed addresses in the compose file. Its spare node runs at the same time, so it gets none. */
+/** A single node can have fixed addresses in the compose file. A spare node runs at the same time and cannot share them. */
 function withoutAddresses({ service, ...model }: ComposeNodeModel): ComposeNodeModel {
   const networks = mapValues(service.networks ?? {}, (network) => ({ aliases: network?.aliases }));
   return { ...model, service: { ...omit(service, "mac_address"), networks } };

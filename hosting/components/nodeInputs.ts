@@ -43,7 +43,7 @@ export function buildComposeNodeInputs(
   } = buildComposeNodeModel(model, container, topology.network.name);
   // Traefik has to route to the relay, not to the nodes.
   const isHiddenFromTraefik =
-    compose?.hasCallers && container.role === "backend" && isLabelled(service);
+    compose?.needsRelay && container.role === "backend" && isLabelled(service);
   return {
     ...parts,
     ...(external && {

@@ -13,9 +13,9 @@ export function planRelay(
   { app, nodes, relayPort, service: route }: Backend,
 ) {
   const { address, proxy } = balancer;
-  const { kept, model, port, service } = app.compose!;
+  const { relayPorts, model, port, service } = app.compose!;
   const hasVisitors = proxy.callers?.relays.includes(service);
-  const node = buildRelayModel(model, service, kept, hasVisitors);
+  const node = buildRelayModel(model, service, relayPorts, hasVisitors);
   const http = route === "" ? PROXY_PORTS.http : undefined;
   const plan: RelayPlan = {
     port,

@@ -28,7 +28,7 @@ export interface ComposeServicesArgs {
 
 /** Everything in a compose file except the nodes, run by Docker Compose. */
 export class ComposeServices extends LabComponent {
-  /** Images of the nodes, by service. They resolve when the services run on which the nodes depend. */
+  /** Images of the nodes, by service. The outputs resolve once the nodes' dependencies are running. */
   readonly images: Record<string, pulumi.Output<string>>;
   /** Changes when the nodes have to restart, because a service on which they depend was replaced. */
   readonly restarts: pulumi.Output<Restarts>;

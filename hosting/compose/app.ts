@@ -15,7 +15,7 @@ declare module "../../lib/plan/app" {
   interface App {
     /** The compose file that describes the application, if there is one. */
     compose?: ComposeApp;
-    /** What Docker Compose runs as a node. It contains secrets. Undefined on a Swarm, and for the lab's base image. */
+    /** What Docker Compose runs as a node, including secrets. Undefined on a Swarm, and for the lab's base image. */
     node?: ComposeNodeModel;
   }
 }
@@ -27,9 +27,9 @@ export interface ComposeApp {
   service: string;
   port: number;
   /** The ports that the relay publishes. */
-  kept: Port[];
+  relayPorts: Port[];
   /** Whether the site needs a relay, because other containers can call the web service or it has further ports. */
-  hasCallers: boolean;
+  needsRelay: boolean;
   /** See {@link findFrontProxies}. A proxy that only forwards requests is not started. */
   frontProxies?: Record<string, string[]>;
   /** The services whose replacement restarts this service's nodes. */
@@ -98,8 +98,10 @@ export function buildComposeApp(
   const hasHttps = config.domain + config.tlsCertificate !== "";
   const isKept = (port: Port) =>
     config.keepPorts && otherPorts.includes(port) && !(hasHttps && isTls(port));
-  const kept = (service.ports ?? []).filter((port) => isTcp(port) && (isRouted || isKept(port)));
-  const closed = otherPorts.filter((candidate) => !kept.includes(candidate));
+  const relayPorts = (service.ports ?? []).filter(
+    (port) => isTcp(port) && (isRouted || isKept(port)),
+  );
+  const closed = otherPorts.filter((candidate) => !relayPorts.includes(candidate));
   if (closed.length > 0) {
     const ports = closed.map(({ published }) => published).join(", ");
     warnings.push(
@@ -113,7 +115,7 @@ export function buildComposeApp(
     model,
     service: name,
     port,
-    kept,
+    relayPorts,
     frontProxies,
     warnings,
     restartsWith: needs.filter(([, { restart }]) => restart).map(([needed]) => needed),
@@ -122,7 +124,7 @@ export function buildComposeApp(
     ),
   };
   return {
-    app: { ...app, hasCallers: hasCallers(model, name) || kept.length > 0 },
+    app: { ...app, needsRelay: hasCallers(model, name) || relayPorts.length > 0 },
     node: buildSharedNodeModel(model, name, { ...config, nodeMemory }, secretValues),
   };
 }

@@ -13,7 +13,7 @@ const HOOK_LABEL = "com.docker.compose.hook";
  *
  * Excludes the one-off containers of `docker compose run`, which the user starts for a single command.
  */
-export const ofProject = (project: string, service?: string) => ({
+export const buildProjectFilter = (project: string, service?: string) => ({
   label: [
     `${COMPOSE_LABEL}=${project}`,
     `${ONE_OFF_LABEL}=False`,
@@ -22,11 +22,11 @@ export const ofProject = (project: string, service?: string) => ({
 });
 
 /** Engine filter for the containers in which Compose runs the `pre_start` hooks of a service. */
-export const ofHooks = (project: string, service: string) => ({
+export const buildHookFilter = (project: string, service: string) => ({
   label: [`${COMPOSE_LABEL}=${project}`, `${COMPOSE_SERVICE_LABEL}=${service}`, HOOK_LABEL],
 });
 
-/** The service that a container belongs to; undefined for containers that {@link ofProject} does not match. */
+/** The service that a container belongs to; undefined for containers that {@link buildProjectFilter} does not match. */
 export const serviceOf = (
   { Labels }: Pick<Docker.ContainerInfo, "Labels">,
   project: string,

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { connectDocker } from "../../lib/engine/connect";
 import { LOGGING } from "../../lib/engine/containerPlan";
-import { ofProject, serviceOf } from "./containers";
+import { buildProjectFilter, serviceOf } from "./containers";
 import { mapValues, type ComposeModel, type Service } from "./model";
 
 type Services = ComposeModel["services"];
@@ -19,7 +19,10 @@ export async function limitLogs(
 ): Promise<Services> {
   const addLimit = await createLogLimiter();
   const docker = connectDocker();
-  const containers = await docker.listContainers({ all: true, filters: ofProject(project) });
+  const containers = await docker.listContainers({
+    all: true,
+    filters: buildProjectFilter(project),
+  });
   const unlimited = new Set<string | undefined>();
   for (const container of containers) {
     const name = serviceOf(container, project);

@@ -54,16 +54,17 @@ const SERVICE_LEVEL_KEYS = [
  * command in the user's folder touches them. To that project, the user's networks and volumes are external.
  *
  * @param config overrides the compose file
- * @param texts values of the variables that provide secrets or configs
+ * @param secretValues values of the variables that provide secrets or configs
  */
 export function buildSharedNodeModel(
   model: ComposeModel,
   web: string,
   { appEnv, appSecrets, nodeMemory }: Partial<LabConfig> & Pick<LabConfig, "appEnv" | "appSecrets">,
-  texts: Record<string, string>,
+  secretValues: Record<string, string>,
 ): ComposeNodeModel {
   const { secrets = [], configs = [], networks = {}, ...service } = model.services[web];
-  const textOf = ({ source }: FileReference) => texts[model.secrets![source].environment ?? ""];
+  const textOf = ({ source }: FileReference) =>
+    secretValues[model.secrets![source].environment ?? ""];
   const files = secrets.filter((secret) => textOf(secret) === undefined);
   // Compose accepts inline content for configs but not for secrets, so such secrets become configs.
   const added = [
@@ -104,7 +105,7 @@ export function buildSharedNodeModel(
     secrets: pickParts(model.secrets, listSources(files)),
     configs: {
       ...pickParts(model.configs, listSources(configs), (config) =>
-        config.environment ? { content: texts[config.environment] } : config,
+        config.environment ? { content: secretValues[config.environment] } : config,
       ),
       ...Object.fromEntries(added.map(([{ source }, content]) => [source, { content }])),
     },

@@ -104,7 +104,7 @@ function runComposeConfig({ folder, file }: ComposeFile, project: string, input?
   if (result.status === 0) return result;
   if (!hasCompose())
     throw new Error(`Docker Compose is missing; install it with: ${SETUP_COMMAND}`);
-  // Compose's error names the line, but not always the file. Its warnings, which come first, are dropped.
+  // Compose's error names the line, but not always the file. The warnings before the error are dropped.
   const error = result.stderr.replace(/^time=.* level=warning .*$/gm, "").trim();
   const reason = error || `docker compose exited with code ${result.status}`;
   throw new Error(`${relative("", join(folder, file ?? findFileName(folder) ?? ""))}: ${reason}`);

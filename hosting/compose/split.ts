@@ -37,7 +37,7 @@ export function splitProject(model: ComposeModel, nodeServices: string[]): Split
 /** A model with which `docker compose start` starts the named services in order, without their other dependencies. */
 export function selectForStart(model: ComposeModel, names: string[]): ComposeModel {
   const services = names.map((name) => {
-    // Compose derives dependencies from these keys. They only matter when it creates a container.
+    // Compose derives dependencies from these keys. The keys only matter when Compose creates a container.
     const service = omit(model.services[name], "ipc", "network_mode", "pid", "volumes_from");
     return [name, filterDependencies(service, (needed) => names.includes(needed))] as const;
   });

@@ -67,7 +67,7 @@ export const findFrontProxies = (
     }),
   );
 
-/** The model without the proxies that only forward requests. They are not started: the balancer does their job. */
+/** The model without the proxies that only forward requests, because the balancer does their job. */
 export function withoutReplacedProxies(
   model: ComposeModel,
   frontProxies: ReturnType<typeof findFrontProxies>,

@@ -24,7 +24,7 @@ import {
 } from "../compose/webService";
 
 /** A service that nodes run. */
-export type ServedService = Pick<ComposeApp, "service" | "port" | "kept" | "hasCallers">;
+export type ServedService = Pick<ComposeApp, "service" | "port" | "relayPorts" | "needsRelay">;
 type SiteSettings = Pick<LabConfig, "httpPort" | "namePrefix" | "publishAddress">;
 
 export interface VisitorPaths {
@@ -76,11 +76,11 @@ export function findVisitorPaths(
     ...(hasTraefik ? [] : listLabelGaps(model, served)),
     ...listPortGaps(model, served, [...fronts.keys()], config),
   ];
-  const hasVisitors = ({ kept, port, service }: ServedService) =>
+  const hasVisitors = ({ relayPorts, port, service }: ServedService) =>
     fronts.size + tunnels.length > 0 ||
     isShared(service) ||
     isLabelled(services[service]) ||
-    kept.some(({ target }) => target === port);
+    relayPorts.some(({ target }) => target === port);
   const relays = served
     .filter((app) => isGuarded || hasVisitors(app))
     .map(({ service }) => service);
@@ -165,7 +165,7 @@ function checkUpstream(
     const hint = `; to let the balancer serve it: npx pulumi config set --path routes.${target} PATH`;
     return { kind: "bypass", what: `leads to ${target}`, hint };
   }
-  if (!app.hasCallers) return { kind: "bypass", what: `reaches ${target} without a relay` };
+  if (!app.needsRelay) return { kind: "bypass", what: `reaches ${target} without a relay` };
   if (port !== app.port)
     return { kind: "bypass", what: `leads to port ${port} of ${target} instead of ${app.port}` };
   return isPlain ? undefined : { kind: "bypass", what: `reaches ${target} by TLS or HTTP/2` };
@@ -187,7 +187,7 @@ function listLabelGaps({ services }: ComposeModel, served: ServedService[]): Gap
     // Only Traefik can be told to use the relay instead of the nodes.
     const isTraefik = !("caddy" in labels) && environment?.VIRTUAL_HOST === undefined;
     const direct = new RegExp(`^traefik\\.(tcp\\.|.*\\.(scheme=(?!http$)|port=(?!${app?.port}$)))`);
-    if (app?.hasCallers && isTraefik && !texts.some((text) => direct.test(text)))
+    if (app?.needsRelay && isTraefik && !texts.some((text) => direct.test(text)))
       return listExternalProxyGaps(`the proxy that reads the labels of ${name}`);
     const text = `the labels or VIRTUAL_HOST of ${name} lead a proxy to its containers directly`;
     return [{ kind: "bypass", text }];
@@ -212,7 +212,7 @@ function listPortGaps(
     if (service.network_mode === "host" && isWebPort(service, findWebPort(service)))
       return [{ kind: "bypass", text: `${name} has the host's network; remove its network_mode` }];
     return (
-      (app?.kept ?? service.ports ?? [])
+      (app?.relayPorts ?? service.ports ?? [])
         .filter((port) => isTcp(port) && isWebPort(service, port.target))
         // On the application's port, the relay passes HTTP/1 to the balancer, and a local proxy sends nothing else.
         .filter((port) => !isLocal(port) || (areVisitorsLocal && port.target !== app?.port))

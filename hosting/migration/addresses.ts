@@ -1,6 +1,6 @@
 /** The addresses of the host at which Docker Compose publishes the port for visitors. */
 import { isIPv6 } from "node:net";
-import { ofProject } from "../compose/containers";
+import { buildProjectFilter } from "../compose/containers";
 import type { Port } from "../compose/model";
 import { connectDocker } from "../../lib/engine/connect";
 import { findServer } from "../../lib/engine/server";
@@ -20,7 +20,7 @@ export async function readDefaultAddress(project: string): Promise<string> {
   if (findServer() === undefined && findSystem() !== "Linux") return ALL_IPV4;
   // Before `setup` has run, there may be no engine.
   const containers = await connectDocker()
-    .listContainers({ filters: ofProject(project) })
+    .listContainers({ filters: buildProjectFilter(project) })
     .catch(() => []);
   const addresses = containers.flatMap(({ Ports }) => Ports ?? []).flatMap(({ IP }) => IP ?? []);
   return addresses.length === 0 || addresses.some(isIPv6) ? ALL_ADDRESSES : ALL_IPV4;

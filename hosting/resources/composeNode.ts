@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type * as pulumi from "@pulumi/pulumi";
 import { omit, type ComposeModel } from "../compose/model";
-import { chooseProject, ofHooks } from "../compose/containers";
+import { chooseProject, buildHookFilter } from "../compose/containers";
 import { findHooks, type ComposeNodeModel } from "../compose/nodeModel";
 import { createLogLimiter } from "../compose/logLimit";
 import { runCompose } from "../compose/run";
@@ -171,7 +171,8 @@ async function startBatch({ nodes, contexts }: Batch): Promise<void> {
       await runCompose(run, "up", "--detach", "--no-build", "--force-recreate");
     } catch (error) {
       // Compose keeps the container of a failed `pre_start`, which would block removing the volumes and the image.
-      for (const { __service } of members) await stopAndRemoveMatching(ofHooks(project, __service));
+      for (const { __service } of members)
+        await stopAndRemoveMatching(buildHookFilter(project, __service));
       throw new Error((error as Error).message.replace(HOOK_RETAINED, ""), { cause: error });
     }
   });

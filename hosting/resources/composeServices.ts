@@ -305,7 +305,7 @@ function formatSelection({ __selected: selected }: ComposeServicesInputs, only?:
   return ["--no-deps", "--pull=never", ...only, ...placeholders];
 }
 
-/** Removes the nodes of a service that returns to Compose. They hold its host ports, and perhaps a lock on its data. */
+/** Removes the nodes of a service that returns to Compose, to release the service's host ports and any lock on its data. */
 async function removeServiceNodes(project: string, service: string): Promise<void> {
   const nodes = (await listNodes(project)).filter((node) => {
     const name = nodeOf(node, project) ?? "";

@@ -1,5 +1,5 @@
 import { basename } from "node:path";
-import { ofProject } from "../compose/containers";
+import { buildProjectFilter } from "../compose/containers";
 import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
 import { PROJECT_LABEL, type Label } from "../../lib/engine/labels";
@@ -38,6 +38,6 @@ export async function reloadProxies(labels: Label[]): Promise<void> {
       await runInContainer(container, command);
     }
   };
-  const containers = await docker.listContainers({ filters: ofProject(project) });
+  const containers = await docker.listContainers({ filters: buildProjectFilter(project) });
   await Promise.allSettled(containers.map(({ Id }) => reload(Id)));
 }

@@ -35,7 +35,7 @@ export interface Host {
   /** The local balancer's view of the nodes; undefined if it does not respond. A promise, as this query is slow. */
   cluster?: Promise<ClusterView | undefined>;
   /** This lab's containers and networks that the state lacks, because it is stale or an update was interrupted. */
-  left: string[];
+  unrecordedObjects: string[];
   /** What Pulumi's state says about the lab. */
   recorded: Recorded;
   /** Error codes of the ports on which the engine cannot listen, by {@link keyOf}. */
@@ -108,7 +108,7 @@ export function keyOf({ ip, port }: HostPort): string {
 export type ContainerNames = Record<string, string>;
 
 /** The steps that differ between the lab, your application on one engine, and a Swarm. */
-export interface Program {
+export interface SitePlanner {
   /** Turns the settings into names, addresses and ports. */
   plan: (config: LabConfig, recorded: Recorded) => Topology;
   /** Checks the files of your application. */
@@ -139,7 +139,7 @@ export interface BackendFindings {
 export const NO_NODES: BackendFindings = {
   running: new Set(),
   originalContainers: [],
-  spares: { nodes: [], left: [] },
+  spares: { nodes: [], leftovers: [] },
 };
 
 /** What an orchestrator finds on its engines. */
@@ -166,7 +166,7 @@ export interface EngineFindings {
   stopped: string[];
   /** Names of the compose file's services for which the engine has a newer image; undefined on a Swarm. */
   outdated?: string[];
-  /** The records of anonymous volumes that are missing or outdated; see compose/volumeRecord.ts. */
+  /** The records of anonymous volumes that are missing or outdated; see hosting/compose/volumeRecord.ts. */
   volumeRecords?: Record<string, Record<string, string>>;
 }
 
@@ -185,7 +185,7 @@ export interface SparePlan {
   /** The spare nodes that an update starts. */
   nodes: ContainerPlan[];
   /** Names of the spare nodes left over from an interrupted update. */
-  left: string[];
+  leftovers: string[];
   /** Why the update temporarily reduces capacity. */
   warning?: string;
 }

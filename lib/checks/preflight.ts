@@ -16,7 +16,7 @@ import {
   type Check,
   type DeclaredLab,
   type EngineFindings,
-  type Program,
+  type SitePlanner,
 } from "./host";
 import type { Recorded } from "../plan/recorded";
 import { inspectHost } from "./inspectHost";
@@ -46,7 +46,7 @@ const CHECKS: Check[] = [
 export async function preflight(
   lab: DeclaredLab,
   recorded: Recorded,
-  program: Program,
+  planner: SitePlanner,
   parent?: pulumi.Resource,
 ): Promise<Omit<EngineFindings, "problems">> {
   const problems: string[] = [];
@@ -57,7 +57,7 @@ export async function preflight(
     const access = checkAccess(lab.config, proxy);
     problems.push(...access.problems);
     warnings.push(...access.warnings);
-    const files = program.checkFiles?.(lab);
+    const files = planner.checkFiles?.(lab);
     problems.push(...(files?.problems ?? []));
     warnings.push(...(files?.warnings ?? []));
     if (isReviewDryRun || isMocked()) {
@@ -67,9 +67,9 @@ export async function preflight(
       const providerProblems = checkDockerProvider(recorded.dockerProvider, parent).catch(
         ({ message }: Error) => [message],
       );
-      const host = await inspectHost(lab, recorded, program.listRequirements?.(lab.topology));
+      const host = await inspectHost(lab, recorded, planner.listRequirements?.(lab.topology));
       const [inspected, templateProblems, imageGenerations] = await Promise.all([
-        program.inspect(lab, host),
+        planner.inspect(lab, host),
         checkTemplate(lab, host),
         planImageGenerations(lab.topology, recorded),
       ]);

@@ -17,10 +17,10 @@ export const KEY_SECRET = "GOSSIP_KEY";
 /** Where an application finds its secrets, as with Compose and Swarm. Every user in the container can read them. */
 export const SECRETS = { folder: "/run/secrets", permissions: "0444" };
 
-/** Memory limit of the balancer, MiB. Idle, it uses about 55. */
+/** Memory limit of the balancer, in MiB. */
 const BALANCER_MEMORY = 1024;
 
-/** Memory limit of the log collector, MiB. It keeps up to 50,000 lines in memory, which take about 100. */
+/** Memory limit of the log collector, in MiB. A full queue of 50,000 lines takes about 100 MiB. */
 const COLLECTOR_MEMORY = 256;
 
 /** Names of a container in Docker's DNS. The log collector is not a member of the cluster. */

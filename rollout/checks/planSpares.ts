@@ -26,11 +26,11 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
   const { config, nodes: replaced, service } = backend;
   const { containers, neighbours = Infinity } = host;
   const base = service ? `${service}.spare` : "spare";
-  const left = containers.flatMap(({ own, spare, manualNodeName }) =>
+  const leftovers = containers.flatMap(({ own, spare, manualNodeName }) =>
     own && spare && manualNodeName?.startsWith(base) ? [manualNodeName] : [],
   );
   // Without running nodes, there are no clients that an update could interrupt.
-  if (listRunningNodes(backend, host).size === 0) return { nodes: [], left };
+  if (listRunningNodes(backend, host).size === 0) return { nodes: [], leftovers };
 
   const { nodeCount, namePrefix, rollingSteps, subnet } = config;
   const wanted = splitIntoGroups(replaced, rollingSteps)[0].length;
@@ -57,12 +57,12 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
       const identity = { name, containerName: namePrefix + name, address: addresses[i], ports: [] };
       return { ...replaced[0], ...identity };
     });
-  if (nodes.length === wanted) return { nodes, left };
+  if (nodes.length === wanted) return { nodes, leftovers };
   const effect =
     nodeCount === 1
       ? "requests wait until the new version serves, and fail after 6 s"
       : `up to ${wanted - nodes.length} of ${nodeCount} nodes are missing during an update`;
-  return { nodes, left, warning: `${effect}, ${limit.reason}` };
+  return { nodes, leftovers, warning: `${effect}, ${limit.reason}` };
 }
 
 /** The update order that the user has chosen, if any. */

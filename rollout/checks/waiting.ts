@@ -7,7 +7,7 @@ type Repairs = Pick<EngineFindings, "waiting" | "surplus" | "unrecorded">;
 
 export function findWaiting(
   { config: { namePrefix }, topology }: DeclaredLab,
-  { containers, left }: Pick<Host, "containers" | "left">,
+  { containers, unrecordedObjects }: Pick<Host, "containers" | "unrecordedObjects">,
   cluster?: ClusterView,
 ): Repairs {
   const declared = containersOf(topology);
@@ -31,13 +31,15 @@ export function findWaiting(
   const surplus = managed
     .filter(({ name }) => !names.includes(name) && name.startsWith(namePrefix))
     .map(({ name }) => ({ name: name.slice(namePrefix.length), containerName: name }))
-    .filter(({ name, containerName }) => /^s\d+$/.test(name) || left.includes(containerName));
+    .filter(
+      ({ name, containerName }) => /^s\d+$/.test(name) || unrecordedObjects.includes(containerName),
+    );
   return {
     waiting: toNames(waiting),
     surplus: toNames(surplus),
     unrecorded: backendsOf(topology)
       .flatMap(({ nodes }) => nodes)
-      .filter(({ name, containerName }) => left.includes(containerName) && isUp(name))
+      .filter(({ name, containerName }) => unrecordedObjects.includes(containerName) && isUp(name))
       .map(({ name }) => name),
   };
 }

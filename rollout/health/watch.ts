@@ -1,4 +1,4 @@
-/** Finds out during an update why containers do not serve yet. */
+/** Finds out during an update why new nodes or spare nodes do not serve, and fails early if they stop or keep crashing. */
 import { basename, resolve } from "node:path/posix";
 import { setTimeout as delay } from "node:timers/promises";
 import type Docker from "dockerode";
@@ -16,9 +16,9 @@ const POLL_INTERVAL_MS = 500;
 /** Longer than Docker needs to restart a container. */
 const STOPPED_FOR_MS = 2000;
 /** Number of restarts from which a container counts as crash-looping. */
-const CRASH_LOOP_RESTARTS = 2;
+const REPORT_AFTER_RESTARTS = 2;
 /** Number of crashes, about one per second, after which the rollout gives up on a new version. */
-const MAX_CRASHES = 6;
+const GIVE_UP_AFTER_CRASHES = 6;
 const MEBIBYTE = 2 ** 20;
 
 /** Prints one line per recent exit of a process: the time, `exitcode 1` or `signal SIGKILL`, and the process name. */
@@ -34,7 +34,10 @@ export interface WatchTargets {
   ports?: Record<string, number>;
   /** Names of the nodes that do not serve yet. By default, only the balancer reports them. */
   waitingFor?: string[];
-  /** Whether a failure restores the old version. If so, the update need not wait for a program that keeps crashing. */
+  /**
+   * Whether a failure restores the old version, as for spare nodes before any node is replaced. If so, the update need not
+   * wait for a program that keeps crashing.
+   */
   isTrial?: boolean;
   /** Whether the containers run on a Swarm, which replaces them when they exit. */
   isOnSwarm?: boolean;
@@ -112,7 +115,7 @@ export class StartupWatcher {
     }
     const { RestartCount, State: current } = await connectDocker().getContainer(Id).inspect();
     // The container may be up again by now. Docker also sets `Running` between restarts, so check `Restarting`.
-    if (RestartCount < CRASH_LOOP_RESTARTS || !current.Restarting) return;
+    if (RestartCount < REPORT_AFTER_RESTARTS || !current.Restarting) return;
     const exit = current.OOMKilled ? "signal SIGKILL" : `exitcode ${current.ExitCode}`;
     await this.recordCrash(info, exit);
     this.failIfCrashLooping(name, RestartCount);
@@ -120,7 +123,8 @@ export class StartupWatcher {
 
   /** @throws Error if waiting cannot help */
   private failIfCrashLooping(name: string, crashCount: number): void {
-    if (this.awaited.isTrial && crashCount >= MAX_CRASHES) throw new Error(this.crashes.get(name));
+    if (this.awaited.isTrial && crashCount >= GIVE_UP_AFTER_CRASHES)
+      throw new Error(this.crashes.get(name));
   }
 
   private async checkProcesses(info: Docker.ContainerInfo, signal: AbortSignal): Promise<void> {

@@ -35,7 +35,7 @@ export class SwarmLoadBalancer extends LabComponent {
     const { identity, network } = swarm;
     const child = { parent: this };
 
-    // A change of the declaration restarts all balancers. It lists no nodes, so that scaling does not change it.
+    // A change of the declaration restarts all balancers. The nodes are left out, so that scaling restarts none.
     const declaration = buildDeclaration(topology, []);
     const data = JSON.stringify(declaration);
     const file = new docker.ServiceConfig(

@@ -21,7 +21,7 @@ const SEQUENCES: Sequence[] = [
   },
   {
     // Migrates from Docker Compose and back. The volumes are anonymous, so only the containers refer to them.
-    shop: { nodeCount: 1, data: "unnamed", store: "started" },
+    shop: { nodeCount: 1, data: "anonymous", store: "started" },
     steps: [
       "docker compose up --detach",
       "up",

@@ -118,7 +118,7 @@ async function expectBoth(version: string): Promise<void> {
 /** Sends GETs and POSTs to the shop during `work`: half over HTTP, which redirects, and half over HTTPS. */
 async function underHttpAndHttpsLoad(work: () => Promise<unknown>): Promise<LoadResult[]> {
   const options = { rate: 10, postRate: 1, place: { host, headers: { host: "shop.test" } } };
-  const plain = { ...options, answers: { GET: 308, POST: 308 } };
+  const plain = { ...options, expectedStatuses: { GET: 308, POST: 308 } };
   let finish = () => {};
   const finished = new Promise<void>((resolve) => {
     finish = resolve;

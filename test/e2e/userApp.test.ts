@@ -15,7 +15,7 @@ interface Program {
   env: Record<string, string>;
   dockerfile: string;
   /** The status that the program returns for `/`. */
-  answers: { GET: number; POST: number };
+  expectedStatuses: { GET: number; POST: number };
   /** Installed from npm into the folder of the Dockerfile. */
   packages?: string[];
 }
@@ -26,7 +26,7 @@ const PROGRAMS: Record<string, Program> = {
   "y-websocket with Node.js": {
     port: 1234,
     env: { HOST: "0.0.0.0" },
-    answers: { GET: 200, POST: 200 },
+    expectedStatuses: { GET: 200, POST: 200 },
     packages: ["y-websocket@1.5.3", "yjs@13.6.27"],
     // The program ignores SIGTERM.
     dockerfile: `FROM debian:trixie-slim
@@ -40,7 +40,7 @@ CMD ["node", "/node_modules/y-websocket/bin/server.js"]
   "httpbin with gunicorn": {
     port: 8080,
     env: {},
-    answers: { GET: 200, POST: 405 },
+    expectedStatuses: { GET: 200, POST: 405 },
     dockerfile: `FROM debian:trixie-slim
 RUN ${APT} python3-httpbin gunicorn
 USER nobody
@@ -111,7 +111,7 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
       readFileSync(join(lab.folder, `Pulumi.${lab.stack}.yaml`), "utf8"),
     ];
     expect(Object.keys(await runningServers(lab))).toEqual(names(2));
-    expect((await get(portOf(lab, "httpPort"))).status).toBe(program.answers.GET);
+    expect((await get(portOf(lab, "httpPort"))).status).toBe(program.expectedStatuses.GET);
     expect(await inContainer(lab, "s1", "id", "-un")).toBe("nobody\n");
     expect(await inContainer(lab, "s1", "cat", "/run/secrets/database")).toBe(secret);
     expect(shown.filter((text) => text.includes(secret))).toEqual([]);
@@ -150,7 +150,7 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
     async (what, cause) => {
       const opening = new AbortController();
       const sockets = program.packages ? openSockets(portOf(lab, "httpPort"), opening.signal) : [];
-      const { answers } = program;
+      const { expectedStatuses } = program;
       const result = await underLoad(
         lab,
         async () => {
@@ -160,7 +160,7 @@ describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program
             expect(Object.values(await runningServers(lab))).toEqual(serving.map(() => "UP L7OK")),
           );
         },
-        { answers },
+        { expectedStatuses },
       );
       opening.abort();
       const opened = await sockets;
@@ -207,7 +207,7 @@ describe("after a mistake, up fails with an explanation, and the nodes continue 
     async (_what, breakApp, repair, message) => {
       await breakApp();
       await lab.configure("readyTimeout", "10");
-      const { answers } = PROGRAMS["httpbin with gunicorn"];
+      const { expectedStatuses } = PROGRAMS["httpbin with gunicorn"];
       const { lost } = await underLoad(
         lab,
         async () => {
@@ -216,7 +216,7 @@ describe("after a mistake, up fails with an explanation, and the nodes continue 
           expect(code).not.toBe(0);
           expect(output).toMatch(message);
         },
-        { answers },
+        { expectedStatuses },
       );
       expect(lost).toEqual([]);
       await repair();

@@ -61,7 +61,7 @@ test("`replicas` scales the site, and a new version loses no request", async () 
       user.write({ "web/Dockerfile": `${user.read("web/Dockerfile")}ENV VERSION=2\n` });
       await run("pulumi up");
     },
-    { answers: { GET: 200, POST: 501 } },
+    { expectedStatuses: { GET: 200, POST: 501 } },
   );
   expect(lost).toEqual([]);
   const after = await listNodes();

@@ -53,7 +53,7 @@ export class FakeSite {
     return [...this.declared].filter((name) => this.isHealthy(name));
   }
 
-  /** The nodes that the balancer reports as serving. It has not yet noticed that a container has stopped. */
+  /** The nodes that the balancer reports as serving. The list can include a container that has just stopped. */
   private get reported(): string[] {
     return [...this.declared].filter(
       (name) => this.containers.has(name) && !this.containers.get(name)!.isBroken,

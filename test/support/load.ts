@@ -35,7 +35,7 @@ export interface LoadOptions {
   /** After the work, the load continues until each shape has sent this number of GETs. */
   atLeast?: number;
   /** Expected status for each method, if the site does not run the lab's application. */
-  answers?: Record<Exchange["method"], number>;
+  expectedStatuses?: Record<Exchange["method"], number>;
   /** Address and host name of the site. By default, it is on 127.0.0.1 and has no name. */
   place?: { host: string; headers: { host: string } };
   /** Port of 127.0.0.1, if it is not the lab's `httpPort`. */
@@ -245,7 +245,7 @@ class Load {
     if (method === "GET") this.sent[shape]++;
     else exchange.id = randomUUID();
     const { id } = exchange;
-    const { answers, isSecure, place } = this.options;
+    const { expectedStatuses, isSecure, place } = this.options;
     const sent = (isSecure ? https : http).request({
       host: place?.host ?? "127.0.0.1",
       port: this.port,
@@ -261,13 +261,13 @@ class Load {
     try {
       const [response] = (await once(sent, "response")) as [http.IncomingMessage];
       const { statusCode } = response;
-      const isExpected = statusCode === (answers ?? LAB_STATUSES)[method];
+      const isExpected = statusCode === (expectedStatuses ?? LAB_STATUSES)[method];
       const body = await text(response).catch((error: unknown) => {
         exchange.isTruncated = isExpected;
         throw error;
       });
       if (!isExpected) exchange.lost = `status ${statusCode}`;
-      else if (id === undefined && !answers) {
+      else if (id === undefined && !expectedStatuses) {
         exchange.node = (JSON.parse(body) as { tag: string }).tag;
       }
     } catch (error) {

@@ -14,7 +14,7 @@ type Handler = (
 ) => unknown;
 
 const MIB = 2 ** 20;
-/** Gets one line for each request with a key. It is a file, because a request can crash the process. */
+/** The file with one line for each request with a key. A list in memory would not survive a crash. */
 const LOG = "/tmp/requests";
 const aborted = new Set<string>();
 

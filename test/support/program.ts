@@ -17,7 +17,7 @@ export const RUNNING: Found = {
   nodes: () => ({
     running: new Set(["s1"]),
     originalContainers: [],
-    spares: { nodes: [], left: ["spare1"] },
+    spares: { nodes: [], leftovers: ["spare1"] },
   }),
 };
 let mockFound = RUNNING;

@@ -116,7 +116,10 @@ export class RolloutSite {
     const work = async () => {
       outcome = await this.update(disturbance);
     };
-    const load = await underLoad(this.lab, work, { answers: { GET: 200, POST: 200 }, ...options });
+    const load = await underLoad(this.lab, work, {
+      expectedStatuses: { GET: 200, POST: 200 },
+      ...options,
+    });
     return { ...outcome!, load };
   }
 

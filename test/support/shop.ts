@@ -24,12 +24,12 @@ export interface Traits {
   /** Whether each version of the web service's image is pulled from a registry. */
   isPulled?: true;
   /** Whether the compose file has no `name`, so that the project is named after its folder. */
-  isUnnamed?: true;
+  lacksProjectName?: true;
   /**
-   * Where the web service stores its data. `unnamed` is an anonymous volume, which the store then uses too. `image` is
+   * Where the web service stores its data. With `anonymous`, the store has an anonymous volume too. `image` is
    * a `VOLUME` of the image.
    */
-  data?: "volume" | "folder" | "unnamed" | "image";
+  data?: "volume" | "folder" | "anonymous" | "image";
   /** Whether the web service locks a file in its data, and exits if it cannot. */
   locks?: true;
   /** Whether each start of the web service and the store takes two seconds. */
@@ -94,7 +94,7 @@ export class Shop {
   folder: string;
   readonly others: OtherService[];
   /** Whether the project has the name of its folder. */
-  isUnnamed: boolean;
+  lacksProjectName: boolean;
   /** The version of each service in the project's files. */
   readonly versions = { web: "1", store: "1", worker: "1" };
   /** Whether the image of the web service has `VOLUME /data`. */
@@ -113,7 +113,7 @@ export class Shop {
     private readonly proxyPort = 0,
   ) {
     this.others = OTHER_SERVICES.filter((other) => traits[other]);
-    this.isUnnamed = traits.isUnnamed ?? false;
+    this.lacksProjectName = traits.lacksProjectName ?? false;
     this.hasImageVolume = traits.data === "image";
     this.folder = join(mkdtempSync(join(tmpdir(), "shop-")), name);
     mkdirSync(join(this.folder, "data"), { recursive: true });
@@ -160,7 +160,7 @@ export class Shop {
     this.write();
   }
 
-  /** Image of the proxy. Its name tells the program that it contains nginx. */
+  /** Image of the proxy. The program recognizes nginx by this name. */
   get nginx(): string {
     return `${this.name}/nginx`;
   }
@@ -178,7 +178,7 @@ export class Shop {
 
   /** Writes the project's name into the compose file. */
   keepName(): void {
-    this.isUnnamed = false;
+    this.lacksProjectName = false;
     this.write();
   }
 
@@ -230,7 +230,7 @@ export class Shop {
     };
     const external = mapValues(this.externalVolumes, (name) => ({ name, external: true }));
     const volumes = { uploads: {}, goods: {}, ...(hasExternalVolumes && external) };
-    const model = { ...(!this.isUnnamed && { name: this.name }), services, volumes };
+    const model = { ...(!this.lacksProjectName && { name: this.name }), services, volumes };
     // JSON is valid YAML.
     writeFileSync(this.compose, JSON.stringify(model, undefined, 2));
   }
@@ -262,7 +262,7 @@ export class Shop {
     });
     const condition = store === "healthy" ? "service_healthy" : "service_started";
     const dependency = { condition, restart: store === "restart" };
-    const dataMounts = { volume: "uploads:/data", folder: "./data:/data", unnamed: "/data" };
+    const dataMounts = { volume: "uploads:/data", folder: "./data:/data", anonymous: "/data" };
     return {
       ...service,
       ports: ["8000"],
@@ -281,7 +281,7 @@ export class Shop {
     return {
       ...service,
       expose: ["8000"],
-      volumes: [...service.volumes, this.traits.data === "unnamed" ? "/data" : "goods:/data"],
+      volumes: [...service.volumes, this.traits.data === "anonymous" ? "/data" : "goods:/data"],
       healthcheck: {
         test: ["CMD", "perl", "-MIO::Socket::INET", "-e", connect],
         interval: "500ms",

@@ -53,7 +53,7 @@ export class ShopData {
   /** Notes that Docker Compose is about to create a service's container, which gets a new anonymous volume. */
   noteNewContainer(service: ServiceWithData): void {
     const { hasImageVolume, traits } = this.shop;
-    const isAnonymous = traits.data === "unnamed" || (service === "web" && hasImageVolume);
+    const isAnonymous = traits.data === "anonymous" || (service === "web" && hasImageVolume);
     if (!isAnonymous) return;
     this.hasDiverged ||= this.volumes.length > 0 || service in this.marks;
     // The nodes keep their volume.

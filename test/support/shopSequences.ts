@@ -11,8 +11,8 @@ const traits: fc.Arbitrary<Traits> = fc
   .record({
     nodeCount: maybe(1, 2, 3),
     image: maybe<Traits>({ isBuilt: true }, { isPulled: true }),
-    isUnnamed: maybe(true as const),
-    data: maybe("volume" as const, "folder" as const, "unnamed" as const, "image" as const),
+    lacksProjectName: maybe(true as const),
+    data: maybe("volume" as const, "folder" as const, "anonymous" as const, "image" as const),
     // Most shops have no lock, because a lock limits the shop to one node.
     locks: fc.constantFrom(undefined, undefined, undefined, true as const),
     isSlow: maybe(true as const),
@@ -38,7 +38,7 @@ const COUNTS = ["1", "2", "3"];
 const join = (...parts: string[][]) =>
   fc.tuple(...parts.map((part) => fc.constantFrom(...part))).map((words) => words.join(" "));
 
-/** Steps with their weight. They are possible only if the condition holds. */
+/** Steps with their weight. A step is possible only if its condition holds. */
 type Choice = [weight: number, steps: fc.Arbitrary<string>, condition?: boolean];
 
 function choose(...choices: Choice[]): fc.Arbitrary<string> {

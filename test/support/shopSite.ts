@@ -187,7 +187,7 @@ export class ShopSite {
 
   /** Renames the folder. If the project was named after it, `up` has to refuse, because it would start without data. */
   private async move(): Promise<void> {
-    const hadName = !this.shop.isUnnamed;
+    const hadName = !this.shop.lacksProjectName;
     this.shop.move();
     await this.lab.configure("app", this.shop.compose);
     if (hadName) return;

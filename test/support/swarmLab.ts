@@ -277,7 +277,7 @@ export const SWARM_FAULTS: SwarmFault[] = [
   },
   {
     name: "a machine disconnected and reconnected",
-    // When the machine is connected again, Swarm replaces its balancer. Its port is closed in the meantime.
+    // When the machine is connected again, Swarm replaces its balancer. The machine's port is closed in the meantime.
     closed: [2],
     async run(swarm) {
       const [first, second, third] = swarm.machines;

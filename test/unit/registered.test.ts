@@ -89,7 +89,7 @@ const EMPTY_ENGINE: Found = { nodes: findNodes({}) };
 /** What the checks can find on the engine before an update. */
 const SITUATIONS: Record<string, Found> = {
   "after an interrupted update": {
-    nodes: findNodes({ running: [1], spares: ["spare1"], left: ["spare2"] }),
+    nodes: findNodes({ running: [1], spares: ["spare1"], leftovers: ["spare2"] }),
     site: {
       stopped: ["db", "worker"],
       outdated: ["db"],
@@ -101,7 +101,7 @@ const SITUATIONS: Record<string, Found> = {
   },
   "without room for spare nodes": { nodes: findNodes({ running: [1, 2], warning: "no room" }) },
   "during a migration from Docker Compose": {
-    nodes: findNodes({ running: [1, 2], spares: ["spare1"], former: ["old-web-1"] }),
+    nodes: findNodes({ running: [1, 2], spares: ["spare1"], originals: ["old-web-1"] }),
   },
 };
 
@@ -109,22 +109,22 @@ interface Containers {
   /** Numbers of the nodes that run. */
   running?: number[];
   spares?: string[];
-  left?: string[];
-  former?: string[];
+  leftovers?: string[];
+  originals?: string[];
   warning?: string;
 }
 
 function findNodes(containers: Containers): Found["nodes"] {
-  const { running = [], spares = [], left = [], former = [], warning } = containers;
+  const { running = [], spares = [], leftovers = [], originals = [], warning } = containers;
   return ({ config, nodes }) => ({
     running: new Set(running.map((number) => nodes[0].name.replace(/\d+$/, String(number)))),
-    originalContainers: former,
+    originalContainers: originals,
     spares: {
       nodes: spares.map((name) => ({
         ...planContainer(config, name, "backend"),
         address: "10.20.30.200",
       })),
-      left,
+      leftovers,
       warning,
     },
   });

@@ -42,7 +42,7 @@ if (lockFile && (!isUpToDate || (needsDevPackages && !hasDevPackages))) {
     fail("npm ci failed. Read its message above, then run the same command again.");
   }
   if (omitted.length > 0) {
-    // `--omit=dev` also omits these commands. They are a dev dependency, because an installed package has its own.
+    // `--omit=dev` also omits these commands. Only a clone needs them as a dependency: an installed package has `bin`.
     const packages = join(cwd, "node_modules");
     symlinkSync("../tools/pulumi", join(packages, "pulumi"));
     for (const name of ["pulumi", "scaling-lab"]) {

@@ -22,7 +22,7 @@ import {
 } from "./measurement";
 import { findTrafficProblem } from "./problems";
 
-/** Marks the two nodes that join the finished lab. Its value is the lab's id. */
+/** Marks the two nodes that join the finished lab. The label's value is the lab's id. */
 const LABEL = "dynamic-scaling-lab.measurement";
 const JOINING = ["measure1", "measure2"];
 

@@ -3,7 +3,7 @@ import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type Docker from "dockerode";
-import { ofProject } from "../../hosting/compose/containers";
+import { buildProjectFilter } from "../../hosting/compose/containers";
 import type { ComposeModel } from "../../hosting/compose/model";
 import { runCompose } from "../../hosting/compose/run";
 import { addressOn } from "../../lib/engine/address";
@@ -56,7 +56,10 @@ export const connectMachine = ({ dockerHost, name }: SwarmMachine) =>
 /** All machines, running or not, in the order of their numbers. */
 export async function listMachines(): Promise<SwarmMachine[]> {
   const docker = connectDocker();
-  const containers = await docker.listContainers({ all: true, filters: ofProject(PROJECT) });
+  const containers = await docker.listContainers({
+    all: true,
+    filters: buildProjectFilter(PROJECT),
+  });
   const infos = await Promise.all(containers.map(({ Id }) => docker.getContainer(Id).inspect()));
   return infos
     .filter(({ Name }) => Name !== `/${REGISTRY_NAME}`)

@@ -103,7 +103,7 @@ async function changeAll(service: Name, version: string): Promise<void> {
     {
       ...(service === "api" && { place: { host: "127.0.0.1", headers: { host: "api.test" } } }),
       rate: 10,
-      answers: { GET: 200, POST: 200 },
+      expectedStatuses: { GET: 200, POST: 200 },
     },
   );
   expect(exchanges.filter(({ lost }) => lost)).toEqual([]);
@@ -141,8 +141,8 @@ test("after a state from before the route is restored, start loses no request to
   await lab.succeed("stack", "import", "--file", file, "--stack", lab.stack);
   const start = async () => expect(await lab.run("start")).toMatchObject({ code: 0 });
   const place = { host: "127.0.0.1", headers: { host: "api.test" } };
-  const answers = { GET: 200, POST: 200 };
-  const { lost } = await underLoad(lab, start, { place, answers, rate: 10 });
+  const expectedStatuses = { GET: 200, POST: 200 };
+  const { lost } = await underLoad(lab, start, { place, expectedStatuses, rate: 10 });
   expect(lost).toEqual([]);
 });
 

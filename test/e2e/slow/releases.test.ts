@@ -105,7 +105,7 @@ test.each(SITES)(
     try {
       await lab.configure("app", shop.compose);
       await released.up();
-      const load: LoadOptions = { answers: { GET: 200, POST: 200 } };
+      const load: LoadOptions = { expectedStatuses: { GET: 200, POST: 200 } };
       let readPages = async () => (await get(portOf(lab, "httpPort"))).body;
       if (feature !== "a compose file") {
         pebble = await Pebble.start(lab);
@@ -166,7 +166,7 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
     await asReleased(lab, "4f30ce2").up();
     const volumes = await listVolumes();
     const store = (await engine.getContainer("e2e-release-compose-notes-store-1").inspect()).Id;
-    const answers = { GET: 200, POST: 200 };
+    const expectedStatuses = { GET: 200, POST: 200 };
     const takeOver = async () => {
       const update = lab.startUpdate();
       await eventually(() => isNew("s1"));
@@ -174,7 +174,7 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
       await once(update, "exit");
       await lab.up();
     };
-    await expectNoLossUnlessBalancerReplaced(lab, takeOver, { answers });
+    await expectNoLossUnlessBalancerReplaced(lab, takeOver, { expectedStatuses });
     await Promise.all(names(3).map(isNew));
     expect(await listVolumes()).toEqual(volumes);
     expect((await engine.getContainer(store).inspect()).State.Running).toBe(true);
@@ -197,7 +197,7 @@ test.each(ON_THIS_ENGINE)("this version takes over a Dockerfile app of %s", asyn
     writeFileSync(join(lab.folder, "shop/Dockerfile"), dockerfile);
     await lab.configure("app", join(lab.folder, "shop"));
     await asReleased(lab, version).up();
-    await takeOver(lab, { answers: { GET: 200, POST: 501 } });
+    await takeOver(lab, { expectedStatuses: { GET: 200, POST: 501 } });
     expect((await lab.container("s1").inspect()).Config.Labels).toHaveProperty([COMPOSE_LABEL]);
   } finally {
     await lab.remove();

@@ -4,7 +4,7 @@ import type { Sequence } from "../../support/shopSite";
 
 const SEQUENCES: Sequence[] = [
   {
-    shop: { nodeCount: 1, data: "volume", store: "started", isUnnamed: true },
+    shop: { nodeCount: 1, data: "volume", store: "started", lacksProjectName: true },
     steps: [
       "up",
       "close",
@@ -37,7 +37,7 @@ const SEQUENCES: Sequence[] = [
   },
   {
     // Once the containers are gone, only the volume records identify the anonymous volumes of web and store.
-    shop: { nodeCount: 1, data: "unnamed", store: "started" },
+    shop: { nodeCount: 1, data: "anonymous", store: "started" },
     steps: [
       "docker compose up --detach",
       "up",

@@ -92,7 +92,7 @@ describe("a service with more than the port of the balancer", () => {
     [{ keepPorts: true, appProject: "copy" }, []],
   ])("with %j, the relay also publishes %j", (change, expected) => {
     const { app, relay } = read(change);
-    expect(app.compose!.kept.map(({ published }) => published)).toEqual(expected);
+    expect(app.compose!.relayPorts.map(({ published }) => published)).toEqual(expected);
     expect(relay !== undefined).toBe(expected.length > 0);
   });
 

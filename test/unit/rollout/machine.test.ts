@@ -78,7 +78,7 @@ function setUp({ isAdopted, leaving, replaced = [], serving, stage, trial }: Sta
     arriving: (trial ?? replaced).map(toNode),
     ids: Object.fromEntries(replaced.map((name) => [name, site.add(name, "new", false)])),
     leaving,
-    spares: names.filter((name) => name.startsWith("spare")),
+    existingSpares: names.filter((name) => name.startsWith("spare")),
     before: { declared: names.map(toNode), serving: names },
     previousHealth: { path: "/", status: "200" },
     isAdopted,

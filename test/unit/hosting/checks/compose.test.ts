@@ -26,8 +26,8 @@ const MODEL: ComposeModel = {
 
 const declareLab = (model: ComposeModel): DeclaredLab => {
   const topology = planTopology(LAB);
-  const kept = [{ target: 443, published: "443" }];
-  const compose = { kept, model, service: "web" } as ComposeApp;
+  const relayPorts = [{ target: 443, published: "443" }];
+  const compose = { relayPorts, model, service: "web" } as ComposeApp;
   return { config: LAB, topology: { ...topology, app: { ...topology.app, compose } } };
 };
 
@@ -35,7 +35,7 @@ const EMPTY: Host = {
   engine: { address: "", source: "", version: "", api: "", isPodman: false },
   networks: [],
   containers: [],
-  left: [],
+  unrecordedObjects: [],
   refused: {},
   recorded: parseRecorded([], "test"),
 };

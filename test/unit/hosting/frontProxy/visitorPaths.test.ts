@@ -38,7 +38,7 @@ function find(services: Record<string, Service>, change: Change = {}) {
       configs.map((config) => [config.source, { content: files[config.target] }]),
     ),
   };
-  const common = { port: 8000, kept: [], hasCallers: true };
+  const common = { port: 8000, relayPorts: [], needsRelay: true };
   const served = [
     { ...common, service: "web", ...web },
     { ...common, service: "api" },
@@ -210,13 +210,18 @@ test.each<[string, Record<string, Service>, Change, string[]]>([
   ],
   ["a database", { db: { image: "custom", ports: [{ target: 5432, published: "5432" }] } }, {}, []],
   ["an administrator's tool", { tool: { image: "adminer", ports: PUBLIC } }, {}, []],
-  ["the web service", {}, { web: { kept: PUBLIC } }, ["web publishes port 8000"]],
-  ["its own certificate", {}, { web: { kept: ports } }, ["web publishes port 443"]],
-  ["its port for SSH", {}, { web: { kept: [{ target: 22, published: "2222" }] } }, []],
-  ["its relay, for this machine", {}, { web: { kept: LOCAL }, publishAddress: "127.0.0.1" }, []],
+  ["the web service", {}, { web: { relayPorts: PUBLIC } }, ["web publishes port 8000"]],
+  ["its own certificate", {}, { web: { relayPorts: ports } }, ["web publishes port 443"]],
+  ["its port for SSH", {}, { web: { relayPorts: [{ target: 22, published: "2222" }] } }, []],
+  [
+    "its relay, for this machine",
+    {},
+    { web: { relayPorts: LOCAL }, publishAddress: "127.0.0.1" },
+    [],
+  ],
   ["a tunnel", { tunnel: { image: "cloudflare/cloudflared" } }, {}, ["address: the tunnel"]],
   ["the Traefik of another project", { web: labelled() }, {}, ["address: "]],
-  ["the same without a relay", { web: labelled() }, { web: { hasCallers: false } }, ["directly"]],
+  ["the same without a relay", { web: labelled() }, { web: { needsRelay: false } }, ["directly"]],
   ["nginx-proxy", { web: { image: "web", environment: { VIRTUAL_HOST: "a" } } }, {}, ["directly"]],
 ])("the port of %s", (_, services, change, expected) => {
   expectGaps(listGaps(services, change), expected);
@@ -268,6 +273,6 @@ describe("the callers of a relay", () => {
     expect(find({ web: { image: "web", networks: { all: null } } }).callers?.relays).toEqual([
       "web",
     ]);
-    expect(find({}, { web: { kept: LOCAL } }).callers?.relays).toEqual(["web"]);
+    expect(find({}, { web: { relayPorts: LOCAL } }).callers?.relays).toEqual(["web"]);
   });
 });

@@ -49,7 +49,7 @@ const bare: Host = {
   engine,
   networks: [network("bridge", undefined, "172.17.0.0/16", "fd00::/80"), network("host")],
   containers: [],
-  left: [],
+  unrecordedObjects: [],
   refused: {},
   recorded: parseRecorded([], "test"),
 };

@@ -91,7 +91,14 @@ const engine = {
   isPodman: false,
 };
 const recorded = parseRecorded([], "test");
-const bare = { engine, networks: [], containers: [], left: [], refused: {}, recorded } as Host;
+const bare = {
+  engine,
+  networks: [],
+  containers: [],
+  unrecordedObjects: [],
+  refused: {},
+  recorded,
+} as Host;
 const check = (lowestPort: number | undefined, overrides: Partial<Host> = {}) => {
   const config = { ...LAB, httpPort: 80 };
   const lab = { config, topology: planTopology(config) };

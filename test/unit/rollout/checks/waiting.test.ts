@@ -25,8 +25,12 @@ const cluster: ClusterView = {
 };
 const running = [container("ha"), container("s1"), container("s2")];
 
-function find(containers: Container[], view: ClusterView | null = cluster, left = [""]) {
-  return findWaiting(lab, { containers, left }, view ?? undefined);
+function find(
+  containers: Container[],
+  view: ClusterView | null = cluster,
+  unrecordedObjects = [""],
+) {
+  return findWaiting(lab, { containers, unrecordedObjects }, view ?? undefined);
 }
 const nothing = { waiting: {}, surplus: {}, unrecorded: [] };
 

@@ -42,7 +42,7 @@ test.each([
     findFreeSubnet: () => Promise.resolve("10.0.0.0/24"),
   }));
   const init =
-    jest.requireActual<typeof import("../../../tools/init")>("../../../../tools/init").default;
+    jest.requireActual<typeof import("../../../../tools/init")>("../../../../tools/init").default;
   jest.spyOn(console, "log").mockImplementation();
   mkdirSync(program, { recursive: true });
   process.chdir(folder);

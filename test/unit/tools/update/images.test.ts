@@ -170,7 +170,7 @@ describe("an image is refused", () => {
       arriving: trial.map(toNode),
       ids: {},
       leaving: ["s1"],
-      spares: [],
+      existingSpares: [],
       before: { declared: [toNode("s1")], serving: site.serving },
       previousHealth: { path: "/", status: "200" },
     };
