@@ -12,7 +12,7 @@ backend:
 plugins:
   providers:
     - { name: lab, path: ./plugins/lab }
-    # Starts the official provider. If it cannot be downloaded, plugins/docker steps in.
+    # Starts the official provider. If it cannot be downloaded, the fallback in plugins/docker runs instead.
     - { name: docker, path: ./plugins/docker-auto }
 # The defaults, for `npx pulumi config`. docs/reference.md describes the keys.
 config:

@@ -61,7 +61,7 @@ function start(command: string, env: NodeJS.ProcessEnv = {}, cwd = shop) {
   executed.add(command);
   const adapted = adapt(command)
     .replace("git+URL", join(folder, "package.tgz"))
-    .replace(/\bURL\b/, join(folder, "origin"))
+    .replace("PROJECT_URL", join(folder, "origin"))
     .replace("BRANCH", "more-nodes");
   const options = {
     cwd,
@@ -156,7 +156,7 @@ beforeAll(async () => {
   // The first setting creates the stack `dev`, as the first start on this computer does.
   await runCommand("npx pulumi config set nodeCount 2");
   await runCommand(
-    `git add --all; git commit -m first; git remote add origin URL; git push -u origin main`,
+    `git add --all; git commit -m first; git remote add origin PROJECT_URL; git push -u origin main`,
   );
 });
 afterAll(async () => {

@@ -59,6 +59,12 @@ describe.each(DOCUMENTS)("%s", (file) => {
   });
 });
 
+test.each(["CONTRIBUTING.md", "docs/architecture.md"])("the identifiers in %s exist", (file) => {
+  const isInCode = (name: string) =>
+    spawnSync("git", ["grep", "--quiet", "--word-regexp", name, "--", "*.ts"]).status === 0;
+  expect(findMissing(file, /`(\w*[A-Z]\w*)`/g, isInCode)).toEqual([]);
+});
+
 test("git does not ignore what students hand in", () => {
   const { stdout, status } = spawnSync("git", [
     "check-ignore",
