@@ -2,7 +2,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { planSite } from "../lib/checks/planSite";
 import { buildDeclaration } from "../lib/plan/declaration";
 import { planTopology } from "../lib/plan/planTopology";
-import type { Recorded } from "../lib/plan/recorded";
+import type { StackState } from "../lib/plan/stackState";
 import { serversOf } from "../lib/plan/topology";
 import type { LabConfig } from "../lib/settings/labConfig";
 import { inspectEngine } from "../rollout/checks/inspectEngine";
@@ -16,7 +16,7 @@ import { planRollout } from "../rollout/planRollout";
  *
  * @throws pulumi.RunError with all conflicts, before anything changes
  */
-export async function planLab(config: LabConfig, state: Recorded, parent?: pulumi.Resource) {
+export async function planLab(config: LabConfig, state: StackState, parent?: pulumi.Resource) {
   const site = await planSite(
     config,
     state,

@@ -1,12 +1,12 @@
 /** What Pulumi's state records about a site's compose file and its shared proxy. */
 import type { Host } from "../lib/checks/host";
-import type { Recorded, RecordedResource } from "../lib/plan/recorded";
+import type { StackState, RecordedResource } from "../lib/plan/stackState";
 import type { ImagesByService } from "../lib/settings/version";
 import { imageOf, listExternalVolumes, type ComposeModel, type Service } from "./compose/model";
 import { LAB_NETWORK } from "./compose/nodeModel";
 import { readRecordedServices, type RecordedServices } from "./compose/stopped";
 
-export interface HostingState extends Recorded {
+export interface HostingState extends StackState {
   /** Addresses of the nodes that Docker Compose runs, by node name. */
   addresses: Map<string, string>;
   /** Names of the shared proxy's containers that serve this site, one for each address family. */
@@ -36,7 +36,7 @@ export type HostingResource = RecordedResource & {
   };
 };
 
-export function readHostingState(recorded: Recorded): HostingState {
+export function readHostingState(recorded: StackState): HostingState {
   const resources: HostingResource[] = recorded.resources;
   const outputsOf = (resourceType: string) =>
     resources.filter(({ type }) => type === resourceType).map(({ outputs }) => outputs);

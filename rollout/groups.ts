@@ -5,23 +5,23 @@ import type { ContainerPlan } from "../lib/engine/containerPlan";
 export interface PlannedStep<T = ContainerPlan> {
   name: string;
   /** Nodes that try the new version before any node is replaced. Set only for the first step. */
-  start?: T[];
+  trialNodes?: T[];
   /** Nodes that earlier steps have replaced. This step waits until they serve, and sends them requests again. */
-  serve: T[];
+  toVerify: T[];
   /** Nodes that this step drains, and that Docker then replaces. */
-  replace: T[];
+  toReplace: T[];
 }
 
 /** @param spares if there are none, the first group tries the new version itself, and its old containers are parked */
 export function planUpdate<T>(nodes: T[], spares: T[], groupCount: number): PlannedStep<T>[] {
   const groups = splitIntoGroups(nodes, groupCount);
-  return groups.map((replace, i) => {
+  return groups.map((toReplace, i) => {
     const replaced = groups.slice(0, i).flat();
     return {
       name: `group${i + 1}`,
-      ...(i === 0 && { start: spares.length > 0 ? spares : replace }),
-      serve: nodes.filter((node) => replaced.includes(node)),
-      replace,
+      ...(i === 0 && { trialNodes: spares.length > 0 ? spares : toReplace }),
+      toVerify: nodes.filter((node) => replaced.includes(node)),
+      toReplace,
     };
   });
 }

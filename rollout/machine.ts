@@ -11,8 +11,8 @@
  * If a spare node fails, the outcome depends on whether the old nodes are still there:
  *
  * - Up to the end of the first `drain`, the phase fails, `restore` puts the old nodes back, and `withdraw` removes the spare
- *   nodes. health/watch.ts detects a container that stops or keeps crashing, and `requireSuccessor` in traffic.ts detects that
- *   no spare node is healthy any more.
+ *   nodes. health/watch.ts detects a container that stops or keeps crashing. The canary check detects an unhealthy spare node.
+ *   During the drain, `requireSuccessor` in traffic.ts detects that no spare node is healthy any more.
  * - From `replace` on, the rollout no longer watches the spare nodes, because the way back is gone. HAProxy stops using a
  *   failed one, Docker restarts it if it has crashed, and the update succeeds if the replaced nodes pass `verify`.
  *

@@ -6,7 +6,7 @@ import { namesOf, type StageState, type RolloutTools, type BalancerNodes } from 
 
 /** @param isInterrupted whether Pulumi is exiting, so that little time is left */
 type PhaseHandler = (
-  rollout: StageState,
+  state: StageState,
   tools: RolloutTools,
   isInterrupted: boolean,
 ) => Promise<void>;
@@ -17,8 +17,8 @@ const INTERRUPTED_DRAIN_S = 1;
 const SERVING_WITHIN_MS = 3000;
 
 export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
-  async surge(rollout, { containers }) {
-    rollout.ids = await containers.surge();
+  async surge(state, { containers }) {
+    state.ids = await containers.surge();
   },
 
   canary: ({ arriving, ids, leaving }, { traffic }) => traffic.compare(arriving, ids, leaving),

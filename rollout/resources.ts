@@ -77,7 +77,7 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
       timeoutSeconds,
     });
     steps.push(step.done);
-    for (const node of group.replace) {
+    for (const node of group.toReplace) {
       // A new node has no visitors, so it starts at once, unless a surplus node could still hold a lock or a port.
       const mustWait = running.has(node.name) || Object.keys(surplus).length > 0;
       containerIds[node.name] = factory.create(
@@ -109,32 +109,32 @@ export class RollingStep extends LabResource {
   declare readonly done: pulumi.Output<string>;
   declare readonly versions: pulumi.Output<Record<string, string>>;
   /** The versions of the nodes, if this step starts their next containers itself. */
-  readonly tried?: pulumi.Output<Record<string, string>>;
+  readonly trialVersions?: pulumi.Output<Record<string, string>>;
 
   constructor(name: string, inputs: RollingStepInputs, opts: LabResourceOptions) {
     super("RollingStep", name, { ...inputs, done: undefined }, opts);
-    if (inputs.__spares?.inPlace) this.tried = this.versions;
+    if (inputs.__spares?.inPlace) this.trialVersions = this.versions;
   }
 }
 
 function buildGroupInputs(
-  { replace, serve, start }: PlannedStep,
+  { toReplace, toVerify, trialNodes }: PlannedStep,
   containerIds: DeclaredNodes["containerIds"],
   args: RolloutArgs,
 ): RollingStepInputs {
   const { surplus, versions } = args.rollout;
-  const recorded = replace.flatMap(({ name }) =>
+  const recorded = toReplace.flatMap(({ name }) =>
     versions?.[name] ? [[name, versions[name]] as const] : [],
   );
   const unrecorded = args.rollout.unrecorded.filter((name) =>
-    replace.some((node) => node.name === name),
+    toReplace.some((node) => node.name === name),
   );
   return {
-    ...buildStepInputs(serve, containerIds, args),
-    versions: digestVersions(replace, args),
+    ...buildStepInputs(toVerify, containerIds, args),
+    versions: digestVersions(toReplace, args),
     ...(recorded.length > 0 && { __before: Object.fromEntries(recorded) }),
-    __spares: start && buildTrial(start, args),
-    ...(start && Object.keys(surplus).length > 0 && { surplus }),
+    __spares: trialNodes && buildTrial(trialNodes, args),
+    ...(trialNodes && Object.keys(surplus).length > 0 && { surplus }),
     ...(unrecorded.length > 0 && { __unrecorded: unrecorded }),
   };
 }
@@ -170,6 +170,7 @@ function buildTrial(nodes: ContainerPlan[], { factory, rollout }: RolloutArgs): 
   const trialNodes = nodes.map((node) => {
     const { name, address } = node;
     const inputs = factory.buildInputs(node, isSpare);
+    // Like a manually added node, a spare node is not in Pulumi's state, and `destroy` has to find it by this label.
     const spareLabels = [MANUAL_NODE_LABEL, SPARE_LABEL].map((label) => ({ label, value: name }));
     const labels = isSpare ? [...inputs.labels, ...spareLabels] : inputs.labels;
     return { name, address, hasAgent: !isSpare && app.hasAgent, container: { ...inputs, labels } };

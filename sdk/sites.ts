@@ -10,7 +10,7 @@ import {
 import { declareHosting } from "../hosting";
 import type { ExternalInputs } from "../hosting/components/nodeInputs";
 import declareSite from "../index";
-import { readRecorded } from "../lib/checks/readRecorded";
+import { readStackState } from "../lib/checks/readStackState";
 import { isInline } from "../lib/checks/isInline";
 import { isMocked } from "../lib/checks/isMocked";
 import { checkKeys } from "../lib/settings/configKeys";
@@ -99,7 +99,7 @@ async function declareIn(
     // The connection to Pulumi identifies this run of the program.
     refuseTaken(config, pulumi.runtime.getMonitor()!);
     if (!external) return await declareSite(config, parent);
-    return await declareHosting(config, await readRecorded(name), { parent }, external);
+    return await declareHosting(config, await readStackState(name), { parent }, external);
   } catch (error) {
     // Other resources of the program may have changed, so the message speaks only of this site.
     const message = nameArguments((error as Error).message);

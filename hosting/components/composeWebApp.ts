@@ -11,7 +11,7 @@ import { declareRollout, type DeclaredNodes, type NodeFactory } from "../../roll
 import { listImageVolumes } from "../compose/anonymousVolumes";
 import type { Restarts } from "../compose/changes";
 import { mapValues, omit } from "../compose/model";
-import { buildComposeNodeModel, findHooks, type ComposeNodeModel } from "../compose/nodeModel";
+import { buildSingleNodeModel, findHooks, type ComposeNodeModel } from "../compose/nodeModel";
 import { isScratch, listSharedMounts } from "../compose/sharedData";
 import type { NodeUpdateInputs } from "../resources/composeNode";
 import { buildComposeNodeInputs, type ExternalInputs } from "./nodeInputs";
@@ -82,7 +82,7 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
       return texts.length > 0 ? [id, ...texts].join(" ") : id;
     });
 
-  const startsAlone = mustFirstStartAlone(backend, image);
+  const startsAlone = firstNodeStartsAlone(backend, image);
   const firstCheck = {
     address: nodes[0].address,
     health: completeHealth(app.health),
@@ -95,7 +95,7 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
     version,
     // A new port alone changes no container. The port still counts here, so that spare nodes test it.
     listFixedSettings: (node) => [
-      buildComposeNodeModel(app.node!, node, topology.network.name),
+      buildSingleNodeModel(app.node!, node, topology.network.name),
       app.port,
     ],
     buildInputs: (node, isSpare) =>
@@ -104,11 +104,11 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
     probeImage: balancerImage,
     hooks: hooks && pulumi.secret(hooks),
 
-    create(node, dependsOn, { tried }) {
+    create(node, dependsOn, { trialVersions }) {
       const isFirst = startsAlone !== false && !first;
       const updateInputs: NodeUpdateInputs = {
         restarts,
-        ...(tried && { __digest: tried.apply((versions) => versions[node.name]) }),
+        ...(trialVersions && { __digest: trialVersions.apply((versions) => versions[node.name]) }),
         ...(isFirst && { __first: choose(startsAlone, firstCheck, undefined) }),
       };
       const inputs = { ...buildComposeNodeInputs(node, model, args), ...updateInputs };
@@ -147,7 +147,7 @@ function choose<T>(condition: Condition, ifTrue: T, ifFalse: T): T | pulumi.Outp
  * In a first deployment, one node starts before the others if it fills shared volumes, or if other services wait for it.
  * That can depend on the `VOLUME`s of an image that only the update builds or pulls.
  */
-function mustFirstStartAlone(backend: FoundBackend, image: pulumi.Input<string>): Condition {
+function firstNodeStartsAlone(backend: FoundBackend, image: pulumi.Input<string>): Condition {
   const { app, nodes, running, service, shareable } = backend;
   if (running.size > 0) return false;
 

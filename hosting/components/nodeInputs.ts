@@ -5,7 +5,7 @@ import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { PROJECT_LABEL, ROLE_LABEL } from "../../lib/engine/labels";
 import type { Topology } from "../../lib/plan/topology";
 import { mapValues } from "../compose/model";
-import { buildComposeNodeModel, type ComposeNodeModel } from "../compose/nodeModel";
+import { buildSingleNodeModel, type ComposeNodeModel } from "../compose/nodeModel";
 import { isLabelled } from "../compose/webService";
 import { hideValues } from "./hideValues";
 
@@ -40,7 +40,7 @@ export function buildComposeNodeInputs(
     service,
     configs,
     ...parts
-  } = buildComposeNodeModel(model, container, topology.network.name);
+  } = buildSingleNodeModel(model, container, topology.network.name);
   // Traefik has to route to the relay, not to the nodes.
   const isHiddenFromTraefik =
     compose?.needsRelay && container.role === "backend" && isLabelled(service);

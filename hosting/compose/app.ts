@@ -23,7 +23,7 @@ declare module "../../lib/plan/app" {
 export interface ComposeApp {
   folder: string;
   model: ComposeModel;
-  /** Name of the web service. */
+  /** Name of the service that the nodes run: the web service or a routed service. */
   service: string;
   port: number;
   /** The ports that the relay publishes. */

@@ -114,7 +114,7 @@ export function buildSharedNodeModel(
 }
 
 /** Builds the model of one node. */
-export function buildComposeNodeModel(
+export function buildSingleNodeModel(
   { service, ...model }: ComposeNodeModel,
   { address, containerName, name, ports, role }: ContainerPlan,
   network: string,

@@ -130,7 +130,7 @@ function findOrOpenBatch(project: string): Batch {
 }
 
 /**
- * Starts a node with any name and address, in one batch with the other nodes that start at the same time.
+ * Starts a regular or spare node, in one batch with the other nodes that start at the same time.
  *
  * @returns the container's id
  */

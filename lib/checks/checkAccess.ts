@@ -2,7 +2,7 @@
 import { classifyRules, listIneffective, listRuleDependencies } from "../haproxy/customRules";
 import { formatGaps, type HiddenRequestPart } from "../haproxy/accessGaps";
 import type { ProxySettings } from "../haproxy/proxySettings";
-import type { Recorded } from "../plan/recorded";
+import type { StackState } from "../plan/stackState";
 import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 
 const DEPENDENCY_NAMES: Record<HiddenRequestPart, string> = {
@@ -55,7 +55,7 @@ export function checkAccess(
 /** Refuses an update that would let visitors bypass the balancer of a closed site. */
 export function checkClosed(
   { gaps = [] }: Pick<ProxySettings, "gaps">,
-  { proxy, resources }: Pick<Recorded, "proxy" | "resources">,
+  { proxy, resources }: Pick<StackState, "proxy" | "resources">,
 ): string[] {
   const hasComposeFile = resources.some(({ type }) => type === "lab:index:ComposeServices");
   // Older states do not record the gaps of a compose file.

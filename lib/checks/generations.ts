@@ -6,7 +6,7 @@
 import { connectDocker } from "../engine/connect";
 import { hasImage, isLostImage } from "../engine/image";
 import { GENERATION_LABEL, PREVIOUS } from "../engine/labels";
-import type { Recorded } from "../plan/recorded";
+import type { StackState } from "../plan/stackState";
 import { containersOf, type Topology } from "../plan/topology";
 import type { Host } from "./host";
 
@@ -37,7 +37,7 @@ export function planContainerGenerations(
 
 export async function planImageGenerations(
   { collector, images, registry }: Topology,
-  { buildArgs, imageIds }: Pick<Recorded, "buildArgs" | "imageIds">,
+  { buildArgs, imageIds }: Pick<StackState, "buildArgs" | "imageIds">,
 ): Promise<Generations> {
   const built = Object.values(images).filter((name) => buildArgs.has(name));
   // A Swarm pulls its images from the registry, so an update also works through a manager that did not build them.

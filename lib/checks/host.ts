@@ -7,7 +7,7 @@ import type { ContainerPlan } from "../engine/containerPlan";
 import type { DeclaredLab, Topology } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
 import { ALL_IPV4, ALL_IPV6, formatHostPort } from "../settings/publishAddress";
-import type { Recorded } from "../plan/recorded";
+import type { StackState } from "../plan/stackState";
 
 export type { DeclaredLab };
 
@@ -37,7 +37,7 @@ export interface Host {
   /** This lab's containers and networks that the state lacks, because it is stale or an update was interrupted. */
   unrecordedObjects: string[];
   /** What Pulumi's state says about the lab. */
-  recorded: Recorded;
+  recorded: StackState;
   /** Error codes of the ports on which the engine cannot listen, by {@link keyOf}. */
   refused: Record<string, string>;
   /** Addresses and routes of the host; undefined if they are unknown. */
@@ -58,7 +58,7 @@ export interface HostContainer {
   /** State that Docker reports: running, exited, paused, … */
   state: string;
   ports: HostPort[];
-  /** For a manually added node: its name in the lab. */
+  /** For a manually added node: its node name, such as `s9`. */
   manualNodeName?: string;
   /** Whether the container is a spare node, which only runs during an update. */
   spare?: boolean;
@@ -104,13 +104,13 @@ export function keyOf({ ip, port }: HostPort): string {
   return formatHostPort(ip, port);
 }
 
-/** Names of containers on the engine, by their names in the lab. */
+/** Names of containers on the engine, by node name, such as `s1` or `ha`. */
 export type ContainerNames = Record<string, string>;
 
 /** The steps that differ between the lab, your application on one engine, and a Swarm. */
 export interface SitePlanner {
   /** Turns the settings into names, addresses and ports. */
-  plan: (config: LabConfig, recorded: Recorded) => Topology;
+  plan: (config: LabConfig, recorded: StackState) => Topology;
   /** Checks the files of your application. */
   checkFiles?: (lab: DeclaredLab) => { problems: string[]; warnings: string[] };
   /** Host ports and paths to inspect, in addition to the ports of the site's planned containers. */

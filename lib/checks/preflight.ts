@@ -18,7 +18,7 @@ import {
   type EngineFindings,
   type SitePlanner,
 } from "./host";
-import type { Recorded } from "../plan/recorded";
+import type { StackState } from "../plan/stackState";
 import { inspectHost } from "./inspectHost";
 import { lacksIpv6, listIpv6Warnings } from "./ipv6";
 import { isMocked } from "./isMocked";
@@ -45,7 +45,7 @@ const CHECKS: Check[] = [
  */
 export async function preflight(
   lab: DeclaredLab,
-  recorded: Recorded,
+  recorded: StackState,
   planner: SitePlanner,
   parent?: pulumi.Resource,
 ): Promise<Omit<EngineFindings, "problems">> {

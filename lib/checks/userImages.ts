@@ -1,12 +1,12 @@
 import { connectDocker } from "../engine/connect";
 import { isLostImage } from "../engine/image";
-import type { Recorded } from "../plan/recorded";
+import type { StackState } from "../plan/stackState";
 
 /**
  * Warns about each `docker.Image` of your Pulumi program that is missing from the engine. No Docker provider notices
  * that, and a site cannot change resources outside itself. An error would also block the update that rebuilds it.
  */
-export async function listLostImages({ userImages }: Pick<Recorded, "userImages">) {
+export async function listLostImages({ userImages }: Pick<StackState, "userImages">) {
   const warnings: string[] = [];
   for (const { id, name, urn } of userImages) {
     if (!(await isLostImage(connectDocker(), id))) continue;

@@ -41,9 +41,9 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
   const addresses = planAddresses(subnet)
     .listUnreserved(site.config.nodeCount)
     .filter((address) => !taken.has(address));
-  const noSparesReason = explainNoSpares(backend, host);
+  const stopFirstReason = findStopFirstReason(backend, host);
   const [limit] = [
-    { max: noSparesReason ? 0 : wanted, reason: noSparesReason },
+    { max: stopFirstReason ? 0 : wanted, reason: stopFirstReason },
     {
       max: Math.max(0, maxNodesForNeighbours(neighbours) - nodeCount),
       reason: explainNeighbours(neighbours, nodeCount + wanted),
@@ -69,7 +69,7 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
 export const findOrder = ({ app, config }: Backend) => config.updateOrder || app.rollout?.order;
 
 /** Why an update must not run an extra container of the application; undefined if it may. */
-function explainNoSpares(backend: Backend, host: Host): string | undefined {
+function findStopFirstReason(backend: Backend, host: Host): string | undefined {
   const { rollout } = backend.app;
   const [{ containerName, name }, ...others] = backend.nodes;
   const order = findOrder(backend);

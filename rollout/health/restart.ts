@@ -18,7 +18,7 @@ type Log = Pick<Context, "log">;
 /**
  * Starts the containers that are stopped or paused.
  *
- * @param containers container names or ids, by their names in the lab
+ * @param containers container names or ids, by node name
  */
 export async function startStopped(containers: Record<string, string>, { log }: Log) {
   const start = async ([name, containerName]: [string, string]) => {

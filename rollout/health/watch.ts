@@ -26,7 +26,7 @@ const LIST_EXITS = 'for it in app serf; do s6-svdt /etc/s6/$it | sed "s/$/ $it/"
 
 /** What an update waits for. The caller can change these values during the wait. */
 export interface WatchTargets {
-  /** Names in the lab by container id. */
+  /** Node names by container id. */
   names: Record<string, string>;
   /** Port on which the application in a node listens. */
   appPort: number;
@@ -57,7 +57,7 @@ export class StartupWatcher {
   private lastLine = "";
 
   constructor(
-    private readonly awaited: WatchTargets,
+    private readonly targets: WatchTargets,
     private readonly context: Pick<Context, "log" | "urn">,
   ) {}
 
@@ -68,7 +68,7 @@ export class StartupWatcher {
    */
   async follow(signal: AbortSignal): Promise<never> {
     for (let turn = 0; ; turn++) {
-      const { names, waitingFor = [] } = this.awaited;
+      const { names, waitingFor = [] } = this.targets;
       const containers = await connectDocker()
         .listContainers({ all: true })
         .catch(() => []);
@@ -92,24 +92,24 @@ export class StartupWatcher {
 
   /** The most likely reason why a node does not serve; undefined if the containers look healthy. */
   explain(): string | undefined {
-    const { waitingFor = [] } = this.awaited;
+    const { waitingFor = [] } = this.targets;
     const causes = [this.crashes, this.portProblems];
     return causes.flatMap((byNode) => waitingFor.flatMap((name) => byNode.get(name) ?? []))[0];
   }
 
   private async checkState(info: Docker.ContainerInfo): Promise<void> {
     const { Id, State } = info;
-    const { isOnSwarm, restarting } = this.awaited;
+    const { isOnSwarm, restarting } = this.targets;
     if (State === "running" || isOnSwarm || restarting?.has(Id)) {
       this.stoppedAt.delete(Id);
       return;
     }
     if (!this.stoppedAt.has(Id)) this.stoppedAt.set(Id, Date.now());
-    const name = this.awaited.names[Id];
+    const name = this.targets.names[Id];
     if (STOPPED_STATES.includes(State)) {
       if (Date.now() - this.stoppedAt.get(Id)! < STOPPED_FOR_MS) return;
       // The rollout removes this container, so no command would help.
-      if (this.awaited.isTrial) throw new Error(`${name} has stopped: ${info.Status}`);
+      if (this.targets.isTrial) throw new Error(`${name} has stopped: ${info.Status}`);
       const { stack } = parseUrn(this.context.urn);
       throw new Error(`${name} ${formatStoppedHint(nameOf(info), State, stack)}`);
     }
@@ -123,13 +123,13 @@ export class StartupWatcher {
 
   /** @throws Error if waiting cannot help */
   private failIfCrashLooping(name: string, crashCount: number): void {
-    if (this.awaited.isTrial && crashCount >= GIVE_UP_AFTER_CRASHES)
+    if (this.targets.isTrial && crashCount >= GIVE_UP_AFTER_CRASHES)
       throw new Error(this.crashes.get(name));
   }
 
   private async checkProcesses(info: Docker.ContainerInfo, signal: AbortSignal): Promise<void> {
     const { Id } = info;
-    const name = this.awaited.names[Id];
+    const name = this.targets.names[Id];
     const container = connectDocker().getContainer(Id);
     // Only images built on the lab's base image have s6. With other images, the output is an error message.
     const command = ["sh", "-c", LIST_EXITS];
@@ -146,7 +146,7 @@ export class StartupWatcher {
       this.failIfCrashLooping(name, records.length - 1);
     }
     const listeners = (await readListeners(container, signal).catch(() => undefined)) ?? [];
-    const { appPort, ports } = this.awaited;
+    const { appPort, ports } = this.targets;
     const problem = explainPort(listeners, ports?.[name] ?? appPort, name);
     this.portProblems.set(name, problem && `${name}'s application ${problem}`);
   }
@@ -154,14 +154,14 @@ export class StartupWatcher {
   /** @param exit as s6 reports it: `exitcode 1` or `signal SIGKILL` */
   private async recordCrash(info: Docker.ContainerInfo, exit: string, process?: Process) {
     const container = connectDocker().getContainer(info.Id);
-    const name = this.awaited.names[info.Id];
+    const name = this.targets.names[info.Id];
     const subject = process ? `${name}'s ${PROCESSES[process]}` : name;
     const lines = await readLastLines(container, process);
     if (lines.some((line) => line.includes("exec format error"))) {
       throw new Error(`${subject} cannot start; its image is for another CPU architecture`);
     }
     // The rollout removes a trial container, and its logs with it.
-    const logHint = this.awaited.isTrial ? "" : `; see: docker logs ${nameOf(info)}`;
+    const logHint = this.targets.isTrial ? "" : `; see: docker logs ${nameOf(info)}`;
     let reason = `keeps crashing: ${exit}`;
     if (/SIGKILL|exitcode 137/.test(exit)) {
       const { HostConfig } = await container.inspect();

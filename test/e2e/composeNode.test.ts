@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { findFreeSubnet } from "../../lib/checks/freePorts";
 import type { ComposeModel, Service } from "../../hosting/compose/model";
 import {
-  buildComposeNodeModel,
+  buildSingleNodeModel,
   buildSharedNodeModel,
   findHooks,
 } from "../../hosting/compose/nodeModel";
@@ -69,7 +69,7 @@ function buildNodeInputs(version: string, keys: Service = {}): ComposeNode {
   const config = { appEnv: { VERSION: version }, appSecrets: { database: version } };
   const common = buildSharedNodeModel(model, "web", config, { TOKEN: version });
   const plan = { name: "s1", containerName: s1.id, address, role: "backend", ports: [] };
-  const node = buildComposeNodeModel(common, plan as unknown as ContainerPlan, SITE);
+  const node = buildSingleNodeModel(common, plan as unknown as ContainerPlan, SITE);
   const labels = [LAB_LABEL, PROJECT_LABEL].map((label) => ({ label, value: SITE }));
   return { ...node, name: s1.id, labels, __service: "s1", __project: node.name, __folder: folder };
 }

@@ -15,7 +15,7 @@ import { pullAgain } from "../../lib/engine/baseImages";
 import { readPlatform } from "../../lib/engine/connect";
 import { PROJECT_LABEL } from "../../lib/engine/labels";
 import { planTopology } from "../../lib/plan/planTopology";
-import { parseRecorded } from "../../lib/plan/recorded";
+import { parseStackState } from "../../lib/plan/stackState";
 import { image as dockerImage } from "../../tools/offline/docker-provider/image";
 import { composeImage } from "../../hosting/resources/composeImage";
 import { gossipImage } from "../../plugins/lab/gossipImage";
@@ -134,7 +134,7 @@ describe("after a manual build has taken over the tag of an image in the state",
   let id: string;
   const readState = (site?: string) => {
     const outputs = { imageName: name, repoDigest: id };
-    return parseRecorded([{ urn, type: "docker:index/image:Image", outputs }], "dev", site);
+    return parseStackState([{ urn, type: "docker:index/image:Image", outputs }], "dev", site);
   };
   beforeEach(async () => {
     id = await buildManually(name);

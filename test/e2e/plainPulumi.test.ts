@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { findStateWriter } from "../../lib/plan/dockerProvider";
-import type { RecordedResource } from "../../lib/plan/recorded";
+import type { RecordedResource } from "../../lib/plan/stackState";
 import { findOfficialProvider } from "../../tools/setup/officialProvider";
 import { engine, LabCheckout } from "../support/checkout";
 import { expectAgreement } from "../support/cluster";

@@ -5,7 +5,7 @@ import { findFreePortRange } from "../../lib/checks/freePorts";
 import { inspectHost } from "../../lib/checks/inspectHost";
 import { checkPorts } from "../../lib/checks/checkPorts";
 import { planTopology } from "../../lib/plan/planTopology";
-import { parseRecorded } from "../../lib/plan/recorded";
+import { parseStackState } from "../../lib/plan/stackState";
 import { LAB } from "../support/labConfig";
 
 jest.mock("node:os", () => ({
@@ -23,7 +23,7 @@ test("ports that other programs use are refused before the update", async () => 
   };
   const config = { ...LAB, ...ports, adminAddress: "127.0.0.1", namePrefix: "e2e-vm-" };
   const lab = { config, topology: planTopology(config) };
-  const check = async () => checkPorts(lab, await inspectHost(lab, parseRecorded([], "test")));
+  const check = async () => checkPorts(lab, await inspectHost(lab, parseStackState([], "test")));
   expect(await check()).toEqual([]);
 
   const used = [ports.httpPort, ports.nodePorts + 1];

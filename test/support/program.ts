@@ -40,8 +40,8 @@ jest.mock("../../lib/checks/preflight", () => ({
     }),
 }));
 
-jest.mock("../../lib/checks/readRecorded", () => ({
-  readRecorded: () =>
+jest.mock("../../lib/checks/readStackState", () => ({
+  readStackState: () =>
     Promise.resolve({
       buildArgs: new Map(),
       mounts: new Map(),

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import type { RecordedResource } from "../../lib/plan/recorded";
+import type { RecordedResource } from "../../lib/plan/stackState";
 import {
   findProjectFolder,
   readLogin,

@@ -1,6 +1,6 @@
 /** Keeps `start` from deploying the rest of your Pulumi program, because `start` neither previews nor asks. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { listSites } from "../../lib/plan/recorded";
+import { listSites } from "../../lib/plan/stackState";
 import { parseStep } from "./limitedUpdate";
 import { formatResources, listOutsideSite } from "./ownership";
 import { findSite } from "./state";

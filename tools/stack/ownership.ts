@@ -1,6 +1,6 @@
 /** Which resources of a stack belong to the package's program. Users can add others to it. Pure functions. */
 import { STACK_LABEL } from "../../lib/engine/labels";
-import { filterSiteResources, isSite, type RecordedResource } from "../../lib/plan/recorded";
+import { filterSiteResources, isSite, type RecordedResource } from "../../lib/plan/stackState";
 
 export interface StoredResource extends RecordedResource {
   /** False for a component, which only groups other resources. */

@@ -52,6 +52,7 @@ export const readPagesBefore = async (backend: string) =>
 function planRouting({ canaries, current, replaced }: CanaryCheck, isWide: boolean): Routing {
   let moves = pairNodes(replaced, canaries);
   if (replaced.length === current.length && !isWide) {
+    // Move only half of the sticky clients, so that the other half is the control group.
     moves =
       moves.length === 1
         ? [{ ...moves[0], halves: [0] }]
@@ -102,6 +103,7 @@ async function compare(
   /** End time of each finished round, by the round's name. */
   const roundEnds = new Map<string, number>();
   const roundName = () => `${began}-${roundEnds.size}`;
+  // The routing expires after twice the check's duration, in case the update is interrupted.
   const route = (isWide: boolean) =>
     successors.route(canaries[0], planRouting(check, isWide), 2000 * seconds);
   // The load balancing skips a draining server, so the version of each request is known when the request begins.

@@ -14,7 +14,7 @@ import { planRelay } from "../../../hosting/components/relay";
 import { checkAccess } from "../../../lib/checks/checkAccess";
 import { findFreeSubnet } from "../../../lib/checks/freePorts";
 import { omit, type ComposeModel, type Service } from "../../../hosting/compose/model";
-import { buildComposeNodeModel, LAB_NETWORK } from "../../../hosting/compose/nodeModel";
+import { buildSingleNodeModel, LAB_NETWORK } from "../../../hosting/compose/nodeModel";
 import { renderConfigs } from "../../../hosting/compose/relay";
 import { runCompose } from "../../../hosting/compose/run";
 import { archiveOf } from "../../../lib/engine/archive";
@@ -160,14 +160,14 @@ function buildSiteModel(topology: Topology): ComposeModel {
   for (const backend of backendsOf(topology)) {
     const name = backend.app.compose!.service;
     const { node, plan } = planRelay(topology, backend);
-    const relay = buildComposeNodeModel(node, backend.relay!, network).service;
+    const relay = buildSingleNodeModel(node, backend.relay!, network).service;
     const renamed = Object.entries(renderConfigs(plan, [])).map(
       ([key, config]) => [name + key, config] as const,
     );
     configs = { ...configs, ...Object.fromEntries(renamed) };
     const files = relay.configs!.map((config) => ({ ...config, source: name + config.source }));
     services[`relay-of-${name}`] = { ...relay, image, configs: files };
-    services[`node-of-${name}`] = buildComposeNodeModel(
+    services[`node-of-${name}`] = buildSingleNodeModel(
       backend.app.node!,
       backend.nodes[0],
       network,

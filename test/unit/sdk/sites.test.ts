@@ -17,8 +17,8 @@ jest.mock("../../../lib/checks/preflight", () => ({
     }),
 }));
 
-jest.mock("../../../lib/checks/readRecorded", () => ({
-  readRecorded: () => Promise.resolve({ resources: [], buildArgs: new Map(), mounts: new Map() }),
+jest.mock("../../../lib/checks/readStackState", () => ({
+  readStackState: () => Promise.resolve({ resources: [], buildArgs: new Map(), mounts: new Map() }),
 }));
 
 jest.mock("../../../lib/engine/connect", () => ({

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readHostingState } from "../../../hosting/state";
-import { parseRecorded, type RecordedResource } from "../../../lib/plan/recorded";
+import { parseStackState, type RecordedResource } from "../../../lib/plan/stackState";
 import { confirm } from "../../../tools/cli/command";
 import rollback from "../../../tools/rollback";
 import { runPulumi } from "../../../tools/stack/runPulumi";
@@ -28,7 +28,7 @@ let mockResources: Partial<RecordedResource>[];
 jest.mock("../../../tools/stack/state", () => ({
   readState: async () =>
     readHostingState(
-      parseRecorded(
+      parseStackState(
         mockResources.map((mockResource) => ({ urn: "", type: "", ...mockResource })),
         "dev",
       ),

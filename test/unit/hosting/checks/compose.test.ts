@@ -1,5 +1,5 @@
 import { listWritableMounts } from "../../../../lib/engine/mounts";
-import { parseRecorded } from "../../../../lib/plan/recorded";
+import { parseStackState } from "../../../../lib/plan/stackState";
 import type { ComposeApp } from "../../../../hosting/compose/app";
 import type { ComposeModel } from "../../../../hosting/compose/model";
 import { findComposeProblems, withoutProject } from "../../../../hosting/checks/compose";
@@ -37,7 +37,7 @@ const EMPTY: Host = {
   containers: [],
   unrecordedObjects: [],
   refused: {},
-  recorded: parseRecorded([], "test"),
+  recorded: parseStackState([], "test"),
 };
 
 const buildContainer = (name: string, own: boolean, port?: number): Host["containers"][number] => ({

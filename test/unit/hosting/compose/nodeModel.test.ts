@@ -2,7 +2,7 @@
 import { checkServiceKeys, checkWebServiceSharing } from "../../../../hosting/compose/app";
 import type { ComposeModel, Service } from "../../../../hosting/compose/model";
 import {
-  buildComposeNodeModel,
+  buildSingleNodeModel,
   buildSharedNodeModel,
   hasCallers,
 } from "../../../../hosting/compose/nodeModel";
@@ -43,7 +43,7 @@ const buildWeb = (
 test("a node has its own name, address and port, in a project that no command of the user touches", () => {
   const ports = [{ internal: 8000, external: 4000, ip: "127.0.0.1" }];
   const plan = { name: "s1", containerName: "x-s1", address: "10.0.0.11", ports, role: "backend" };
-  const { name, service } = buildComposeNodeModel(buildWeb({}), plan as never, "x-heig");
+  const { name, service } = buildSingleNodeModel(buildWeb({}), plan as never, "x-heig");
   expect([name, service.container_name]).toEqual(["shop-nodes", "x-s1"]);
   expect(service.networks!["dynamic-scaling-lab"]!.ipv4_address).toBe("10.0.0.11");
   expect(service.ports).toMatchObject([{ target: 8000, published: "4000", host_ip: "127.0.0.1" }]);

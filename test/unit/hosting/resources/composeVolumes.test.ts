@@ -18,7 +18,7 @@ import {
 } from "../../../../hosting/compose/volumeRecord";
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../../../lib/engine/labels";
 import { readHostingState, type HostingResource } from "../../../../hosting/state";
-import { parseRecorded } from "../../../../lib/plan/recorded";
+import { parseStackState } from "../../../../lib/plan/stackState";
 import { composeServices } from "../../../../hosting/resources/composeServices";
 import { checkImageVolumes } from "../../../../hosting/resources/composeVolumes";
 
@@ -105,7 +105,7 @@ describe("the data of a project", () => {
       { urn: "", type: "lab:index:ComposeServices", outputs: services },
     ];
     expect(
-      readHostingState(parseRecorded(resources as HostingResource[], "dev")).externalVolumes,
+      readHostingState(parseStackState(resources as HostingResource[], "dev")).externalVolumes,
     ).toEqual(["media", "s3-data"]);
   });
 });

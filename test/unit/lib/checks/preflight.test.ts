@@ -1,7 +1,7 @@
 import { addAbortSignal } from "node:stream";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
-import { parseRecorded } from "../../../../lib/plan/recorded";
+import { parseStackState } from "../../../../lib/plan/stackState";
 import { formatHaproxyErrors } from "../../../../lib/checks/checkTemplate";
 import type { Check, DeclaredLab, Host } from "../../../../lib/checks/host";
 import { listRunningNodes } from "../../../../rollout/checks/planSpares";
@@ -51,7 +51,7 @@ const bare: Host = {
   containers: [],
   unrecordedObjects: [],
   refused: {},
-  recorded: parseRecorded([], "test"),
+  recorded: parseStackState([], "test"),
 };
 
 type Container = Host["containers"][number];

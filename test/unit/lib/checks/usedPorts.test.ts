@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
-import { parseRecorded } from "../../../../lib/plan/recorded";
+import { parseStackState } from "../../../../lib/plan/stackState";
 import { parseListeners } from "../../../../lib/engine/listeners";
 import { keyOf, type Host } from "../../../../lib/checks/host";
 import { createOwnershipTest } from "../../../../lib/checks/inspectHost";
@@ -90,7 +90,7 @@ const engine = {
   api: "1.51",
   isPodman: false,
 };
-const recorded = parseRecorded([], "test");
+const recorded = parseStackState([], "test");
 const bare = {
   engine,
   networks: [],

@@ -8,7 +8,7 @@ import { PROVIDER_TYPE, refuseFormat } from "./format";
 
 type Versions = Record<string, string>;
 
-export interface Recorded {
+export interface StackState {
   /** Value of the id label on all of the site's objects on an engine; undefined before the first update. */
   labId?: string;
   /** Labels of the containers, services and networks, by name. */
@@ -115,11 +115,11 @@ export function filterSiteResources<T extends Identified>(resources: T[], site: 
  * @param site see LabConfig
  * @throws if a newer version of this program wrote the state
  */
-export function parseRecorded(
+export function parseStackState(
   stackResources: RecordedResource[],
   stack: string,
   site?: string,
-): Recorded {
+): StackState {
   const providers = stackResources.filter(({ type }) => type === PROVIDER_TYPE);
   const refusal = refuseFormat(
     providers.map(({ outputs }) => outputs?.version),

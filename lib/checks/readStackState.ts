@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { parseRecorded, type Recorded, type RecordedResource } from "../plan/recorded";
+import { parseStackState, type StackState, type RecordedResource } from "../plan/stackState";
 
 /** Pulumi's response: each resource by its URN. */
 interface StackResources {
@@ -13,12 +13,12 @@ interface StackResources {
  * @param site see LabConfig
  * @throws if a newer version of this program wrote the state
  */
-export async function readRecorded(site?: string): Promise<Recorded> {
+export async function readStackState(site?: string): Promise<StackState> {
   const stackName = [pulumi.getOrganization(), pulumi.getProject(), pulumi.getStack()].join("/");
   const query = pulumi.runtime.invoke("pulumi:pulumi:readStackResourceOutputs", { stackName });
   const { outputs } = (await query) as StackResources;
   const resources = Object.entries(outputs);
-  return parseRecorded(
+  return parseStackState(
     resources.map(([urn, resource]) => ({ urn, ...resource })),
     pulumi.getStack(),
     site,
