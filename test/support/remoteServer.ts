@@ -5,6 +5,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import {
   chmodSync,
+  copyFileSync,
   existsSync,
   mkdirSync,
   readFileSync,
@@ -52,6 +53,13 @@ export function startServer(name: string, folder: string, port: number): () => v
   for (const key of ["host", "user"]) {
     execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", join(keys, key)]);
   }
+  const sshdOptions = ["ListenAddress=127.0.0.1", "StrictModes=no"];
+  // Behind a TLS proxy, npm on the server has to trust the same certificate authorities as npm on this host.
+  if (process.env.NODE_EXTRA_CA_CERTS) {
+    const authorities = join(keys, "authorities.pem");
+    copyFileSync(process.env.NODE_EXTRA_CA_CERTS, authorities);
+    sshdOptions.push(`SetEnv=NODE_EXTRA_CA_CERTS=${authorities}`);
+  }
   const npm = dirname(dirname(realpathSync(findOnPath("npm")!)));
   const mounts = [
     [folder, folder],
@@ -61,7 +69,7 @@ export function startServer(name: string, folder: string, port: number): () => v
   ].filter(([path]) => existsSync(path));
   const start = `useradd --non-unique --uid 0 --gid 0 --home-dir "${home}" --shell /bin/sh me
 mkdir -p "${home}/.ssh"; cp "${keys}/user.pub" "${home}/.ssh/authorized_keys"; chown -R 0:0 "${home}/.ssh"
-exec /usr/sbin/sshd -D -e -p ${port} -h "${keys}/host" -o ListenAddress=127.0.0.1 -o StrictModes=no`;
+exec /usr/sbin/sshd -D -e -p ${port} -h "${keys}/host" -o ${sshdOptions.join(" -o ")}`;
   remove();
   docker(["build", "--quiet", "--tag", name, "-"], DOCKERFILE);
   docker([
