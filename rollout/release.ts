@@ -57,9 +57,9 @@ export const release: ResourceType<Inputs, History> = {
   delete: (last) => removeTags(listRecordedTags(last)),
 };
 
-type StackState = Pick<Inputs, "image" | "__settings" | "__imageName"> & History;
+type ReleaseState = Pick<Inputs, "image" | "__settings" | "__imageName"> & History;
 
-const listRecorded = (last: StackState): Version[] => [
+const listRecorded = (last: ReleaseState): Version[] => [
   { ...last.__settings, image: last.image },
   ...listEarlierVersions(last),
 ];
@@ -107,7 +107,7 @@ const listTags = (imageName: string, versions: Version[]): string[] =>
   );
 
 /** The tags that the site has given its versions. A similar tag can belong to another stack, or to the user. */
-export const listRecordedTags = (last?: StackState): string[] =>
+export const listRecordedTags = (last?: ReleaseState): string[] =>
   last?.__imageName ? listTags(last.__imageName, listRecorded(last)) : [];
 
 async function removeTags(tags: string[]): Promise<void> {
