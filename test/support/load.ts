@@ -6,11 +6,10 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import * as http from "node:http";
 import * as https from "node:https";
-import { monitorEventLoopDelay } from "node:perf_hooks";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../lib/engine/logs";
-import { LOST_AFTER_MS, quantile, repeat, type Exchange as Result } from "../../tools/live/load";
+import { quantile, repeat, type Exchange as Result } from "../../tools/live/load";
 import type { LabCheckout } from "./checkout";
 
 /** How a client connects: with a connection that it reuses, or with a new one for each request. */
@@ -19,15 +18,23 @@ export type Shape = (typeof SHAPES)[number];
 
 /** Statuses that the lab's application returns. POST gets 404, which HAProxy itself never sends. */
 const LAB_STATUSES = { GET: 200, POST: 404 };
-const TICK_MS = 4;
-/** The load stops after this time, even if the work continues. */
-const MAX_SECONDS = 300;
+const POLL_MS = 4;
+/** HAProxy holds a request for up to 6 s while no node serves. The rest is for a retry and a busy machine. */
+export const TIMEOUT_MS = 10_000;
+const MAX_LOAD_MS = 600_000;
 /** Minimum number of keep-alive connections. */
 const MIN_CONNECTIONS = 20;
 /** The work starts when each shape has sent this number of GETs. */
 const WARM_UP_GETS = 30;
 
-export interface LoadOptions {
+export interface LoadLimits {
+  /** A request is lost if its response is not complete this long after the request was due. */
+  timeoutMs?: number;
+  /** If the work takes longer, the load stops and the test fails. */
+  maxLoadMs?: number;
+}
+
+export interface LoadOptions extends LoadLimits {
   /** GETs per second for each shape. A higher rate measures gaps more exactly, but needs more CPU time. */
   rate?: number;
   /** POSTs per second for each shape; 0 for none. */
@@ -59,13 +66,13 @@ export interface LoadResult {
   began: number;
   /** Longest event loop stall of this process, in ms. Measured times can be too long by this much. */
   stalled: number;
-  /** Number of requests. */
+  /** Number of requests that were due, including those that are lost because they could not be sent. */
   sent: number;
   /** One line with the reason for each lost request. */
   lost: string[];
   /** Like `lost`, but without the POSTs. */
   lostGets: string[];
-  /** For tests that kill a node: only the GETs whose response had not begun. HAProxy can retry no other request. */
+  /** For tests that kill a node: like `lost`, but without the requests that HAProxy cannot retry. */
   lostRetryable: string[];
 }
 
@@ -78,6 +85,44 @@ export interface Summary {
   p50: number;
   p99: number;
   slowest: number;
+}
+
+/** Something that is sent at a fixed rate; see `repeat`. */
+interface Sender {
+  perSecond: number;
+  send: (signal: AbortSignal) => Promise<void>;
+}
+
+/**
+ * Runs the senders during the whole work, and then waits for their open requests.
+ *
+ * @param work gets a signal that aborts when the load has reached its time limit
+ * @returns the work's result, and the longest stall of this process in ms
+ * @throws if a part of the work ran without load, because a result without losses would then prove nothing
+ */
+export async function runSenders<T>(
+  senders: Sender[],
+  work: (expired: AbortSignal) => Promise<T>,
+  { timeoutMs = TIMEOUT_MS, maxLoadMs = MAX_LOAD_MS }: LoadLimits = {},
+): Promise<{ result: T; stalled: number }> {
+  const expired = AbortSignal.timeout(maxLoadMs);
+  const stops = senders.map(({ perSecond, send }) =>
+    repeat(() => (expired.aborted ? 0 : perSecond), send, { timeoutMs, maxWaitMs: timeoutMs }),
+  );
+  let result: T;
+  let stalled: number;
+  try {
+    result = await work(expired);
+    if (expired.aborted) {
+      throw new Error(`the load stopped after ${maxLoadMs} ms, before the work had finished`);
+    }
+  } finally {
+    stalled = Math.max(...(await Promise.all(stops.map((stop) => stop()))));
+  }
+  if (stalled > timeoutMs) {
+    throw new Error(`the test process was blocked for ${stalled.toFixed(0)} ms, and sent no load`);
+  }
+  return { result, stalled };
 }
 
 /** Sends requests to the lab's HTTP port until the work has finished and `atLeast` is reached. */
@@ -101,15 +146,19 @@ export async function underLoads(
   options: LoadOptions = {},
 ): Promise<LoadResult[]> {
   const loads = ports.map((port) => new Load(port, options));
-  const waitForGets = (count: number) => Promise.all(loads.map((load) => load.waitForGets(count)));
-  try {
+  const workBetweenGets = async (expired: AbortSignal) => {
+    const waitForGets = async (count: number) => {
+      while (loads.some((load) => load.gets < count) && !expired.aborted) await delay(POLL_MS);
+    };
     await waitForGets(WARM_UP_GETS);
     await work();
     await waitForGets(options.atLeast ?? 0);
-  } finally {
-    await Promise.all(loads.map((load) => load.stop()));
-  }
-  return loads.map((load) => load.result());
+  };
+  const senders = loads.flatMap((load) => load.listSenders());
+  const { stalled } = await runSenders(senders, workBetweenGets, options).finally(() =>
+    Promise.all(loads.map((load) => load.close())),
+  );
+  return loads.map((load) => load.result(stalled));
 }
 
 export function summarize(
@@ -177,93 +226,87 @@ export function longestGap({ exchanges }: Pick<LoadResult, "exchanges">): number
 const formatLoss = ({ at, isTruncated, lost, method, shape }: Exchange) =>
   `${method} ${shape} at ${at.toFixed(0)} ms: ${lost}${isTruncated ? " in the body" : ""}`;
 
-/** Sends requests at a fixed rate, from its creation until `stop`. */
+/** The requests to one port. */
 class Load {
   private readonly began = performance.now();
   private readonly beganUnixMs = Date.now();
   private readonly exchanges: Exchange[] = [];
-  private readonly eventLoopDelay = monitorEventLoopDelay({ resolution: TICK_MS });
   private readonly sent: Record<Shape, number> = { "keep-alive": 0, fresh: 0 };
   /** Uses its connections in turn, so the load also tests connections that the server closes while they are idle. */
   private readonly keepAliveAgent: http.Agent;
-  /** Each function stops one sender and waits for its open requests. */
-  private readonly stopSenders: (() => Promise<unknown>)[];
+  /** The first requests, which are concurrent so that each opens a keep-alive connection. */
+  private readonly connecting: Promise<void>[];
 
   constructor(
     private readonly port: number,
     private readonly options: LoadOptions,
   ) {
-    this.eventLoopDelay.enable();
     const { Agent } = options.isSecure ? https : http;
     this.keepAliveAgent = new Agent({ keepAlive: true, scheduling: "fifo" });
-    const { rate = 25, postRate = 3 } = options;
-    const startSender = (shape: Shape, method: Exchange["method"], perSecond: number) =>
-      repeat(
-        () => (this.isExpired() ? 0 : perSecond),
-        () => this.send(shape, method),
-      );
-    // These concurrent requests each open a keep-alive connection.
-    const first = Array.from({ length: MIN_CONNECTIONS }, () => this.send("keep-alive", "GET"));
-    this.stopSenders = SHAPES.flatMap((shape) => [
-      startSender(shape, "GET", rate),
-      startSender(shape, "POST", postRate),
+    this.connecting = Array.from({ length: MIN_CONNECTIONS }, () =>
+      this.send("keep-alive", "GET", AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS)),
+    );
+  }
+
+  /** Number of GETs that each shape has sent at least. */
+  get gets(): number {
+    return Math.min(...Object.values(this.sent));
+  }
+
+  listSenders(): Sender[] {
+    const { rate = 25, postRate = 3 } = this.options;
+    return SHAPES.flatMap((shape): Sender[] => [
+      { perSecond: rate, send: (signal) => this.send(shape, "GET", signal) },
+      { perSecond: postRate, send: (signal) => this.send(shape, "POST", signal) },
     ]);
-    this.stopSenders.push(() => Promise.all(first));
   }
 
-  /** Waits until each shape has sent this number of GETs, or the time limit is reached. */
-  async waitForGets(count: number): Promise<void> {
-    while (Math.min(...Object.values(this.sent)) < count && !this.isExpired()) await delay(TICK_MS);
-  }
-
-  /** Stops sending and waits for the open requests. */
-  async stop(): Promise<void> {
-    await Promise.all(this.stopSenders.map((stop) => stop()));
-    this.eventLoopDelay.disable();
+  async close(): Promise<void> {
+    await Promise.all(this.connecting);
     this.keepAliveAgent.destroy();
   }
 
-  result(): LoadResult {
+  result(stalled: number): LoadResult {
     const exchanges = this.exchanges.sort((a, b) => a.at - b.at);
     const lost = exchanges.filter((exchange) => exchange.lost !== undefined);
-    const lostGets = lost.filter(({ method }) => method === "GET");
     return {
       exchanges,
       began: this.beganUnixMs,
-      stalled: this.eventLoopDelay.max / 1e6 - TICK_MS,
+      stalled,
       sent: exchanges.length,
       lost: lost.map(formatLoss),
-      lostGets: lostGets.map(formatLoss),
-      lostRetryable: lostGets.filter(({ isTruncated }) => !isTruncated).map(formatLoss),
+      lostGets: lost.filter(({ method }) => method === "GET").map(formatLoss),
+      lostRetryable: lost
+        .filter(({ isTruncated, method }) => method === "GET" && !isTruncated)
+        .map(formatLoss),
     };
   }
 
-  private isExpired = () => performance.now() - this.began > 1000 * MAX_SECONDS;
-
-  private async send(shape: Shape, method: Exchange["method"]): Promise<void> {
+  private async send(shape: Shape, method: Exchange["method"], signal: AbortSignal): Promise<void> {
     const exchange: Exchange = { shape, method, at: performance.now() - this.began, took: 0 };
     if (method === "GET") this.sent[shape]++;
     else exchange.id = randomUUID();
     const { id } = exchange;
     const { expectedStatuses, isSecure, place } = this.options;
-    const sent = (isSecure ? https : http).request({
-      host: place?.host ?? "127.0.0.1",
-      port: this.port,
-      method,
-      path: id ? `/?id=${id}` : "/",
-      servername: place?.headers.host,
-      rejectUnauthorized: false,
-      agent: shape === "fresh" ? false : this.keepAliveAgent,
-      headers: { "content-type": "application/json", ...place?.headers },
-      signal: AbortSignal.timeout(LOST_AFTER_MS),
-    });
-    sent.on("error", () => undefined).end(id && "{}");
     try {
+      signal.throwIfAborted();
+      const sent = (isSecure ? https : http).request({
+        host: place?.host ?? "127.0.0.1",
+        port: this.port,
+        method,
+        path: id ? `/?id=${id}` : "/",
+        servername: place?.headers.host,
+        rejectUnauthorized: false,
+        agent: shape === "fresh" ? false : this.keepAliveAgent,
+        headers: { "content-type": "application/json", ...place?.headers },
+        signal,
+      });
+      sent.on("error", () => undefined).end(id && "{}");
       const [response] = (await once(sent, "response")) as [http.IncomingMessage];
       const { statusCode } = response;
       const isExpected = statusCode === (expectedStatuses ?? LAB_STATUSES)[method];
       const body = await text(response).catch((error: unknown) => {
-        exchange.isTruncated = isExpected;
+        exchange.isTruncated = isExpected && !signal.aborted;
         throw error;
       });
       if (!isExpected) exchange.lost = `status ${statusCode}`;
@@ -271,8 +314,8 @@ class Load {
         exchange.node = (JSON.parse(body) as { tag: string }).tag;
       }
     } catch (error) {
-      const { name, code, message } = error as Error & { code?: string };
-      exchange.lost = name === "AbortError" ? "no response within 30 s" : (code ?? message);
+      const { code, message } = error as Error & { code?: string };
+      exchange.lost = signal.aborted ? (signal.reason as Error).message : (code ?? message);
     }
     exchange.took = performance.now() - this.began - exchange.at;
     this.exchanges.push(exchange);

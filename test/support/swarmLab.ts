@@ -9,7 +9,7 @@ import type Docker from "dockerode";
 import { runInContainer } from "../../lib/engine/exec";
 import { connectMachine, listMachines, type SwarmMachine } from "../../workshop/machines/project";
 import { engine as outer, LabCheckout, type Outcome } from "./checkout";
-import { underLoads, type LoadResult } from "./load";
+import { underLoads, type LoadOptions, type LoadResult } from "./load";
 import { expectNoMachines, findTask, onSwarm, portOf, runMachines } from "./machines";
 import { CONFIG_PATH, eventually, names, renderPreviewedConfig } from "./observe";
 
@@ -216,13 +216,16 @@ export class SwarmLab {
   }
 
   /** Sends requests to the ports of these machines during `work`. */
-  load(work: () => Promise<unknown>, on = this.machines, postRate = 0): Promise<LoadResult[]> {
+  load(
+    work: () => Promise<unknown>,
+    on = this.machines,
+    options: LoadOptions = {},
+  ): Promise<LoadResult[]> {
     const ports = on.map(({ url }) => portOf(url));
-    const options = { postRate, atLeast: 100 };
     const runWork = async () => {
       await work();
     };
-    return underLoads(ports, runWork, options);
+    return underLoads(ports, runWork, { postRate: 0, atLeast: 100, ...options });
   }
 }
 
@@ -346,6 +349,9 @@ export const SWARM_FAULTS: SwarmFault[] = [
   },
 ];
 
+/** HAProxy needs 20 s to detect that the machine of a silent node is gone. Only then does it retry the open requests. */
+export const FAILED_MACHINE_LIMITS = { timeoutMs: 30_000 };
+
 /** Causes a fault under load, repairs it and waits until all balancers use all nodes. */
 export async function trySwarmFault(
   swarm: SwarmLab,
@@ -355,11 +361,12 @@ export async function trySwarmFault(
   await prepare?.(swarm);
   let tookMs = 0;
   const on = machinesExcept(swarm, ...closed);
-  const loads = await swarm.load(async () => {
+  const timeFault = async () => {
     const started = Date.now();
     await run(swarm);
     tookMs = Date.now() - started;
-  }, on);
+  };
+  const loads = await swarm.load(timeFault, on, closed.length > 0 ? FAILED_MACHINE_LIMITS : {});
   await heal?.(swarm);
   await swarm.awaitAgreement();
   return { results: loads.map((load, i) => [on[i].name, load]), tookMs };

@@ -5,6 +5,7 @@ import type { Socket } from "node:net";
 import { addAbortSignal } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
+import { runSenders, TIMEOUT_MS, type LoadLimits } from "./load";
 
 /** Speed of an upload or a download. */
 const BYTES_PER_SECOND = 100_000;
@@ -38,6 +39,7 @@ export async function sendLong(port: number, kind: LongRequest, seconds: number)
     method,
     path: `${path}?seconds=${seconds}`,
     agent: false,
+    signal: AbortSignal.timeout(1000 * seconds + TIMEOUT_MS),
   });
   const responded = once(sent, "response") as Promise<[IncomingMessage]>;
   sent.on("error", () => undefined);
@@ -58,22 +60,31 @@ export async function sendLong(port: number, kind: LongRequest, seconds: number)
   }
 }
 
-/** Repeats a visit at this interval during `work`, then waits for the visits that are still open. */
+/**
+ * Repeats a visit at this interval during `work`, then waits for the visits that are still open.
+ *
+ * @throws if a visit that was due could not be made
+ */
 export async function whileVisiting<T, Visit>(
   visit: (turn: number) => Promise<Visit>,
   everyMs: number,
   work: () => Promise<T>,
+  limits?: LoadLimits,
 ): Promise<T & { visits: Visit[] }> {
   const visits: Promise<Visit>[] = [];
-  const timer = setInterval(() => visits.push(visit(visits.length)), everyMs);
-  const result = await work().finally(() => clearInterval(timer));
+  const send = async (signal: AbortSignal) => {
+    const visiting = signal.aborted ? Promise.reject(signal.reason as Error) : visit(visits.length);
+    visits.push(visiting);
+    await Promise.allSettled([visiting]);
+  };
+  const { result } = await runSenders([{ perSecond: 1000 / everyMs, send }], () => work(), limits);
   return { ...result, visits: await Promise.all(visits) };
 }
 
-/** Opens a page, and gives up after 10 s. @returns the status; 0 without a complete response */
+/** Opens a page, and gives up after `TIMEOUT_MS`. @returns the status; 0 without a complete response */
 export async function openPage(port: number, path: string, headers: Record<string, string> = {}) {
   try {
-    const signal = AbortSignal.timeout(10_000);
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
     const response = await fetch(`http://127.0.0.1:${port}${path}`, { headers, signal });
     await response.text();
     const [cookie] = response.headers.getSetCookie();

@@ -21,40 +21,85 @@ const TICK_MS = 4;
  * connections, until docker-proxy runs out of file descriptors and crashes.
  */
 const MAX_OPEN = 150;
-/** A request that gets no response within this time is lost. */
-export const LOST_AFTER_MS = 30_000;
+/** If two ticks are further apart, the rest of the time is a stall of this process, and does not count as waiting. */
+const MAX_TICK_MS = 100;
+
+/** Time limits of a request, in ms since it was due. */
+export interface RequestLimits {
+  /** For the complete response. */
+  timeoutMs: number;
+  /** For the start, while too many requests are in flight. */
+  maxWaitMs: number;
+}
+
+const LIMITS: RequestLimits = { timeoutMs: 30_000, maxWaitMs: 1000 };
+
+interface DueRequest {
+  dueAt: number;
+  controller: AbortController;
+}
 
 /**
- * Calls `send` at a rate that does not depend on the responses.
+ * Calls `send` once for each request that is due, at a rate that does not depend on the responses.
  *
- * @param skip is called instead of `send` if too many requests are in flight
- * @returns a function that stops sending and waits for the requests in flight
+ * @param send must not reject. Its signal aborts at a time limit. If it already has, nothing may be sent.
+ * @returns a function that waits for all requests that were due until its call, and returns the longest stall of this
+ *   process in ms
  */
-export function repeat(rate: Rate, send: () => Promise<void>, skip = () => {}) {
+export function repeat(
+  rate: Rate,
+  send: (signal: AbortSignal) => Promise<void>,
+  { timeoutMs, maxWaitMs } = LIMITS,
+): () => Promise<number> {
   const startedAt = performance.now();
-  const open = new Set<Promise<void>>();
+  const waiting: DueRequest[] = [];
+  const open = new Set<DueRequest>();
   let lastTick = startedAt;
+  /** Time since the start without the stalls of this process, ms. */
+  let clock = 0;
+  let longestStall = 0;
   let due = 0;
   let isStopping = false;
-  const timer = setInterval(() => {
-    if (isStopping) return;
-    const now = performance.now();
-    // Several requests are due at once if this process was stalled for a while.
-    due += (rate((now - startedAt) / 1000) * (now - lastTick)) / 1000;
-    lastTick = now;
-    for (; due >= 1; due--) {
-      if (open.size >= MAX_OPEN) {
-        skip();
-        continue;
+
+  const sendWaiting = () => {
+    while (waiting.length > 0) {
+      const request = waiting[0];
+      if (clock - request.dueAt >= maxWaitMs) {
+        request.controller.abort(new Error("too many requests are waiting"));
+      } else if (open.size >= MAX_OPEN) {
+        return;
       }
-      const sending = send().finally(() => open.delete(sending));
-      open.add(sending);
+      waiting.shift();
+      open.add(request);
+      void send(request.controller.signal).finally(() => {
+        open.delete(request);
+        sendWaiting();
+      });
     }
-  }, TICK_MS);
+  };
+  const tick = () => {
+    const now = performance.now();
+    const elapsed = now - lastTick;
+    lastTick = now;
+    clock += Math.min(elapsed, MAX_TICK_MS);
+    longestStall = Math.max(longestStall, elapsed - TICK_MS);
+    // Several requests are due at once after a stall.
+    if (!isStopping) due += (rate((now - startedAt) / 1000) * elapsed) / 1000;
+    for (; due >= 1; due--) waiting.push({ dueAt: clock, controller: new AbortController() });
+    for (const { dueAt, controller } of open) {
+      if (clock - dueAt < timeoutMs) continue;
+      controller.abort(new Error(`no response within ${timeoutMs / 1000} s`));
+    }
+    sendWaiting();
+  };
+
+  const timer = setInterval(tick, TICK_MS);
   return async () => {
+    tick();
     isStopping = true;
-    // The timer keeps the process alive meanwhile. A `fetch` may be waiting only for its timeout, which would not.
-    await Promise.all(open).finally(() => clearInterval(timer));
+    while (open.size > 0) await new Promise((resolve) => setTimeout(resolve, TICK_MS));
+    clearInterval(timer);
+    return longestStall;
   };
 }
 
@@ -70,16 +115,11 @@ export async function sendDuring(
   exchanges: Exchange[] = [],
 ): Promise<Exchange[]> {
   const startedAt = performance.now();
-  const record = (lost?: string) => {
-    const exchange: Exchange = { at: performance.now() - startedAt, took: 0, lost };
+  const send = async (signal: AbortSignal) => {
+    const exchange: Exchange = { at: performance.now() - startedAt, took: 0 };
     exchanges.push(exchange);
-    return exchange;
-  };
-  const send = async () => {
-    const exchange = record();
     try {
       // Each request uses a new connection.
-      const signal = AbortSignal.timeout(LOST_AFTER_MS);
       const options = { headers: { connection: "close" }, redirect: "manual", signal } as const;
       const response = await fetch(url, options);
       exchange.node = /"tag":"(.+?)"/.exec(await response.text())?.[1];
@@ -90,10 +130,7 @@ export async function sendDuring(
     }
     exchange.took = performance.now() - startedAt - exchange.at;
   };
-  const skip = () => {
-    record("too many requests are waiting");
-  };
-  const stop = repeat(rate, send, skip);
+  const stop = repeat(rate, send);
   try {
     await work();
   } finally {

@@ -6,7 +6,12 @@ import { engine as outer } from "../../support/checkout";
 import { formatLoadResult, findOutageWindow, type LoadResult } from "../../support/load";
 import { findTask, renewRegistryPassword } from "../../support/machines";
 import { eventually, names } from "../../support/observe";
-import { SWARM_FAULTS, SwarmLab, trySwarmFault } from "../../support/swarmLab";
+import {
+  FAILED_MACHINE_LIMITS,
+  SWARM_FAULTS,
+  SwarmLab,
+  trySwarmFault,
+} from "../../support/swarmLab";
 
 let swarm: SwarmLab;
 beforeAll(async () => {
@@ -257,7 +262,7 @@ test("after the leader of three managers was killed, updates work through anothe
       await swarm.scale(6);
       await swarm.awaitAgreement(others);
     };
-    const results = await swarm.load(work, others);
+    const results = await swarm.load(work, others, FAILED_MACHINE_LIMITS);
     report(results.map((result, i) => [others[i].name, result]));
     expect(results.map(({ lost }) => lost)).toEqual([[], []]);
   } finally {

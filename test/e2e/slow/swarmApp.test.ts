@@ -79,7 +79,7 @@ async function stopNode(name: string, stop: (container: Docker.Container) => Pro
 
 /** Sends GETs and POSTs to the port of every machine during `work`. No GET may be lost. */
 async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<void> {
-  const results = await swarm.load(work, swarm.machines, 5);
+  const results = await swarm.load(work, swarm.machines, { postRate: 5 });
   console.log([what, ...results.map(formatLoadResult)].join("\n"));
   // `docker stop` and `docker kill` both terminate this server at once, even between a response's headers and body.
   const lost = results.map((result) =>

@@ -1,0 +1,143 @@
+/** The load generators, against small servers that misbehave on purpose. */
+import { once } from "node:events";
+import { createServer, type RequestListener, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { setTimeout as delay } from "node:timers/promises";
+import { sendDuring } from "../../../tools/live/load";
+import { summarize, underLoads, type LoadOptions } from "../../support/load";
+import { whileVisiting } from "../../support/visitors";
+
+const servers: Server[] = [];
+afterEach(() => {
+  for (const server of servers.splice(0)) server.close().closeAllConnections();
+});
+
+/** @returns the port of a new server on 127.0.0.1 */
+async function serve(listener: RequestListener = (_request, response) => response.end()) {
+  const server = createServer(listener).listen(0, "127.0.0.1");
+  servers.push(server);
+  await once(server, "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+async function measure(port: number, work: () => Promise<void>, options: LoadOptions = {}) {
+  const defaults = { rate: 100, postRate: 0, expectedStatuses: { GET: 200, POST: 200 } };
+  const [result] = await underLoads([port], work, { ...defaults, ...options });
+  return result;
+}
+
+/** Blocks the event loop, as a synchronous call or a busy machine does. */
+function block(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+describe("every request that is due is accounted for", () => {
+  test("while the server holds more requests than may be open, the others are sent later", async () => {
+    let held = Promise.resolve();
+    let open = 0;
+    let mostOpen = 0;
+    const port = await serve((_request, response) => {
+      mostOpen = Math.max(mostOpen, ++open);
+      void held.then(() => {
+        open--;
+        response.end();
+      });
+    });
+    const result = await measure(port, () => (held = delay(1500)), { rate: 200 });
+    expect(result.lost).toEqual([]);
+    expect(summarize(result, "fresh").sent).toBeGreaterThanOrEqual(300);
+    expect(mostOpen).toBeLessThan(400);
+  });
+
+  test("if the server never responds, those that could not be sent are lost too", async () => {
+    const port = await serve(() => undefined);
+    const result = await measure(port, () => delay(1000), { rate: 300, timeoutMs: 1000 });
+    expect(summarize(result, "fresh").sent).toBeGreaterThanOrEqual(300);
+    expect(result.lost).toHaveLength(result.sent);
+  });
+
+  test.each([
+    ["during the work", 50],
+    ["at the end of the work", undefined],
+  ])("a stall of the client %s neither drops nor loses one", async (_when, thenMs) => {
+    const port = await serve();
+    const work = async () => {
+      block(1000);
+      if (thenMs) await delay(thenMs);
+    };
+    const result = await measure(port, work, { rate: 250 });
+    expect(result.lost).toEqual([]);
+    expect(summarize(result, "fresh").sent).toBeGreaterThanOrEqual(250);
+    expect(result.stalled).toBeGreaterThan(900);
+
+    const exchanges = await sendDuring(`http://127.0.0.1:${port}`, () => 170, work);
+    expect(exchanges.filter(({ lost }) => lost)).toEqual([]);
+    expect(exchanges.length).toBeGreaterThanOrEqual(169);
+
+    const { visits } = await whileVisiting(
+      () => Promise.resolve(),
+      100,
+      () => work().then(() => ({})),
+    );
+    expect(visits.length).toBeGreaterThanOrEqual(9);
+  });
+
+  test("visits that cannot be made fail the test", async () => {
+    const visiting = whileVisiting(
+      () => delay(2500),
+      2,
+      () => delay(500, {}),
+      { timeoutMs: 1000 },
+    );
+    await expect(visiting).rejects.toThrow("too many requests are waiting");
+  });
+});
+
+describe("the load covers the whole work, or fails", () => {
+  test("if the work outlasts the limit, and sends nothing beyond it", async () => {
+    let received = 0;
+    const port = await serve((_request, response) => response.end(String(++received)));
+    const measuring = measure(port, () => delay(2000), { maxLoadMs: 500 });
+    await expect(measuring).rejects.toThrow("the load stopped after 500 ms");
+    expect(received).toBeLessThan(2 * 100 * 2);
+  });
+
+  test("if the work blocks the client", async () => {
+    const measuring = measure(await serve(), async () => block(700), { timeoutMs: 500 });
+    await expect(measuring).rejects.toThrow("the test process was blocked");
+  });
+});
+
+describe("a slow response", () => {
+  test("is not lost after the 6 s that HAProxy may hold it, but is after a longer stall", async () => {
+    const delays: number[] = [];
+    const port = await serve((_request, response) => {
+      setTimeout(() => response.end(), delays.pop() ?? 0).unref();
+    });
+    const work = async () => {
+      delays.push(6000, 12_000);
+      while (delays.length > 0) await delay(10);
+    };
+    const { exchanges, lost } = await measure(port, work);
+    expect(lost).toEqual([expect.stringContaining("no response within 10 s")]);
+    expect(exchanges.filter(({ took }) => took > 5900)).toHaveLength(2);
+  });
+
+  test("is not lost because of the time in which the client stalls", async () => {
+    let held = Promise.resolve();
+    const port = await serve((_request, response) => void held.then(() => response.end()));
+    const stallMidway = async () => {
+      await delay(100);
+      block(1500);
+      await delay(600);
+    };
+    const { lost } = await measure(port, () => (held = stallMidway()), { timeoutMs: 2000 });
+    expect(lost).toEqual([]);
+  });
+
+  test("whose body stalls is not taken for the response of a killed node", async () => {
+    const port = await serve((_request, response) => response.write("half"));
+    const { lostRetryable, sent } = await measure(port, () => delay(0), { timeoutMs: 1000 });
+    expect(lostRetryable).toHaveLength(sent);
+  });
+});
