@@ -2,7 +2,7 @@
 import { connect } from "node:http2";
 import { once } from "node:events";
 import { engine, LabCheckout } from "../support/checkout";
-import { listLostApartFromKill } from "../support/load";
+import { listLostApartFromOutage } from "../support/load";
 import { eventually, get } from "../support/observe";
 import { RolloutSite, type Fault } from "../support/rolloutSite";
 import {
@@ -106,7 +106,8 @@ test("if the spare nodes die while the old nodes drain, the old nodes serve agai
   const { code, load, output } = await site.updateUnderLoad({ after: DRAINING, act: killSpares });
   expect(output).toContain('stopped in the phase "drain". Serving now: s1, s2 (previous version).');
   expect(code).toBe(1);
-  expect(listLostApartFromKill(load, site.disturbedAt)).toEqual([]);
+  // No node accepts requests until the rollout has noticed the failure and ended the drain.
+  expect(listLostApartFromOutage(load, site.disturbedAt)).toEqual([]);
   expect(await Promise.all(requests)).toEqual([undefined, undefined]);
   await expectBoth(previous);
 });

@@ -193,34 +193,56 @@ export function formatLoadResult(result: LoadResult): string {
   return [...lines, `the client itself stalled for ${result.stalled.toFixed(0)} ms`].join("\n");
 }
 
-/** How long HAProxy may keep sending requests to a dead container before it notices. */
-const NOTICED_WITHIN_MS = 2500;
+/** How long a kill may take, until HAProxy has no connection to the node any more. */
+const KILL_MS = 2500;
+
+/** What a client sees if a node closes its connection before the response. A request that reached no node gets 503. */
+const CUT_OFF = ["status 502", "ECONNRESET"];
+
+/** Whether HAProxy could not have retried a lost request: a POST that a node had received, or a partly sent response. */
+const isUnretryable = ({ isTruncated, lost, method }: Exchange) =>
+  isTruncated === true || (method === "POST" && CUT_OFF.includes(lost!));
+
+/** Whether a request was open at some time in this period. */
+const wasOpen = ({ at, took }: Exchange, from: number, durationMs: number) =>
+  at + took >= from && at <= from + durationMs;
 
 /**
- * Lists the lost requests, except those that were open when a container was killed or began just afterwards.
+ * Lists the lost requests, except the POSTs and the partly sent responses that were in flight when a node was killed.
  *
  * @param killedAt Unix time, ms
  */
 export function listLostApartFromKill(
-  { began, exchanges }: LoadResult,
+  { began, exchanges }: Pick<LoadResult, "began" | "exchanges">,
   killedAt: number,
-  withinMs = NOTICED_WITHIN_MS,
-) {
-  const moment = killedAt - began;
-  const isAffected = ({ at, took }: Exchange) => at + took >= moment && at <= moment + withinMs;
-  return exchanges.filter((exchange) => exchange.lost !== undefined && !isAffected(exchange));
+): Exchange[] {
+  const isExcused = (exchange: Exchange) =>
+    isUnretryable(exchange) && wasOpen(exchange, killedAt - began, KILL_MS);
+  return exchanges.filter((exchange) => exchange.lost !== undefined && !isExcused(exchange));
 }
 
-/** The longest time in ms without a successful GET of either shape. */
+/**
+ * Lists the lost requests, except those that were open during an outage: the balancer or the last serving node was killed.
+ *
+ * @param killedAt Unix time, ms
+ */
+export function listLostApartFromOutage(
+  { began, exchanges }: Pick<LoadResult, "began" | "exchanges">,
+  killedAt: number,
+  outageMs = KILL_MS,
+): Exchange[] {
+  return exchanges.filter(
+    (exchange) => exchange.lost !== undefined && !wasOpen(exchange, killedAt - began, outageMs),
+  );
+}
+
+/** The longest time in ms without a successful GET of either shape, also at the start or the end of the load. */
 export function longestGap({ exchanges }: Pick<LoadResult, "exchanges">): number {
   const completionTimes = exchanges
     .filter(({ method, lost }) => method === "GET" && lost === undefined)
-    .map(({ at, took }) => at + took)
-    .sort((a, b) => a - b);
-  return completionTimes.reduce(
-    (gap, at, i) => Math.max(gap, at - (completionTimes[i - 1] ?? at)),
-    0,
-  );
+    .map(({ at, took }) => at + took);
+  const times = [...completionTimes, exchanges.at(-1)?.at ?? 0].sort((a, b) => a - b);
+  return times.reduce((gap, at, i) => Math.max(gap, at - (times[i - 1] ?? 0)), 0);
 }
 
 const formatLoss = ({ at, isTruncated, lost, method, shape }: Exchange) =>
@@ -276,9 +298,7 @@ class Load {
       sent: exchanges.length,
       lost: lost.map(formatLoss),
       lostGets: lost.filter(({ method }) => method === "GET").map(formatLoss),
-      lostRetryable: lost
-        .filter(({ isTruncated, method }) => method === "GET" && !isTruncated)
-        .map(formatLoss),
+      lostRetryable: lost.filter((exchange) => !isUnretryable(exchange)).map(formatLoss),
     };
   }
 

@@ -52,7 +52,7 @@ describe.each([1, 100])("response time %i ms", (delayMs) => {
       if (fault.outageMs === undefined) {
         expect(fault.killsNode ? load.lostRetryable : load.lost).toEqual([]);
       } else {
-        expect(gap).toBeLessThan(fault.outageMs);
+        expect(gap - load.stalled).toBeLessThan(fault.outageMs);
       }
     } finally {
       witness.stop();

@@ -2,7 +2,13 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { LabCheckout } from "../../support/checkout";
-import { listLostApartFromKill, longestGap } from "../../support/load";
+import {
+  listLostApartFromKill,
+  listLostApartFromOutage,
+  longestGap,
+  type Exchange,
+  type LoadResult,
+} from "../../support/load";
 import { eventually, get, portOf } from "../../support/observe";
 import { RolloutSite, type Disturbance } from "../../support/rolloutSite";
 import { sendLong, whileVisiting } from "../../support/visitors";
@@ -43,6 +49,16 @@ function disturb(phase: keyof typeof LINES, victim: Victim): Disturbance {
     return Promise.all(names.map((name) => eventually(() => site.lab.container(name).kill())));
   };
   return { after: LINES[phase], act };
+}
+
+/** The lost requests that docs/updates.md does not allow after a container was killed. */
+function listUnexcused(load: LoadResult, phase: keyof typeof LINES, victim: Victim): Exchange[] {
+  if (victim === "ha" || (victim === "all spares" && phase === "replace")) {
+    return listLostApartFromOutage(load, site.disturbedAt, BALANCER_BACK_MS);
+  }
+  // While the old nodes drain, only the spare nodes accept requests.
+  const isNoNodeLeft = victim === "all spares" && phase === "drain";
+  return (isNoNodeLeft ? listLostApartFromOutage : listLostApartFromKill)(load, site.disturbedAt);
 }
 
 /** The next update completes the rollout, and leaves only the declared nodes. */
@@ -126,7 +142,7 @@ describe("start-first", () => {
   test.each(cases)("%s: %s", async (phase, victim) => {
     site.change(undefined, START_MS);
     // These requests keep each drain open.
-    const { code, load, output } = await whileVisiting(
+    const { code, load, output, visits } = await whileVisiting(
       () => sendLong(site.port, "slow POST", 4),
       500,
       () => site.updateUnderLoad(disturb(phase, victim), { rate: 10 }),
@@ -140,12 +156,9 @@ describe("start-first", () => {
     );
     expect((await get(site.port)).status).toBe(200);
     if (victim === "the CLI" || victim === "Ctrl-C") {
-      expect(load.lost).toEqual([]);
+      expect([...load.lost, ...visits.filter(Boolean)]).toEqual([]);
     } else {
-      const isOutage = victim === "ha" || (victim === "all spares" && phase === "replace");
-      expect(
-        listLostApartFromKill(load, site.disturbedAt, isOutage ? BALANCER_BACK_MS : undefined),
-      ).toEqual([]);
+      expect(listUnexcused(load, phase, victim)).toEqual([]);
       // Docker gets 2 s to restart a node. If the last drain finishes sooner, the next resource reports the node.
       const isComplete = output.includes("removed spare1, spare2");
       if (code !== 0 && isComplete) expect(output).toContain(`error: ${victim} does not run`);

@@ -4,7 +4,15 @@ import { createServer, type RequestListener, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { sendDuring } from "../../../tools/live/load";
-import { summarize, underLoads, type LoadOptions } from "../../support/load";
+import {
+  listLostApartFromKill,
+  listLostApartFromOutage,
+  longestGap,
+  summarize,
+  underLoads,
+  type Exchange,
+  type LoadOptions,
+} from "../../support/load";
 import { whileVisiting } from "../../support/visitors";
 
 const servers: Server[] = [];
@@ -139,5 +147,38 @@ describe("a slow response", () => {
     const port = await serve((_request, response) => response.write("half"));
     const { lostRetryable, sent } = await measure(port, () => delay(0), { timeoutMs: 1000 });
     expect(lostRetryable).toHaveLength(sent);
+  });
+});
+
+describe("after a kill", () => {
+  const began = 1_000_000;
+  const killedAt = began + 5000;
+  const exchange = (changes: Partial<Exchange>): Exchange => ({
+    shape: "fresh",
+    method: "GET",
+    at: 4990,
+    took: 20,
+    ...changes,
+  });
+
+  test.each<[Partial<Exchange>, boolean, boolean]>([
+    [{ method: "POST", lost: "status 502" }, true, true],
+    [{ method: "POST", lost: "ECONNRESET" }, true, true],
+    [{ lost: "ECONNRESET", isTruncated: true }, true, true],
+    [{ lost: "status 502" }, false, true],
+    [{ lost: "ECONNRESET" }, false, true],
+    [{ lost: "status 503", at: 6000 }, false, true],
+    [{ method: "POST", lost: "status 503", at: 6000 }, false, true],
+    [{ method: "POST", lost: "status 502", at: 4000 }, false, false],
+    [{ method: "POST", lost: "status 502", at: 8000 }, false, false],
+  ])("%j is excused for a node: %s, for an outage: %s", (changes, forNode, forOutage) => {
+    const load = { began, exchanges: [exchange({}), exchange(changes)] };
+    expect(listLostApartFromKill(load, killedAt)).toHaveLength(forNode ? 0 : 1);
+    expect(listLostApartFromOutage(load, killedAt)).toHaveLength(forOutage ? 0 : 1);
+  });
+
+  test("an outage that lasts until the end of the load is the longest gap", () => {
+    const exchanges = [exchange({ at: 0 }), exchange({ at: 9020, lost: "ECONNREFUSED" })];
+    expect(longestGap({ exchanges })).toBe(9000);
   });
 });
