@@ -36,7 +36,7 @@ export function planSwarm(config: LabConfig): Topology {
       ...balancer,
       ports: [
         publish(http, httpPort),
-        publish(stats, statsPort),
+        ...(statsPort === 0 ? [] : [publish(stats, statsPort)]),
         ...(balancer.proxy.tls ? [publish(https, httpsPort)] : []),
       ],
       proxy: { ...balancer.proxy, byName: true },

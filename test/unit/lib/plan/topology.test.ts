@@ -1,5 +1,6 @@
 import { DEFAULTS, type LabConfig } from "../../../../lib/settings/labConfig";
 import type { ContainerPlan } from "../../../../lib/engine/containerPlan";
+import { PROXY_PORTS } from "../../../../lib/haproxy/ports";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { LAB, planLab, SWARM_LAB } from "../../../support/labConfig";
 
@@ -49,9 +50,19 @@ test("only containers with s6 forward their log lines", () => {
   expect(withoutS6.nodes.map(({ forwardsLogs }) => forwardsLogs)).toEqual([false, false]);
 });
 
-test("nodePorts 0 publishes no node", () => {
-  const { nodes } = planTopology({ ...LAB, nodePorts: 0 });
-  expect(nodes.map((node) => node.ports)).toEqual([[], []]);
+describe.each([
+  ["one engine", LAB],
+  ["a Swarm", SWARM_LAB],
+])("on %s", (_, config) => {
+  test.each([
+    ["statsPort", PROXY_PORTS.stats],
+    ["adminPort", PROXY_PORTS.admin],
+    ["nodePorts", config.appPort],
+  ])("%s 0 does not publish the port %i", (key, port) => {
+    const { balancer, nodes } = planLab({ ...config, [key]: 0 });
+    const published = [balancer, ...nodes].flatMap(({ ports }) => ports);
+    expect(published.map(({ internal }) => internal)).not.toContain(port);
+  });
 });
 
 test("a registry's path becomes part of the image names, and the login uses only its host", () => {
