@@ -3,6 +3,7 @@ import { DEFAULTS } from "../lib/settings/labConfig";
 import { connectDocker } from "../lib/engine/connect";
 import { runInContainer } from "../lib/engine/exec";
 import { callConfigurator } from "../lib/haproxy/client";
+import type { ProxySettings } from "../lib/haproxy/proxySettings";
 import { decideNodeCount, type LoadSample } from "./autoscale/decide";
 import { parseScalingRule } from "./autoscale/options";
 import { isScalingStep } from "./autoscale/steps";
@@ -14,7 +15,7 @@ import { INTERRUPTIONS } from "../lib/engine/spawnAsync";
 import { applyLimited, previewLimited } from "./stack/limitedUpdate";
 import { chooseStack } from "./stack/stack";
 import { readStackConfig, writeStackConfig } from "./stack/stackConfig";
-import { readAddresses, readState } from "./stack/state";
+import { readState } from "./stack/state";
 
 const SAMPLE_EVERY_MS = 1000;
 /** Enough for at least two days, which is twice the longest window. */
@@ -23,6 +24,11 @@ const MAX_SAMPLES = 172_800;
 const RETRY_AFTER_MS = 30_000;
 /** The site counts as removed if it has no containers and its load has been unreadable for this long. */
 const GONE_AFTER_MS = 10_000;
+/** The deployed settings are read this often, and before each update. Reading them takes longer than a sample. */
+const READ_SETTINGS_EVERY_MS = 30_000;
+
+/** The deployed settings on which a decision depends. */
+type DeployedSettings = Pick<ProxySettings, "nodeCapacity" | "subnet">;
 
 /** The autoscaler deploys no image and starts no compose service. */
 const NO_SERVICES = { outdated: [], selected: [] };
@@ -34,6 +40,13 @@ const NO_SERVICES = { outdated: [], selected: [] };
 async function checkChanges(stack: string, site?: string): Promise<boolean> {
   const present = (await findLab(stack)).containers.map(({ name }) => name);
   return previewLimited(stack, NO_SERVICES, (step) => isScalingStep(step, { present, site }));
+}
+
+/** The number of deployed nodes. The config key cannot tell, because its value may not be deployed. */
+function countNodes({ containers }: SiteInventory): number {
+  const declared = containers.filter(({ origin }) => origin === "pulumi");
+  // The highest number also counts the nodes whose containers are being replaced or were removed.
+  return Math.max(0, ...declared.map(({ name }) => Number(/^s(\d+)$/.exec(name)?.[1] ?? 0)));
 }
 
 /**
@@ -60,28 +73,47 @@ async function readLoad(lab: SiteInventory): Promise<number | undefined> {
 export async function runAutoscaler(
   stack: string,
   key: string,
-  choose: (samples: LoadSample[]) => number,
+  choose: (samples: LoadSample[], settings: DeployedSettings) => number,
   isDryRun: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const { site } = await readState(stack);
-  let nodes = Number(readStackConfig(stack, key) ?? (await readAddresses(stack)).nodeNames.length);
+  const { site, proxy } = await readState(stack);
+  let settings: DeployedSettings = proxy ?? DEFAULTS;
+  let settingsReadAt = Date.now();
+  const readSettings = async () => {
+    settingsReadAt = Date.now();
+    // The state has no settings while an update replaces the balancer.
+    settings = (await readState(stack)).proxy ?? settings;
+  };
   /** Whether the last update failed, possibly after changing some of the nodes. */
   let isIncomplete = false;
-  const scale = async (count: number) => {
+  const scale = async (nodes: number, count: number) => {
+    const { nodeCapacity } = settings;
     const before = writeStackConfig(stack, key, String(count));
     try {
       const hasChanges = await checkChanges(stack, site);
-      if (!hasChanges && !isIncomplete) throw new Error(`the program does not use ${key}`);
+      if (!hasChanges && !isIncomplete) {
+        throw new Error(`the program does not use ${key}, or a node's container was removed`);
+      }
+      await readSettings();
+      if (settings.nodeCapacity !== nodeCapacity || countNodes(await findLab(stack)) !== nodes) {
+        throw new Error("skipped, because another update has changed the site");
+      }
     } catch (error) {
-      writeStackConfig(stack, key, before);
+      // A value that the user has set meanwhile stays.
+      if (Number(readStackConfig(stack, key)) === count) writeStackConfig(stack, key, before);
       throw error;
     }
-    nodes = count;
     isIncomplete = true;
     // Ctrl-C stops the autoscaler only after the update, so that the state is complete.
     await applyLimited(stack, NO_SERVICES, () => undefined, new AbortController().signal);
     isIncomplete = false;
+  };
+  const takeSample = async (at: number): Promise<LoadSample | undefined> => {
+    if (at >= settingsReadAt + READ_SETTINGS_EVERY_MS) await readSettings();
+    const lab = await findLab(stack);
+    const load = await readLoad(lab);
+    return load === undefined ? undefined : { at, load, nodes: countNodes(lab) };
   };
   const log = async (line: string) => {
     console.log(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
@@ -93,7 +125,7 @@ export async function runAutoscaler(
       .catch(() => undefined);
   };
   await checkChanges(stack, site);
-  console.log(`The autoscaler starts with ${nodes} nodes.`);
+  console.log(`The autoscaler starts with ${countNodes(await findLab(stack))} nodes.`);
   const samples: LoadSample[] = [];
   let lastSampleAt = Date.now();
   let retryAt = 0;
@@ -101,17 +133,16 @@ export async function runAutoscaler(
   while (!signal.aborted) {
     await delay(SAMPLE_EVERY_MS, undefined, { signal }).catch(() => undefined);
     const at = Date.now();
-    const load = await findLab(stack)
-      .then(readLoad)
-      .catch((error) => {
-        // Other errors are ignored: while the engine restarts, it is unknown whether the site still exists.
-        if (error instanceof SiteNotRunning && at > lastSampleAt + GONE_AFTER_MS) throw error;
-      });
-    if (load === undefined) continue;
+    const sample = await takeSample(at).catch((error) => {
+      // Other errors are ignored: while the engine restarts, it is unknown whether the site still exists.
+      if (error instanceof SiteNotRunning && at > lastSampleAt + GONE_AFTER_MS) throw error;
+    });
+    if (sample === undefined) continue;
+    const { load, nodes } = sample;
     lastSampleAt = at;
-    samples.push({ at, load, nodes });
+    samples.push(sample);
     if (samples.length > MAX_SAMPLES) samples.shift();
-    const next = choose(samples);
+    const next = choose(samples, settings);
     if ((next === nodes && !isIncomplete) || at < retryAt) continue;
     const change = `load ${load}: ${nodes} → ${next} nodes`;
     if (isDryRun) {
@@ -120,7 +151,7 @@ export async function runAutoscaler(
       continue;
     }
     try {
-      await scale(next);
+      await scale(nodes, next);
       await log(`${change}; done in ${((Date.now() - at) / 1000).toFixed(1)} s`);
     } catch (error) {
       retryAt = Date.now() + RETRY_AFTER_MS;
@@ -158,10 +189,12 @@ export default command({
     const stack = chooseStack(values.stack);
     await findLab(stack);
     const { proxy = DEFAULTS } = await readState(stack);
-    const rule = parseScalingRule(values, proxy);
+    // Invalid options are refused before the first preview.
+    parseScalingRule(values, proxy);
     const interruption = new AbortController();
     for (const name of INTERRUPTIONS) process.on(name, () => interruption.abort());
-    const choose = (samples: LoadSample[]) => decideNodeCount(samples, rule);
+    const choose = (samples: LoadSample[], settings: DeployedSettings) =>
+      decideNodeCount(samples, parseScalingRule(values, settings));
     await runAutoscaler(
       stack,
       values.key ?? "nodeCount",
