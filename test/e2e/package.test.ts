@@ -51,7 +51,7 @@ let folder: string;
 let archive: string;
 async function run(command: string, cwd = folder): Promise<string> {
   const env = userEnvironment(home);
-  const running = promisify(execFile)("sh", ["-c", command], { cwd, env, maxBuffer: 2 ** 26 });
+  const running = promisify(execFile)("sh", ["-ec", command], { cwd, env, maxBuffer: 2 ** 26 });
   running.child.stdin?.end("a secret");
   return (await running).stdout;
 }

@@ -43,7 +43,7 @@ async function run(command: string): Promise<string> {
     XDG_STATE_HOME: join(home, "state"),
   };
   const options = { cwd: join(home, NAME), env, maxBuffer: 2 ** 26 };
-  return (await promisify(execFile)("bash", ["-c", adapted], options)).stdout;
+  return (await promisify(execFile)("bash", ["-ec", adapted], options)).stdout;
 }
 
 /** Runs the commands below a heading of the page. @returns the output of the last one */

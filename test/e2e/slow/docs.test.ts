@@ -30,8 +30,8 @@ const SKIPPED = [
   "npx scaling-lab init",
 ];
 
-/** Allowed exit codes other than just 0. Right after a change, `npx scaling-lab status` can still report a problem. */
-const EXIT_CODES: Record<string, number[]> = { "npx scaling-lab status": [0, 1] };
+/** The student's first cluster returns errors after this command, which is what the document demonstrates. */
+const CAUSES_ERRORS = "docker compose kill";
 
 /** Dockerfile of the user's application in the examples. */
 const SHOP = `ARG BASE
@@ -72,7 +72,10 @@ function adapt(line: string): string {
   const { namePrefix, httpPort, statsPort, nodePorts } = lab.config;
   const prefixNames = (text: string) =>
     text.replace(/(?<![-\w])(ha|heig|s\d+|(?<!docker )logs)(?![-\w])/g, `${namePrefix}$1`);
+  // Without these options, curl exits with 0 for any status.
+  const curl = line.includes(CAUSES_ERRORS) ? "curl " : "curl --fail --fail-early ";
   return line
+    .replaceAll("curl ", curl)
     .replaceAll(/npx pulumi (up|destroy)/g, "npx pulumi $1 --yes --skip-preview")
     .replaceAll("npx pulumi", `${lab.folder}/tools/pulumi/bin/pulumi --non-interactive`)
     .replaceAll("npx scaling-lab", `${lab.folder}/tools/pulumi/bin/scaling-lab`)
@@ -96,7 +99,7 @@ function run(line: string): Promise<{ code: number; output: string }> {
     const options = { cwd: directory, maxBuffer: 2 ** 26, env: { ...process.env, ...start } };
     execFile(
       "bash",
-      ["-c", `set -o pipefail; ${adapt(line)}`],
+      ["-c", `set -eo pipefail; ${adapt(line)}`],
       options,
       (error, stdout, stderr) => {
         const code = error ? Number((error as { code?: number }).code ?? 1) : 0;
@@ -106,7 +109,7 @@ function run(line: string): Promise<{ code: number; output: string }> {
   });
 }
 
-/** Runs all commands of a document. @throws with the output of the first unexpected exit code */
+/** Runs all commands of a document. @throws with the output of the first command that fails */
 async function runDocument(file: string): Promise<void> {
   const commands = commandsIn(join(lab.folder, file)).filter(
     (line) => !SKIPPED.some((command) => line.startsWith(command)),
@@ -124,8 +127,7 @@ async function runDocument(file: string): Promise<void> {
       if (exercise !== "measure") solveStep(lab.folder, exercise);
     }
     const { code, output } = await run(line);
-    const isExpected = (EXIT_CODES[line] ?? [0]).includes(code);
-    expect({ line, code, output: isExpected ? "" : output }).toEqual({ line, code, output: "" });
+    if (code !== 0) throw new Error(`${line}\nexited with ${code}:\n${output}`);
   }
 }
 
