@@ -40,15 +40,17 @@ export const container: ResourceType<Inputs> = {
   },
 
   async read(inputs, { id }) {
-    const { memory, memorySwap, mustRun } = inputs;
+    const { memory, memorySwap, mustRun, ports = [] } = inputs;
     const info = await connectDocker().getContainer(id).inspect();
     const { HostConfig, State } = info;
+    const hasLostPorts = mustRun && !State.Running && ports.length > 0;
     return {
       restart: HostConfig.RestartPolicy?.Name,
       memory: readLimit(memory, HostConfig.Memory),
       memorySwap: readLimit(memorySwap, HostConfig.MemorySwap),
-      // The next update starts a stopped container.
+      // As with the official provider, the next update starts a stopped container, or replaces it if it has ports.
       mustRun: mustRun && State.Running,
+      ...(hasLostPorts && { ports: undefined }),
       outputs: toOutputs(inputs, info),
     };
   },

@@ -95,10 +95,15 @@ test("a preview shows what changes in place and what is replaced, but no secret"
 
 test("a refresh finds stopped, removed and changed containers, and an update repairs them", async () => {
   for (const name of ["rec-s1", "rec-s2"]) await docker.getContainer(name).stop({ t: 0 });
-  const stopped = "mustRun: true => false";
-  expect(await program.refresh()).toEqual([`~ s1 ${stopped}`, `~ s2 ${stopped}`]);
-  const started = "mustRun: false => true";
-  expect(await program.preview()).toEqual([`~ s1 ${started}`, `~ s2 ${started}`]);
+  // Only s1 publishes a port. A stopped container has none, and adding one needs a new container.
+  expect(await program.refresh()).toEqual([
+    expect.stringMatching(/^~ s1 mustRun: true => false ports/),
+    "~ s2 mustRun: true => false",
+  ]);
+  expect(await program.preview()).toEqual([
+    expect.stringMatching(/^\+- s1 mustRun: false => true ports/),
+    "~ s2 mustRun: false => true",
+  ]);
   await program.up();
   const { Id } = await docker.getContainer("rec-s1").inspect();
   await docker.getContainer(Id).update({ RestartPolicy: { Name: "no" } });
