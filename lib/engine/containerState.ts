@@ -6,9 +6,12 @@ export const STOPPED_STATES: readonly string[] = ["created", "exited", "dead", "
 /** Whether a container has processes, even if they are paused. */
 export const hasProcesses = (state: string) => !["created", "exited", "dead"].includes(state);
 
-/** The command that starts a container in one of the {@link STOPPED_STATES} states. */
+/**
+ * The command that starts a container in one of the {@link STOPPED_STATES} states. With `--refresh`, the provider would
+ * replace the container, and its log would be lost.
+ */
 export function commandToStart(name: string, state: string, stack: string): string {
-  return state === "paused" ? `docker unpause ${name}` : `npx pulumi up --refresh --stack ${stack}`;
+  return state === "paused" ? `docker unpause ${name}` : `npx pulumi up --stack ${stack}`;
 }
 
 /**

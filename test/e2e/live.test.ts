@@ -105,7 +105,7 @@ test("a stopped node is listed first, with the command that starts it", async ()
   await awaitText("#nodes", /^s2\s+stopped/);
   await awaitText("#headline", "2 of 3 nodes serve");
   await awaitText("#events", /^[\d:]+ s2 is stopped\.\s+[\d:]+ The balancer removed s2/);
-  await awaitText("#problems", `s2 is stopped.\nnpx pulumi up --refresh --stack ${lab.stack}`);
+  await awaitText("#problems", `s2 is stopped.\nnpx pulumi up --stack ${lab.stack}`);
   await lab.container("s2").start();
   await awaitText("#headline", "3 of 3 nodes serve");
   await awaitText("#events", /s2 serves after \d+\.\d s\./);

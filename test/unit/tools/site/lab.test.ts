@@ -86,7 +86,7 @@ test("if the balancer does not run, the error message shows the command that sta
   expect(requireBalancer(labWith(balancer))).toEqual(balancer);
   expect(() => requireBalancer(labWith({ ...balancer, state: "exited" }))).toThrow(
     "the balancer of stack dev does not run, its container x-ha is exited; " +
-      "start it with: npx pulumi up --refresh --stack dev",
+      "start it with: npx pulumi up --stack dev",
   );
   expect(() => requireBalancer(labWith({ ...balancer, state: "paused" }))).toThrow(
     "its container x-ha is paused; start it with: docker unpause x-ha",

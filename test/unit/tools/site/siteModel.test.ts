@@ -73,7 +73,7 @@ const down = { status: "DOWN", check: "L4CON", checkDetail: "Connection refused"
 
 /** Each row changes the container of s1 and the view of the balancer. */
 test.each<[string, Partial<LabContainer> | undefined, Partial<ClusterView>, string, string[]]>([
-  ["stopped", { state: "exited" }, {}, "stopped", ["s1 is stopped.", repair]],
+  ["stopped", { state: "exited" }, {}, "stopped", ["s1 is stopped.", "npx pulumi up --stack dev"]],
   ["paused", { state: "paused" }, {}, "paused", ["s1 is paused.", "docker unpause x-s1"]],
   ["removed", undefined, {}, "missing", ["s1 is missing: its container was removed.", repair]],
   [
