@@ -35,7 +35,11 @@ export interface Context {
   signal: AbortSignal;
   /** Shows a message at the resource; an ephemeral message appears only in its status column. */
   log: (severity: keyof typeof SEVERITIES, message: string, ephemeral?: boolean) => void;
-  /** Registers a handler that runs when Pulumi exits or is killed. @returns a function that unregisters it */
+  /**
+   * Registers a handler that runs when Pulumi exits or is killed. Its error is shown at the resource.
+   *
+   * @returns a function that unregisters it
+   */
   onExit: (work: () => Promise<unknown>) => () => void;
 }
 
@@ -43,6 +47,12 @@ export interface Context {
 export const toWarnOptions = ({ log }: Pick<Context, "log">) => ({
   warn: (message: string) => log("warning", message),
 });
+
+/** A function of a provider. If it works on a resource, the arguments `urn` and `timeoutSeconds` make up the context. */
+export type ProviderFunction<Args = never> = (
+  args: Args,
+  context: Context,
+) => object | Promise<object | void>;
 
 /** One resource type. Its state holds inputs and outputs, both as plain JSON without undefined properties. */
 export interface ResourceType<Inputs extends object, Outputs extends object = object> {

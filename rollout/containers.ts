@@ -12,10 +12,7 @@ import type { NodeStarter } from "./starter";
 import type { Containers, ContainerIds } from "./stage";
 
 /** The containers that `surge` starts. */
-export interface TrialContainers {
-  nodes: TrialInputs["nodes"];
-  /** Version digests by node name, if the containers replace parked ones. */
-  versions?: Record<string, string>;
+export interface TrialContainers extends TrialInputs {
   starter: NodeStarter;
 }
 
@@ -68,7 +65,7 @@ export function connectContainers(
 
     async surge() {
       const started = trial!.nodes.map(async ({ container, name }) => {
-        const id = await trial!.starter.start(container, context, trial!.versions?.[name]);
+        const id = await trial!.starter.start(container, context);
         return [name, id] as const;
       });
       return Object.fromEntries(await finishAll(started)) satisfies ContainerIds;
@@ -79,6 +76,8 @@ export function connectContainers(
     remove: forEach(async (node) => {
       if (await inspectIfOurs(current(node))) await stopAndRemoveContainer(current(node), options);
     }),
+
+    removeDrained: forEach((node) => stopAndRemoveContainer(current(node), options)),
 
     park: forEach(async (node) => {
       const info = await current(node).inspect().catch(ignoreNotFound);

@@ -4,22 +4,21 @@ import type { ContainerPlan } from "../lib/engine/containerPlan";
 /** One step of an update: Docker replaces some nodes while the others serve. */
 export interface PlannedStep<T = ContainerPlan> {
   name: string;
-  /** Nodes that try the new version before any node is replaced. Set only for the first step. */
-  trialNodes?: T[];
+  /** Whether this step tries the new version, before any node is replaced. */
+  isFirst: boolean;
   /** Nodes that earlier steps have replaced. This step waits until they serve, and sends them requests again. */
   toVerify: T[];
   /** Nodes that this step drains, and that Docker then replaces. */
   toReplace: T[];
 }
 
-/** @param spares if there are none, the first group tries the new version itself, and its old containers are parked */
-export function planUpdate<T>(nodes: T[], spares: T[], groupCount: number): PlannedStep<T>[] {
+export function planUpdate<T>(nodes: T[], groupCount: number): PlannedStep<T>[] {
   const groups = splitIntoGroups(nodes, groupCount);
   return groups.map((toReplace, i) => {
     const replaced = groups.slice(0, i).flat();
     return {
       name: `group${i + 1}`,
-      ...(i === 0 && { trialNodes: spares.length > 0 ? spares : toReplace }),
+      isFirst: i === 0,
       toVerify: nodes.filter((node) => replaced.includes(node)),
       toReplace,
     };

@@ -41,15 +41,17 @@ export interface TrialInputs {
 export interface RollingStepInputs extends StepInputs {
   /** Digest of everything that makes a new container necessary, by node name. */
   versions: pulumi.Input<Record<string, string>>;
-  /** The versions before this update. Another step can have replaced these nodes last. */
-  __before?: Record<string, string>;
+  /** Names of the group's nodes that had a container before this update, in any state. */
+  __existing: string[];
   /** Set only for the first group. */
   __spares?: TrialInputs;
-  /** Containers of nodes that are no longer declared. They are removed first, as they can hold a lock or a port. */
+  /** Containers of nodes that are no longer declared. They leave first, as they can hold a lock or a port. */
   surplus?: ContainerNames;
-  /** Names of the nodes that serve, but are not in the state. The rollout replaces these too. */
-  __unrecorded?: string[];
+  /** The group's nodes that serve, but are missing from a stale state. Nothing says which version they run. */
+  unrecorded?: string[];
 }
+
+export type GroupProperties = pulumi.Unwrap<RollingStepInputs>;
 
 /** `lab:index:SpareNodes`: the last stage, and a migration. */
 export interface SpareNodesInputs extends StepInputs {
@@ -64,6 +66,28 @@ export interface SpareNodesInputs extends StepInputs {
   /** Results of the other steps. */
   __steps: pulumi.Input<string>[];
 }
+
+/** The provider functions of guard.ts, by the hook that calls them. */
+export const GUARD = {
+  beforeCreate: "lab:index:beforeNodeCreate",
+  afterCreate: "lab:index:afterNodeCreate",
+};
+
+/** What the program tells the guard about a node that Pulumi creates. */
+export interface GuardInputs {
+  node: DeclaredNode;
+  /** The node's step, as if it were the first one and had only this node. */
+  step: RollingStepInputs;
+  /** Whether the first step has seen the version that the node gets. */
+  isChecked: pulumi.Input<boolean>;
+}
+
+/** `id` is the id of the node's next container, once it exists. */
+export type GuardRequest = pulumi.Unwrap<GuardInputs> & { id?: string };
+
+/** Identifies a service among all sites of a program. */
+export const serviceKeyOf = ({ balancer, __suffix: suffix = "" }: StepProperties) =>
+  balancer + suffix;
 
 /** Name of a node's container, or of another container of the site. */
 export const containerNameOf = ({ balancer }: Pick<StepProperties, "balancer">, node: string) =>

@@ -16,8 +16,8 @@
  * - From `replace` on, the rollout no longer watches the spare nodes, because the way back is gone. HAProxy stops using a
  *   failed one, Docker restarts it if it has crashed, and the update succeeds if the replaced nodes pass `verify`.
  *
- * phases.ts does the work of each phase, run.ts follows the table, and provider.ts starts the stages for Pulumi's
- * resources. The balancer does its part in images/ha/src: canary.ts runs the canary check, and removals.ts the drain.
+ * phases.ts does the work of each phase, run.ts follows the table, and provider.ts and guard.ts start the stages for
+ * Pulumi. The balancer does its part in images/ha/src: canary.ts runs the canary check, and removals.ts the drain.
  */
 export type Stage = "start-first" | "stop-first" | "next group" | "last stage" | "migration";
 
@@ -46,7 +46,7 @@ export type ForwardPhase =
 export type RecoveryPhase =
   /** Gives the balancer back the nodes that it had before the stage, and waits until they serve. */
   | "restore"
-  /** Takes the new version out of the balancer, and removes its spare nodes. */
+  /** Takes the new version out of the balancer, and removes its spare nodes and added nodes. */
   | "withdraw"
   /** Removes the new containers, and starts the parked ones again. */
   | "unpark"
@@ -89,10 +89,10 @@ const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
   "stop-first": {
     drain: { success: "park", failure: "restore" },
     park: { success: "surge", failure: "unpark" },
-    surge: { success: "canary", failure: "unpark" },
+    surge: { success: "canary", failure: "withdraw" },
     canary: { success: "verify", failure: "withdraw" },
     verify: { success: "commit", failure: "withdraw" },
-    commit: { success: "replace", failure: "unpark" },
+    commit: { success: "replace", failure: "withdraw" },
     replace: { success: "done", failure: "unpark" },
     // The two versions must not run at the same time, so here the new one leaves first.
     withdraw: { success: "unpark", failure: "unpark" },

@@ -28,18 +28,21 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
   drain({ arriving, ids, leaving, existingSpares, stage }, { traffic }) {
     // Spare nodes left by an interrupted update are outdated too. The last stage removes their containers.
     const outdated = isFirstStage(stage) ? [...existingSpares, ...leaving] : leaving;
-    const options = stage === "stop-first" ? {} : { successors: namesOf(arriving), ids };
-    return traffic.drain(outdated, options);
+    const successors = namesOf(arriving);
+    if (stage !== "stop-first") return traffic.drain(outdated, { successors, ids });
+    // The balancer can still have a node whose container is gone, and would send requests to the next one at once.
+    return traffic.drain([...new Set([...outdated, ...successors])]);
   },
 
-  park: ({ arriving }, { containers }) => containers.park(namesOf(arriving)),
+  park: ({ leaving }, { containers }) => containers.park(leaving),
 
-  async commit({ arriving, isAdopted }, { containers, traffic }) {
+  async commit({ arriving, isAdopted, leaving }, { containers, traffic }) {
     const names = namesOf(arriving);
-    if (isAdopted) return containers.discardParked(names);
-    // A Docker provider cannot adopt a running container. Remove the new ones, and let Pulumi replace the parked ones.
+    if (isAdopted) return containers.discardParked(leaving);
+    // A Docker provider cannot adopt a running container. The old ones stay parked until Pulumi creates the nodes again.
     await traffic.drain(names);
     await containers.remove(names);
+    await containers.discardParked(leaving.filter((name) => !names.includes(name)));
   },
 
   async "clean up"({ leaving }, { containers, logInfo }) {
@@ -68,10 +71,11 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     // After a failed canary check, the balancer has already sent the clients back.
     const inUse = namesOf(view.declared).filter((name) => names.includes(name));
     await traffic.drain(inUse, { successors, seconds });
-    if (stage === "start-first") await containers.remove(names);
+    // `unpark` removes the containers that have taken the place of a parked one.
+    await containers.remove(names.filter((name) => !leaving.includes(name)));
   },
 
-  unpark: ({ arriving }, { containers }) => containers.unpark(namesOf(arriving)),
+  unpark: ({ leaving }, { containers }) => containers.unpark(leaving),
 
   async "switch back"({ originals: names = [] }, tools) {
     // Pulumi may have exited for a reason that has nothing to do with this service.

@@ -1,21 +1,23 @@
 /** Collects the settings and findings that decide how a new version replaces the nodes of one service. */
 import type { BackendFindings, ContainerNames } from "../lib/checks/host";
-import type { Existing, FoundBackend, PlannedSite } from "../lib/checks/planSite";
+import type { FoundBackend, PlannedSite } from "../lib/checks/planSite";
 import type { App } from "../lib/plan/app";
 import { readySeconds } from "./readySeconds";
 
-export interface RolloutPlan
-  extends
-    Pick<BackendFindings, "originalContainers" | "running" | "spares">,
-    Pick<Existing, "unrecorded" | "versions"> {
+export interface RolloutPlan extends Pick<
+  BackendFindings,
+  "existing" | "originalContainers" | "spares"
+> {
   /** Such as `.api` for the names of a routed service's steps; empty for the web service. */
   suffix: string;
   /** How the balancer reaches the nodes and checks their health. */
   app: Pick<App, "hasAgent" | "health" | "port">;
   /** Name of the balancer's container. */
   balancer: string;
-  /** Nodes that run, but are no longer declared. */
+  /** Nodes that have a container, but are no longer declared. */
   surplus: ContainerNames;
+  /** Nodes that serve, but are missing from a stale state. */
+  unrecorded: string[];
   /** Whether any service of the site still runs in the original containers of `docker compose up`. */
   isMigration: boolean;
   /** The settings with these names; see docs/reference.md. */
@@ -29,20 +31,19 @@ export interface RolloutPlan
 
 /** @param backend by default the web service, which an update replaces last */
 export function planRollout(
-  { backends, config, existing, topology }: PlannedSite,
+  { backends, config, existing: site, topology }: PlannedSite,
   backend: FoundBackend = backends.at(-1)!,
 ): RolloutPlan {
-  const { app, originalContainers, running, service, spares, surplus } = backend;
+  const { app, existing, originalContainers, service, spares, surplus } = backend;
   return {
     suffix: service && `.${service}`,
     app,
     balancer: topology.balancer.containerName,
     originalContainers,
-    running,
+    existing,
     spares,
     surplus,
-    unrecorded: existing.unrecorded,
-    versions: existing.versions,
+    unrecorded: site.unrecorded,
     isMigration: backends.some((other) => other.originalContainers.length > 0),
     rollingSteps: config.rollingSteps,
     // A rollback is urgent, so it skips the canary check.

@@ -1,35 +1,33 @@
 /** The resource types of a rollout. They run the stages of machine.ts when Pulumi creates or updates them. */
 import { randomUUID } from "node:crypto";
 import type { Unwrap } from "@pulumi/pulumi";
-import { connectDocker } from "../lib/engine/connect";
 import { PREVIOUS } from "../lib/engine/labels";
-import { stopAndRemoveContainer } from "../lib/engine/remove";
 import { diffParts, listReplaced } from "../plugins/diff";
-import { isUnknown, toWarnOptions, type Context, type ResourceType } from "../plugins/resourceType";
-import { checkImage, listSpares, type TrialContainers } from "./containers";
-import type { RollingStepInputs, SpareNodesInputs } from "./inputs";
-import { namesOf, type StageState, type RolloutTools } from "./stage";
-import { hasWaitingStage, resumeAfterPublish, Session } from "./session";
+import { isUnknown, type Changes, type ResourceType } from "../plugins/resourceType";
+import { checkImage, listSpares } from "./containers";
+import type { GroupProperties, SpareNodesInputs } from "./inputs";
+import { listServing } from "./phases";
+import { findWaitingStage, resumeAfterPublish, Session } from "./session";
+import { namesOf, type RolloutTools } from "./stage";
 import type { NodeStarter } from "./starter";
 
-type Group = Unwrap<RollingStepInputs>;
-
 /** The resource for one group of nodes. It prepares their replacement, which Pulumi then carries out. */
-export const defineRollingStep = (starter: NodeStarter): ResourceType<Group, { done: string }> => ({
+export const defineRollingStep = (
+  starter: NodeStarter,
+): ResourceType<GroupProperties, { done: string }> => ({
   diff(last, news) {
-    const leaving = listLeaving(last, news);
-    const paths = isUnknown(news.versions)
-      ? ["versions"]
-      : leaving.map((name) => `versions.${name}`);
-    return {
-      ...Object.fromEntries((leaving.length > 0 ? paths : []).map((path) => [path, "update"])),
-      ...(news.surplus ? { surplus: "add" } : {}),
-    };
+    const changes: Changes = {};
+    for (const name of listChangedVersions(last, news)) {
+      changes[isUnknown(news.versions) ? "versions" : `versions.${name}`] = "update";
+    }
+    if (news.surplus) changes.surplus = "add";
+    if (news.unrecorded) changes.unrecorded = "add";
+    return changes;
   },
 
   begin(news, { log }, last) {
     const { inPlace, nodes = [], warning } = news.__spares ?? {};
-    if (listLeaving(last, news).length === 0) return;
+    if (!hasNewVersion(last, news)) return;
     if (warning) log("warning", warning);
     if (inPlace || nodes.length === 0) return;
     const names = namesOf(nodes).join(", ");
@@ -37,22 +35,23 @@ export const defineRollingStep = (starter: NodeStarter): ResourceType<Group, { d
   },
 
   async apply(news, context, last) {
-    const leaving = listLeaving(last, news);
-    if (leaving.length > 0 || news.surplus) {
-      const trial = { ...chooseTrial(news, leaving), starter };
-      if (leaving.length > 0) await checkImage(trial);
+    const isNew = hasNewVersion(last, news);
+    if (isNew || news.surplus) {
+      const trial = news.__spares && { ...news.__spares, starter };
+      if (isNew && trial) await checkImage(trial);
       const session = await Session.open(news, context, trial);
-      if (news.surplus) await removeSurplus(news.surplus, session.connect(context.signal), context);
-      if (leaving.length > 0) {
-        const previous = last ?? news;
-        const common = { ...(await session.prepare()), leaving, previousHealth: previous.__health };
-        const next: StageState = { ...common, stage: "next group" };
-        // Without a balancer or running nodes, there are no visitors who could notice a broken version.
-        const triesFirst = session.hasBalancer && trial.nodes.length > 0;
-        await session.run(triesFirst ? planFirstStage(next, trial, news, previous) : next);
+      const tools = session.connect(context.signal);
+      const surplus = await restoreParked(Object.keys(news.surplus ?? {}), tools);
+      if (isNew || (await areOnlyServing(surplus, tools))) {
+        const isGroupLeaving = isNew || trial?.inPlace;
+        await session.drainGroup(isGroupLeaving ? [...news.__existing, ...surplus] : surplus, last);
+      } else {
+        await tools.traffic.drain(surplus);
       }
+      await tools.containers.removeDrained(surplus);
+      if (surplus.length > 0) tools.logInfo(`removed ${surplus.join(", ")}`);
     }
-    return { done: last || leaving.length > 0 ? randomUUID() : "" };
+    return { done: last || isNew ? randomUUID() : "" };
   },
 });
 
@@ -65,14 +64,11 @@ export const spareNodes: ResourceType<Unwrap<SpareNodesInputs>> = {
   }),
 
   async apply(news, context) {
-    const { __health: previousHealth, former: originals } = news;
-    const isInProgress = hasWaitingStage(news) || (await listSpares(news)).length > 0;
-    if (!isInProgress && !originals) return;
+    const isInProgress = findWaitingStage(news) || (await listSpares(news)).length > 0;
+    if (!isInProgress && !news.former) return;
     const session = await Session.open(news, context);
-    const common = { ...(await session.prepare()), previousHealth };
-    if (isInProgress)
-      await session.run({ ...common, stage: "last stage", leaving: common.existingSpares });
-    if (originals) await session.run({ ...common, stage: "migration", leaving: [], originals });
+    if (isInProgress) await session.finish();
+    if (news.former) await session.migrate(news.former);
   },
 };
 
@@ -97,61 +93,38 @@ export const withPublishPhase = <Inputs extends { backends: Record<string, strin
   },
 });
 
+/** Names of the nodes whose version has changed. In a preview, the versions can be unknown. */
+function listChangedVersions(last: GroupProperties, { versions }: GroupProperties): string[] {
+  return isUnknown(versions) ? Object.keys(last.versions) : listReplaced(last.versions, versions);
+}
+
 /**
- * Names of the nodes that Docker replaces after this step. In a preview, some versions can be unknown. An older state
- * can lack the step for nodes that are serving.
+ * Whether the step prepares its whole group for a new version. Step N always has node N, so scaling and regrouping
+ * cannot hide a new version from it. If Pulumi replaces a node although this is false, guard.ts drains the node.
  */
-function listLeaving(last: Group | undefined, news: Group): string[] {
-  const { versions, __before, __unrecorded = [] } = news;
-  const olds = { ...__before, ...last?.versions };
-  const replaced = isUnknown(versions) ? Object.keys(olds) : listReplaced(olds, versions);
-  return [...new Set([...replaced, ...__unrecorded])];
+function hasNewVersion(last: GroupProperties | undefined, news: GroupProperties): boolean {
+  if (news.unrecorded) return true;
+  if (last) return listChangedVersions(last, news).length > 0;
+  // A new step has no version to compare with, so it follows the step before it.
+  return findWaitingStage(news) !== undefined && news.__existing.length > 0;
 }
 
-/** The containers that try the new version. Only the first group has any. */
-function chooseTrial(
-  { __spares, versions }: Group,
-  leaving: string[],
-): Omit<TrialContainers, "starter"> {
-  const { inPlace, nodes = [] } = __spares ?? {};
-  return inPlace
-    ? { nodes: nodes.filter(({ name }) => leaving.includes(name)), versions }
-    : { nodes };
+/**
+ * Restores the nodes that an interrupted update has left parked.
+ *
+ * @param undeclared names of parked containers and of surplus nodes
+ * @returns the surplus nodes
+ */
+async function restoreParked(undeclared: string[], { containers, traffic }: RolloutTools) {
+  const parked = undeclared.filter((name) => name.endsWith(PREVIOUS));
+  const nodes = parked.map((name) => name.slice(0, -PREVIOUS.length));
+  await traffic.drain(nodes);
+  await containers.unpark(nodes);
+  return undeclared.filter((name) => !parked.includes(name));
 }
 
-/** Turns the stage of a group into a first stage, which tries the new version before it replaces a node. */
-function planFirstStage(
-  rollout: StageState,
-  trial: TrialContainers,
-  news: Group,
-  previous: Group,
-): StageState {
-  const listNodes = ({ __appPort: port }: Group) =>
-    trial.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
-  const arriving = listNodes(news);
-  const { inPlace, isAdopted } = news.__spares!;
-  if (!inPlace) return { ...rollout, stage: "start-first", arriving };
-  const { declared, serving } = rollout.before;
-  // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
-  const missing = listNodes(previous).filter(({ name }) => !namesOf(declared).includes(name));
-  const before = { declared: [...declared, ...missing], serving };
-  return { ...rollout, stage: "stop-first", arriving, before, isAdopted };
-}
-
-/** Drains and removes nodes that are no longer declared. Restores nodes that an interrupted update has left parked. */
-async function removeSurplus(
-  surplus: Record<string, string>,
-  { containers, logInfo, traffic }: RolloutTools,
-  context: Context,
-) {
-  const surplusNames = Object.keys(surplus);
-  const parked = surplusNames.filter((name) => name.endsWith(PREVIOUS));
-  await containers.unpark(parked.map((name) => name.slice(0, -PREVIOUS.length)));
-  const names = surplusNames.filter((name) => !parked.includes(name));
-  if (names.length === 0) return;
-  await traffic.drain(names);
-  const remove = (name: string) =>
-    stopAndRemoveContainer(connectDocker().getContainer(surplus[name]), toWarnOptions(context));
-  await Promise.all(names.map(remove));
-  logInfo(`removed ${names.join(", ")}`);
+/** Whether the site would be down without these nodes, so that other containers have to be tried first. */
+async function areOnlyServing(nodes: string[], tools: RolloutTools): Promise<boolean> {
+  const serving = namesOf(await listServing(tools));
+  return serving.length > 0 && serving.every((name) => nodes.includes(name));
 }

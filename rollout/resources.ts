@@ -5,20 +5,21 @@ import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { MANUAL_NODE_LABEL, SPARE_LABEL, type Label } from "../lib/engine/labels";
 import type { Hooks } from "../lib/engine/lifecycle";
 import { completeHealth } from "../lib/haproxy/proxySettings";
+import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
 import { asOriginal } from "../lib/text/asOriginal";
+import { listReplaced } from "../plugins/diff";
 import { LabResource, type LabResourceOptions } from "../plugins/labResource";
-import type { RollingStepInputs, SpareNodesInputs, TrialInputs, StepInputs } from "./inputs";
 import { planUpdate, type PlannedStep } from "./groups";
+import { buildGuardOptions } from "./guardHooks";
+import type { RollingStepInputs, SpareNodesInputs, TrialInputs, StepInputs } from "./inputs";
 import type { RolloutPlan } from "./planRollout";
+
+export type NodeOptions = pulumi.CustomResourceOptions & { dependsOn: pulumi.Resource[] };
 
 /** Creates the nodes: as `docker.Container` in the lab, or with Docker Compose. */
 export interface NodeFactory {
-  /** @param step runs before the node is replaced, and may already have started its next container */
-  create(
-    node: ContainerPlan,
-    dependsOn: pulumi.Resource[],
-    step: RollingStep,
-  ): pulumi.CustomResource;
+  /** @param options make the node wait for the rollout; they replace other options with the same names */
+  create(node: ContainerPlan, options: NodeOptions): pulumi.CustomResource;
   /** The inputs of a node or a spare node. A step starts a container from them before Pulumi does. */
   buildInputs(node: ContainerPlan, isSpare: boolean): { name: string; labels: Label<unknown>[] };
   /** Changes with the image, and with anything else that replaces all nodes. */
@@ -61,33 +62,41 @@ export interface DeclaredNodes {
  * 2. `group2` waits until s1 and s3 serve. It then drains s2 and s4, and Pulumi replaces them.
  * 3. `spare` waits until all nodes serve, and removes spare1 and spare2.
  *
- * machine.ts lists the phases of each step, and what happens when one fails.
+ * machine.ts lists the phases of each step, and what happens when one fails. If Pulumi replaces a node although its
+ * step has not run, as with `--replace`, guard.ts runs the same phases for that node.
  */
 export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): DeclaredNodes {
   const { nodes, factory, rollout, network, dependsOn = [] } = args;
-  const { running, spares, surplus, suffix, timeoutSeconds } = rollout;
+  const { existing, spares, suffix, timeoutSeconds } = rollout;
   const containerIds: DeclaredNodes["containerIds"] = {};
-  const steps: DeclaredNodes["steps"] = [];
+  const steps: RollingStep[] = [];
 
-  for (const group of planUpdate(nodes, spares.nodes, rollout.rollingSteps)) {
+  for (const group of planUpdate(nodes, rollout.rollingSteps)) {
     const inputs = buildGroupInputs(group, containerIds, args);
     const step = new RollingStep(group.name + suffix, inputs, {
       parent,
       dependsOn,
       timeoutSeconds,
     });
-    steps.push(step.done);
+    steps.push(step);
+    const [firstStep] = steps;
     for (const node of group.toReplace) {
-      // A new node has no visitors, so it starts at once, unless a surplus node could still hold a lock or a port.
-      const mustWait = running.has(node.name) || Object.keys(surplus).length > 0;
-      containerIds[node.name] = factory.create(
-        node,
-        mustWait ? [network, step] : [network],
-        step,
-      ).id;
+      const buildGuardInputs = () => ({
+        node: toDeclaredNode(node, rollout),
+        step: { ...inputs, __spares: buildTrial([node], args) },
+        isChecked: firstStep.hasSeenVersion,
+      });
+      // A node with a container waits until its step has drained it. Any other node only needs a checked version.
+      const awaited = existing.has(node.name) ? step : firstStep;
+      const options = buildGuardOptions(buildGuardInputs, timeoutSeconds);
+      containerIds[node.name] = factory.create(node, {
+        ...options,
+        dependsOn: [network, awaited],
+      }).id;
     }
   }
 
+  const results = steps.map(({ done }) => done);
   const { originalContainers } = rollout;
   const inputs: SpareNodesInputs = {
     ...buildStepInputs(nodes, containerIds, args),
@@ -97,46 +106,49 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
       __probeImage: factory.probeImage,
       __hooks: factory.hooks,
     }),
-    __steps: steps,
+    __steps: results,
   };
   const last = new LabResource("SpareNodes", `spare${suffix}`, inputs, { parent, timeoutSeconds });
-  return { containerIds, steps, rolloutDone: [last] };
+  return { containerIds, steps: results, rolloutDone: [last] };
 }
 
 /** Prepares the replacement of one group of nodes. */
-export class RollingStep extends LabResource {
+class RollingStep extends LabResource {
   /** Changes with each update of this resource, after which the balancer needs its complete configuration again. */
   declare readonly done: pulumi.Output<string>;
   declare readonly versions: pulumi.Output<Record<string, string>>;
-  /** The versions of the nodes, if this step starts their next containers itself. */
-  readonly trialVersions?: pulumi.Output<Record<string, string>>;
+  /** False if `--target` or `--exclude` has skipped this step although the version is new. */
+  readonly hasSeenVersion: pulumi.Output<boolean>;
 
   constructor(name: string, inputs: RollingStepInputs, opts: LabResourceOptions) {
     super("RollingStep", name, { ...inputs, done: undefined }, opts);
-    if (inputs.__spares?.inPlace) this.trialVersions = this.versions;
+    this.hasSeenVersion = pulumi
+      .all([this.versions, inputs.versions])
+      .apply(([seen = {}, declared]) => listReplaced(seen, declared).length === 0);
   }
 }
 
 function buildGroupInputs(
-  { toReplace, toVerify, trialNodes }: PlannedStep,
+  { isFirst, toReplace, toVerify }: PlannedStep,
   containerIds: DeclaredNodes["containerIds"],
   args: RolloutArgs,
 ): RollingStepInputs {
-  const { surplus, versions } = args.rollout;
-  const recorded = toReplace.flatMap(({ name }) =>
-    versions?.[name] ? [[name, versions[name]] as const] : [],
-  );
-  const unrecorded = args.rollout.unrecorded.filter((name) =>
-    toReplace.some((node) => node.name === name),
-  );
-  return {
+  const { existing, surplus } = args.rollout;
+  const names = toReplace.map(({ name }) => name);
+  const unrecorded = names.filter((name) => args.rollout.unrecorded.includes(name));
+  const inputs: RollingStepInputs = {
     ...buildStepInputs(toVerify, containerIds, args),
     versions: digestVersions(toReplace, args),
-    ...(recorded.length > 0 && { __before: Object.fromEntries(recorded) }),
-    __spares: trialNodes && buildTrial(trialNodes, args),
-    ...(trialNodes && Object.keys(surplus).length > 0 && { surplus }),
-    ...(unrecorded.length > 0 && { __unrecorded: unrecorded }),
+    __existing: names.filter((name) => existing.has(name)),
   };
+  if (isFirst) inputs.__spares = buildTrial(toReplace, args);
+  if (isFirst && Object.keys(surplus).length > 0) inputs.surplus = surplus;
+  if (unrecorded.length > 0) inputs.unrecorded = unrecorded;
+  return inputs;
+}
+
+function toDeclaredNode({ name, address }: ContainerPlan, { app }: RolloutPlan): DeclaredNode {
+  return { name, address, port: app.port, hasAgent: app.hasAgent };
 }
 
 /** @param serving the nodes that already have the new version */
@@ -145,11 +157,11 @@ function buildStepInputs(
   containerIds: DeclaredNodes["containerIds"],
   { identity, rollout }: RolloutArgs,
 ): StepInputs {
-  const { hasAgent, health, port } = rollout.app;
+  const { health, port } = rollout.app;
   return {
     balancer: rollout.balancer,
     __labId: identity.labId,
-    __arrived: serving.map(({ name, address }) => ({ name, address, port, hasAgent })),
+    __arrived: serving.map((node) => toDeclaredNode(node, rollout)),
     __containers: Object.fromEntries(serving.map(({ name }) => [name, containerIds[name]])),
     __health: completeHealth(health),
     __appPort: port,
@@ -161,13 +173,12 @@ function buildStepInputs(
   };
 }
 
-/** The containers that try the new version: spare nodes, or with stop-first the nodes of the first group. */
-function buildTrial(nodes: ContainerPlan[], { factory, rollout }: RolloutArgs): TrialInputs {
-  const { app, running, spares } = rollout;
-  const { warning } = spares;
-  if (running.size === 0) return { nodes: [], warning };
-  const isSpare = spares.nodes.length > 0;
-  const trialNodes = nodes.map((node) => {
+/** The containers that try the new version: spare nodes, or with stop-first the nodes of the group. */
+function buildTrial(group: ContainerPlan[], { factory, rollout }: RolloutArgs): TrialInputs {
+  const { app, spares } = rollout;
+  const { inPlace, warning } = spares;
+  const isSpare = !inPlace;
+  const trialNodes = (isSpare ? spares.nodes : group).map((node) => {
     const { name, address } = node;
     const inputs = factory.buildInputs(node, isSpare);
     // Like a manually added node, a spare node is not in Pulumi's state, and `destroy` has to find it by this label.
@@ -177,7 +188,7 @@ function buildTrial(nodes: ContainerPlan[], { factory, rollout }: RolloutArgs): 
   });
   return {
     nodes: trialNodes,
-    ...(!isSpare && { inPlace: true, isAdopted: factory.adoptsTrial }),
+    ...(inPlace && { inPlace, isAdopted: factory.adoptsTrial }),
     warning,
   };
 }

@@ -29,6 +29,8 @@ interface Failure {
 /** Start of the line in an error message that says which version serves where. */
 export const ROLLOUT_STOPPED = "The rollout stopped in the phase";
 
+const TO_CONTINUE = "To continue: npx pulumi up";
+
 const UNCANCELLABLE = new AbortController().signal;
 
 /**
@@ -117,7 +119,7 @@ async function groupByVersion({ ids, existingSpares, stage }: StageState, tools:
 }
 
 function listHints(rollout: StageState, failure: Failure): string[] {
-  const { arriving, leaving, originals = [], stage } = rollout;
+  const { arriving, originals = [], stage } = rollout;
   const { error, isInterruption, phase } = failure;
   if (stage === "migration") {
     const nodesKept = `The nodes stay for the next attempt; ${explainReturnToCompose(arriving[0].name)}`;
@@ -130,10 +132,10 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   }
   if (!isFirstStage(stage)) {
     const replaced = namesOf(arriving).join(", ");
-    return replaced ? [`${replaced} already got the new version. To continue: npx pulumi up`] : [];
+    return [replaced ? `${replaced} already got the new version. ${TO_CONTINUE}` : TO_CONTINUE];
   }
   // In these phases, an old container can be gone.
-  if (phase === "commit" || phase === "replace") return [];
+  if (phase === "commit" || phase === "replace") return [TO_CONTINUE];
   const untouched = "No node was replaced.";
   if (error instanceof CanaryFailure) {
     return [
@@ -142,6 +144,6 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   }
   if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
   // A lock or a connection limit can break a program that would work if it ran alone.
-  const command = `${commandToSet("updateOrder", leaving[0])} stop-first`;
+  const command = `${commandToSet("updateOrder", arriving[0].name)} stop-first`;
   return [`${untouched} If the new version only fails while the current one runs: ${command}`];
 }

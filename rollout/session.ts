@@ -3,16 +3,15 @@ import { startBalancer } from "./balancer";
 import { startStopped } from "./health/restart";
 import type { Context } from "../plugins/resourceType";
 import { connectContainers, listSpares, type TrialContainers } from "./containers";
-import type { StepProperties } from "./inputs";
+import { containerNameOf, serviceKeyOf, type StepProperties } from "./inputs";
 import type { PhaseOutcome } from "./machine";
 import { connectOriginals } from "./originals";
-import type { StageState } from "./stage";
+import { namesOf, type StageState } from "./stage";
 import { runStage, type Connect, type Resume } from "./run";
 import { connectTraffic, NO_TRAFFIC } from "./traffic";
 
 interface WaitingStage {
-  /** Ids of the containers with the new version. */
-  ids: string[];
+  state: StageState;
   resume: Resume;
   cancelOnExit: () => void;
 }
@@ -20,10 +19,8 @@ interface WaitingStage {
 /** The stages that wait for Pulumi, at most one for each service. */
 const waiting = new Map<string, WaitingStage>();
 
-const keyOf = ({ balancer, __suffix: suffix = "" }: StepProperties) => balancer + suffix;
-
-/** Whether Pulumi has replaced nodes of this service since the last stage. */
-export const hasWaitingStage = (step: StepProperties) => waiting.has(keyOf(step));
+/** The stage of a service that has drained its nodes, and waits until Pulumi has replaced them. */
+export const findWaitingStage = (step: StepProperties) => waiting.get(serviceKeyOf(step))?.state;
 
 async function resume(key: string, outcome: PhaseOutcome, cause?: Error): Promise<void> {
   const stage = waiting.get(key);
@@ -40,7 +37,9 @@ async function resume(key: string, outcome: PhaseOutcome, cause?: Error): Promis
  */
 export async function resumeAfterPublish(ids: string[], outcome: PhaseOutcome, cause?: Error) {
   let failure = cause;
-  const affected = [...waiting].filter(([, stage]) => stage.ids.some((id) => ids.includes(id)));
+  const affected = [...waiting].filter(([, { state }]) =>
+    Object.values(state.ids).some((id) => ids.includes(id)),
+  );
   // The service that visitors open comes first. If it takes back the balancer's ports, the other services must follow.
   for (const [key] of affected.reverse()) {
     await resume(key, outcome, failure).catch((error: Error) => {
@@ -55,7 +54,7 @@ export class Session {
   private constructor(
     private readonly step: StepProperties,
     private readonly context: Context,
-    readonly hasBalancer: boolean,
+    private readonly hasBalancer: boolean,
     private readonly trial?: TrialContainers,
   ) {}
 
@@ -85,23 +84,72 @@ export class Session {
     };
   };
 
-  /** Collects the fields that all stages share. Starts replaced nodes that have stopped, so they can be verified. */
-  async prepare() {
+  /**
+   * Runs the stage of a group, after which the leaving nodes have no requests. With trial containers it is a first stage,
+   * which tries the new version before it drains a node.
+   *
+   * @param previous the step of the current version, if that differs
+   */
+  async drainGroup(leaving: string[], previous = this.step): Promise<void> {
+    const { hasBalancer, step, trial } = this;
+    const common = { ...(await this.prepare()), leaving, previousHealth: previous.__health };
+    // Without a balancer or running nodes, there are no visitors who could notice a broken version.
+    if (!hasBalancer || !trial || trial.nodes.length === 0) {
+      return this.run({ ...common, stage: "next group" });
+    }
+    const listTrialNodes = (port: number) =>
+      trial.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
+    const arriving = listTrialNodes(step.__appPort);
+    if (!trial.inPlace) return this.run({ ...common, stage: "start-first", arriving, ids: {} });
+
+    // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
+    const { declared, serving } = common.before;
+    const undeclared = listTrialNodes(previous.__appPort).filter(
+      ({ name }) => leaving.includes(name) && !namesOf(declared).includes(name),
+    );
+    return this.run({
+      ...common,
+      stage: "stop-first",
+      arriving,
+      ids: {},
+      before: { declared: [...declared, ...undeclared], serving },
+      isAdopted: trial.isAdopted,
+    });
+  }
+
+  /** Runs the last stage: the replaced nodes take over from the spare nodes. */
+  async finish(): Promise<void> {
+    const common = await this.prepare();
+    await this.run({ ...common, stage: "last stage", leaving: common.existingSpares });
+  }
+
+  /** @param originals names of the containers of `docker compose up` */
+  async migrate(originals: string[]): Promise<void> {
+    await this.run({ ...(await this.prepare()), stage: "migration", leaving: [], originals });
+  }
+
+  /** Collects the fields that all stages share. Starts the nodes of earlier stages, so that they can be verified. */
+  private async prepare() {
     const { context, step } = this;
-    await startStopped(step.__containers, context);
-    const { traffic } = this.connect(context.signal);
-    const [before, spares] = await Promise.all([traffic.view(), listSpares(step)]);
-    return { arriving: step.__arrived, ids: step.__containers, before, existingSpares: spares };
+    const { containers, traffic } = this.connect(context.signal);
+    const names = namesOf(step.__arrived);
+    // A node is still parked if Pulumi has found no reason to replace it, as after a return to the previous version.
+    await containers.unpark(names);
+    const containerNames = names.map((name) => [name, containerNameOf(step, name)] as const);
+    await startStopped(Object.fromEntries(containerNames), context);
+    const [before, existingSpares] = await Promise.all([traffic.view(), listSpares(step)]);
+    const { __arrived: arriving, __containers: ids, __health: previousHealth } = step;
+    return { arriving, ids, before, existingSpares, previousHealth };
   }
 
   /** Runs a stage. Pulumi's call for this stage also shows that the previous stage has succeeded. */
-  async run(rollout: StageState): Promise<void> {
+  private async run(state: StageState): Promise<void> {
     const { context, step } = this;
-    const key = keyOf(step);
+    const key = serviceKeyOf(step);
     await resume(key, "success");
-    const next = await runStage(rollout, this.connect, context.signal);
+    const next = await runStage(state, this.connect, context.signal);
     if (!next) return;
     const cancelOnExit = context.onExit(() => resume(key, "interruption"));
-    waiting.set(key, { ids: Object.values(rollout.ids), resume: next, cancelOnExit });
+    waiting.set(key, { state, resume: next, cancelOnExit });
   }
 }

@@ -71,8 +71,10 @@ export interface Containers {
   surge(): Promise<ContainerIds>;
   /** Starts an existing container again. */
   start(node: string): Promise<void>;
-  /** Stops the containers, each with its grace period, and removes them. */
+  /** Stops the containers, each with its grace period, and removes them. Skips containers without the site's label. */
   remove(nodes: string[]): Promise<void>;
+  /** Like `remove`, for containers that the checks have attributed to the site. The oldest ones have no such label. */
+  removeDrained(nodes: string[]): Promise<void>;
   park(nodes: string[]): Promise<void>;
   /** Does nothing for a node without a parked container. */
   unpark(nodes: string[]): Promise<void>;

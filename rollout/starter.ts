@@ -7,11 +7,8 @@ import type { Context } from "../plugins/resourceType";
 export interface NodeStarter {
   /** The image that the inputs name. */
   imageOf(inputs: object): string | undefined;
-  /**
-   * @param version the node's version digest, if the container replaces a parked one
-   * @returns the id of the container
-   */
-  start(inputs: object, context: Context, version?: string): Promise<string>;
+  /** @returns the id of the container */
+  start(inputs: object, context: Context): Promise<string>;
 }
 
 /** Starts nodes from the inputs of a `docker.Container`. */

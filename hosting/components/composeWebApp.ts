@@ -104,16 +104,16 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
     probeImage: balancerImage,
     hooks: hooks && pulumi.secret(hooks),
 
-    create(node, dependsOn, { trialVersions }) {
+    create(node, options) {
       const isFirst = startsAlone !== false && !first;
       const updateInputs: NodeUpdateInputs = {
         restarts,
-        ...(trialVersions && { __digest: trialVersions.apply((versions) => versions[node.name]) }),
         ...(isFirst && { __first: choose(startsAlone, firstCheck, undefined) }),
       };
       const inputs = { ...buildComposeNodeInputs(node, model, args), ...updateInputs };
-      const before = [...dependsOn, ...after];
+      const before = [...options.dependsOn, ...after];
       const resource = new LabResource("ComposeNode", node.name, inputs, {
+        ...options,
         // In older states, the Docker provider manages the nodes.
         aliases: [{ type: "docker:index/container:Container" }],
         timeoutSeconds: isFirst ? readySeconds(config, app) : undefined,

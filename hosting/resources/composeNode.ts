@@ -19,8 +19,8 @@ import {
   type DiffKind,
   type ResourceType,
 } from "../../plugins/resourceType";
-import { findAdoptableContainer, isGone } from "../../rollout/existingContainers";
 import { diffParts } from "../../plugins/diff";
+import { findTrialContainer, isGone } from "./existingContainers";
 import { nameVolumes } from "./nodeVolumes";
 import { probeNodes } from "../../rollout/health/probe";
 
@@ -33,8 +33,6 @@ interface FirstCheck {
 
 /** Extra inputs that an update needs for a node. Pulumi does not show properties that begin with two underscores. */
 export interface NodeUpdateInputs {
-  /** Digest of the version that the update has tried in this container. */
-  __digest?: pulumi.Input<string>;
   /** The health check that has to pass before other nodes start, and the image that runs the check. */
   __first?: pulumi.Input<FirstCheck | undefined>;
   /** How often Compose has replaced the dependencies that restart this node. */
@@ -71,7 +69,7 @@ export const composeNode: ResourceType<ComposeNode, Outputs> = {
     // Pulumi diffs with unknown inputs before it deletes a dependency, such as a database whose address the nodes use.
     // If this reported a change, Pulumi would delete all nodes first.
     if (isUnknown(news.service)) return {};
-    if (await isGone(id, olds.name)) return { name: "update-replace" };
+    if (await isGone(id)) return { name: "update-replace" };
     const changes = Object.entries(diffParts(PARTS, olds, news));
     const replacing = changes.map(([path, kind]) => [path, `${kind}-replace` as DiffKind]);
     return Object.fromEntries(replacing) as Changes;
@@ -79,8 +77,7 @@ export const composeNode: ResourceType<ComposeNode, Outputs> = {
 
   async apply(inputs, context) {
     const id =
-      (await findAdoptableContainer(inputs.name, inputs.__digest)) ??
-      (await startNode(inputs, context));
+      (await findTrialContainer(inputs.name, inputs.labels)) ?? (await startNode(inputs, context));
     if (inputs.__first) {
       const { address, health, image, port } = inputs.__first;
       const { log, name } = context;

@@ -1,7 +1,7 @@
 import { renderConfigs, type RelayPlan } from "../compose/relay";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { isUnknown, type ResourceType } from "../../plugins/resourceType";
-import { composeNode, type ComposeNode } from "./composeNode";
+import { composeNode, startNode, type ComposeNode } from "./composeNode";
 import { reloadProxies } from "./reloadProxies";
 
 /** See hosting/components/relay.ts. Pulumi does not show properties that begin with two underscores. */
@@ -24,9 +24,9 @@ export const composeRelay: ResourceType<ComposeRelay> = {
   },
 
   async apply(inputs, context) {
-    const result = await composeNode.apply!(inputs, context);
+    const id = await startNode(inputs, context);
     await reloadProxies(inputs.labels);
-    return result;
+    return { id };
   },
 };
 

@@ -1,4 +1,3 @@
-import { addVersionLabel } from "../../rollout/existingContainers";
 import { dockerStarter, type NodeStarter } from "../../rollout/starter";
 import { startNode, type ComposeNode } from "./composeNode";
 
@@ -9,8 +8,6 @@ export const composeStarter: NodeStarter = {
   imageOf: (inputs) =>
     isComposeNode(inputs) ? inputs.service.image : dockerStarter.imageOf(inputs),
 
-  start(inputs, context, version) {
-    if (!isComposeNode(inputs)) return dockerStarter.start(inputs, context);
-    return startNode(version ? addVersionLabel(inputs, version) : inputs, context);
-  },
+  start: (inputs, context) =>
+    isComposeNode(inputs) ? startNode(inputs, context) : dockerStarter.start(inputs, context),
 };

@@ -125,6 +125,8 @@ export interface SitePlanner {
 export interface BackendFindings {
   /** Names of the declared nodes that run. Only these have clients that an update could interrupt. */
   running: ReadonlySet<string>;
+  /** Names of the declared nodes that have a container, in any state. */
+  existing: ReadonlySet<string>;
   /** The service's original containers: from `docker compose up`, or from before it was added to `routes`. */
   originalContainers: string[];
   /** The spare nodes of an update. A Swarm has none. */
@@ -138,6 +140,7 @@ export interface BackendFindings {
 /** The findings for a service before its first update. */
 export const NO_NODES: BackendFindings = {
   running: new Set(),
+  existing: new Set(),
   originalContainers: [],
   spares: { nodes: [], leftovers: [] },
 };
@@ -184,6 +187,8 @@ export const NO_FINDINGS: EngineFindings = {
 export interface SparePlan {
   /** The spare nodes that an update starts. */
   nodes: ContainerPlan[];
+  /** Set if nodes run, but no spare node may start. The first group then tries the new version itself. */
+  inPlace?: true;
   /** Names of the spare nodes left over from an interrupted update. */
   leftovers: string[];
   /** Why the update temporarily reduces capacity. */

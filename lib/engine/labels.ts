@@ -13,8 +13,6 @@ export const MANUAL_NODE_LABEL = "dynamic-scaling-lab.hand";
 export const SPARE_LABEL = "dynamic-scaling-lab.spare";
 /** Key of a node's label with the name of the user's Compose project. The nodes belong to a separate project. */
 export const PROJECT_LABEL = "dynamic-scaling-lab.project";
-/** Key of the label with a digest of a node's inputs, if an update starts the node before Pulumi creates it. */
-export const VERSION_LABEL = "dynamic-scaling-lab.version";
 /** Key of the label that counts how often a container was missing; see lib/checks/generations.ts. */
 export const GENERATION_LABEL = "dynamic-scaling-lab.generation";
 /** Key of the label on the image for `docker run`, with the id of the same image without the gossip key. */

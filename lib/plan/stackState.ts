@@ -6,8 +6,6 @@ import type { Version } from "../settings/version";
 import { findStateWriter, type DockerProvider } from "./dockerProvider";
 import { PROVIDER_TYPE, refuseFormat } from "./format";
 
-type Versions = Record<string, string>;
-
 export interface StackState {
   /** Value of the id label on all of the site's objects on an engine; undefined before the first update. */
   labId?: string;
@@ -17,8 +15,6 @@ export interface StackState {
   mounts: Map<string, RecordedMount[]>;
   /** Ids of all resources; for containers, networks and services, the engine's ids. Empty inside the Pulumi program. */
   ids: Set<string>;
-  /** A string for each node that changes when a new version replaces the node; see rollout/resources.ts. */
-  versions?: Versions;
   /** Id of the site's network. */
   network?: string;
   /** haproxy.cfg as HAProxy last accepted it. */
@@ -70,7 +66,6 @@ export interface RecordedResource {
   id?: string;
   outputs?: {
     version?: string;
-    versions?: Versions;
     name?: string;
     labels?: Label[] | null;
     mounts?: RecordedMount[] | null;
@@ -135,10 +130,6 @@ export function parseStackState(
   const [release] = ofType("lab:index:Release");
   return {
     labId: identity?.labId,
-    versions: Object.assign(
-      {},
-      ...ofType("lab:index:RollingStep").map((step) => step?.versions),
-    ) as Versions,
     ids: new Set(resources.flatMap(({ id }) => id ?? [])),
     network: resources.find(({ type }) => type === "docker:index/network:Network")?.id,
     haproxyConfig: config?.text,

@@ -11,7 +11,8 @@ import {
   type Host,
 } from "../../lib/checks/host";
 import { checkPorts } from "../../lib/checks/checkPorts";
-import { listRunningNodes, planSpares } from "./planSpares";
+import { listExistingNodes, listRunningNodes } from "./nodes";
+import { planSpares } from "./planSpares";
 import { findWaiting } from "./waiting";
 
 /**
@@ -33,6 +34,7 @@ export async function inspectEngine(
     generations: planContainerGenerations(lab.topology, host),
     backends: backendsOf(lab.topology).map((backend) => ({
       running: listRunningNodes(backend, host),
+      existing: listExistingNodes(backend, host),
       originalContainers: [],
       spares: planSpares(lab.topology, backend, host),
     })),

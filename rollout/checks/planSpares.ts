@@ -8,14 +8,7 @@ import { commandToSet } from "../../lib/settings/nodeName";
 import { planAddresses } from "../../lib/settings/addressPlan";
 import type { Host, SparePlan } from "../../lib/checks/host";
 import { maxNodesForNeighbours, explainNeighbours } from "../../lib/checks/neighbours";
-
-/** Names of the declared nodes whose containers run. */
-export function listRunningNodes({ nodes }: Backend, { containers }: Host): Set<string> {
-  const ownRunning = containers.filter(({ own, state }) => own && state === "running");
-  const names = new Set(ownRunning.map(({ name }) => name));
-  const running = nodes.filter(({ containerName }) => names.has(containerName));
-  return new Set(running.map(({ name }) => name));
-}
+import { hasNodeThatCanServe } from "./nodes";
 
 /**
  * Finds free names and addresses for the spare nodes of a service.
@@ -30,7 +23,7 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
     own && spare && manualNodeName?.startsWith(base) ? [manualNodeName] : [],
   );
   // Without running nodes, there are no clients that an update could interrupt.
-  if (listRunningNodes(backend, host).size === 0) return { nodes: [], leftovers };
+  if (!hasNodeThatCanServe(backend, host)) return { nodes: [], leftovers };
 
   const { nodeCount, namePrefix, rollingSteps, subnet } = config;
   const wanted = splitIntoGroups(replaced, rollingSteps)[0].length;
@@ -62,7 +55,9 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
     nodeCount === 1
       ? "requests wait until the new version serves, and fail after 6 s"
       : `up to ${wanted - nodes.length} of ${nodeCount} nodes are missing during an update`;
-  return { nodes, leftovers, warning: `${effect}, ${limit.reason}` };
+  const warning = `${effect}, ${limit.reason}`;
+  if (nodes.length === 0) return { nodes, leftovers, warning, inPlace: true };
+  return { nodes, leftovers, warning };
 }
 
 /** The update order that the user has chosen, if any. */

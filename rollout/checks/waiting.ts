@@ -1,7 +1,9 @@
 /** Finds what an update must repair although no setting has changed: containers that do not serve or are undeclared. */
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
+import { PREVIOUS } from "../../lib/engine/labels";
 import { backendsOf, containersOf } from "../../lib/plan/topology";
 import type { ContainerNames, DeclaredLab, EngineFindings, Host } from "../../lib/checks/host";
+import { isNodeOf } from "./nodes";
 
 type Repairs = Pick<EngineFindings, "waiting" | "surplus" | "unrecorded">;
 
@@ -16,32 +18,32 @@ export function findWaiting(
   );
   const names = declared.map(({ containerName }) => containerName);
   const isUp = (name: string) =>
-    cluster?.servers?.some((server) => server.name === name && server.status.startsWith("UP")) ??
-    false;
-  const isPushed = (name: string) => cluster?.declared.some((node) => node.name === name) ?? false;
+    cluster?.servers?.some((server) => server.name === name && server.status.startsWith("UP"));
   const waiting = declared.filter(({ name, containerName, role }) => {
     const state = managed.find((container) => container.name === containerName)?.state;
     // This update creates the container.
     if (state === undefined) return false;
     if (state !== "running") return true;
     if (role === "balancer") return cluster?.servers === undefined;
-    return role === "backend" && isPushed(name) && !isUp(name);
+    // An interrupted update can have drained a node, which the balancer then no longer knows.
+    return role === "backend" && isUp(name) === false;
   });
+  const isNode = (name: string) => backendsOf(topology).some((backend) => isNodeOf(backend, name));
   // With another prefix, all containers are replaced.
   const surplus = managed
     .filter(({ name }) => !names.includes(name) && name.startsWith(namePrefix))
     .map(({ name }) => ({ name: name.slice(namePrefix.length), containerName: name }))
-    .filter(
-      ({ name, containerName }) => /^s\d+$/.test(name) || unrecordedObjects.includes(containerName),
-    );
-  return {
-    waiting: toNames(waiting),
-    surplus: toNames(surplus),
-    unrecorded: backendsOf(topology)
-      .flatMap(({ nodes }) => nodes)
-      .filter(({ name, containerName }) => unrecordedObjects.includes(containerName) && isUp(name))
-      .map(({ name }) => name),
-  };
+    .filter(({ name, containerName }) => isNode(name) || unrecordedObjects.includes(containerName));
+  // A parked node that is no longer declared is restored first, and then removed like the others.
+  const parked = surplus
+    .filter(({ name }) => name.endsWith(PREVIOUS))
+    .map(({ name }) => name.slice(0, -PREVIOUS.length))
+    .map((name) => ({ name, containerName: namePrefix + name }))
+    .filter(({ containerName }) => !names.includes(containerName));
+  const unrecorded = declared
+    .filter(({ name, containerName }) => unrecordedObjects.includes(containerName) && isUp(name))
+    .map(({ name }) => name);
+  return { waiting: toNames(waiting), surplus: toNames([...surplus, ...parked]), unrecorded };
 }
 
 const toNames = (containers: { name: string; containerName: string }[]): ContainerNames =>

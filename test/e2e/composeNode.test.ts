@@ -80,11 +80,10 @@ async function create(node: ComposeNode): Promise<string> {
 }
 
 /** Parks s1 and starts the next version in its place, as stop-first does. */
-async function replaceInPlace(container: ComposeNode, version: string) {
+async function replaceInPlace(container: ComposeNode) {
   const nodes = [{ name: "s1", address, hasAgent: false, container }];
   const containers = connectContainers(STEP, context, {
     nodes,
-    versions: { s1: version },
     starter: composeStarter,
   });
   await containers.park(["s1"]);
@@ -101,24 +100,25 @@ async function readFiles(): Promise<string> {
 test("a node that is replaced in place has its secrets and configs, and so does a restored node", async () => {
   await create(buildNodeInputs("1"));
   for (const version of ["2", "3"]) {
-    const containers = await replaceInPlace(buildNodeInputs(version), version);
+    const containers = await replaceInPlace(buildNodeInputs(version));
     expect(await readFiles()).toBe(version.repeat(3));
     expect((await listContainers()).map(({ State }) => State)).toEqual(["running", "exited"]);
     await containers.discardParked(["s1"]);
     const [container] = (await listNodes(SITE)).filter((node) => nodeOf(node, SITE) === "s1");
     expect(container?.Names).toEqual([`/${s1.id}`]);
   }
-  const containers = await replaceInPlace(buildNodeInputs("4"), "4");
+  const containers = await replaceInPlace(buildNodeInputs("4"));
   await containers.unpark(["s1"]);
   expect(await readFiles()).toBe("333");
 });
 
-test("a node replaces the container that an interrupted update has started in its place", async () => {
+test("a node adopts the container in which its version was tried", async () => {
   await create(buildNodeInputs("1"));
-  const containers = await replaceInPlace(buildNodeInputs("2"), "2");
+  const containers = await replaceInPlace(buildNodeInputs("2"));
   await containers.discardParked(["s1"]);
-  await create(buildNodeInputs("3"));
-  expect(await readFiles()).toBe("333");
+  const { Id } = await s1.inspect();
+  expect(await create(buildNodeInputs("2"))).toBe(Id);
+  expect(await readFiles()).toBe("222");
   expect(await listContainers()).toHaveLength(1);
 });
 
@@ -161,7 +161,7 @@ describe("hooks", () => {
 
   test("run once at each start and stop of a node, also when the previous version is restored", async () => {
     const id = await create(buildNodeInputs("1", recordHooks()));
-    const containers = await replaceInPlace(buildNodeInputs("2", recordHooks()), "2");
+    const containers = await replaceInPlace(buildNodeInputs("2", recordHooks()));
     await containers.unpark(["s1"]);
     await s1.stop();
     await startStopped({ s1: id }, context);

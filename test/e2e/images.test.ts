@@ -180,7 +180,7 @@ describe("after a manual build has taken over the tag of an image in the state",
     const step = {
       balancer: `${NAME}-ha`,
       versions: { s1: "new" },
-      __before: { s1: "old" },
+      unrecorded: ["s1"],
       __labId: NAME,
       __arrived: [],
       __containers: {},

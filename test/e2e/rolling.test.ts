@@ -171,7 +171,7 @@ test("after an older state is restored, start loses no request and leaves nothin
       let printed = "";
       update.stdout!.on("data", (text: Buffer) => (printed += text.toString()));
       await eventually(() => {
-        expect(printed).toMatch(/Container s1 deleted original/);
+        expect(printed).toMatch(/Container s1 created replacement/);
         return Promise.resolve();
       });
       process.kill(-update.pid!, "SIGKILL");

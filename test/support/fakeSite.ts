@@ -118,6 +118,7 @@ export class FakeSite {
         containers.get(name)!.isRunning = true;
       },
       remove: async (names) => names.forEach((name) => containers.delete(name)),
+      removeDrained: async (names) => names.forEach((name) => containers.delete(name)),
       park: async (names) => move(names, containers, parked, false),
       unpark: async (names) => move(names, parked, containers, true),
       discardParked: async (names) => names.forEach((name) => parked.delete(name)),

@@ -16,6 +16,7 @@ export interface Found {
 export const RUNNING: Found = {
   nodes: () => ({
     running: new Set(["s1"]),
+    existing: new Set(["s1"]),
     originalContainers: [],
     spares: { nodes: [], leftovers: ["spare1"] },
   }),

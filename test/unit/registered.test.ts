@@ -116,18 +116,23 @@ interface Containers {
 
 function findNodes(containers: Containers): Found["nodes"] {
   const { running = [], spares = [], leftovers = [], originals = [], warning } = containers;
-  return ({ config, nodes }) => ({
-    running: new Set(running.map((number) => nodes[0].name.replace(/\d+$/, String(number)))),
-    originalContainers: originals,
-    spares: {
-      nodes: spares.map((name) => ({
-        ...planContainer(config, name, "backend"),
-        address: "10.20.30.200",
-      })),
-      leftovers,
-      warning,
-    },
-  });
+  return ({ config, nodes }) => {
+    const names = new Set(running.map((number) => nodes[0].name.replace(/\d+$/, String(number))));
+    return {
+      running: names,
+      existing: names,
+      originalContainers: originals,
+      spares: {
+        nodes: spares.map((name) => ({
+          ...planContainer(config, name, "backend"),
+          address: "10.20.30.200",
+        })),
+        leftovers,
+        warning,
+        ...(running.length > 0 && spares.length === 0 && { inPlace: true }),
+      },
+    };
+  };
 }
 
 // Snapshots are plain text, without the quotes and escapes of a string.

@@ -31,7 +31,7 @@ const LINES = {
   "health check": /group1 .*waiting for s/,
   canary: /canary check: comparing/,
   drain: /group1 .*the balancer waits/,
-  replace: /ComposeNode s1 delet/,
+  replace: /ComposeNode s1 creating replacement/,
   verify: /SpareNodes .*waiting for s/,
   "last drain": /SpareNodes .*the balancer waits/,
   publish: /HaproxyConfig .*(updating|creating)/,

@@ -1,16 +1,9 @@
 import { planUpdate, splitIntoGroups } from "../../../rollout/groups";
 
-test("while s1 and s3 are replaced, spare nodes serve; while s2 and s4 are replaced, s1 and s3 do", () => {
-  expect(planUpdate(["s1", "s2", "s3", "s4"], ["spare1", "spare2"], 2)).toEqual([
-    { name: "group1", trialNodes: ["spare1", "spare2"], toVerify: [], toReplace: ["s1", "s3"] },
-    { name: "group2", toVerify: ["s1", "s3"], toReplace: ["s2", "s4"] },
-  ]);
-});
-
-test("without a spare node, the first group tries the new version itself", () => {
-  expect(planUpdate(["s1", "s2"], [], 2)).toEqual([
-    { name: "group1", trialNodes: ["s1"], toVerify: [], toReplace: ["s1"] },
-    { name: "group2", toVerify: ["s1"], toReplace: ["s2"] },
+test("s1 and s3 are replaced first; while s2 and s4 are replaced, they serve", () => {
+  expect(planUpdate(["s1", "s2", "s3", "s4"], 2)).toEqual([
+    { name: "group1", isFirst: true, toVerify: [], toReplace: ["s1", "s3"] },
+    { name: "group2", isFirst: false, toVerify: ["s1", "s3"], toReplace: ["s2", "s4"] },
   ]);
 });
 

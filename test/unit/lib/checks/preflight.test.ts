@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from "node:net";
 import { parseStackState } from "../../../../lib/plan/stackState";
 import { formatHaproxyErrors } from "../../../../lib/checks/checkTemplate";
 import type { Check, DeclaredLab, Host } from "../../../../lib/checks/host";
-import { listRunningNodes } from "../../../../rollout/checks/planSpares";
+import { listRunningNodes } from "../../../../rollout/checks/nodes";
 import { checkPorts } from "../../../../lib/checks/checkPorts";
 import { checkApp } from "../../../../swarm/checks/app";
 import * as swarmChecks from "../../../../swarm/checks/swarm";

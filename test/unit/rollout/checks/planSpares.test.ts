@@ -49,10 +49,13 @@ test.each<[what: string, config: Partial<LabConfig>, containers: Container[], no
   expect(plan(config, containers)).toEqual({ nodes, leftovers: [] }),
 );
 
-test("a spare node that an interrupted update has left is found", () => {
+test("a spare node that an interrupted update has left is found, and is reason enough to try the next version", () => {
   const left = container("x-spare1", "10.20.30.223", { manualNodeName: "spare1", spare: true });
   const foreign = { ...left, name: "y-spare1", own: false };
-  expect(plan({ nodeCount: 1 }, [left, foreign])).toEqual({ nodes: [], leftovers: ["spare1"] });
+  expect(plan({ nodeCount: 1 }, [left, foreign])).toEqual({
+    nodes: ["spare2 10.20.30.222"],
+    leftovers: ["spare1"],
+  });
 });
 
 test.each<[Partial<LabConfig>, neighbours: number | undefined, started: number, warning: RegExp]>([

@@ -48,9 +48,9 @@ test.each<[string, ReturnType<typeof find>, Partial<typeof nothing> | object]>([
     { waiting: { s2: "x-s2" } },
   ],
   [
-    "a node that this update declares for the first time",
+    "a node that an interrupted update has drained",
     find(running, { ...cluster, declared: declared.slice(0, 1), servers: [server("s1")] }),
-    {},
+    { waiting: { s2: "x-s2" } },
   ],
   [
     "a stopped node",
@@ -59,6 +59,11 @@ test.each<[string, ReturnType<typeof find>, Partial<typeof nothing> | object]>([
   ],
   ["a balancer that does not respond", find(running, null), { waiting: { ha: "x-ha" } }],
   ["a node that is not declared", find([...running, container("s3")]), { surplus: { s3: "x-s3" } }],
+  [
+    "a parked node that is not declared",
+    find([...running, container("s3-previous")], cluster, ["x-s3-previous"]),
+    { surplus: { "s3-previous": "x-s3-previous", s3: "x-s3" } },
+  ],
   ["a manually added node", find([...running, container("s9", { manualNodeName: "s9" })]), {}],
   ["a container of another site", find([...running, container("s3", { own: false })]), {}],
   [
@@ -84,4 +89,12 @@ test.each<[string, ServerStatus[] | undefined, object]>([
   const view = servers && { ...cluster, declared: [], servers };
   expect(findFailing(lab, { labels } as never, view)).toEqual(waiting);
   expect(findFailing(lab, { labels: new Map() } as never, view)).toEqual({});
+});
+
+test("a service with a route has surplus nodes too, unless the route itself is removed", () => {
+  const routed = [{ ...lab.topology, service: "api", nodes: [] }];
+  const containers = [...running, container("api.2"), container("admin.1")];
+  const host = { containers, unrecordedObjects: [] };
+  const { surplus } = findWaiting({ config, topology: { ...lab.topology, routed } }, host, cluster);
+  expect(surplus).toEqual({ "api.2": "x-api.2" });
 });
