@@ -183,9 +183,9 @@ export class LabCheckout {
   }
 
   /** Starts `pulumi up` in its own process group, as a terminal does. */
-  startUpdate(output: "ignore" | "pipe" = "ignore"): ChildProcess {
+  startUpdate(output: "ignore" | "pipe" = "ignore", flags: string[] = []): ChildProcess {
     const args = ["up", "--yes", "--skip-preview", "--non-interactive", "--stack", this.stack];
-    return spawn(join(this.folder, "tools/pulumi/pulumi"), args, {
+    return spawn(join(this.folder, "tools/pulumi/pulumi"), [...args, ...flags], {
       cwd: this.folder,
       detached: true,
       stdio: ["ignore", output, output],

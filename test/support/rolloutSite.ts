@@ -28,11 +28,14 @@ export class RolloutSite {
   version = "";
   /** When the last disturbance began: Unix time, ms. */
   disturbedAt = 0;
-  private versionCount = 0;
+  protected versionCount = 0;
   /** Additional keys of the web service. */
   service: object = {};
 
-  private constructor(readonly lab: LabCheckout) {}
+  /** More options for the next update, such as `--replace`. */
+  flags: string[] = [];
+
+  protected constructor(readonly lab: LabCheckout) {}
 
   /** Writes the compose file, and deploys nothing. */
   static async create(lab: LabCheckout): Promise<RolloutSite> {
@@ -92,7 +95,7 @@ export class RolloutSite {
 
   /** Runs `pulumi up`. After a signal, the code is -1. @throws if the disturbance's line never appears */
   async update(disturbance?: Disturbance): Promise<Outcome> {
-    const update = this.lab.startUpdate("pipe");
+    const update = this.lab.startUpdate("pipe", this.flags.splice(0));
     let output = "";
     let acted: Promise<unknown> | undefined;
     const read = (text: Buffer) => {
@@ -148,7 +151,7 @@ export class RolloutSite {
     const actualVersion = (name: string) =>
       versions[name] && (versions[name] === this.version ? "new version" : "previous version");
     expect(named).toEqual(named.map(({ name }) => ({ name, claim: actualVersion(name) })));
-    const { body } = await get(this.port);
+    const { body } = await get(this.port, "/checkout");
     expect(named.map(({ name }) => versions[name])).toContain(body);
   }
 

@@ -11,7 +11,7 @@ const { FAULT, START_MS = "0", VERSION } = process.env;
 const RESPONSE_MS = 20;
 
 process.on("SIGTERM", () => process.exit());
-if (FAULT === "crashes") process.exit(1);
+if (FAULT === "crashes" || existsSync("/tmp/crash")) process.exit(1);
 
 /** What /checkout does wrong, by the value of FAULT. */
 const CHECKOUT_FAULTS = {
