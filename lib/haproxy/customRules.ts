@@ -1,52 +1,17 @@
-/** Classifies the custom rules of `haproxyLines`, and places them so that they apply to all visitors. */
+/** Classifies the custom rules of `haproxyLines`, for the checks that they apply to all visitors. */
 import type { HiddenRequestPart } from "./accessGaps";
+import { parseConfigLines } from "./configLines";
 import type { CustomSections } from "./customSections";
 
-/** The lines for each position in the template. Only `frontend`, `backend` and `others` are always present. */
-export interface ArrangedLines extends CustomSections {
-  /** The frontend's rules up to its last `http-request allow`, which run before the password check. */
-  exemptions?: string;
-  /** Settings that apply to the balancer's published ports, and not to the frontend of a relay. */
-  frontendSettings?: string;
-  /** Settings, such as a timeout, that apply to the web service's nodes, and not to the nodes of other services. */
-  backendSettings?: string;
-}
-
-const FRONTEND_SETTING = /^\s*(bind|guid|id|maxconn|timeout)\s/;
-const BACKEND_RULE =
-  /^\s*(#|$|(acl|http-request|http-response|http-after-response|tcp-response)\s)/;
-const ALLOW = /^\s*http-request\s+allow\b/;
-
-/** Rewrites the older keyword `redirect`, which `http-request allow` does not skip. The syntax is the same. */
-const splitLines = (text: string) =>
-  text.split("\n").map((line) => line.replace(/^(\s*)(?=redirect\s)/, "$1http-request "));
-
-export function arrangeLines(sections: CustomSections, hasPassword: boolean): ArrangedLines {
-  const frontend = splitLines(sections.frontend);
-  const backend = splitLines(sections.backend);
-  const rules = frontend.filter((line) => !FRONTEND_SETTING.test(line));
-  const exemptionCount = hasPassword ? rules.findLastIndex((line) => ALLOW.test(line)) + 1 : 0;
-  const exemptions = rules.slice(0, exemptionCount).join("\n");
-  const frontendSettings = frontend.filter((line) => FRONTEND_SETTING.test(line)).join("\n");
-  const backendSettings = backend.filter((line) => !BACKEND_RULE.test(line)).join("\n");
-  return {
-    frontend: rules.slice(exemptionCount).join("\n"),
-    backend: backend.filter((line) => BACKEND_RULE.test(line)).join("\n"),
-    others: sections.others,
-    ...(exemptions && { exemptions }),
-    ...(frontendSettings && { frontendSettings }),
-    ...(backendSettings && { backendSettings }),
-  };
-}
-
-const listStatements = (...texts: (string | undefined)[]) =>
+/** The words of each line, separated by one space, so that the patterns below do not depend on the formatting. */
+const listStatements = (...texts: (string | undefined)[]): string[] =>
   texts
-    .flatMap((text = "") => text.split("\n"))
-    .map((line) => line.replace(/(^|\s)#.*/, "").trim())
+    .flatMap((text = "") => parseConfigLines(text))
+    .map(({ words }) => words.join(" "))
     .filter(Boolean);
 
 /** The custom lines in the balancer's built-in sections, without comments. */
-const listMainStatements = (lines: ArrangedLines) =>
+const listMainStatements = (lines: CustomSections) =>
   listStatements(lines.exemptions, lines.frontend, lines.backend, lines.backendSettings);
 
 const RULE = /^((http|tcp)-(request|response|after-response)|use_backend|default_backend|filter)\s/;
@@ -55,7 +20,7 @@ const HARMLESS =
   /^http-\S+\s+(allow|capture|normalize-uri|cache-\w+|sc-\S+|track-\S+|(set|add|del|replace|unset)-\S+)(\s|$)/;
 
 /** Whether there are rules, and whether one of them can keep a visitor out. */
-export function classifyRules(lines: ArrangedLines): "none" | "harmless" | "restricting" {
+export function classifyRules(lines: CustomSections): "none" | "harmless" | "restricting" {
   const rules = listMainStatements(lines).filter((line) => RULE.test(line));
   if (rules.length === 0) return "none";
   return rules.every((line) => HARMLESS.test(line)) ? "harmless" : "restricting";
@@ -78,7 +43,7 @@ const DEPENDENCY_PATTERNS: Record<HiddenRequestPart, RegExp> = {
 
 /** For each part of a request that a proxy can hide, the first line that depends on it. */
 export function listRuleDependencies(
-  lines: ArrangedLines,
+  lines: CustomSections,
 ): [need: HiddenRequestPart, line: string][] {
   const statements = [...listMainStatements(lines), ...listStatements(lines.others)];
   return (Object.keys(DEPENDENCY_PATTERNS) as HiddenRequestPart[]).flatMap((need) => {
@@ -88,7 +53,7 @@ export function listRuleDependencies(
 }
 
 /** The lines that HAProxy accepts although they would have no effect, or would disable a rule of the balancer. */
-export function listIneffective(lines: ArrangedLines): [line: string, expected: string][] {
+export function listIneffective(lines: CustomSections): [line: string, expected: string][] {
   const mainStatements = listMainStatements(lines);
   const checks: [lines: string[], pattern: RegExp, expected: string][] = [
     [

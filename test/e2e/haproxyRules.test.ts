@@ -1,4 +1,6 @@
 /** The rules of the template in a real HAProxy, without a site around it. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findFreeSubnet } from "../../lib/checks/freePorts";
 import { archiveOf } from "../../lib/engine/archive";
@@ -6,7 +8,6 @@ import { buildImage } from "../../lib/engine/build";
 import { runInContainer } from "../../lib/engine/exec";
 import { removeContainer } from "../../lib/engine/remove";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
-import { splitCustomSections } from "../../lib/haproxy/customSections";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import { renderHaproxyConfig, renderUsers } from "../../lib/haproxy/render";
 import { hashPassword } from "../../lib/haproxy/statsPassword";
@@ -26,14 +27,15 @@ const FILES = ["-f", "/users.cfg", "-f", "/haproxy.cfg"];
 /** HAProxy itself stands in for the nodes, and for the configurator, which serves the page of a closed site. */
 const NODE = { address: "127.0.0.1", port: 3000 };
 const CLOSED = 503;
-const APP = splitCustomSections(`frontend app
+const APP = `frontend app
   bind :${NODE.port}
   http-request return status 200
 frontend page
   bind :${PROXY_PORTS.closed}
-  http-request return status ${CLOSED}`);
+  http-request return status ${CLOSED}`;
 
 const balancer = engine.getContainer(NAME);
+const rulesFolder = mkdtempSync(join(tmpdir(), "haproxy-rules-"));
 let subnet: string;
 
 async function removeAll(): Promise<void> {
@@ -53,13 +55,20 @@ beforeAll(async () => {
 });
 afterEach(() => removeContainer(balancer));
 afterAll(removeAll);
+afterAll(() => rmSync(rulesFolder, { recursive: true }));
 
 const copy = (path: string, text: string) =>
   balancer.putArchive(archiveOf(path, text), { path: "/" });
 
+interface Site extends Partial<LabConfig> {
+  customRules?: string;
+}
+
 /** Writes the files of a site on an engine that is open to the local network. Each service has one node. */
-async function configure(change: Partial<LabConfig>): Promise<void> {
-  const config = { ...LAB, subnet, ...change };
+async function configure({ customRules = "", ...change }: Site): Promise<void> {
+  const haproxyLines = join(rulesFolder, "rules.cfg");
+  writeFileSync(haproxyLines, `${customRules}\n${APP}`);
+  const config = { ...LAB, subnet, haproxyLines, ...change };
   const { proxy } = guardHostPorts(planTopology(config), true).balancer;
   const services = Object.keys(config.routes);
   const others = services.map((name) => ({
@@ -68,7 +77,7 @@ async function configure(change: Partial<LabConfig>): Promise<void> {
     relayPort: 0,
   }));
   const nodes = ["s1", ...services.map((name) => `${name}.1`)].map((name) => ({ name, ...NODE }));
-  const settings = { ...proxy, others, ownLines: APP };
+  const settings = { ...proxy, others };
   await copy("haproxy.cfg", renderHaproxyConfig(readTemplate(), settings, nodes));
   const hash = config.sitePassword && (await hashPassword(config.sitePassword, "a key"));
   await copy("users.cfg", renderUsers(undefined, hash));
@@ -88,9 +97,9 @@ async function create(Cmd: string[]): Promise<void> {
   });
 }
 
-async function start(change: Partial<LabConfig>): Promise<void> {
+async function start(site: Site): Promise<void> {
   await create(["haproxy", "-W", "-S", "/run/haproxy/master.sock", ...FILES]);
-  await configure(change);
+  await configure(site);
   await balancer.start();
   await awaitStart();
 }
@@ -174,6 +183,25 @@ test("HAProxy accepts lists that exceed its limit of words per line", async () =
   const { exitCode, stderr } = await runInContainer(balancer, ["haproxy", "-c", ...FILES]);
   expect(stderr.split("\n").filter((line) => line.startsWith("[ALERT]"))).toEqual([]);
   expect(exitCode).toBe(0);
+});
+
+test("custom rules without indentation protect the web service of a site with a route", async () => {
+  const customRules = `frontend
+http-request deny if { path_beg /internal }
+backend
+http-request deny if { path_end /private }`;
+  await start({ routes: { api: "/api" }, customRules });
+  const port = await findPublishedPort(PROXY_PORTS.http);
+  const expected = {
+    "/": 200,
+    "/api": 200,
+    "/internal": 403,
+    "/private": 403,
+    "/api/private": 403,
+  };
+  for (const [path, status] of Object.entries(expected)) {
+    expect([path, (await get(port, path)).status]).toEqual([path, status]);
+  }
 });
 
 describe("a route's host name, to which browsers send no cookie,", () => {

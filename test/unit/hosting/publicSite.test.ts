@@ -1,7 +1,6 @@
 /** The config key `domain`. */
 import { validateLabConfig, openToPublic } from "../../../lib/settings/readConfig";
 import { DEFAULTS, type LabConfig } from "../../../lib/settings/labConfig";
-import { splitCustomSections } from "../../../lib/haproxy/customSections";
 import { planTopology } from "../../../lib/plan/planTopology";
 import { listAddressWarnings } from "../../../lib/checks/addressWarnings";
 import type { Host, HostPort } from "../../../lib/checks/host";
@@ -117,30 +116,6 @@ test("the preview shows another domain, and nothing secret", () => {
   );
   expect(after).not.toBe(before);
   expect(after).not.toContain("a root");
-});
-
-test("custom rules are split into the sections of haproxy.cfg", () => {
-  const sections = splitCustomSections(`# for everyone
-frontend
-  http-request deny if { path /a }\r
-backend
-  http-response set-header x-a b
-
-backend sorry
-  server other 10.0.0.1:80
-`);
-  expect(sections).toEqual({
-    frontend: "  http-request deny if { path /a }",
-    backend: "  http-response set-header x-a b\n",
-    others: "backend sorry\n  server other 10.0.0.1:80",
-  });
-});
-
-test.each([
-  ["  http-request deny", "a line `frontend` or `backend` before the others"],
-  ["backend\n  server s9 10.0.0.1:80", "no server in the nodes' own backend"],
-])("the custom rules %j are refused", (text, problem) => {
-  expect(() => splitCustomSections(text)).toThrow(problem);
 });
 
 test("a missing file of custom rules is refused", () => {

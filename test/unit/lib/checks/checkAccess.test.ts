@@ -10,7 +10,7 @@ const PASSWORD = { sitePassword: "correct horse" };
 /** @param kind the kind of an extra gap, as a compose file would add it */
 function check(lines: string, change: Partial<LabConfig> = {}, kind?: Gap["kind"]) {
   const config = { ...LAB, haproxyLines: "lines.cfg", ...change };
-  const sections = splitCustomSections(`frontend\n  ${lines.replaceAll("\n", "\n  ")}`);
+  const sections = splitCustomSections(`frontend\n${lines}`, config.sitePassword !== "");
   const { gaps = [], ownLines } = buildProxySettings(
     config,
     { path: "/", status: "200" },
