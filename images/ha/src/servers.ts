@@ -1,5 +1,6 @@
 /** The servers in a haproxy.cfg and in the running HAProxy. */
 import { isIPv4 } from "node:net";
+import { isSectionHeader, parseConfigLines } from "../../../lib/haproxy/configLines";
 import type { ProxyNode } from "../../../lib/haproxy/render";
 import { sendToWorker, backendOf, isNodeBackend, serverOf } from "./haproxyProcess";
 import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
@@ -20,16 +21,17 @@ function splitServers(text: string): SplitConfig {
   const servers = new Map<string, string>();
   const defaults = new Map<string, string[]>();
   const rest: string[] = [];
-  let section = "";
-  for (const line of text.split("\n")) {
-    if (/^\S/.test(line) && !line.startsWith("#")) section = line.trim();
-    const [, backend = ""] = section.split("backend ");
-    const server = /^\s+server (\S+) (.*)$/.exec(line);
-    if (isNodeBackend(backend) && server) servers.set(server[1], server[2]);
-    else rest.push(line);
-    const settings = /^\s+default-server (.*)$/.exec(line);
-    if (isNodeBackend(backend) && settings) {
-      defaults.set(backend, [...(defaults.get(backend) ?? []), settings[1]]);
+  let backend = "";
+  for (const line of parseConfigLines(text)) {
+    const [keyword, ...args] = line.words;
+    if (isSectionHeader(line)) backend = keyword === "backend" ? args[0] : "";
+    if (isNodeBackend(backend) && keyword === "server") {
+      servers.set(args[0], args.slice(1).join(" "));
+    } else {
+      rest.push(line.text);
+    }
+    if (isNodeBackend(backend) && keyword === "default-server") {
+      defaults.set(backend, [...(defaults.get(backend) ?? []), ...args]);
     }
   }
   return { rest: rest.join("\n"), defaults, servers };

@@ -169,6 +169,16 @@ describe("applying a haproxy.cfg", () => {
     expect(read(paths.statsFile)).toBe("frontends\n\nbackends\n");
   });
 
+  test("a new server gets the arguments of a custom `default-server`, however it is formatted", async () => {
+    const customize = (text: string) =>
+      text.replace("  balance ", '\tdefault-server\tweight "5" # small nodes\n$&');
+    await apply(customize(two));
+    expect(await apply(customize(three))).toBe("Runtime API");
+    expect(haproxy.commands).toContainEqual(
+      expect.stringMatching(/^add server nodes\/s3 .* guid s3 weight 5 check /),
+    );
+  });
+
   test("if HAProxy refuses a command, HAProxy is reloaded", async () => {
     await apply(two);
     haproxy.onCommand = (command) =>
