@@ -27,6 +27,8 @@ const FILES = ["-f", "/users.cfg", "-f", "/haproxy.cfg"];
 /** HAProxy itself stands in for the nodes, and for the configurator, which serves the page of a closed site. */
 const NODE = { address: "127.0.0.1", port: 3000 };
 const CLOSED = 503;
+/** The ports of the relays of the web service and of the service `api`. */
+const RELAY_PORTS: Record<string, number> = { web: 10_000, api: 10_001 };
 const APP = `frontend app
   bind :${NODE.port}
   http-request return status 200
@@ -62,10 +64,12 @@ const copy = (path: string, text: string) =>
 
 interface Site extends Partial<LabConfig> {
   customRules?: string;
+  /** Names of the nodes that do not exist. */
+  missing?: string[];
 }
 
 /** Writes the files of a site on an engine that is open to the local network. Each service has one node. */
-async function configure({ customRules = "", ...change }: Site): Promise<void> {
+async function configure({ customRules = "", missing = [], ...change }: Site): Promise<void> {
   const haproxyLines = join(rulesFolder, "rules.cfg");
   writeFileSync(haproxyLines, `${customRules}\n${APP}`);
   const config = { ...LAB, subnet, haproxyLines, ...change };
@@ -74,19 +78,20 @@ async function configure({ customRules = "", ...change }: Site): Promise<void> {
   const others = services.map((name) => ({
     suffix: `.${name}`,
     health: proxy.health,
-    relayPort: 0,
+    relayPort: RELAY_PORTS[name] ?? 0,
   }));
-  const nodes = ["s1", ...services.map((name) => `${name}.1`)].map((name) => ({ name, ...NODE }));
-  const settings = { ...proxy, others };
+  const nodes = ["s1", ...services.map((name) => `${name}.1`)]
+    .filter((name) => !missing.includes(name))
+    .map((name) => ({ name, ...NODE }));
+  const settings = { ...proxy, others, relayPort: RELAY_PORTS.web };
   await copy("haproxy.cfg", renderHaproxyConfig(readTemplate(), settings, nodes));
   const hash = config.sitePassword && (await hashPassword(config.sitePassword, "a key"));
   await copy("users.cfg", renderUsers(undefined, hash));
 }
 
 async function create(Cmd: string[]): Promise<void> {
-  const ports = [PROXY_PORTS.http, PROXY_PORTS.stats, PROXY_PORTS.admin].map(
-    (port) => `${port}/tcp`,
-  );
+  const { admin, http, stats } = PROXY_PORTS;
+  const ports = [http, stats, admin, ...Object.values(RELAY_PORTS)].map((port) => `${port}/tcp`);
   const PortBindings = Object.fromEntries(ports.map((port) => [port, [{ HostIp: "127.0.0.1" }]]));
   await engine.createContainer({
     name: NAME,
@@ -202,6 +207,37 @@ http-request deny if { path_end /private }`;
   for (const [path, status] of Object.entries(expected)) {
     expect([path, (await get(port, path)).status]).toEqual([path, status]);
   }
+});
+
+describe("with routes, a request waits for 6 s if its own service has no node, and otherwise not at all:", () => {
+  const routes = { api: "/api,api.test", admin: "/api/admin" };
+  const SERVED = "200 at once";
+  const HELD = "503 after 6 s";
+
+  async function measure(port: number, path = "/", host = "shop.test"): Promise<string> {
+    const published = await findPublishedPort(port);
+    const startedAt = performance.now();
+    const { status } = await get(published, path, { host });
+    // HAProxy waits in steps of 2 s and 4 s, so this tolerates a delay of almost 2 s on a busy machine.
+    const seconds = 2 * Math.floor((performance.now() - startedAt + 100) / 2000);
+    return `${status} ${seconds === 0 ? "at once" : `after ${seconds} s`}`;
+  }
+
+  test.each([
+    { missing: ["s1", "admin.1"], web: HELD, api: SERVED, admin: HELD },
+    { missing: ["api.1"], web: SERVED, api: HELD, admin: SERVED },
+  ])("without $missing", async ({ missing, web, api, admin }) => {
+    await start({ routes, missing });
+    const results = await Promise.all([
+      measure(PROXY_PORTS.http),
+      measure(RELAY_PORTS.web),
+      measure(PROXY_PORTS.http, "/api/users"),
+      measure(PROXY_PORTS.http, "/", "api.test"),
+      measure(RELAY_PORTS.api),
+      measure(PROXY_PORTS.http, "/api/admin"),
+    ]);
+    expect(results).toEqual([web, web, api, api, api, admin]);
+  });
 });
 
 describe("a route's host name, to which browsers send no cookie,", () => {
