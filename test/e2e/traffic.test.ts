@@ -140,6 +140,16 @@ test("while no application runs, visitors get the default or a custom outage pag
   await eventually(async () => expect(await visit()).toEqual({ status: 503, body: page }));
   await control("-u");
   await eventually(async () => expect((await visit()).status).toBe(200));
+
+  // A maintenance page does not replace the outage page.
+  write("Planned work");
+  await lab.run("close", "page.html");
+  expect(await visit()).toEqual({ status: 503, body: "Planned work" });
+  await lab.run("open");
+  await stopAll();
+  expect(await visit()).toEqual({ status: 503, body: page });
+  await control("-u");
+  await eventually(async () => expect((await visit()).status).toBe(200));
 });
 
 test("a burst of requests loses none", async () => {

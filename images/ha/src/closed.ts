@@ -1,7 +1,7 @@
 /** Maintenance mode: visitors of a closed site get a static page. With a key, the owner still gets the site. */
 import { randomBytes } from "node:crypto";
 import { createServer } from "node:http";
-import { existsSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { MAX_OUTAGE_BYTES, type ControlRequest } from "../../../lib/haproxy/protocol/control";
 import { readFileIfExists, writeFileAtomically } from "./files";
 import { readWorker } from "./haproxyProcess";
@@ -16,19 +16,26 @@ export const pageServer = createServer((_request, response) => {
     // Search engines come back after this time, s.
     "retry-after": "600",
   };
-  void readFileIfExists(paths.page).then((page) => response.writeHead(503, headers).end(page));
+  void readMaintenancePage().then((page) => response.writeHead(503, headers).end(page));
 });
 
+/** If the owner has stored only one of the two pages, it is used for both purposes. */
+const readMaintenancePage = () => readFirstPage([paths.maintenancePage, paths.outagePage]);
+
 /** Reads the page that is shown while no node serves. HAProxy loads it at startup, and it must fit into one buffer. */
-export async function readOutagePage(): Promise<string> {
-  const pages = await Promise.all([paths.page, paths.plainPage].map(readFileIfExists));
-  return pages.find((page) => page && Buffer.byteLength(page) <= MAX_OUTAGE_BYTES) ?? "";
+export const readOutagePage = () =>
+  readFirstPage([paths.outagePage, paths.maintenancePage], MAX_OUTAGE_BYTES);
+
+/** Reads the first of these files that exists and is small enough, or else the plain page. */
+async function readFirstPage(files: string[], maxBytes = Infinity): Promise<string> {
+  const pages = await Promise.all([...files, paths.plainPage].map(readFileIfExists));
+  return pages.find((page) => page && Buffer.byteLength(page) <= maxBytes) ?? "";
 }
 
 /** @returns the owner's key, which stays the same until the site is opened */
 export async function closeSite(request: Extract<ControlRequest, { page: string }>) {
-  if (!request.isPlain || !existsSync(paths.page))
-    await writeFileAtomically(paths.page, request.page);
+  const file = request.do === "page" ? paths.outagePage : paths.maintenancePage;
+  if (!request.isPlain) await writeFileAtomically(file, request.page);
   if (request.do === "page") return undefined;
   const [, currentKey] = ((await readFileIfExists(paths.closed)) ?? "").split(/\s/);
   const key = currentKey || randomBytes(16).toString("hex");

@@ -20,11 +20,13 @@ export const paths = {
   alerts: "/var/lib/configurator/alerts.json",
   /** A map with the owner's key while the site is closed. The folder is a volume. haproxy.cfg contains this path. */
   closed: "/var/lib/closed/key",
-  /** The owner's page for visitors, shown while the site is closed or no node serves. */
-  page: "/var/lib/closed/page.html",
+  /** The page of `close PAGE`. */
+  maintenancePage: "/var/lib/closed/maintenance.html",
+  /** The page of `close --if-down PAGE`. Earlier releases stored the page of either command here. */
+  outagePage: "/var/lib/closed/page.html",
   /** The fallback if the owner has no page. */
   plainPage: "/opt/configurator/page.html",
-  /** The page while no node serves. haproxy.cfg contains this path. */
+  /** HAProxy's copy of the page that is shown while no node serves. haproxy.cfg contains this path. */
   outage: "/var/lib/configurator/outage.html",
   /** Counters for the next worker. haproxy.cfg contains this path. */
   statsFile: "/var/lib/configurator/stats-file",

@@ -22,6 +22,7 @@ export type ControlRequest =
   /**
    * `close` closes the site, and visitors get this HTML page. The reply has the owner's key. `page` only stores the
    * page, which visitors then get while no node serves. With `isPlain`, a page that is already stored is kept.
+   * Older balancers store only one page, which either request replaces.
    */
   | { do: "close" | "page"; page: string; isPlain?: boolean }
   | { do: "open" }

@@ -1,10 +1,20 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { closeSite, readOutagePage } from "../../../images/ha/src/closed";
+import {
+  closeSite,
+  findClosedSince,
+  pageServer,
+  readOutagePage,
+  reopenSite,
+} from "../../../images/ha/src/closed";
 import { paths } from "../../../images/ha/src/paths";
 import type { Gap } from "../../../lib/haproxy/accessGaps";
 import { readPage, requireAllPaths } from "../../../tools/close";
+import { get } from "../../support/observe";
 
 type Mocks = typeof import("../../support/configuratorMocks");
 jest.mock("../../../images/ha/src/paths", () =>
@@ -25,19 +35,61 @@ test.each([
   expect(() => readPage(file)).toThrow(reason);
 });
 
-test("while no node serves, visitors get the owner's page, unless it is too large for HAProxy", async () => {
-  for (const key of ["closed", "master", "page", "plainPage"] as const) {
-    Object.assign(paths, { [key]: join(folder, key) });
-  }
-  writeFileSync(paths.plainPage, "plain");
-  const close = { do: "close", page: "plain", isPlain: true } as const;
-  expect(await closeSite(close)).toMatch(/^\w{32}$/);
-  expect(await readOutagePage()).toBe("plain");
-  expect(await closeSite({ do: "page", page: "own" })).toBeUndefined();
-  await closeSite(close);
-  expect(await readOutagePage()).toBe("own");
-  await closeSite({ do: "close", page: "a".repeat(30_001) });
-  expect(await readOutagePage()).toBe("plain");
+describe("the maintenance page and the outage page", () => {
+  const volume = join(folder, "closed");
+  const LARGE = "a".repeat(30_001);
+  const close = (page?: string) => () =>
+    closeSite({ do: "close", page: page ?? "plain", isPlain: !page });
+  const ifDown = (page?: string) => () =>
+    closeSite({ do: "page", page: page ?? "plain", isPlain: !page });
+  /** Earlier releases stored the page of either command in this one file of the volume. */
+  const storedEarlier = (page: string) => () => writeFile(join(volume, "page.html"), page);
+
+  beforeAll(async () => {
+    for (const [key, path] of Object.entries(paths)) {
+      Object.assign(paths, { [key]: path.replace("/var/lib/closed", volume) });
+    }
+    Object.assign(paths, { master: join(folder, "master"), plainPage: join(folder, "plain") });
+    writeFileSync(paths.plainPage, "plain");
+    await once(pageServer.listen(0, "127.0.0.1"), "listening");
+  });
+  afterAll(() => pageServer.close());
+  beforeEach(() => {
+    rmSync(volume, { recursive: true, force: true });
+    mkdirSync(volume);
+  });
+
+  test.each<[string, (() => Promise<unknown>)[], string, string]>([
+    ["no page", [close()], "plain", "plain"],
+    ["only a maintenance page", [close("work")], "work", "work"],
+    ["only a maintenance page, too large for HAProxy", [close(LARGE)], LARGE, "plain"],
+    ["only an outage page", [ifDown("down"), close()], "down", "down"],
+    ["the outage page first", [ifDown("down"), close("work")], "work", "down"],
+    ["the outage page, then a large page", [ifDown("down"), close(LARGE)], LARGE, "down"],
+    ["the maintenance page first", [close("work"), ifDown("down")], "work", "down"],
+    ["a plain page first", [close(), ifDown(), close("work")], "work", "work"],
+    ["new pages", [ifDown("a"), close("b"), ifDown("down"), close("work")], "work", "down"],
+    [
+      "both pages, then neither",
+      [ifDown("down"), close("work"), reopenSite, ifDown(), close()],
+      "work",
+      "down",
+    ],
+    ["an earlier release's page", [storedEarlier("old"), close()], "old", "old"],
+    ["that page, then a maintenance page", [storedEarlier("old"), close("work")], "work", "old"],
+  ])("with %s", async (_, commands, maintenance, outage) => {
+    for (const run of commands) await run();
+    const { port } = pageServer.address() as AddressInfo;
+    expect(await get(port)).toEqual({ status: 503, body: maintenance });
+    expect(await readOutagePage()).toBe(outage);
+  });
+
+  test("only the maintenance page closes the site", async () => {
+    expect(await ifDown("down")()).toBeUndefined();
+    expect(findClosedSince()).toBeUndefined();
+    expect(await close("work")()).toMatch(/^\w{32}$/);
+    expect(findClosedSince()).toBeDefined();
+  });
 });
 
 describe("close, and close --if-down,", () => {
