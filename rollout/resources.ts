@@ -14,7 +14,9 @@ import { buildGuardOptions } from "./guardHooks";
 import type { RollingStepInputs, SpareNodesInputs, TrialInputs, StepInputs } from "./inputs";
 import type { RolloutPlan } from "./planRollout";
 
-export type NodeOptions = pulumi.CustomResourceOptions & { dependsOn: pulumi.Resource[] };
+interface NodeOptions extends pulumi.CustomResourceOptions {
+  dependsOn: pulumi.Resource[];
+}
 
 /** Creates the nodes: as `docker.Container` in the lab, or with Docker Compose. */
 export interface NodeFactory {

@@ -1,5 +1,6 @@
 /** A site and its stack in memory, with the starting states and the changes that the model test combines. */
 import { composeStarter } from "../../../hosting/resources/starter";
+import { PREVIOUS } from "../../../lib/engine/labels";
 import { DEFAULTS, type LabConfig } from "../../../lib/settings/labConfig";
 import { splitIntoGroups } from "../../../rollout/groups";
 import { defineGuard } from "../../../rollout/guard";
@@ -57,7 +58,8 @@ export class Scenario {
     const isUniform = new Set(site.nodes.map((node) => node.image)).size === 1;
     const hasSpares = site.nodes.some(({ name }) => name.startsWith("spare"));
     site.beginUpdate({
-      staysUp: !isStopFirst,
+      // Restoring parked nodes is the end of a stop-first update.
+      staysUp: !isStopFirst && !site.nodes.some(({ name }) => name.endsWith(PREVIOUS)),
       runsOneVersion: isStopFirst && hasOneGroup && isUniform && !hasSpares && !this.wasInterrupted,
     });
     this.wasInterrupted ||= interruption !== undefined;
