@@ -6,6 +6,7 @@ import type { HostingHost } from "../state";
 import { list } from "../../lib/checks/messages";
 import { isScratch } from "../compose/sharedData";
 import { listProjectVolumes } from "../compose/anonymousVolumes";
+import { isGeneratedName } from "../compose/volumeRecord";
 import { connectDocker } from "../../lib/engine/connect";
 
 /** Refuses a project whose folder was renamed, because Docker Compose would give it new, empty volumes. */
@@ -29,7 +30,8 @@ export async function checkProjectName(
 export function listImageVolumeWarnings({ topology }: DeclaredLab, { containers }: Host): string[] {
   const nodes = topology.app.compose ? [] : topology.nodes.map((node) => node.containerName);
   const withVolumes = containers.filter(
-    ({ name, writableSources = [] }) => nodes.includes(name) && writableSources[0],
+    ({ name, writableSources = [] }) =>
+      nodes.includes(name) && writableSources.some(isGeneratedName),
   );
   if (withVolumes.length === 0) return [];
   return [

@@ -40,13 +40,16 @@ export const firstNodeOf = (service: string, web: string) =>
 
 export const nameRecord = (project: string, node: string) => `${project}_${node}.volume-record`;
 
+/** Whether a volume's name is one that Docker generates for an anonymous volume. */
+export const isGeneratedName = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
+
 /** Whether Docker created a volume for a container, or this program created it for a node. */
 function isAnonymous({ Labels, Name }: VolumeSummary, project: string): boolean {
   const labels = Labels ?? {};
   if (COMPOSE_LABEL in labels) return labels[COMPOSE_LABEL] === project && !(KEY_LABEL in labels);
   // Before version 23, Docker gives such a volume no label, only a random id.
   const isUnlabelled = Object.keys(labels).length === 0;
-  return ANONYMOUS_LABEL in labels || (isUnlabelled && /^[0-9a-f]{64}$/.test(Name));
+  return ANONYMOUS_LABEL in labels || (isUnlabelled && isGeneratedName(Name));
 }
 
 /** @param excluded names of volumes that the compose file declares; they are ignored whatever their labels are */

@@ -307,11 +307,14 @@ test("without a compose file, a warning says that a new version loses the data i
     ];
     return listImageVolumeWarnings({ topology: { app, nodes } } as never, { containers } as never);
   };
-  expect(listWarnings({}, "5f1c")).toEqual([
+  const anonymous = "5f1c".repeat(16);
+  expect(listWarnings({}, "shop-data", anonymous)).toEqual([
     expect.stringMatching(/^app: s1 can have data in a VOLUME /),
   ]);
   expect(listWarnings({})).toEqual([]);
-  expect(listWarnings({ compose: {} }, "files")).toEqual([]);
+  // A `LoadBalancedSite` with `volumes`.
+  expect(listWarnings({}, "shop-data")).toEqual([]);
+  expect(listWarnings({ compose: {} }, anonymous)).toEqual([]);
 });
 
 test("a preview warns about volumes that the compose file no longer declares", () => {
