@@ -1,5 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { parseStackState, type StackState, type RecordedResource } from "../plan/stackState";
+import { isMocked } from "./isMocked";
 
 /** Pulumi's response: each resource by its URN. */
 interface StackResources {
@@ -14,6 +15,8 @@ interface StackResources {
  * @throws if a newer version of this program wrote the state
  */
 export async function readStackState(site?: string): Promise<StackState> {
+  // A test with `setMocks` has no state, and usually no organization.
+  if (isMocked()) return parseStackState([], pulumi.getStack(), site);
   const stackName = [pulumi.getOrganization(), pulumi.getProject(), pulumi.getStack()].join("/");
   const query = pulumi.runtime.invoke("pulumi:pulumi:readStackResourceOutputs", { stackName });
   const { outputs } = (await query) as StackResources;
