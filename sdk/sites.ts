@@ -90,8 +90,8 @@ async function declareIn(
       statsPort: 0,
       httpPort,
       subnet,
-      ...settings,
-      ...(await readSettings(name, args.settings)),
+      ...normalizeSettings(settings),
+      ...normalizeSettings(await readSettings(name, args.settings)),
       site: name,
       stack: pulumi.getStack(),
       namePrefix: `${name}-`,
@@ -167,6 +167,15 @@ async function readSettings(name: string, settings: SiteArgs["settings"] = {}) {
   // The part after the semicolon is a command for stack settings, which does not help here.
   refuseIfAny(problems.map((problem) => `${name}: settings: ${problem.split(";", 1)[0]}`));
   return Object.fromEntries(values) as Partial<LabConfig>;
+}
+
+/** Reads each text as a stack's setting is read, which for example sorts a certificate. An undefined value counts as unset. */
+function normalizeSettings(settings: Partial<LabConfig>): Partial<LabConfig> {
+  const entries = KEYS.filter((key) => settings[key] !== undefined).map((key) => {
+    const value = settings[key];
+    return [key, typeof value === "string" ? SETTINGS[key].read(value) : value];
+  });
+  return Object.fromEntries(entries) as Partial<LabConfig>;
 }
 
 /** Derives the subnet from the name, so that it stays the same. Docker assigns no networks from this range. */

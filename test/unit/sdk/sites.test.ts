@@ -2,7 +2,8 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import { nameArguments } from "../../../lib/settings/siteArguments";
-import { Lab, LoadBalancedSite, refuseTaken } from "../../../sdk/sites";
+import { Lab, LoadBalancedSite, refuseTaken, type LoadBalancedSiteArgs } from "../../../sdk/sites";
+import { createTestCertificate } from "../../support/certificate";
 import { LAB } from "../../support/labConfig";
 
 jest.mock("../../../lib/checks/preflight", () => ({
@@ -83,6 +84,34 @@ test("outputs of other resources reach the nodes", async () => {
       volumes: [{ type: "volume", source: "data0", target: "/files" }],
       configs: [{ source: "key", target: "/run/secrets/key" }],
     },
+  });
+});
+
+describe("a component normalizes its settings as a stack does", () => {
+  const readConfigInputs = async (args: Partial<LoadBalancedSiteArgs>) => {
+    const all = await run(() => [new LoadBalancedSite("shop", { image: "shop:1", ...args })]);
+    return all.get("lab:index:HaproxyConfig::shop-haproxy.cfg")!;
+  };
+
+  test("the parts of a certificate may have any order", async () => {
+    const parts = createTestCertificate().match(/-----BEGIN[^]*?-----END.*\n/g)!;
+    const [certificate, key] = parts.sort();
+    const settings = { tlsCertificate: pulumi.secret(key + certificate) };
+    const { tlsCertificate } = await readConfigInputs({ settings });
+    expect(tlsCertificate).toMatchObject({ value: certificate + key });
+  });
+
+  test.each<Partial<LoadBalancedSiteArgs>>([
+    { domains: ["Shop.example", "bücher.example"] },
+    { settings: { domain: "Shop.example, bücher.example" } },
+  ])("host names may have any spelling: %j", async (args) => {
+    const { text } = await readConfigInputs(args);
+    expect(text).toContain("shop.example xn--bcher-kva.example");
+  });
+
+  test("an undefined value leaves the default", async () => {
+    const settings = { drainTimeout: undefined, statsPassword: undefined };
+    expect(await readConfigInputs({ settings })).toEqual(await readConfigInputs({}));
   });
 });
 
