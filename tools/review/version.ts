@@ -108,6 +108,10 @@ export function takeSettings(cwd: string): string {
       const hidden = JSON.stringify(value, hide);
       const secret = hidden !== JSON.stringify(value);
       const text = hidden.startsWith('"') ? (JSON.parse(hidden) as string) : hidden;
+      // A digest is not a valid URL. The top-level domain never resolves.
+      if (secret && key.endsWith(":alertUrl")) {
+        return [key, { value: `https://review.invalid/${text}`, secret }];
+      }
       // A folder outside the repository is not part of the version.
       const isOutside = key.endsWith(":app") && text && !existsSync(resolve(cwd, text));
       return [key, { value: isOutside ? resolve(project, text) : text, secret }];

@@ -2,9 +2,11 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
+import { SETTINGS } from "../../../lib/settings/settings";
 import { formatReview, type ReviewResult } from "../../../tools/review/markdown";
 import { parsePreviewEvents } from "../../../tools/review/preview";
 import { takeSettings } from "../../../tools/review/version";
+import { SECRET_KEYS } from "../../support/secrets";
 
 const TICKS = "```";
 const URN = "urn:pulumi:dev::lab::lab:index:Site$lab:index:Part::";
@@ -129,4 +131,16 @@ test("a version's settings keep their values, and each secret becomes a digest o
   expect(take("v1:a:b")).toEqual(first);
   expect(take("v1:a:c")).not.toEqual(first);
   rmSync(folder, { recursive: true });
+});
+
+test.each(SECRET_KEYS)("the value that stands in for %s is valid", (key) => {
+  const { check, read, type } = SETTINGS[key];
+  const secret = { secure: "v1:a:b" };
+  const config = { [`lab:${key}`]: type === "object" ? { name: secret } : secret };
+  const folder = mkdtempSync(join(tmpdir(), "review-"));
+  writeFileSync(join(folder, "Pulumi.dev.yaml"), stringify({ config }));
+  const settings = JSON.parse(takeSettings(folder)) as Record<string, { value: string }>;
+  rmSync(folder, { recursive: true });
+  const problems = Object.values(settings).flatMap(({ value }) => check(read(value)) ?? []);
+  expect(problems).toEqual([]);
 });
