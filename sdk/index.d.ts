@@ -1,7 +1,7 @@
 // Generated from sdk/sites.ts by `npm run format`.
 
 import * as pulumi from '@pulumi/pulumi';
-import { Input, Output } from '@pulumi/pulumi';
+import { Input } from '@pulumi/pulumi';
 
 interface HealthCheck {
 	/** Path of the GET request. */
@@ -111,10 +111,9 @@ declare const NOT_FOR_COMPONENTS: readonly [
 	"routes"
 ];
 type Settings = Omit<typeof SETTINGS, (typeof NOT_FOR_COMPONENTS)[number]>;
-type SecretKey = "alertUrl" | "registryPassword" | "sitePassword" | "statsPassword" | "tlsCertificate";
 /** The settings in docs/reference.md. Their values must be known during a preview. */
 export type SiteSettings = {
-	[Key in keyof Settings]?: Key extends SecretKey ? Output<string> : Input<Settings[Key]["default"]>;
+	[Key in keyof Settings]?: Input<Settings[Key]["default"]>;
 };
 export interface SiteArgs {
 	/** Host port for visitors. @default 80 */

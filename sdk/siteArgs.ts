@@ -1,5 +1,5 @@
 /** The arguments of the components in sdk/sites.ts. `npm run format` generates sdk/index.d.ts from both files. */
-import type { Input, Output } from "@pulumi/pulumi";
+import type { Input } from "@pulumi/pulumi";
 import type { SETTINGS } from "../lib/settings/settings";
 
 /**
@@ -20,15 +20,9 @@ export const NOT_FOR_COMPONENTS = [
 
 type Settings = Omit<typeof SETTINGS, (typeof NOT_FOR_COMPONENTS)[number]>;
 
-/** The state shows the arguments of a component, so a secret has to be an output, such as `pulumi.secret(TEXT)`. */
-type SecretKey =
-  "alertUrl" | "registryPassword" | "sitePassword" | "statsPassword" | "tlsCertificate";
-
 /** The settings in docs/reference.md. Their values must be known during a preview. */
 export type SiteSettings = {
-  [Key in keyof Settings]?: Key extends SecretKey
-    ? Output<string>
-    : Input<Settings[Key]["default"]>;
+  [Key in keyof Settings]?: Input<Settings[Key]["default"]>;
 };
 
 export interface SiteArgs {

@@ -9,6 +9,7 @@ import {
 } from "./siteArgs";
 import { declareHosting } from "../hosting";
 import type { ExternalInputs } from "../hosting/components/nodeInputs";
+import { mapValues } from "../hosting/compose/model";
 import declareSite from "../index";
 import { readStackState } from "../lib/checks/readStackState";
 import { isInline } from "../lib/checks/isInline";
@@ -57,7 +58,7 @@ abstract class SiteComponent extends pulumi.ComponentResource {
     super(
       `lab:index:${type}`,
       name,
-      args,
+      hideSecrets(args),
       pulumi.mergeOptions(opts, { transformations: [collect] }),
     );
 
@@ -72,6 +73,19 @@ abstract class SiteComponent extends pulumi.ComponentResource {
       idOf("docker:index/network:Network").apply(() => `${name}-heig`),
     );
   }
+}
+
+/** Marks the secret arguments, because the state and previews show the arguments of a component. */
+function hideSecrets(args: SiteArgs & Pick<LoadBalancedSiteArgs, "secrets">): pulumi.Inputs {
+  const { secrets, settings } = args;
+  const hide = (value: unknown) => (value === undefined ? undefined : pulumi.secret(value));
+  const hideSetting = (value: unknown, key: string) =>
+    SETTINGS[key as Key]?.isSecret ? hide(value) : value;
+  return {
+    ...args,
+    secrets: hide(secrets),
+    settings: settings && mapValues<unknown, unknown>(settings, hideSetting),
+  };
 }
 
 /** Checks the arguments and the machine, and then declares the resources of a site. @returns its outputs */
@@ -148,19 +162,16 @@ export function refuseTaken(config: LabConfig, run: object): void {
 const ALLOWED = KEYS.filter((key) => !NOT_FOR_COMPONENTS.some((other) => other === key));
 
 /**
- * The values of the settings, which decide the plan. Secrets are outputs, because the state shows other arguments.
+ * The values of the settings, which decide the plan.
  *
- * @throws pulumi.RunError for secrets in plain text, and for values that are not known before the update
+ * @throws pulumi.RunError for unknown keys, and for values that are not known before the update
  */
 async function readSettings(name: string, settings: SiteArgs["settings"] = {}) {
   const { problems } = checkKeys(Object.keys(settings), ALLOWED);
   const read = Object.entries(settings).map(async ([key, value]) => {
     const output = pulumi.output(value) as pulumi.Output<unknown> & { isKnown: Promise<boolean> };
-    const isPlain = SETTINGS[key as Key]?.isSecret && !pulumi.Output.isInstance(value);
-    if (isPlain) problems.push(`${key}: expected a secret, such as pulumi.secret(TEXT)`);
-    else if (!(await output.isKnown))
-      problems.push(`${key}: expected a value that a preview knows`);
-    else return [key, await new Promise((resolve) => output.apply(resolve))];
+    if (await output.isKnown) return [key, await new Promise((resolve) => output.apply(resolve))];
+    problems.push(`${key}: expected a value that a preview knows`);
     return [];
   });
   const values = await Promise.all(read);

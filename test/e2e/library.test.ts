@@ -75,7 +75,7 @@ export const name = new Shop().name;
 new LoadBalancedSite("a", { image: "a", settings: { drainTimeout: 10, updateOrder: "stop-first" } });
 new LoadBalancedSite("b", { image: "b", settings: { drainTimeout: "10" } });
 new LoadBalancedSite("c", { image: "c", settings: { drainTimout: 10 } });
-new LoadBalancedSite("d", { image: "d", settings: { statsPassword: "in plain text" } });
+new LoadBalancedSite("d", { image: "d", settings: { statsPassword: 12345678 } });
 `,
     });
     const output = await run("npx pulumi preview").catch(({ message }: Error) => message);

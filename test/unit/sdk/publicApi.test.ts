@@ -1,20 +1,11 @@
 /** What the package promises to a Pulumi program. test/e2e/library.test.ts uses the installed package. */
 import { readFileSync } from "node:fs";
-import { SETTINGS } from "../../../lib/settings/settings";
 import { generateTypes, TYPES_FILE } from "../../../workshop/types";
 
 const types = readFileSync(TYPES_FILE, "utf8");
 
 test("sdk/index.d.ts is what `npm run format` generates", () => {
   expect(types).toBe(generateTypes());
-});
-
-test("the types ask for an output for each secret setting", () => {
-  const secrets = Object.entries(SETTINGS).filter(
-    ([key, { isSecret }]) => isSecret && key !== "appSecrets",
-  );
-  const [, typed] = /type SecretKey = (.*);/.exec(types)!;
-  expect(typed.split(" | ")).toEqual(secrets.map(([key]) => `"${key}"`).sort());
 });
 
 test("the manual lists each argument and output", () => {

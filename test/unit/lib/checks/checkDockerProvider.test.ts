@@ -63,6 +63,7 @@ test.each([
 
 test.each<[object | undefined, DockerProvider]>([
   [{ envs: [], __meta: "" }, "official"],
+  [{ envs: { ciphertext: "v1:a:b" }, __meta: "" }, "official"],
   [{ envs: [] }, "fallback"],
   [{ envs: null, __meta: "" }, "fallback"],
   [undefined, "fallback"],
