@@ -22,7 +22,7 @@ export interface LabContainerArgs {
   identity: SiteIdentity;
   existing: Pick<Existing, "generations" | "mounts">;
   /** The application that a node runs. The balancer and the log collector have none. */
-  app?: Pick<App, "env" | "hasAgent" | "memory" | "secrets">;
+  app?: Pick<App, "env" | "isEnvSecret" | "hasAgent" | "memory" | "secrets">;
   mounts?: Mount[];
 }
 
@@ -41,7 +41,7 @@ export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) 
     name: plan.containerName,
     hostname: plan.name,
     image,
-    envs: settings.envs,
+    envs: args.app?.isEnvSecret ? pulumi.secret(settings.envs) : settings.envs,
     ports: plan.ports,
     networksAdvanced: [{ name: network.name, ipv4Address: plan.address, aliases: aliasesOf(plan) }],
     labels: [...identity.labels, ...settings.labels, ...generationLabel],

@@ -34,7 +34,7 @@ export function buildComposeNodeInputs(
   model: ComposeNodeModel,
   { image, topology, identity, external }: Args,
 ) {
-  const { compose } = topology.app;
+  const { compose, isEnvSecret } = topology.app;
   const {
     name: project,
     service,
@@ -60,6 +60,7 @@ export function buildComposeNodeInputs(
     service: {
       // The environment in a compose file can contain passwords.
       ...(compose ? hideValues({ service }).service : service),
+      ...(isEnvSecret && { environment: mapValues(service.environment ?? {}, pulumi.secret) }),
       ...(external && {
         environment: external.environment.apply((added) => ({ ...service.environment, ...added })),
         networks: addNetworks(service.networks, external.networks, () => ({})),

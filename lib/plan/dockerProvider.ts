@@ -44,7 +44,7 @@ export function findStateWriter(resources: Resource[]): DockerProvider | undefin
 
 function isOfficial({ type, outputs = {} }: Resource): boolean {
   // A refresh of the official provider does not read `envs`, and without them it would still replace the container.
-  const isComplete =
-    !type.endsWith(":Container") || Array.isArray((outputs as { envs?: unknown }).envs);
+  // The value is a list, or an object if it is encrypted.
+  const isComplete = !type.endsWith(":Container") || Boolean((outputs as { envs?: unknown }).envs);
   return isComplete && OFFICIAL_MARKS.some((mark) => mark in outputs);
 }

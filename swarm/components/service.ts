@@ -1,5 +1,5 @@
 import type * as docker from "@pulumi/docker";
-import type * as pulumi from "@pulumi/pulumi";
+import * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import type { SiteIdentity } from "../../components/identity";
 import { buildLogMount } from "../../components/logCollector";
@@ -61,6 +61,8 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
     // `npx scaling-lab logs --central` reads the files through a manager.
     logs: ["node.role==manager"],
   };
+  const env = [...settings.envs, ...(isBalancer ? ["ORCHESTRATOR=swarm"] : [])].sort();
+  const isEnvSecret = container.role === "backend" && app.isEnvSecret;
   const spec: DeepInput<ServiceSpec> = {
     Mode: isBalancer ? { Global: {} } : { Replicated: { Replicas: 1 } },
     EndpointSpec: {
@@ -87,7 +89,7 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
       ContainerSpec: {
         Image: image,
         Hostname: isBalancer ? `${container.name}-{{.Node.Hostname}}` : container.name,
-        Env: [...settings.envs, ...(isBalancer ? ["ORCHESTRATOR=swarm"] : [])].sort(),
+        Env: isEnvSecret ? pulumi.secret(env) : env,
         CapabilityAdd: settings.capabilities?.adds,
         CapabilityDrop: settings.capabilities?.drops,
         Secrets: [...(hasAgent ? [secretFile(swarm.gossipSecret, KEY_FILE.path)] : []), ...secrets],

@@ -86,6 +86,7 @@ test("keys that the stack does not set get their defaults", () => {
     centralLogs: true,
     services: {},
     set: new Set(),
+    encrypted: new Set(),
   });
 });
 
