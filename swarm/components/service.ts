@@ -122,6 +122,8 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
     {
       // In older states, the Docker provider manages the services.
       aliases: [{ type: "docker:index/service:Service" }],
+      // An unchanged service keeps its outputs, which an older state has in plain text. `run` has a digest of the environment.
+      additionalSecretOutputs: isEnvSecret ? ["spec", "run"] : undefined,
       ...opts,
     },
   );
