@@ -39,7 +39,7 @@ function listEncodings(text: string): string[] {
 export const findMarkers = (text: string, names: string[]): string[] =>
   names.filter((name) => listEncodings(markerOf(name)).some((part) => text.includes(part)));
 
-/** Gives these settings of a lab their markers, with `--secret`. */
+/** Gives these settings of a lab their markers, with `--secret`. The lab needs a passphrase. */
 export async function configureMarkers(lab: LabCheckout, keys: Key[]): Promise<void> {
   const options = keys.flatMap((key) => {
     const value = markSetting(key);
