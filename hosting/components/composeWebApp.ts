@@ -116,6 +116,9 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
         ...options,
         // In older states, the Docker provider manages the nodes.
         aliases: [{ type: "docker:index/container:Container" }],
+        // An unchanged node keeps its outputs, which an older state has in plain text. Pulumi encrypts those by itself only
+        // if the whole input is secret, which would hide a new image from previews.
+        additionalSecretOutputs: app.isEnvSecret ? ["service"] : undefined,
         timeoutSeconds: isFirst ? readySeconds(config, app) : undefined,
         dependsOn: first ? choose(startsAlone, [...before, first], before) : before,
         parent,

@@ -1,4 +1,4 @@
-import * as pulumi from "@pulumi/pulumi";
+import type * as pulumi from "@pulumi/pulumi";
 import { WebApp } from "../../components/webapp";
 import type { Existing } from "../../lib/checks/planSite";
 import type { DeclaredNodes } from "../../rollout/resources";
@@ -22,11 +22,9 @@ export function declareNodes(
     const { app, nodes, service } = backend;
     const name = service ? `webapp.${service}` : "webapp";
     const after = [...all.rolloutDone];
-    const transformations = app.isEnvSecret ? [encryptService] : [];
-    const composeOpts = pulumi.mergeOptions(opts, { transformations });
     // The lab's application, and any application on its base image, runs as in the lab.
     const declared = app.node
-      ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after }, composeOpts)
+      ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after }, opts)
       : new WebApp(name, { ...shared, nodes, app, image, rollout }, opts);
     Object.assign(all.containerIds, declared.containerIds);
     all.steps.push(...declared.steps);
@@ -34,12 +32,3 @@ export function declareNodes(
   }
   return all;
 }
-
-/**
- * Encrypts the output that has a node's environment. An unchanged node keeps its outputs, which an older state has in plain
- * text. Pulumi encrypts those by itself only if the whole input is secret, which would hide a new image from previews.
- */
-const encryptService: pulumi.ResourceTransformation = ({ type, props, opts }) =>
-  type === "lab:index:ComposeNode"
-    ? { props, opts: { ...opts, additionalSecretOutputs: ["service"] } }
-    : undefined;
