@@ -97,11 +97,11 @@ test("a refresh finds stopped, removed and changed containers, and an update rep
   for (const name of ["rec-s1", "rec-s2"]) await docker.getContainer(name).stop({ t: 0 });
   // Only s1 publishes a port. A stopped container has none, and adding one needs a new container.
   expect(await program.refresh()).toEqual([
-    expect.stringMatching(/^~ s1 mustRun: true => false ports/),
+    "~ s1 mustRun: true => false - ports:",
     "~ s2 mustRun: true => false",
   ]);
   expect(await program.preview()).toEqual([
-    expect.stringMatching(/^\+- s1 mustRun: false => true ports/),
+    "+- s1 mustRun: false => true + ports:",
     "~ s2 mustRun: false => true",
   ]);
   await program.up();
