@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { runProgram, type Found } from "../support/program";
 import declareSite from "../../index";
+import { NO_NODES } from "../../lib/checks/host";
 import { planContainer } from "../../lib/plan/topology";
 import type { Key, LabConfig } from "../../lib/settings/labConfig";
 import { SETTINGS } from "../../lib/settings/settings";
@@ -42,6 +43,7 @@ for (const [file, text] of Object.entries(FILES)) {
 const findRunning = (...spares: string[]): Found => ({
   nodes: ({ config, nodes }) => ({
     running: new Set(nodes.map(({ name }) => name)),
+    existing: new Set(nodes.map(({ name }) => name)),
     originalContainers: [],
     spares: {
       nodes: spares.map((name) => ({
@@ -49,19 +51,14 @@ const findRunning = (...spares: string[]): Found => ({
         address: "10.20.30.200",
       })),
       leftovers: [],
+      ...(spares.length === 0 && { inPlace: true }),
     },
   }),
 });
 
 /** In an update, the steps of the rollout get the inputs of the nodes too. */
 const SITUATIONS = Object.entries<Found>({
-  "first deployment": {
-    nodes: () => ({
-      running: new Set(),
-      originalContainers: [],
-      spares: { nodes: [], leftovers: [] },
-    }),
-  },
+  "first deployment": { nodes: () => NO_NODES },
   "update with a spare node": findRunning("spare1"),
   "update in place": findRunning(),
 });
