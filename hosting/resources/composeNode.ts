@@ -69,8 +69,10 @@ export const composeNode: ResourceType<ComposeNode, Outputs> = {
     // Pulumi diffs with unknown inputs before it deletes a dependency, such as a database whose address the nodes use.
     // If this reported a change, Pulumi would delete all nodes first.
     if (isUnknown(news.service)) return {};
-    if (await isGone(id)) return { name: "update-replace" };
     const changes = Object.entries(diffParts(PARTS, olds, news));
+    // After a stop-first stage, the trial container has the node's name. The changed inputs are then the reason to show.
+    const isMissing = changes.length > 0 ? await isGone(id, olds.name) : await isGone(id);
+    if (isMissing) return { name: "update-replace" };
     const replacing = changes.map(([path, kind]) => [path, `${kind}-replace` as DiffKind]);
     return Object.fromEntries(replacing) as Changes;
   },

@@ -1,6 +1,7 @@
 /** Looks up the containers that are in Pulumi's state, or that Pulumi is about to create, on the engine. */
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { nameOf } from "../../lib/engine/containerName";
 import { LAB_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 import { isReviewDryRun } from "../../lib/engine/pretend";
 
@@ -8,8 +9,8 @@ import { isReviewDryRun } from "../../lib/engine/pretend";
 const CACHE_MS = 1000;
 let cachedList: Promise<Docker.ContainerInfo[]> | undefined;
 
-/** Whether the container in the state has been removed. */
-export async function isGone(id?: string): Promise<boolean> {
+/** Whether the engine has no container with any of these ids or names. */
+export async function isGone(...idsOrNames: (string | undefined)[]): Promise<boolean> {
   if (isReviewDryRun) return false;
   if (cachedList === undefined) {
     cachedList = connectDocker().listContainers({ all: true });
@@ -17,7 +18,9 @@ export async function isGone(id?: string): Promise<boolean> {
       cachedList = undefined;
     }, CACHE_MS).unref();
   }
-  return !(await cachedList).some((container) => container.Id === id);
+  const matches = (container: Docker.ContainerInfo) =>
+    idsOrNames.includes(container.Id) || idsOrNames.includes(nameOf(container));
+  return !(await cachedList).some(matches);
 }
 
 /**

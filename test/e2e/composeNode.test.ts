@@ -113,9 +113,11 @@ test("a node that is replaced in place has its secrets and configs, and so does 
 });
 
 test("a node adopts the container in which its version was tried", async () => {
-  await create(buildNodeInputs("1"));
+  const id = await create(buildNodeInputs("1"));
   const containers = await replaceInPlace(buildNodeInputs("2"));
   await containers.discardParked(["s1"]);
+  const changes = await composeNode.diff!(buildNodeInputs("1"), buildNodeInputs("2"), id);
+  expect(Object.keys(changes)).toContain("service.environment.VERSION");
   const { Id } = await s1.inspect();
   expect(await create(buildNodeInputs("2"))).toBe(Id);
   expect(await readFiles()).toBe("222");
