@@ -1,4 +1,5 @@
 /** The resource options with which Pulumi asks guard.ts before it replaces a node. */
+import { AsyncResource } from "node:async_hooks";
 import * as pulumi from "@pulumi/pulumi";
 import { isMocked } from "../lib/checks/isMocked";
 import { isReviewDryRun } from "../lib/engine/pretend";
@@ -18,12 +19,12 @@ export function buildGuardOptions(
   const options = { deleteBeforeReplace: false };
   // `review` must not change the engine, and under `setMocks` Pulumi would wait for a hook forever.
   if (isReviewDryRun || isMocked()) return options;
-  const callProvider =
-    (token: string) =>
-    async ({ id, urn }: pulumi.ResourceHookArgs) => {
+  // An inline program of the Automation API keeps its connection to Pulumi in the async context, which a hook lacks.
+  const callProvider = (token: string) =>
+    AsyncResource.bind(async ({ id, urn }: pulumi.ResourceHookArgs) => {
       const request = { ...buildInputs(), id, urn, timeoutSeconds };
       await pulumi.runtime.invoke(token, request, { version: FORMAT_VERSION });
-    };
+    });
   const hooks = {
     beforeCreate: [callProvider(GUARD.beforeCreate)],
     afterCreate: [callProvider(GUARD.afterCreate)],
