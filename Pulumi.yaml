@@ -26,6 +26,8 @@ config:
   healthPath: ""
   healthHost: ""
   healthProtocol: http
+  healthInterval: 0
+  healthTimeout: 0
   nodeMemory: 512
   subnet: 192.168.42.0/24
   namePrefix: ""

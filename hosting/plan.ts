@@ -2,7 +2,7 @@ import { listPorts } from "./compose/relay";
 import { findVisitorPaths } from "./frontProxy/visitorPaths";
 import { classifyRules } from "../lib/haproxy/customRules";
 import { OTHER_RELAY_PORTS, RELAY_PORT } from "../lib/haproxy/ports";
-import { completeHealth } from "../lib/haproxy/proxySettings";
+import { planHealthCheck } from "../lib/plan/healthCheck";
 import { planAddresses } from "../lib/settings/addressPlan";
 import { isSet, formatInvalidSetting, type LabConfig } from "../lib/settings/labConfig";
 import { refuse } from "../lib/settings/refuseIfAny";
@@ -40,8 +40,8 @@ export function planHosting(
   const { relay: address } = planAddresses(config.subnet);
   const relay = { ...planContainer(config, RELAY_NAME, "relay"), address };
   const relayPort = hasRelay ? RELAY_PORT : 0;
-  const others = routed.map(({ app, relayPort, service }) => {
-    return { suffix: `.${service}`, health: completeHealth(app.health), relayPort };
+  const others = routed.map(({ app, config: serviceConfig, relayPort, service }) => {
+    return { suffix: `.${service}`, health: planHealthCheck(serviceConfig, app), relayPort };
   });
   const proxy = {
     ...site.balancer.proxy,

@@ -2,6 +2,7 @@
 import type { BackendFindings, ContainerNames } from "../lib/checks/host";
 import type { FoundBackend, PlannedSite } from "../lib/checks/planSite";
 import type { App } from "../lib/plan/app";
+import { planHealthCheck } from "../lib/plan/healthCheck";
 import { readySeconds } from "./readySeconds";
 
 export interface RolloutPlan extends Pick<
@@ -37,7 +38,7 @@ export function planRollout(
   const { app, existing, originalContainers, service, spares, surplus } = backend;
   return {
     suffix: service && `.${service}`,
-    app,
+    app: { ...app, health: planHealthCheck(backend.config, app) },
     balancer: topology.balancer.containerName,
     originalContainers,
     existing,

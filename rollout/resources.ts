@@ -4,7 +4,6 @@ import * as pulumi from "@pulumi/pulumi";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { MANUAL_NODE_LABEL, SPARE_LABEL, type Label } from "../lib/engine/labels";
 import type { Hooks } from "../lib/engine/lifecycle";
-import { completeHealth } from "../lib/haproxy/proxySettings";
 import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
 import { asOriginal } from "../lib/text/asOriginal";
 import { listReplaced } from "../plugins/diff";
@@ -165,7 +164,7 @@ function buildStepInputs(
     __labId: identity.labId,
     __arrived: serving.map((node) => toDeclaredNode(node, rollout)),
     __containers: Object.fromEntries(serving.map(({ name }) => [name, containerIds[name]])),
-    __health: completeHealth(health),
+    __health: health,
     __appPort: port,
     __drainTimeout: rollout.drainTimeout,
     __compareSeconds: rollout.compareSeconds,

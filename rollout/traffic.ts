@@ -137,7 +137,10 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       const watchedNodes = Object.keys(ids);
       // As long as no node has the new version, the successors are still on trial.
       const options = { ids, signal, isTrial: step.__arrived.length === 0 };
-      const drained = roll({ leaving, successors, drainTimeout: seconds }, options);
+      const drained = roll(
+        { leaving, successors, watched: watchedNodes, drainTimeout: seconds },
+        options,
+      );
       const watching = watchedNodes.length > 0 && requireSuccessor(watchedNodes, drained, signal);
       await Promise.all([drained, watching]).finally(() => finished.abort());
     },

@@ -12,6 +12,12 @@ interface HealthCheck {
 	host?: string;
 	/** Value of `X-Forwarded-Proto` in the request; `http` if absent. */
 	protocol?: "http" | "https";
+	/** Time between two checks of a healthy node. A {@link Version} has none of the three times. */
+	intervalMs?: number;
+	/** Time between two checks of an unhealthy node. */
+	retryMs?: number;
+	/** Longest wait for the response. */
+	timeoutMs?: number;
 }
 interface Version {
 	/** Id of the image; on a Swarm its name in the registry. */
@@ -63,6 +69,8 @@ declare const SETTINGS: {
 	healthPath: Setting<string>;
 	healthHost: Setting<string>;
 	healthProtocol: Setting<"http" | "https">;
+	healthInterval: Setting<number>;
+	healthTimeout: Setting<number>;
 	nodeCount: Setting<number>;
 	nodeMemory: Setting<number>;
 	nodePorts: Setting<number>;

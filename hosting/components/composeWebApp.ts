@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
 import type { LabNetwork } from "../../components/network";
 import type { FoundBackend } from "../../lib/checks/planSite";
-import { completeHealth } from "../../lib/haproxy/proxySettings";
+import { planHealthCheck } from "../../lib/plan/healthCheck";
 import type { Topology } from "../../lib/plan/topology";
 import { LabComponent, LabResource } from "../../plugins/labResource";
 import type { RolloutPlan } from "../../rollout/planRollout";
@@ -85,7 +85,7 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
   const startsAlone = firstNodeStartsAlone(backend, image);
   const firstCheck = {
     address: nodes[0].address,
-    health: completeHealth(app.health),
+    health: planHealthCheck(config, app),
     image: balancerImage,
     port: app.port,
   };

@@ -8,6 +8,8 @@ import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
 
 const CHECK_COMMAND = ["haproxy", "-c", "-f", "/dev/stdin"];
+const NOT_YET_IN_BALANCER =
+  / (ssl crt|file \/var\/lib\/configurator|lua-load \/opt\/configurator|http-request lua\.await_node).*/g;
 
 /** Returns the errors that the renderer, and HAProxy in the running balancer, find in a new haproxy.cfg. */
 export async function checkTemplate(
@@ -33,9 +35,9 @@ export async function checkTemplate(
   const container = connectDocker().getContainer(balancer.name);
   const { exitCode, stderr } = await runInContainer(container, CHECK_COMMAND, {
     user: "haproxy",
-    // The balancer receives the certificate and the maintenance page only during the update, so the check omits them.
-    // The user list comes last, which keeps the line numbers in HAProxy's messages correct.
-    stdin: `${text.replace(/ (ssl crt|file \/var\/lib\/configurator).*/g, "")}\n${renderUsers()}`,
+    // The balancer receives the certificate and the maintenance page only during the update, and an older balancer
+    // lacks the Lua script, so the check omits them. The user list comes last, which keeps the line numbers correct.
+    stdin: `${text.replace(NOT_YET_IN_BALANCER, "")}\n${renderUsers()}`,
   }).catch(skipCheck);
   return exitCode === 1
     ? [formatHaproxyErrors(stderr, config.haproxyLines, locateLines(render))]

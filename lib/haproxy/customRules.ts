@@ -59,7 +59,7 @@ export function listIneffective(lines: CustomSections): [line: string, expected:
     [
       mainStatements,
       /^tcp-request\s+content\s+(?!accept\b)/,
-      "`http-request`, because the balancer has accepted the request before such a rule",
+      "`http-request`, because the balancer can accept a request before such a rule",
     ],
     [
       mainStatements,

@@ -52,6 +52,7 @@ export function renderHaproxyConfig(
     ...backend,
     // The autoscaler adds no nodes to the other services.
     nodeCapacity: backend.suffix ? 0 : nodeCapacity,
+    hasRareChecks: (backend.health.intervalMs ?? 0) >= 1000,
     settings,
     changes: settings.routes.flatMap(
       (route) => (route.suffix === backend.suffix && route.change) || [],

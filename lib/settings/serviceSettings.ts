@@ -13,6 +13,8 @@ export const PER_SERVICE_KEYS = [
   "healthPath",
   "healthHost",
   "healthProtocol",
+  "healthInterval",
+  "healthTimeout",
 ] satisfies Key[];
 
 /** Raw values by service and key. */

@@ -8,6 +8,12 @@ export interface HealthCheck {
   host?: string;
   /** Value of `X-Forwarded-Proto` in the request; `http` if absent. */
   protocol?: "http" | "https";
+  /** Time between two checks of a healthy node. A {@link Version} has none of the three times. */
+  intervalMs?: number;
+  /** Time between two checks of an unhealthy node. */
+  retryMs?: number;
+  /** Longest wait for the response. */
+  timeoutMs?: number;
 }
 
 /** A version of the application: its image, and the settings that have to match the image. */

@@ -53,7 +53,7 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
   if (nodes.length === wanted) return { nodes, leftovers };
   const effect =
     nodeCount === 1
-      ? "requests wait until the new version serves, and fail after 6 s"
+      ? "requests wait until the new version serves, and fail after 30 s"
       : `up to ${wanted - nodes.length} of ${nodeCount} nodes are missing during an update`;
   const warning = `${effect}, ${limit.reason}`;
   if (nodes.length === 0) return { nodes, leftovers, warning, inPlace: true };

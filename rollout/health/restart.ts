@@ -4,7 +4,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { restartContainer, startAgain } from "../../lib/engine/lifecycle";
 import { callConfigurator } from "../../lib/haproxy/client";
-import { isManuallyDisabled } from "../../lib/haproxy/protocol/control";
+import { isManuallyDisabled, mayBeBusy } from "../../lib/haproxy/protocol/control";
 import { toWarnOptions, type Context } from "../../plugins/resourceType";
 
 const POLL_INTERVAL_MS = 1000;
@@ -34,8 +34,8 @@ export async function startStopped(containers: Record<string, string>, { log }: 
 
 /**
  * Until the signal aborts, restarts the nodes that used to serve and are failing now, each at most once. Programs such
- * as nginx resolve the address of another service only at startup. The nodes restart one at a time, because the cause
- * can also be a busy machine.
+ * as nginx resolve the address of another service only at startup. The nodes restart one at a time, and a node that
+ * may only be busy does not restart.
  *
  * @param balancer id of the balancer's container
  * @param nodes container ids by node name
@@ -53,11 +53,14 @@ export async function restartFailing(
   while (candidates.size > 0) {
     await delay(POLL_INTERVAL_MS, undefined, { signal });
     const outcome = await callConfigurator(balancer, { do: "cluster" }, { signal });
-    const servers = ("done" in outcome && outcome.cluster?.servers) || [];
+    const cluster = "done" in outcome ? outcome.cluster : undefined;
+    const servers = cluster?.servers ?? [];
     const isUp = ({ status }: (typeof servers)[number]) => status.startsWith("UP");
     const hasRecovered = servers.some((server) => server.name === restarted.name && isUp(server));
     if (!hasRecovered && Date.now() < restarted.until) continue;
-    const failing = servers.filter((server) => !isUp(server) && !isManuallyDisabled(server));
+    const failing = servers.filter(
+      (server) => !isUp(server) && !isManuallyDisabled(server) && !mayBeBusy(server, cluster!),
+    );
     for (const { name, unchangedFor } of failing) {
       if (!candidates.has(name) || unchangedFor < FAILING_FOR_S) continue;
       const container = connectDocker().getContainer(candidates.get(name)!);

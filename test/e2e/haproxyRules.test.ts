@@ -1,5 +1,5 @@
 /** The rules of the template in a real HAProxy, without a site around it. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { findFreeSubnet } from "../../lib/checks/freePorts";
@@ -23,6 +23,7 @@ import { eventually, get } from "../support/observe";
 const NAME = "e2e-haproxy-rules";
 /** Docker publishes ports through the network whose name comes first. */
 const SECOND_NETWORK = `0-${NAME}`;
+const SCRIPT = "opt/configurator/no-healthy-node.lua";
 const FILES = ["-f", "/users.cfg", "-f", "/haproxy.cfg"];
 /** HAProxy itself stands in for the nodes, and for the configurator, which serves the page of a closed site. */
 const NODE = { address: "127.0.0.1", port: 3000 };
@@ -85,6 +86,7 @@ async function configure({ customRules = "", missing = [], ...change }: Site): P
     .map((name) => ({ name, ...NODE }));
   const settings = { ...proxy, others, relayPort: RELAY_PORTS.web };
   await copy("haproxy.cfg", renderHaproxyConfig(readTemplate(), settings, nodes));
+  await copy(SCRIPT, readFileSync(join(__dirname, "../../images/ha/rootfs", SCRIPT), "utf8"));
   const hash = config.sitePassword && (await hashPassword(config.sitePassword, "a key"));
   await copy("users.cfg", renderUsers(undefined, hash));
 }
@@ -218,7 +220,7 @@ describe("with routes, a request waits for 6 s if its own service has no node, a
     const published = await findPublishedPort(port);
     const startedAt = performance.now();
     const { status } = await get(published, path, { host });
-    // HAProxy waits in steps of 2 s and 4 s, so this tolerates a delay of almost 2 s on a busy machine.
+    // This tolerates a delay of almost 2 s on a busy machine.
     const seconds = 2 * Math.floor((performance.now() - startedAt + 100) / 2000);
     return `${status} ${seconds === 0 ? "at once" : `after ${seconds} s`}`;
   }

@@ -13,3 +13,8 @@ export function childProcess() {
 export const mockablePaths = () => ({
   paths: { ...jest.requireActual<{ paths: typeof paths }>("../../images/ha/src/paths").paths },
 });
+
+/** The configurator's own health checks, which pass unless a test changes the mock. */
+export const passingChecks = () => ({
+  sendCheck: jest.fn(async () => ({ check: "L7STS", checkStatus: "200" })),
+});

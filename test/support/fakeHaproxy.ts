@@ -31,6 +31,8 @@ export class FakeHaproxy {
   pid = 6;
   /** Seconds since the last request to the nodes. */
   idleSeconds = -1;
+  /** Requests that no server has taken. */
+  refused = 0;
   /**
    * Called for each command. Returns the response, `die` to make the worker exit, or undefined for the default. With
    * `{ last }`, the connection closes after that response, without the terminating empty line.
@@ -120,7 +122,7 @@ export class FakeHaproxy {
     if (command.startsWith("show stat -1 4")) return this.showStat();
     if (command.startsWith("show stat -1 2")) return this.showTotals();
     if (command === "show servers state") return this.showStates();
-    if (/^(add|clear) map |^show table /.test(command)) return "";
+    if (/^(add|clear) map |^show (table |sess)/.test(command)) return "";
     if (command === "dump stats-file") return "frontends\n\nbackends";
     const [, verb, name, rest] = /^(.*) nodes\/(\S+) ?(.*)$/.exec(command) ?? [];
     const server = this.servers.get(name);
@@ -142,6 +144,7 @@ export class FakeHaproxy {
     if (rest === "state drain") server.status = "DRAIN";
     if (rest === "state ready" && server.status !== "DOWN") server.status = "UP";
     if (rest === "health down") server.status = "DOWN";
+    if (rest === "health up") server.status = "UP";
     return "";
   }
 
@@ -155,6 +158,6 @@ export class FakeHaproxy {
   }
 
   private showTotals(): string {
-    return `# pxname,svname,scur,req_tot,hrsp_5xx,lastsess\nnodes,BACKEND,0,0,0,${this.idleSeconds}`;
+    return `# pxname,svname,scur,req_tot,hrsp_5xx,lastsess,econ\nnodes,BACKEND,0,0,0,${this.idleSeconds},${this.refused}`;
   }
 }

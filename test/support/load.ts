@@ -19,7 +19,7 @@ export type Shape = (typeof SHAPES)[number];
 /** Statuses that the lab's application returns. POST gets 404, which HAProxy itself never sends. */
 const LAB_STATUSES = { GET: 200, POST: 404 };
 const POLL_MS = 4;
-/** HAProxy holds a request for up to 6 s while no node serves. The rest is for a retry and a busy machine. */
+/** Except in a stop-first update, HAProxy holds a request for up to 6 s. The rest is for a retry and a busy machine. */
 export const TIMEOUT_MS = 10_000;
 const MAX_LOAD_MS = 600_000;
 /** Minimum number of keep-alive connections. */

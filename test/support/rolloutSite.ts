@@ -65,12 +65,17 @@ export class RolloutSite {
   }
 
   /** Writes the next version into the compose file. */
-  change(fault?: Fault, startMs = 0): void {
+  change(fault?: Fault, startMs = 0, homeMs = 0): void {
     this.versionCount++;
     this.version = `v${this.versionCount}`;
     const web = {
       build: "../test/support/rolloutApp",
-      environment: { VERSION: this.version, FAULT: fault ?? "", START_MS: String(startMs) },
+      environment: {
+        VERSION: this.version,
+        FAULT: fault ?? "",
+        START_MS: String(startMs),
+        HOME_MS: String(homeMs),
+      },
       ports: [`127.0.0.1:${this.port}:8000`],
       restart: "always",
       volumes: ["./outside:/outside:ro"],

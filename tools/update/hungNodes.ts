@@ -4,7 +4,7 @@ import { listServiceDependencies } from "../../hosting/compose/model";
 import type { RecordedServices } from "../../hosting/compose/stopped";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { poll } from "../../lib/engine/poll";
-import type { ClusterView } from "../../lib/haproxy/protocol/control";
+import { mayBeBusy, type ClusterView } from "../../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../../lib/settings/labConfig";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { restartFailing } from "../../rollout/health/restart";
@@ -23,9 +23,13 @@ interface Services {
 /** A node that depends on a stopped service does not count as hung, because a restart would not help. */
 export function listHung(
   containers: LabContainer[],
-  { declared, servers = [] }: Pick<ClusterView, "declared" | "servers">,
+  cluster: Pick<ClusterView, "declared" | "servers" | "serverTimeoutMs">,
   services?: Services,
 ): LabContainer[] {
+  const { declared, servers = [] } = cluster;
+  const failing = servers.filter(
+    (server) => server.status.startsWith("DOWN") && !mayBeBusy(server, cluster),
+  );
   const needsStopped = (node: string) => {
     if (!services) return false;
     const { site, stopped } = services;
@@ -37,7 +41,7 @@ export function listHung(
   return containers.filter(
     ({ name, state }) =>
       declared.some((node) => node.name === name) &&
-      servers.some((server) => server.name === name && server.status.startsWith("DOWN")) &&
+      failing.some((server) => server.name === name) &&
       !STOPPED_STATES.includes(state) &&
       !needsStopped(name),
   );

@@ -92,7 +92,13 @@ export class Alerts {
     for (const suffix of downServices) {
       const since = this.downSince.get(suffix) ?? now;
       this.downSince.set(suffix, since);
-      const text = `No node${suffix.replace(".", " of ")} serves.`;
+      const isReachable = down.some(
+        ({ name, check }) => suffixOf(name) === suffix && /^L7(TOUT|STS)$/.test(check),
+      );
+      const state = isReachable
+        ? "passes its health check, so requests go to busy or failing nodes"
+        : "serves";
+      const text = `No node${suffix.replace(".", " of ")} ${state}.`;
       if (now - since >= SITE_DOWN_MS) problems[`site${suffix}`] = text;
     }
     if (!worker) return problems.site ? { site: "HAProxy is not running." } : {};

@@ -15,7 +15,7 @@ import {
 } from "./judgeCanary";
 import type { NodeWaitOptions } from "./readiness";
 import { sendCommands, setState } from "./servers";
-import { pairNodes, type Routing, type Successors } from "./successors";
+import { PAGE_LOAD_MS, pairNodes, type Move, type Routing, type Successors } from "./successors";
 
 const POLL_EVERY_MS = 250;
 /** If the last request is older than this, the site is idle and there is nothing to compare. */
@@ -50,17 +50,23 @@ export const readPagesBefore = async (backend: string) =>
  * @param isWide whether all sticky clients of the replaced nodes go to the new version
  */
 function planRouting({ canaries, current, replaced }: CanaryCheck, isWide: boolean): Routing {
-  let moves = pairNodes(replaced, canaries);
+  // Visitors who are marked as new stay where they are.
+  let moves = pairNodes(replaced, canaries).map((move): Move => ({ ...move, groups: [0, 1] }));
   if (replaced.length === current.length && !isWide) {
     // Move only half of the sticky clients, so that the other half is the control group.
     moves =
       moves.length === 1
-        ? [{ ...moves[0], halves: [0] }]
+        ? [{ ...moves[0], groups: [0] }]
         : moves.slice(0, Math.ceil(moves.length / 2));
   }
   const staying = canaries.map((name) => ({ from: name, to: name }));
   const fraction = canaries.length / (canaries.length + current.length);
-  return { moves: [...moves, ...staying], sample: { nodes: canaries, fraction } };
+  return { moves: [...moves, ...staying], sample: { nodes: canaries, fraction }, marksNew: true };
+}
+
+export function isVisited({ services }: Worker, backend: string): boolean {
+  const { idleSeconds } = services[backend];
+  return idleSeconds >= 0 && idleSeconds < IDLE_S;
 }
 
 const serversOf = ({ servers }: Worker, names: string[]) =>
@@ -91,12 +97,16 @@ async function compare(
   const backend = backendOf(canaries[0]);
   const start = await readWorker();
   if (!start) return undefined;
-  const { idleSeconds } = start.services[backend];
-  const isVisited = idleSeconds >= 0 && idleSeconds < IDLE_S;
   // After stop-first, no node has had a request for a while, although visitors are there.
   const wasVisited = current.length === 0 && countErrors([...before.values()]).requests > 0;
-  if (!isVisited && !wasVisited) return { notes: [], warnings: [] };
+  if (!isVisited(start, backend) && !wasVisited) return { notes: [], warnings: [] };
   onProgress(`canary check: comparing both versions for at most ${seconds} s`, []);
+
+  if (current.length > 0) {
+    // Visitors who are loading a page right now are not marked as new, so nobody is moved until they have finished.
+    await successors.route(canaries[0], { moves: [], marksNew: true }, 2000 * seconds);
+    await delay(PAGE_LOAD_MS, undefined, { signal });
+  }
 
   const began = Date.now();
   const roundMs = (1000 * seconds) / ROUNDS;

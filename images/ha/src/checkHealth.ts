@@ -1,47 +1,76 @@
-import { get } from "node:http";
 import { createConnection } from "node:net";
+import { formatCheckResult } from "../../../lib/haproxy/protocol/control";
 import type { ProxyNode } from "../../../lib/haproxy/render";
 import type { HealthCheck } from "../../../lib/settings/version";
+import { sendCheck } from "./sendCheck";
 
-const CHECK_TIMEOUT_MS = 1000;
+const HTTP2_TIMEOUT_MS = 1000;
+const TOO_MANY_REQUESTS = 429;
 
 /** Why a node is not healthy. */
 export interface Failure {
-  /** Message for the user. Absent if the node only has to wait for its next health check. */
-  reason?: string;
-  /** HTTP status of the last health check, if there was a response. */
+  /** Message for the user. */
+  reason: string;
+  /** HAProxy's code for the result of the health check, such as L7TOUT. */
+  check?: string;
+  /** HTTP status of the health check, if there was a response. */
   status?: number;
 }
 
 /**
- * Runs one health check in the same way as HAProxy.
+ * Runs one health check in the same way as HAProxy, and reports it in the same words.
  *
  * @returns undefined if the node is healthy
  */
-export function checkHealth(
-  { address, port }: ProxyNode,
-  { path, status, host = "localhost", protocol = "http" }: HealthCheck,
+export async function checkHealth(
+  node: ProxyNode,
+  health: HealthCheck,
+  signal?: AbortSignal,
 ): Promise<Failure | undefined> {
-  const [lowest, highest = lowest] = status.split("-").map(Number);
-  const options = {
-    host: address,
-    port,
-    path,
-    agent: false,
-    timeout: CHECK_TIMEOUT_MS,
-    headers: { host, "x-forwarded-proto": protocol, "user-agent": "health-check" },
+  const result = await sendCheck(node, health, signal);
+  signal?.throwIfAborted();
+  const [lowest, highest = lowest] = health.status.split("-").map(Number);
+  const status = Number(result.checkStatus) || undefined;
+  if (status && ((status >= lowest && status <= highest) || status === TOO_MANY_REQUESTS)) {
+    return undefined;
+  }
+  const server = { ...node, ...result, status: "DOWN", unchangedFor: 0, checking: false };
+  return { reason: formatCheckResult(server, health.path), check: result.check, status };
+}
+
+/**
+ * Builds a function for polling, which spares the application: a node that has passed gets no further check, and one
+ * that has received a check gets the next one only after `retryMs`.
+ */
+export function paceChecks(signal: AbortSignal) {
+  const results = new Map<string, { failure?: Failure; validUntil: number }>();
+  return async (node: ProxyNode, health: HealthCheck): Promise<Failure | undefined> => {
+    const last = results.get(node.name);
+    if (last && Date.now() < last.validUntil) return last.failure;
+    const failure = await checkHealth(node, health, signal);
+    const pauseMs = failure?.check?.startsWith("L4") ? 0 : (health.retryMs ?? 0);
+    results.set(node.name, { failure, validUntil: failure ? Date.now() + pauseMs : Infinity });
+    return failure;
   };
-  return new Promise((resolve) => {
-    const request = get(options);
-    request.on("timeout", () => request.destroy(new Error(`GET ${path} timed out`)));
-    request.on("error", ({ message }) => resolve({ reason: message }));
-    request.on("response", (response) => {
-      response.resume();
-      const code = response.statusCode!;
-      const isHealthy = code >= lowest && code <= highest;
-      resolve(isHealthy ? undefined : { reason: `GET ${path} returned ${code}`, status: code });
-    });
-  });
+}
+
+/**
+ * Checks nodes that have passed before, without waiting for HAProxy's next check. As in HAProxy, a node has to fail
+ * twice. A timeout does not count, because the node may only be busy.
+ *
+ * @returns the names of the nodes that fail
+ */
+export async function listFailing(
+  nodes: readonly ProxyNode[],
+  health: HealthCheck,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const fails = async (node: ProxyNode) => {
+    const failure = await checkHealth(node, health, signal);
+    return failure !== undefined && failure.check !== "L7TOUT";
+  };
+  const results = await Promise.all(nodes.map(async (node) => (await fails(node)) && fails(node)));
+  return nodes.filter((_, i) => results[i]).map(({ name }) => name);
 }
 
 /** What an HTTP/2 client sends first: a fixed text and an empty SETTINGS frame (RFC 9113, section 3.4). */
@@ -54,7 +83,7 @@ export async function speaksOnlyHttp2(node: ProxyNode): Promise<boolean> {
   if (!(await checkHealth(node, { path: "/", status: "100-599" }))) return false;
   return new Promise((resolve) => {
     const socket = createConnection(node.port, node.address);
-    socket.setTimeout(CHECK_TIMEOUT_MS, () => socket.destroy());
+    socket.setTimeout(HTTP2_TIMEOUT_MS, () => socket.destroy());
     socket.on("error", () => socket.destroy()).on("close", () => resolve(false));
     socket.once("data", (bytes: Buffer) => {
       resolve(bytes[3] === SETTINGS_FRAME);

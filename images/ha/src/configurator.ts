@@ -3,18 +3,15 @@ import { isDeepStrictEqual } from "node:util";
 import { healthOf, renderHaproxyConfig, type ProxyNode } from "../../../lib/haproxy/render";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
-import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { Alerts, findFullDisk } from "./alerts";
 import { Certificates } from "./certificates";
 import { findClosedSince } from "./closed";
 import { readDrift } from "./drift";
 import { readFileIfExists } from "./files";
-import { backendOf, readWorker } from "./haproxyProcess";
+import { readWorker } from "./haproxyProcess";
 import { readNodes } from "./nodesFolder";
 import { checkHealth } from "./checkHealth";
-import { readPagesBefore, runCanary } from "./canary";
 import type { CanaryResult } from "./canaryReport";
-import { countErrors } from "./judgeCanary";
 import { paths } from "./paths";
 import type {
   BalancerView,
@@ -23,28 +20,23 @@ import type {
   PushRequest,
   RollRequest,
 } from "../../../lib/haproxy/protocol/control";
-import { revisionOf, type DeclaredNode } from "../../../lib/haproxy/protocol/declaration";
+import { revisionOf } from "../../../lib/haproxy/protocol/declaration";
 import type { Views } from "../../../lib/haproxy/protocol/watch";
-import { readPushed, importDeclaration, writePushed, type Pushed } from "./pushed";
+import { readPushed, importDeclaration, writePushed } from "./pushed";
 import {
   type WaitProgressListener,
   type Report,
   reportDrains,
-  type NodeWaitOptions,
-  waitUntilApplied,
   waitUntilDrained,
   waitUntilHealthy,
   waitUntilServing,
 } from "./readiness";
 import { readConfigured, Reconciler } from "./reconciler";
 import { queryBalancers } from "./serf";
-import { enableWithoutChecks } from "./servers";
-import { pairNodes, Successors } from "./successors";
+import { Rolls } from "./rolls";
+import { Switches } from "./switchover";
 import { parseViews } from "./views";
 import { Broadcast } from "./broadcast";
-
-const hasBackend = ({ others }: ProxySettings, node: string) =>
-  [{ suffix: "" }, ...others].some(({ suffix }) => suffix === suffixOf(node));
 
 /** Handles the requests that main.ts receives. */
 export class Configurator {
@@ -52,9 +44,8 @@ export class Configurator {
   private readonly reconciler = new Reconciler(this.broadcast);
   private readonly certificates = new Certificates((reason) => this.reconciler.reconcile(reason));
   private readonly alerts = new Alerts((settings) => this.certificates.listProblems(settings));
-  private readonly successors = new Successors();
-  /** Nodes that only get the requests which the canary check sends them. */
-  private canaries: string[] = [];
+  private readonly switches = new Switches();
+  private readonly rolls = new Rolls(this.reconciler, this.switches);
   /** Aborts the push or roll in progress. */
   private currentRequest = new AbortController();
   private queue: Promise<unknown> = Promise.resolve();
@@ -103,7 +94,8 @@ export class Configurator {
       if (declaration.settings.acmeServer) onProgress("waiting for the certificates", []);
       const timeout = delay(wait.deadline - Date.now(), undefined, { ref: false });
       await Promise.race([this.certificates.order(), timeout]);
-      return reportDrains(this.reconciler.removals, pushed.drainTimeout);
+      const { notes, warnings } = reportDrains(this.reconciler.removals, pushed.drainTimeout);
+      return { notes, warnings: [...warnings, ...(await this.switches.end(pushed.nodes))] };
     });
   }
 
@@ -114,74 +106,11 @@ export class Configurator {
    */
   roll(request: RollRequest, onProgress: WaitProgressListener): Promise<CanaryResult> {
     return this.takeTurn(async (signal) => {
-      const { arrived, leaving, health, deadlineMs, compareSeconds } = request;
-      const names = arrived.map(({ name }) => name);
-      const { replaces = leaving, successors = names } = request;
       const previous = await readPushed();
-      const node = [...names, ...leaving][0] ?? "";
-      // Visitors do not reach this service yet.
-      if (previous === undefined || !hasBackend(previous.settings, node))
-        return { notes: [], warnings: [] };
-      const { drainTimeout = previous.drainTimeout, stopAfter = previous.stopAfter } = request;
-      const others = previous.nodes.filter(({ name }) => !names.includes(name));
-      const pushed = { ...previous, drainTimeout, stopAfter, nodes: [...others, ...arrived] };
-      const deadline = Date.now() + deadlineMs - previous.drainTimeout * 1000;
-      const wait = { deadline, onProgress, signal };
-      const backend = backendOf(node);
-      const before = compareSeconds === undefined ? undefined : await readPagesBefore(backend);
-      if (arrived.length > 0) await this.admit(pushed, arrived, health, wait);
-
-      let result: CanaryResult = { notes: [], warnings: [] };
-      if (before && compareSeconds) {
-        const current = others
-          .map(({ name }) => name)
-          .filter((name) => backendOf(name) === backend);
-        const replaced = replaces.filter((name) => current.includes(name));
-        const check = { canaries: names, current, replaced, before, seconds: compareSeconds };
-        this.canaries = names;
-        result = await runCanary(check, this.successors, wait).finally(() => (this.canaries = []));
-      }
-      if (before && !result.worse) {
-        const start = (await readWorker())?.services[backend];
-        const release = { at: Date.now(), start, before: countErrors([...before.values()]) };
-        pushed.versions = { ...pushed.versions, [backend]: release };
-      }
-
-      const gone = result.worse ? names : leaving;
-      const staying = result.worse ? replaces : successors;
-      const moves = pairNodes(gone, staying);
-      if (moves.length > 0) await this.successors.route(node, { moves }, deadlineMs);
-      const nodes = pushed.nodes.filter(({ name }) => !gone.includes(name));
-      await this.declare({ ...pushed, nodes }, `the replacement of ${gone.join(", ")}`);
-      await waitUntilDrained(this.reconciler.removals, drainTimeout, wait);
-      const { notes, warnings } = reportDrains(this.reconciler.removals, drainTimeout);
-      return {
-        ...result,
-        notes: [...result.notes, ...notes],
-        warnings: [...result.warnings, ...warnings],
-      };
+      return previous
+        ? this.rolls.run(request, previous, { onProgress, signal })
+        : { notes: [], warnings: [] };
     });
-  }
-
-  /**
-   * Sends requests to the arrived nodes as soon as they pass their health check.
-   *
-   * @param pushed the declaration that includes these nodes
-   */
-  private async admit(
-    pushed: Pushed,
-    arrived: DeclaredNode[],
-    health: HealthCheck,
-    wait: NodeWaitOptions,
-  ) {
-    const isCheckOutdated = !isDeepStrictEqual(health, healthOf(pushed.settings, arrived[0].name));
-    if (isCheckOutdated) await waitUntilHealthy(arrived, () => health, wait);
-    const worker = await readWorker();
-    await this.declare(pushed, "replaced nodes");
-    if (!isCheckOutdated) return waitUntilServing({ ...pushed, nodes: arrived }, worker, wait);
-    await waitUntilApplied(arrived, wait);
-    await this.reconciler.finish();
-    await enableWithoutChecks(arrived.map(({ name }) => name));
   }
 
   /**
@@ -217,11 +146,6 @@ export class Configurator {
       failure?.status ? `${nodes[i].name}: ${failure.reason}` : [],
     );
     if (failing.length > 0) throw new Error(failing.join(", "));
-  }
-
-  private async declare(pushed: Pushed, reason: string): Promise<void> {
-    await writePushed(pushed);
-    await this.reconciler.reconcile(reason, "roll");
   }
 
   /** Compares haproxy.cfg and the running HAProxy with the configuration that the declaration renders to. */
@@ -266,6 +190,7 @@ export class Configurator {
     return {
       declared: pushed?.nodes ?? [],
       healthPath: pushed?.settings.health.path,
+      serverTimeoutMs: pushed?.settings.serverTimeoutMs,
       closedSince: findClosedSince(),
       healthPaths: Object.fromEntries(others.map(({ suffix, health }) => [suffix, health.path])),
       certificates: pushed && (await this.certificates.listProblems(pushed.settings)),
@@ -278,6 +203,8 @@ export class Configurator {
 
   private async drift(): Promise<string[]> {
     await this.reconciler.finish();
-    return readDrift((await readConfigured()).filter(({ name }) => !this.canaries.includes(name)));
+    return readDrift(
+      (await readConfigured()).filter(({ name }) => !this.rolls.canaries.includes(name)),
+    );
   }
 }

@@ -28,13 +28,20 @@ export interface BusyServer extends ServerStatus, Counters {
   aborts: number;
 }
 
+interface BackendCounters extends Counters {
+  /** Time since the last request, or -1 if there was none. */
+  idleSeconds: number;
+  /** Requests that HAProxy could not send to any node. */
+  refused: number;
+}
+
 /** HAProxy's current worker. */
 export interface Worker {
   /** Identifies the process: its pid and its start time. */
   id: string;
   servers: BusyServer[];
-  /** Counters by backend name. `idleSeconds` is the time since the last request, or -1 if there was none. */
-  services: Record<string, Counters & { idleSeconds: number }>;
+  /** Counters by backend name. */
+  services: Record<string, BackendCounters>;
   /** Requests that the nodes are processing, plus queued requests. */
   load: number;
 }
@@ -122,7 +129,8 @@ export async function readWorker(): Promise<Worker | undefined> {
     const id = `${field("Pid")} ${field("Start_time_sec")}`;
     const backends = parseTable(totals, ",").map((cell) => {
       const idleSeconds = Number(cell("lastsess"));
-      return [cell("pxname"), { ...parseCounters(cell, "req_tot"), idleSeconds }] as const;
+      const refused = Number(cell("econ"));
+      return [cell("pxname"), { ...parseCounters(cell, "req_tot"), idleSeconds, refused }] as const;
     });
     const services = Object.fromEntries(backends);
     return { id, servers: parseServers(stat), services, load: services[BACKEND]?.sessions };

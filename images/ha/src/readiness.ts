@@ -2,7 +2,7 @@ import { healthOf, type ProxyNode } from "../../../lib/haproxy/render";
 import { commandToSet } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { poll } from "../../../lib/engine/poll";
-import { checkHealth, speaksOnlyHttp2, type Failure } from "./checkHealth";
+import { paceChecks, speaksOnlyHttp2, type Failure } from "./checkHealth";
 import { readWorker, serverOf, type Worker } from "./haproxyProcess";
 import {
   formatCheckResult,
@@ -13,6 +13,7 @@ import {
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import { readConfigured } from "./reconciler";
 import type { Connections, Removals } from "./removals";
+import { markHealthy } from "./servers";
 
 const POLL_MS = 50;
 /** Minimum time between two progress lines about open connections, whose number changes constantly. */
@@ -43,7 +44,7 @@ interface Waiting extends Failure {
 }
 
 /**
- * Waits until each node has passed a new health check of HAProxy.
+ * Waits until each node has passed a new health check, and HAProxy sends it requests.
  *
  * @param before the worker before the change
  * @throws Error as {@link waitForNodes} does
@@ -54,35 +55,51 @@ export async function waitUntilServing(
   wait: NodeWaitOptions,
 ): Promise<void> {
   const oldNames = new Set(before?.servers.map(({ name }) => name));
-  // For a server that already existed, the next check begins by this time.
-  const recheckedAt = Date.now() + settings.checkIntervalMs + POLL_MS;
-  const hasNewCheck = (worker: Worker, { name, checking }: ServerStatus) =>
-    worker.id !== before?.id || !oldNames.has(name) || (Date.now() > recheckedAt && !checking);
+  const checkNow = paceChecks(wait.signal);
+  const lastFailures = new Map<string, Failure>();
 
-  const lastFailures = new Map<string, Waiting>();
+  async function findFailure(node: ProxyNode, worker: Worker, configured: ProxyNode[]) {
+    const { name } = node;
+    const health = healthOf(settings, name);
+    const server = worker.servers.find((candidate) => candidate.name === name);
+    const last = lastFailures.get(name);
+    if (!server || !configured.some((other) => other.name === name)) {
+      // A failing node leaves the cluster when it is restarted, and its last check still names the cause.
+      return last?.check && last.check !== "INI" ? last : { reason: NOT_APPLIED };
+    }
+    const isOld = worker.id === before?.id && oldNames.has(name);
+    if (!isOld && isServing(server)) return undefined;
+    // After a passed check, HAProxy's next one can be a whole interval away, even if the server was set DOWN since.
+    if (server.check === "L7OK" && /^(UP|DOWN)$/.test(server.status)) {
+      const failure = await checkNow(node, health);
+      if (!failure && server.status === "DOWN") await markHealthy([name]);
+      return failure;
+    }
+    const status = server.check === "L7STS" ? Number(server.checkStatus) : undefined;
+    // During the next check, HAProxy reports status 0 for the previous one.
+    if (status === 0 && last) return last;
+    return { reason: formatWaitReason(server, health.path), check: server.check, status };
+  }
+
   const listWaiting = async (): Promise<Waiting[]> => {
-    const worker = await readWorker();
+    const [worker, configured] = await Promise.all([readWorker(), readConfigured()]);
     if (worker === undefined) return [{ name: "ha", reason: "HAProxy does not run" }];
-    const servers = new Map(worker.servers.map((server) => [server.name, server]));
-    return nodes.flatMap((node): Waiting[] => {
-      const { name } = node;
-      const server = servers.get(name);
-      if (server && isServing(server)) return hasNewCheck(worker, server) ? [] : [{ name }];
-      const status = server?.check === "L7STS" ? Number(server.checkStatus) : undefined;
-      // During the next check, HAProxy reports status 0 for the lastFailures one.
-      const isChecking = status === 0 && lastFailures.has(name);
-      if (!isChecking) {
-        const reason = formatWaitReason(name, server, healthOf(settings, name).path);
-        lastFailures.set(name, { name, node, reason, status });
+    const failures = await Promise.all(nodes.map((node) => findFailure(node, worker, configured)));
+    return nodes.flatMap((node, i) => {
+      const failure = failures[i];
+      if (!failure) {
+        lastFailures.delete(node.name);
+        return [];
       }
-      return [lastFailures.get(name)!];
+      lastFailures.set(node.name, failure);
+      return [{ ...failure, name: node.name, node }];
     });
   };
   await waitForNodes(listWaiting, wait);
 }
 
 /**
- * Waits until the nodes pass a health check that HAProxy does not run yet.
+ * Waits until the nodes have passed a health check, without HAProxy.
  *
  * @param findCheck returns the health check of a node
  * @throws Error as {@link waitForNodes} does
@@ -92,8 +109,9 @@ export async function waitUntilHealthy(
   findCheck: (node: string) => HealthCheck,
   wait: NodeWaitOptions,
 ): Promise<void> {
+  const checkNow = paceChecks(wait.signal);
   const listWaiting = async () => {
-    const results = await Promise.all(nodes.map((node) => checkHealth(node, findCheck(node.name))));
+    const results = await Promise.all(nodes.map((node) => checkNow(node, findCheck(node.name))));
     return results.flatMap((result, i) =>
       result ? [{ ...result, name: nodes[i].name, node: nodes[i] }] : [],
     );
@@ -130,7 +148,7 @@ async function waitForNodes(
 ): Promise<void> {
   let reported = "";
   const format = (waiting: Waiting[]) =>
-    waiting.flatMap(({ name, reason }) => (reason ? [`${name} (${reason})`] : [])).join(", ");
+    waiting.map(({ name, reason }) => `${name} (${reason})`).join(", ");
 
   const listAndReport = async () => {
     const waiting = await listWaiting();
@@ -150,15 +168,17 @@ async function waitForNodes(
     const hint =
       node && (await speaksOnlyHttp2(node))
         ? ONLY_HTTP2
-        : remaining.flatMap(({ name, status }) => findHint(name, status) ?? [])[0];
-    const nodes = format(remaining) || "no new health check";
-    throw new Error(`not serving at the deadline: ${nodes}${hint ? `; ${hint}` : ""}`);
+        : remaining.flatMap((waiting) => findHint(waiting) ?? [])[0];
+    throw new Error(`not serving at the deadline: ${format(remaining)}${hint ? `; ${hint}` : ""}`);
   }
 }
 
-/** Suggests the setting to change if a node's health check returns this status. */
-function findHint(node: string, status = 0): string | undefined {
-  const set = (key: string) => commandToSet(key, node);
+/** Suggests the setting to change after a failed health check. */
+function findHint({ name, check, status = 0 }: Waiting): string | undefined {
+  const set = (key: string) => commandToSet(key, name);
+  if (check === "L7TOUT") {
+    return `if the page is slow: ${set("healthTimeout")} SECONDS, or check a faster one: ${set("healthPath")} PATH; if the node hangs, restart its container`;
+  }
   if ([400, 403, 421].includes(status)) {
     return `if the application accepts only its own host name: ${set("healthHost")} NAME`;
   }
@@ -221,14 +241,13 @@ export function reportDrains(
   return report;
 }
 
-const listConnections = (connections: Connections) =>
+export const listConnections = (connections: Connections) =>
   [...connections].map(([name, count]) => `${count} on ${name}`).join(", ");
 
-function formatWaitReason(name: string, server: ServerStatus | undefined, path: string): string {
-  if (server === undefined) return NOT_APPLIED;
+function formatWaitReason(server: ServerStatus, path: string): string {
   const check = formatCheckResult(server, path);
   const hint = isManuallyDisabled(server)
-    ? `; to undo it: set server ${serverOf(name)} state ready`
+    ? `; to undo it: set server ${serverOf(server.name)} state ready`
     : "";
   return `${check}${hint}`;
 }

@@ -132,17 +132,16 @@ export async function sendCommands(commands: string[]): Promise<void> {
   }
 }
 
+/** Sends requests to servers that have passed the configurator's own check, without waiting for HAProxy's. */
+export const markHealthy = (names: readonly string[]) =>
+  sendCommands(names.map((name) => `set server ${serverOf(name)} health up`));
+
 /**
- * Marks servers as healthy and disables their health checks until the next reload. These nodes have a new health check,
- * but HAProxy checks all servers of a backend in the same way.
+ * Disables the health checks of servers until the next reload. These nodes have a new health check, but HAProxy checks
+ * all servers of a backend in the same way.
  */
-export async function enableWithoutChecks(names: readonly string[]): Promise<void> {
-  const commands = names.flatMap((name) => [
-    `disable health ${serverOf(name)}`,
-    `set server ${serverOf(name)} health up`,
-  ]);
-  await sendCommands(commands);
-}
+export const disableChecks = (names: readonly string[]) =>
+  sendCommands(names.map((name) => `disable health ${serverOf(name)}`));
 
 export const setState = (name: string, state: "drain" | "maint" | "ready") =>
   `set server ${serverOf(name)} state ${state}`;

@@ -4,15 +4,17 @@ import { sendCommands } from "./servers";
 
 /** haproxy.cfg draws one of this many numbers for a request without a sticky cookie. */
 const SLOTS = 100;
-/** haproxy.cfg puts each client with a sticky cookie into one of these halves. */
-const HALVES = [0, 1];
+/** haproxy.cfg puts each client with a sticky cookie into one of two halves, unless it is marked as new. */
+const CLIENT_GROUPS = [0, 1, "new"] as const;
+/** Time for a browser that has just loaded a page to request the page's assets. */
+export const PAGE_LOAD_MS = 1000;
 
 /** Sends the sticky clients of one node to another. */
 export interface Move {
   from: string;
   to: string;
-  /** Which halves of the clients move; by default, both. */
-  halves?: number[];
+  /** Which of the clients move; by default, all. */
+  groups?: readonly (typeof CLIENT_GROUPS)[number][];
 }
 
 /** Rules that send requests to certain nodes, overriding the load balancing and the cookies. */
@@ -20,6 +22,8 @@ export interface Routing {
   moves: Move[];
   /** These nodes get this fraction of the requests without a cookie. */
   sample?: { nodes: string[]; fraction: number };
+  /** Whether clients without a cookie are marked as new. */
+  marksNew?: boolean;
 }
 
 /** Gives each leaving node a successor. Uses the last successors, which have not taken over any clients yet. */
@@ -52,9 +56,10 @@ export class Successors {
 }
 
 /** @param suffix suffix of the nodes' names; see nodeName.ts */
-async function writeMaps(suffix: string, { moves, sample }: Routing): Promise<void> {
+async function writeMaps(suffix: string, { marksNew, moves, sample }: Routing): Promise<void> {
   const successors = `virt@successors${suffix}`;
   const cookies = `virt@cookies${suffix}`;
+  const marks = `virt@mark-new${suffix}`;
   const slots = Array.from({ length: Math.round(SLOTS * (sample?.fraction ?? 0)) }, (_, slot) => {
     const { nodes } = sample!;
     return `add map ${successors} ${slot} ${nodes[slot % nodes.length]}`;
@@ -64,13 +69,16 @@ async function writeMaps(suffix: string, { moves, sample }: Routing): Promise<vo
     const cookieOf = new Map(parseTable(stat, ",").map((cell) => [cell("svname"), cell("cookie")]));
     // Without sticky sessions, no server has a cookie.
     const sticky = moves.filter(({ from, to }) => cookieOf.get(from) && cookieOf.get(to));
-    const targets = new Set(sticky.map(({ to }) => to));
+    const sampled = sample?.nodes.filter((name) => cookieOf.get(name)) ?? [];
+    const targets = new Set([...sticky.map(({ to }) => to), ...sampled]);
+    // Without sticky sessions, this map does not exist, and the responses are ignored.
+    await sendToWorker(`clear map ${marks}`, ...(marksNew ? [`add map ${marks} on yes`] : []));
     await sendCommands([
       `clear map ${successors}`,
       ...(targets.size > 0 ? [`clear map ${cookies}`] : []),
       ...[...targets].map((to) => `add map ${cookies} ${to} ${cookieOf.get(to)}`),
-      ...sticky.flatMap(({ from, to, halves = HALVES }) =>
-        halves.map((half) => `add map ${successors} ${cookieOf.get(from)}/${half} ${to}`),
+      ...sticky.flatMap(({ from, to, groups = CLIENT_GROUPS }) =>
+        groups.map((group) => `add map ${successors} ${cookieOf.get(from)}/${group} ${to}`),
       ),
       ...slots,
     ]);

@@ -56,6 +56,8 @@ export interface RollRequest {
   replaces?: string[];
   /** Names of the nodes that get the sticky clients of the leaving ones; by default, the arrived ones. */
   successors?: string[];
+  /** Names of nodes of which at least one has to pass a new health check after the drain. */
+  watched?: string[];
 }
 
 export interface PushRequest {
@@ -113,6 +115,8 @@ export interface ClusterView {
   healthPath?: string;
   /** Paths of the other services' health checks, by the suffix of the nodes' names; see nodeName.ts. */
   healthPaths?: Record<string, string>;
+  /** The setting `serverTimeout`, ms. */
+  serverTimeoutMs?: number;
   /** A line for each host name of `domain` whose certificate is missing, expired or about to expire. */
   certificates?: string[];
   /** A warning if the engine's disk is nearly full. */
@@ -182,6 +186,18 @@ export interface ServerStatus extends ProxyNode {
 /** Whether HAProxy's last check has passed and the server gets requests. */
 export function isServing(server: ServerStatus | undefined): boolean {
   return server?.check === "L7OK" && server.status === "UP";
+}
+
+/**
+ * Whether a server whose health checks time out may only be busy. It counts as hung once it has no open requests, and
+ * has failed its checks for longer than any request may take.
+ */
+export function mayBeBusy(
+  server: ServerStatus & { sessions?: number },
+  { serverTimeoutMs = Infinity }: Pick<ClusterView, "serverTimeoutMs">,
+): boolean {
+  const { check, sessions = 0, unchangedFor } = server;
+  return check.endsWith("TOUT") && (sessions > 0 || 1000 * unchangedFor < serverTimeoutMs);
 }
 
 /** Status of a server whose host name has no address. */

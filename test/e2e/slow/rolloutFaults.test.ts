@@ -30,7 +30,7 @@ const LINES = {
   park: /group1 .*(Creating|Created)/,
   "health check": /group1 .*waiting for s/,
   canary: /canary check: comparing/,
-  drain: /group1 .*the balancer waits/,
+  drain: /group1 .*(the balancer waits|keeps serving until)/,
   replace: /ComposeNode s1 creating replacement/,
   verify: /SpareNodes .*waiting for s/,
   "last drain": /SpareNodes .*the balancer waits/,

@@ -1,4 +1,5 @@
 /** `update` and the autoscaler on a compose project whose images come from a registry. The tests share one site. */
+import { setTimeout as delay } from "node:timers/promises";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -206,9 +207,14 @@ test("two bad images of one repository are tried once, and reported until fixed 
 });
 
 test("a node that hangs is restarted, also while a setting is not deployed", async () => {
+  // Until this time has passed, the node may only be busy.
+  const serverTimeout = 3000;
+  await lab.configure("serverTimeout", serverTimeout);
+  await lab.up();
   await setEnv("set", "appEnv.A", "b");
   await lab.container("s2").kill({ signal: "SIGSTOP" });
   await eventually(async () => expect((await runningServers(lab)).s2).toContain("DOWN"));
+  await delay(serverTimeout);
   const touched = await listTouched(async () => {
     expect(await update()).toContain("restarts s2, because it no longer responds");
   });

@@ -1,13 +1,13 @@
 // The application of the rollout tests. It exits at once on SIGTERM, so only draining can save its open requests.
 import { Buffer } from "node:buffer";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import http from "node:http";
 import http2 from "node:http2";
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import { URL } from "node:url";
 
-const { FAULT, START_MS = "0", VERSION } = process.env;
+const { FAULT, HOME_MS = "0", START_MS = "0", VERSION } = process.env;
 const RESPONSE_MS = 20;
 
 process.on("SIGTERM", () => process.exit());
@@ -25,8 +25,25 @@ const CHECKOUT_FAULTS = {
   },
 };
 
+/** A test sets the status of /health with this file. */
+const readStatus = () => (existsSync("/tmp/status") ? Number(readFileSync("/tmp/status")) : 200);
+
+/** When the health checks arrived. */
+const checkTimes = [];
+
 const PAGES = {
-  "/": (response) => response.end(VERSION),
+  async "/"(response) {
+    await delay(Number(HOME_MS));
+    response.end(VERSION);
+  },
+  [`/${VERSION}.js`]: (response) => response.end(),
+  "/checks": (response) => response.end(JSON.stringify(checkTimes)),
+  "/health": (response) => response.writeHead(readStatus()).end(),
+  // Like the only worker of a synchronous server, the process handles nothing else meanwhile.
+  "/export"(response, seconds) {
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000 * seconds);
+    response.end(VERSION);
+  },
   "/checkout"(response) {
     if (FAULT in CHECKOUT_FAULTS) return CHECKOUT_FAULTS[FAULT](response);
     // This file simulates a database outage.
@@ -57,6 +74,7 @@ const PAGES = {
 
 async function respond(request, response) {
   const { pathname, searchParams } = new URL(request.url, "http://app.test");
+  if (request.headers["user-agent"] === "health-check") checkTimes.push(Date.now());
   let received = 0;
   for await (const chunk of request) received += chunk.length;
   await delay(RESPONSE_MS);

@@ -2,6 +2,8 @@ import { checkSharedProxy } from "../../../hosting/checks/sharedProxy";
 import type { DeclaredLab, Host } from "../../../lib/checks/host";
 import { renderSite, parseSites, sharedProxyNameOf } from "../../../hosting/sharedProxy";
 import { buildProxySettings } from "../../../lib/haproxy/proxySettings";
+import { readApp } from "../../../lib/plan/app";
+import { planHealthCheck } from "../../../lib/plan/healthCheck";
 import { splitCustomSections } from "../../../lib/haproxy/customSections";
 import { LAB } from "../../support/labConfig";
 import { renderFor } from "../../support/render";
@@ -29,7 +31,7 @@ test("only the shared proxy can tell the balancer the visitor's address", () => 
   const site = { ...LAB, domain: "shop.example", sharePorts: true };
   const { entrance } = buildProxySettings(
     site,
-    { path: "/", status: "200" },
+    planHealthCheck(LAB, readApp(LAB)),
     splitCustomSections(""),
   );
   expect(renderFor(site)).toContain(`expect-proxy layer4 if { src ${entrance} }\n`);

@@ -12,6 +12,7 @@ import { writeNodes } from "../../../../images/ha/src/nodesFolder";
 import { paths } from "../../../../images/ha/src/paths";
 import { readPushed, writePushed } from "../../../../images/ha/src/pushed";
 import type { Reconciler } from "../../../../images/ha/src/reconciler";
+import { sendCheck } from "../../../../images/ha/src/sendCheck";
 import { FakeHaproxy } from "../../../support/fakeHaproxy";
 import { eventually } from "../../../support/observe";
 import { LAB } from "../../../support/labConfig";
@@ -23,6 +24,12 @@ jest.mock("node:child_process", () =>
 jest.mock("../../../../images/ha/src/paths", () =>
   jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
 );
+jest.mock("../../../../images/ha/src/sendCheck", () =>
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").passingChecks(),
+);
+
+const respondWith = (status: number) =>
+  jest.mocked(sendCheck).mockResolvedValue({ check: "L7STS", checkStatus: String(status) });
 
 const PATH = process.env.PATH;
 const topology = planTopology({ ...LAB, nodeCount: 2, drainTimeout: 60 });
@@ -42,6 +49,7 @@ beforeEach(async () => {
   await writeNodes(paths.nodes, nodes);
   await writePushed(declaration);
   configurator = new Configurator();
+  respondWith(200);
   haproxy.onCommand = () => {
     for (const server of haproxy.servers?.values() ?? []) {
       server.cookie = `of-${server.name}`;
@@ -108,6 +116,41 @@ test("a new drainTimeout applies from the first step, which reports the connecti
   expect((await readPushed())!.drainTimeout).toBe(0);
 });
 
+test("a drain fails if no watched node passes a new check, although HAProxy has not noticed yet", async () => {
+  await roll([spare], []);
+  respondWith(500);
+  await expect(roll([], ["s1"], { watched: ["spare1"] })).rejects.toThrow(
+    "spare1 stopped passing the health check",
+  );
+  jest.mocked(sendCheck).mockResolvedValue({ check: "L7TOUT" });
+  await expect(roll([], ["s2"], { watched: ["spare1"] })).resolves.toBeDefined();
+});
+
+describe("when the last nodes leave", () => {
+  test("they keep serving until no slow request is open", async () => {
+    let age = "25s";
+    haproxy.onCommand = (command) =>
+      command === "show sess" ? `0x1: be=nodes srv=s2 ts=00 age=${age} calls=2` : undefined;
+    await roll([], ["s1", "s2"], {}, (line) => {
+      expect(line).toContain("until no slow request is open");
+      expect(haproxy.servers!.get("s2")!.status).toBe("UP");
+      age = "0s";
+    });
+    expect(age).toBe("0s");
+    expect(haproxy.commands).toContainEqual(expect.stringMatching(/^add map virt@switch until /));
+  });
+
+  test("the next arrival reports the requests that were refused since, once", async () => {
+    haproxy.refused = 5;
+    await roll([], ["s1", "s2"]);
+    haproxy.refused = 12;
+    expect((await roll([spare], [])).warnings).toEqual([
+      expect.stringContaining("the balancer refused 7 requests"),
+    ]);
+    expect((await roll([spare], [])).warnings).toEqual([]);
+  });
+});
+
 describe("the canary check", () => {
   const canary = (leaving: string[], onProgress?: (line: string) => void, compareSeconds = 2) =>
     roll([spare], [], { compareSeconds, replaces: leaving }, onProgress);
@@ -153,7 +196,7 @@ describe("the canary check", () => {
       /\n {2}GET \/pay\?\?%fg%\?\?: 15 of 20 requests returned 5xx, and 0 of 20 on the current version$/,
     );
     expect(await listDeclared()).toEqual(["s1", "s2"]);
-    expect(listMoves().at(-1)).toBe("of-spare1/1 s1");
+    expect(listMoves().at(-1)).toBe("of-spare1/new s1");
   });
 
   test("an older program, which sends the whole step in one request, gets the same check", async () => {
@@ -165,6 +208,11 @@ describe("the canary check", () => {
   test("a version that becomes unhealthy fails", async () => {
     visit(0, () => (haproxy.servers!.get("spare1")!.status = "DOWN 1/2"));
     expect((await canary(["s1"], undefined, 20)).worse).toMatch(/stopped passing its health check/);
+  });
+
+  test("so does a version that becomes unhealthy between two checks of HAProxy", async () => {
+    visit(0, () => respondWith(500));
+    expect((await canary(["s1"])).worse).toMatch(/stopped passing its health check/);
   });
 
   test("a restart of HAProxy lets no version pass unchecked", async () => {

@@ -6,6 +6,7 @@ import { readWorker } from "../../../../images/ha/src/haproxyProcess";
 import { writeNodes } from "../../../../images/ha/src/nodesFolder";
 import { paths } from "../../../../images/ha/src/paths";
 import { waitUntilDrained, waitUntilServing } from "../../../../images/ha/src/readiness";
+import { sendCheck } from "../../../../images/ha/src/sendCheck";
 import { listServers } from "../../../../images/ha/src/servers";
 import { readPushed, writePushed, type Pushed } from "../../../../images/ha/src/pushed";
 import { planTopology } from "../../../../lib/plan/planTopology";
@@ -18,12 +19,18 @@ jest.mock("../../../../images/ha/src/paths", () => ({
     ...jest.requireActual<{ paths: typeof paths }>("../../../../images/ha/src/paths").paths,
   },
 }));
+jest.mock("../../../../images/ha/src/sendCheck");
+
+const respondWith = (status: number) =>
+  jest
+    .mocked(sendCheck)
+    .mockReset()
+    .mockResolvedValue({ check: "L7STS", checkStatus: String(status) });
 
 const PATH = process.env.PATH;
 const text = renderFor({ ...LAB, nodeCount: 2 });
 const nodes = listServers(text);
-/** With an interval of 0, each result counts as a new health check. */
-const settings = { ...planTopology(LAB).balancer.proxy, checkIntervalMs: 0 };
+const settings = planTopology({ ...LAB, healthInterval: 30 }).balancer.proxy;
 const handMade = { range: "10.20.30.224/27", port: 3000 };
 const declared = nodes.map((node) => ({ ...node, hasAgent: true }));
 const pushed: Pushed = { template: "", settings, nodes: declared, handMade, drainTimeout: 60 };
@@ -35,6 +42,7 @@ beforeEach(async () => {
   haproxy = await FakeHaproxy.start(folder, paths);
   writeFileSync(paths.config, text);
   haproxy.startWorker();
+  respondWith(200);
   await writeNodes(paths.nodes, nodes);
 });
 afterEach(async () => {
@@ -95,6 +103,35 @@ test.each<[string, () => void, RegExp]>([
 ])("at the deadline, the error message names %s", async (_, prepare, result) => {
   prepare();
   expect((await wait(300)).result).toMatch(result);
+});
+
+test("a node that leaves the cluster during the wait keeps its last check as the cause", async () => {
+  set("s2", { status: "DOWN", check: "L4CON" });
+  const { result } = await wait(500, () => {
+    writeFileSync(paths.config, renderFor({ ...LAB, nodeCount: 1 }));
+    set("s2", { status: "MAINT" });
+  });
+  expect(result).toMatch(/^not serving at the deadline: s2 \(.*\[L4CON\]\)$/);
+});
+
+test("an old result of HAProxy does not count, and the new checks are paced", async () => {
+  respondWith(500);
+  expect((await wait(600)).result).toContain("s1 (GET /health returned 500 [L7STS])");
+  const healthChecks = jest.mocked(sendCheck).mock.calls.filter(([, { path }]) => path !== "/");
+  expect(healthChecks).toHaveLength(nodes.length);
+  respondWith(429);
+  expect((await wait(600)).result).toBe("all serve");
+});
+
+test("a server that returns from maintenance serves without waiting for HAProxy's next check", async () => {
+  set("s2", { status: "DOWN", check: "L7OK" });
+  expect((await wait(600)).result).toBe("all serve");
+  expect(haproxy.servers!.get("s2")!.status).toBe("UP");
+});
+
+test("after a timeout, the error message names the settings that help", async () => {
+  set("s2", { status: "DOWN", check: "L7TOUT" });
+  expect((await wait(100)).result).toMatch(/timed out.*set healthTimeout SECONDS.*healthPath/);
 });
 
 test("for a node in maintenance, the error message shows the command that enables it", async () => {

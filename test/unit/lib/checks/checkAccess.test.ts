@@ -2,6 +2,8 @@ import { checkAccess, checkClosed } from "../../../../lib/checks/checkAccess";
 import type { Gap } from "../../../../lib/haproxy/accessGaps";
 import { splitCustomSections } from "../../../../lib/haproxy/customSections";
 import { buildProxySettings } from "../../../../lib/haproxy/proxySettings";
+import { readApp } from "../../../../lib/plan/app";
+import { planHealthCheck } from "../../../../lib/plan/healthCheck";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
 import { LAB, SWARM_LAB } from "../../../support/labConfig";
 
@@ -13,7 +15,7 @@ function check(lines: string, change: Partial<LabConfig> = {}, kind?: Gap["kind"
   const sections = splitCustomSections(`frontend\n${lines}`, config.sitePassword !== "");
   const { gaps = [], ownLines } = buildProxySettings(
     config,
-    { path: "/", status: "200" },
+    planHealthCheck(LAB, readApp(LAB)),
     sections,
   );
   const added = kind ? [{ kind, text: "a path" }] : [];

@@ -125,6 +125,8 @@ describe("a key counts as set", () => {
     healthPath: "/x",
     healthHost: "x",
     healthProtocol: "https",
+    healthInterval: 7,
+    healthTimeout: 8,
   };
 
   test.each(PER_SERVICE_KEYS)("%s of one service changes no other service", (key) => {

@@ -224,9 +224,24 @@ test.each([
   (name, state, status, stopped, hangs) => {
     const cluster = {
       declared: ["s1", "api.1"].map(toNode),
-      servers: [{ name, status } as ServerStatus],
+      servers: [{ name, status, check: "L7STS" } as ServerStatus],
     };
     const hung = listHung([{ name, state } as LabContainer], cluster, { site: SITE, stopped });
+    expect(hung.length > 0).toBe(hangs);
+  },
+);
+
+test.each([
+  { check: "L7TOUT", unchangedFor: 28, sessions: 0, hangs: false },
+  { check: "L4TOUT", unchangedFor: 28, sessions: 0, hangs: false },
+  { check: "L7TOUT", unchangedFor: 900, sessions: 4, hangs: false },
+  { check: "L7TOUT", unchangedFor: 900, sessions: 0, hangs: true },
+])(
+  "$check for $unchangedFor s with $sessions open requests, hangs: $hangs",
+  ({ hangs, ...server }) => {
+    const servers = [{ name: "s1", status: "DOWN", ...server } as unknown as ServerStatus];
+    const cluster = { declared: [toNode("s1")], servers, serverTimeoutMs: 600_000 };
+    const hung = listHung([{ name: "s1", state: "running" } as LabContainer], cluster);
     expect(hung.length > 0).toBe(hangs);
   },
 );

@@ -1,0 +1,41 @@
+/** The request of a health check, as HAProxy sends it. */
+import { get } from "node:http";
+import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
+import type { ProxyNode } from "../../../lib/haproxy/render";
+import type { HealthCheck } from "../../../lib/settings/version";
+
+/** `timeout connect` in haproxy.cfg. */
+const CONNECT_TIMEOUT_MS = 1200;
+/** For a health check without a timing, which an older program sends. */
+const DEFAULT_TIMEOUT_MS = 1000;
+
+/** Each response has the code L7STS, whatever its status. */
+export type CheckResult = Pick<ServerStatus, "check" | "checkDetail" | "checkStatus">;
+
+export function sendCheck({ address, port }: ProxyNode, health: HealthCheck, signal?: AbortSignal) {
+  const { path, host = "localhost", protocol = "http", timeoutMs = DEFAULT_TIMEOUT_MS } = health;
+  const headers = { host, "x-forwarded-proto": protocol, "user-agent": "health-check" };
+  const options = { host: address, port, path, agent: false, headers, signal };
+  return new Promise<CheckResult>((resolve) => {
+    const request = get({ ...options, timeout: CONNECT_TIMEOUT_MS });
+    let isConnected = false;
+    request.on("socket", (socket) =>
+      socket.once("connect", () => {
+        isConnected = true;
+        socket.setTimeout(timeoutMs);
+      }),
+    );
+    request.on("timeout", () => {
+      resolve({ check: isConnected ? "L7TOUT" : "L4TOUT" });
+      request.destroy();
+    });
+    request.on("error", ({ code }: NodeJS.ErrnoException) => {
+      if (isConnected) resolve({ check: code?.startsWith("HPE_") ? "L7RSP" : "SOCKERR" });
+      resolve({ check: "L4CON", checkDetail: code === "ECONNREFUSED" ? "Connection refused" : "" });
+    });
+    request.on("response", (response) => {
+      response.resume();
+      resolve({ check: "L7STS", checkStatus: String(response.statusCode) });
+    });
+  });
+}

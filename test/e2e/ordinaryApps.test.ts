@@ -1,0 +1,227 @@
+/**
+ * An application is no worse off behind the balancer than under Docker Compose: a small version of each situation in
+ * test/e2e/slow/realApps.test.ts.
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import { LabCheckout } from "../support/checkout";
+import { LONG } from "../support/long";
+import { eventually, get, identity, inContainer, runningServers } from "../support/observe";
+import { RolloutSite } from "../support/rolloutSite";
+import { openPage, sendLong, whileVisiting } from "../support/visitors";
+
+/** Longer than the balancer holds a request. */
+const PATIENT = { timeoutMs: 45_000 };
+
+let site: RolloutSite;
+beforeAll(async () => {
+  site = await RolloutSite.create(await LabCheckout.create("e2e-ordinary"));
+  await site.lab.up();
+});
+afterAll(() => site.remove());
+
+const send = (path: string, init?: RequestInit) =>
+  fetch(`http://127.0.0.1:${site.port}${path}`, init);
+
+const readCookies = (response: Response) =>
+  response.headers
+    .getSetCookie()
+    .map((cookie) => cookie.split(";")[0])
+    .join("; ");
+
+/** The sticky cookies of both nodes. */
+async function listCookies(): Promise<string[]> {
+  const cookies = new Set<string>();
+  await eventually(async () => {
+    cookies.add(readCookies(await send("/checkout")));
+    expect(cookies.size).toBe(2);
+  });
+  return [...cookies];
+}
+
+/** Waits until HAProxy has these states, in any order. @returns the seconds that this took */
+async function awaitStates(...states: string[]): Promise<number> {
+  const began = Date.now();
+  await eventually(async () =>
+    expect(Object.values(await runningServers(site.lab)).sort()).toEqual(states),
+  );
+  return (Date.now() - began) / 1000;
+}
+
+const printFigure = (line: string) => process.stdout.write(`${line}\n`);
+
+describe("with the default health check", () => {
+  test("a node at rest gets a check every 30 s", async () => {
+    const [cookie] = await listCookies();
+    const since = Date.now();
+    await delay(LONG ? 65_000 : 10_000);
+    const times = (await (await send("/checks", { headers: { cookie } })).json()) as number[];
+    const count = times.filter((at) => at >= since).length;
+    expect(times.length).toBeGreaterThan(0);
+    expect(count).toBeLessThanOrEqual(Math.ceil((Date.now() - since) / 30_000));
+  });
+
+  test("a killed node loses no GET, and the first request that misses it takes it out", async () => {
+    await site.lab.container("s2").kill();
+    const { seconds, visits } = await whileVisiting(
+      () => openPage(site.port, "/checkout"),
+      100,
+      async () => ({
+        seconds: await eventually(async () => {
+          const began = Date.parse((await site.lab.container("s2").inspect()).State.FinishedAt);
+          expect((await runningServers(site.lab)).s2).toMatch(/^DOWN/);
+          return (Date.now() - began) / 1000;
+        }),
+      }),
+    );
+    printFigure(`a killed node was DOWN after ${seconds} s`);
+    expect(new Set(visits)).toEqual(new Set([200]));
+    // Without the failed request, two checks would need up to 30 s.
+    expect(seconds).toBeLessThan(10);
+    await site.lab.up();
+  });
+
+  (LONG ? test : test.skip)("a hung node leaves the rotation within a minute", async () => {
+    await site.lab.container("s2").pause();
+    const seconds = await awaitStates("DOWN L7TOUT", "UP L7OK");
+    printFigure(`a hung node was DOWN after ${seconds} s`);
+    await site.lab.container("s2").unpause();
+    expect(seconds).toBeLessThan(62);
+    await awaitStates("UP L7OK", "UP L7OK");
+  });
+
+  test("during an update, a new visitor gets a page and its script from one version", async () => {
+    async function loadPage(turn: number): Promise<number> {
+      const headers = { "user-agent": `browser ${turn}` };
+      const page = await send("/", { headers });
+      const version = await page.text();
+      await delay(300);
+      const cookie = readCookies(page);
+      return (await send(`/${version}.js`, { headers: { ...headers, cookie } })).status;
+    }
+    site.change();
+    const { code, output, visits } = await whileVisiting(loadPage, 50, () => site.update());
+    expect({ code, output }).toMatchObject({ code: 0 });
+    expect(output).toMatch(/canary check: 0\.0 % of \d+ requests/);
+    expect(visits.filter((status) => status !== 200)).toEqual([]);
+  });
+
+  test("a version with a slow home page can be deployed", async () => {
+    site.change(undefined, 0, LONG ? 10_000 : 1500);
+    expect(await site.update()).toMatchObject({ code: 0 });
+    expect(await site.readVersions()).toEqual({ s1: site.version, s2: site.version });
+  });
+});
+
+describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => {
+  const setStatus = (status: number, ...nodes: string[]) =>
+    Promise.all(
+      nodes.map((name) => inContainer(site.lab, name, "sh", "-c", `echo ${status} >/tmp/status`)),
+    );
+  const block = (cookie: string, seconds: number) =>
+    send(`/export?seconds=${seconds}`, { headers: { cookie } });
+
+  beforeAll(async () => {
+    await site.lab.configure("healthPath", "/health");
+    await site.lab.configure("healthInterval", 1);
+    await site.lab.configure("healthTimeout", 1);
+    await site.lab.up();
+  });
+
+  test("a hung node beside a healthy one gets no requests", async () => {
+    const [hung, healthy] = await listCookies();
+    const exported = block(hung, 10);
+    await awaitStates("DOWN L7TOUT", "UP L7OK");
+    for (let turn = 0; turn < 4; turn++) expect(readCookies(await send("/checkout"))).toBe(healthy);
+    await exported;
+    await awaitStates("UP L7OK", "UP L7OK");
+  });
+
+  test("if all nodes are busy, requests wait for them, keep their node, and nothing restarts one", async () => {
+    const identify = () => Promise.all(["s1", "s2"].map((name) => identity(site.lab, name)));
+    const before = await identify();
+    const cookies = await listCookies();
+    const exports = cookies.map((cookie) => block(cookie, 25));
+    await awaitStates("DOWN L7TOUT", "DOWN L7TOUT");
+    const returning = cookies.map((cookie) => send("/checkout", { headers: { cookie } }));
+    const newcomer = send("/upload", { method: "POST", body: "order" });
+    expect(await site.update()).toMatchObject({ code: 0 });
+    const responses = await Promise.all([...exports, ...returning]);
+    // A visitor who stays on a node gets no new cookie.
+    expect(responses.map((response) => [response.status, readCookies(response)])).toEqual(
+      responses.map(() => [200, ""]),
+    );
+    expect(await (await newcomer).text()).toBe("5");
+    expect(cookies).toContain(readCookies(await newcomer));
+    expect(await identify()).toEqual(before);
+  });
+
+  test("if all nodes fail only their health check, the other pages still work; a 429 is healthy", async () => {
+    await setStatus(503, "s1", "s2");
+    await awaitStates("DOWN L7STS", "DOWN L7STS");
+    expect(await get(site.port, "/checkout")).toEqual({ status: 200, body: site.version });
+    await setStatus(429, "s1", "s2");
+    await awaitStates("UP L7OK", "UP L7OK");
+  });
+
+  test("a version that fails its health check gets no request, even while the old nodes are busy", async () => {
+    await site.lab.configure("readyTimeout", 8);
+    const previous = site.version;
+    const read = async () => (await get(site.port, "/checkout")).body;
+    site.change("missing");
+    const { code, visits } = await whileVisiting(read, 200, () =>
+      site.update({
+        after: /waiting for spare.*returned 404/,
+        act: () => setStatus(503, "s1", "s2"),
+      }),
+    );
+    expect(code).toBe(1);
+    expect(new Set(visits)).toEqual(new Set([previous]));
+    await setStatus(200, "s1", "s2");
+    await site.lab.configure("readyTimeout", 60);
+  });
+});
+
+describe("stop-first with one node", () => {
+  const upload = async () => {
+    const body = "x".repeat(100_000);
+    const response = await send("/upload", { method: "POST", body });
+    await response.text();
+    return response.status;
+  };
+
+  beforeAll(async () => {
+    site.change();
+    await site.lab.configure("updateOrder", "stop-first");
+    await site.lab.scale(1);
+  });
+
+  test("an export finishes, and locks nobody out", async () => {
+    const exported = sendLong(site.port, "slow POST", 30);
+    site.change();
+    const { code, load, output } = await site.updateUnderLoad(undefined, { rate: 5, ...PATIENT });
+    expect({ code, output }).toMatchObject({ code: 0 });
+    expect(output).toContain("s1 keeps serving until no slow request is open");
+    expect([await exported, ...load.lost]).toEqual([undefined]);
+  });
+
+  test("despite an idle poll, a version that starts in 10 s loses no other request", async () => {
+    await site.lab.configure("drainTimeout", 5);
+    const poll = sendLong(site.port, "slow POST", 300);
+    site.change(undefined, 10_000);
+    const { code, output, visits } = await whileVisiting(upload, 200, () => site.update(), PATIENT);
+    expect({ code, output }).toMatchObject({ code: 0 });
+    expect(new Set(visits)).toEqual(new Set([200]));
+    expect(output).toMatch(/warning: slow requests such as long polls .*: 1 on s1/);
+    expect(output).not.toContain("the balancer refused");
+    expect(await poll).toBeDefined();
+  });
+
+  test("if the new version starts too late, up says how many requests the balancer has refused", async () => {
+    site.change(undefined, 33_000);
+    const { code, output, visits } = await whileVisiting(upload, 200, () => site.update(), PATIENT);
+    const refused = visits.filter((status) => status !== 200);
+    expect(new Set(refused)).toEqual(new Set([503]));
+    expect(output).toContain(`warning: the balancer refused ${refused.length} requests with 503`);
+    expect(code).toBe(0);
+  });
+});
