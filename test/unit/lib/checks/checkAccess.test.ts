@@ -65,7 +65,7 @@ test.each<[string, Partial<LabConfig>, string]>([
   [BY_ADDRESS, { publishAddress: "0.0.0.0,::", nodePorts: 0 }, "IPv6 visitors"],
   [BY_ADDRESS, { ...SWARM_LAB, publishMode: "ingress" }, "routing mesh"],
   ["tcp-request connection reject", { domain: "a.test", sharePorts: true }, "the shared proxy"],
-  ["tcp-request content reject", {}, "has accepted the request before"],
+  ["tcp-request content reject", {}, "can accept a request before"],
   ["stats uri /stats", {}, "while the site is closed"],
   ["http-request track-sc4 src", {}, "the other counters"],
   ["http-request return string secret\nhttp-request allow", PASSWORD, "after the last"],
