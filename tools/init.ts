@@ -16,13 +16,13 @@ import { parseIntOption } from "./cli/parseIntOption";
 import { promptForWebService } from "./init/promptForWebService";
 import { checkClone, takeOverClone } from "./init/takeOverClone";
 import { buildProjectFiles, wrapForTerminal, listExposed, type Project } from "./init/files";
-import type { DerivedSettings } from "../hosting/migration/deriveSettings";
+import { ONE_NODE, type DerivedSettings } from "../hosting/migration/deriveSettings";
 import { completeIgnored, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
 import { runsPackageProgram } from "./stack/kind";
 import { replaceUserFile } from "./stack/replaceUserFile";
 import { setUp } from "./setup";
-import { isPackage, programFolder } from "./setup/paths";
+import { GUIDE, isPackage, programFolder } from "./setup/paths";
 
 const OPTIONS = {
   from: {
@@ -33,6 +33,9 @@ const OPTIONS = {
   service: { value: "NAME", about: "service of the compose file that is your application" },
   yes: { about: "changes ignore files and .npmrc without asking" },
 } as const;
+
+const PROXY_NOTE = `The application now sits behind a proxy: it sees the balancer's address instead of the visitor's, and HTTP instead of HTTPS. If it has rate limits or logins, read "Behind the balancer" in:
+  ${GUIDE}`;
 
 async function init({
   from,
@@ -75,12 +78,12 @@ async function init({
     for (const [key, service] of Object.entries(model?.services ?? {})) {
       service.allVolumes = await completeVolumes(service, imageOf(model!, key, service));
     }
-    const site = model && (await promptForWebService(model, appService, yes));
+    const site = model ? await promptForWebService(model, appService, yes) : ONE_NODE;
     if (model) sources = { compose: { model } };
-    const freeSettings = await findFreeSettings(name, site?.settings);
+    const freeSettings = await findFreeSettings(name, site.settings);
     // `app` is spread again at the end, so that the user's port wins.
-    writeProject({ name, settings: { ...app, ...freeSettings, ...site?.settings, ...app } });
-    if (site?.notes.length) console.log(`\n${wrapForTerminal(site.notes.join("\n"))}\n`);
+    writeProject({ name, settings: { ...app, ...freeSettings, ...site.settings, ...app } });
+    console.log(`\n${wrapForTerminal([...site.notes, PROXY_NOTE].join("\n"))}\n`);
   } else {
     const clone = resolve(from);
     writeProject({ name: checkClone(clone) });
@@ -125,10 +128,7 @@ async function askPort(): Promise<number> {
 }
 
 /** Finds a name prefix, ports and a subnet that are unused on the engine's host. */
-async function findFreeSettings(
-  name: string,
-  site: DerivedSettings = {},
-): Promise<DerivedSettings> {
+async function findFreeSettings(name: string, site: DerivedSettings): Promise<DerivedSettings> {
   const server = findServer();
   const prefix = name
     .toLowerCase()

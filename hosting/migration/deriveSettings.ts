@@ -184,22 +184,31 @@ Choose a path that the service knows, or a host name such as api.example.com:`,
   ];
 }
 
-/** Chooses one node if a service writes to data that nodes would share, unless the compose file sets replicas. */
+/** One container becomes one node, because an application that was written for one process can break on two. */
+export const ONE_NODE: DerivedSite = {
+  settings: { nodeCount: 1 },
+  notes: [
+    `The application runs on one node. With more, the site survives a crash, but nodes share no memory, such as sessions or chat rooms. To add one:
+  npx pulumi config set nodeCount 2`,
+  ],
+};
+
+/** Keeps the number of containers that Docker Compose runs. A database always gets one node. */
 function deriveNodeCount(model: ComposeModel, names: string[]): DerivedSite {
   const isDatabase = names.some((name) => findDatabaseFolder(model, name));
-  const replicas = names.length === 1 && !isDatabase && countReplicas(model.services[names[0]]);
-  if (replicas) return { settings: { nodeCount: replicas }, notes: [] };
+  const replicas = (names.length === 1 && countReplicas(model.services[names[0]])) || 1;
+  if (replicas > 1 && !isDatabase) return { settings: { nodeCount: replicas }, notes: [] };
   const [written] = names.flatMap((name) =>
     listSharedMounts(model.services[name]).map(({ type, source }) => {
       const location = type === "volume" ? `the volume ${source}` : `./${relative("", source)}`;
       return `${name} writes to ${location}`;
     }),
   );
-  if (!written) return { settings: isDatabase ? { nodeCount: 1 } : {}, notes: [] };
+  if (!written) return isDatabase ? { ...ONE_NODE, notes: [] } : ONE_NODE;
   const reason = `One node, because ${written}, and two could damage the data.
-During an update, requests wait for the new version, and fail after 6 s.`;
-  const commands = `If two containers may write at the same time, run one of these commands:
+During an update, requests wait for the new version for up to 30 s.`;
+  const commands = `If two containers may write at the same time, and need no shared memory, run one of these commands:
   npx pulumi config set updateOrder start-first   # two only during an update
   npx pulumi config set nodeCount 2               # always two`;
-  return { settings: { nodeCount: 1 }, notes: isDatabase ? [reason] : [reason, commands] };
+  return { ...ONE_NODE, notes: isDatabase ? [reason] : [reason, commands] };
 }

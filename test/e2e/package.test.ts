@@ -92,7 +92,9 @@ test("before init, each command says what is missing", async () => {
 });
 
 test("settings can be changed before the first start", async () => {
-  await run(fill(init));
+  const [guide] = /\S+your-app\.md/.exec(await run(fill(init)))!;
+  expect(readFileSync(join(folder, guide), "utf8")).toContain("\n## Behind the balancer\n");
+  expect(await run("npx pulumi config get nodeCount")).toBe("1\n");
   const server = createServer().listen(0);
   const { port } = server.address() as AddressInfo;
   server.close();

@@ -53,6 +53,26 @@ test("for a compose file with another name, the error says how to select it", as
   rmSync(folder, { recursive: true });
 });
 
+test("a project with only a Dockerfile gets one node, and a pointer to the guide", async () => {
+  const before = process.cwd();
+  const folder = mkdtempSync(join(tmpdir(), "dockerfile-"));
+  writeFileSync(join(folder, "Dockerfile"), "FROM debian\nEXPOSE 8000\n");
+  const print = jest.spyOn(console, "log").mockImplementation();
+  process.chdir(folder);
+  try {
+    await init.run({ yes: true }, []);
+    expect(readFileSync("Pulumi.dev.yaml", "utf8")).toMatch(/:nodeCount: 1$/m);
+    const output = print.mock.calls.join("\n");
+    expect(output).toContain("npx pulumi config set nodeCount 2");
+    expect(output).toContain("sits behind a proxy");
+    expect(output).toContain("docs/your-app.md");
+  } finally {
+    print.mockRestore();
+    process.chdir(before);
+    rmSync(folder, { recursive: true });
+  }
+});
+
 test.each([
   ["", "a\nb\n"],
   ["# mine\nc", "# mine\nc\na\nb\n"],
@@ -103,7 +123,7 @@ test.each<[string, Service, DerivedSettings]>([
     { ports: [{ target: 80, published: "8080", host_ip: "127.0.0.1" }], deploy: { replicas: 1 } },
     { appService: "web", nodeCount: 1, httpPort: 8080, publishAddress: "127.0.0.1" },
   ],
-  ["no fixed port", { ports: [{ target: 80 }] }, { appService: "web" }],
+  ["no fixed port", { ports: [{ target: 80 }] }, { appService: "web", nodeCount: 1 }],
   [
     "one node for the files of a database",
     { expose: [80], volumes: [{ type: "volume", target: "/var/lib/mysql" }], scale: 2 },
@@ -125,12 +145,12 @@ const data = [{ type: "volume", source: "data", target: "/data" }];
 const built: Service = { build: { context: "/shop" } };
 
 test.each<[string, Record<string, Service>, string]>([
-  ["an application", { shop: publish("8080:80"), db: { image: "mariadb" } }, "shop:80 x2 at 8080"],
+  ["an application", { shop: publish("8080:80"), db: { image: "mariadb" } }, "shop:80 x1 at 8080"],
   ["data", { wiki: { ...publish("80:3000"), volumes: data } }, "wiki:3000 x1 at 80"],
   [
     "only a dashboard",
     { view: { ...publish("3000:3000"), image: "grafana/grafana" } },
-    "view:3000 x2 at 3000",
+    "view:3000 x1 at 3000",
   ],
   [
     "a dashboard beside databases and collectors",
@@ -139,13 +159,13 @@ test.each<[string, Record<string, Service>, string]>([
       collector: { ...publish("5044:5044"), image: "logstash:8" },
       view: { ...publish("5601:5601"), image: "kibana:8" },
     },
-    "view:5601 x2 at 5601",
+    "view:5601 x1 at 5601",
   ],
-  ["a port that usually is a database's", { files: publish("9200:9200") }, "files:9200 x2 at 9200"],
+  ["a port that usually is a database's", { files: publish("9200:9200") }, "files:9200 x1 at 9200"],
   [
     "LDAP beside its page",
     { people: publish("3890:3890", "17170:17170") },
-    "people:17170 x2 at 17170 and others",
+    "people:17170 x1 at 17170 and others",
   ],
   [
     "a second program of the same image",
@@ -153,23 +173,23 @@ test.each<[string, Record<string, Service>, string]>([
       crm: publish("8080:80"),
       push: { ...publish("8081:8080"), command: ["push"], depends_on: { crm: DEPENDS } },
     },
-    "crm:80 x2 at 8080",
+    "crm:80 x1 at 8080",
   ],
   [
     "an API on port 80",
     { shop: { ...built, ...publish("3000:3000") }, "shop-api": { ...built, ...publish("80:80") } },
-    "shop:3000 x2 at 3000",
+    "shop:3000 x1 at 3000",
   ],
   [
     "its own certificate",
     { chat: { ...publish("80:80", "443:443"), volumes: data } },
     "chat:80 x1 at 80 and others",
   ],
-  ["only HTTPS", { chat: publish("443:443") }, "chat:443 x2 at undefined and others"],
+  ["only HTTPS", { chat: publish("443:443") }, "chat:443 x1 at undefined and others"],
   ["nothing that decides", { one: publish("8080:80"), two: publish("8081:80") }, "one or two"],
 ])("init finds the web service, its port, nodes and address: %s", (_, services, expected) => {
   const { candidates, settings } = deriveSiteSettings({ name: "shop", services });
-  const { appPort, appService, httpPort, keepPorts, nodeCount = 2 } = settings;
+  const { appPort, appService, httpPort, keepPorts, nodeCount } = settings;
   const port = appPort ?? findWebPort(services[String(appService)] ?? {});
   const summary = `${appService}:${port} x${nodeCount} at ${httpPort}${keepPorts ? " and others" : ""}`;
   expect(candidates?.join(" or ") ?? summary).toBe(expected);
@@ -191,25 +211,36 @@ const mount = (target: string, overrides: object = {}) => ({
   ...overrides,
 });
 
-test.each<[string, Service, number | undefined]>([
-  ["a folder", { volumes: [mount("/data")] }, 1],
-  ["a volume", { volumes: [{ type: "volume", source: "files", target: "/data" }] }, 1],
-  ["a folder, and the file asks for several copies", { volumes: [mount("/data")], scale: 3 }, 3],
-  ["nothing that others can change", { volumes: [mount("/data", { read_only: true })] }, undefined],
-  ["an anonymous volume", { volumes: [{ type: "volume", target: "/data" }] }, 1],
-  ["a volume of its image", { allVolumes: [{ type: "volume", target: "/data" }] }, 1],
-  ["a cache", { volumes: [{ type: "volume", target: "/app/node_modules" }] }, undefined],
-  ["memory", { volumes: [{ type: "tmpfs", target: "/data" }] }, undefined],
-  ["a socket", { volumes: [mount("/x.sock", { source: "/run/x.sock" })] }, undefined],
-  ["its settings", { volumes: [mount("/etc/nginx/nginx.conf")] }, undefined],
-  ["a folder of Pi-hole", { volumes: [mount("/etc/pihole")] }, 1],
-  ["a volume below /etc", { volumes: [{ type: "volume", source: "x", target: "/etc/x" }] }, 1],
-])("a new site has one node if the web service writes to shared data: %s", (_, web, nodeCount) => {
+test.each<[string, Service, boolean]>([
+  ["a folder", { volumes: [mount("/data")] }, true],
+  ["a volume", { volumes: [{ type: "volume", source: "files", target: "/data" }] }, true],
+  ["a folder, with one replica", { volumes: [mount("/data")], scale: 1 }, true],
+  ["nothing that others can change", { volumes: [mount("/data", { read_only: true })] }, false],
+  ["an anonymous volume", { volumes: [{ type: "volume", target: "/data" }] }, true],
+  ["a volume of its image", { allVolumes: [{ type: "volume", target: "/data" }] }, true],
+  ["a cache", { volumes: [{ type: "volume", target: "/app/node_modules" }] }, false],
+  ["memory", { volumes: [{ type: "tmpfs", target: "/data" }] }, false],
+  ["a socket", { volumes: [mount("/x.sock", { source: "/run/x.sock" })] }, false],
+  ["its settings", { volumes: [mount("/etc/nginx/nginx.conf")] }, false],
+  ["a folder of Pi-hole", { volumes: [mount("/etc/pihole")] }, true],
+  ["a volume below /etc", { volumes: [{ type: "volume", source: "x", target: "/etc/x" }] }, true],
+])("one container becomes one node, and init names the risk of two: %s", (_, web, writes) => {
   const services = { web: { image: "shop", expose: [80], ...web } };
   const { notes, settings } = deriveSiteSettings({ name: "shop", services });
-  expect(settings.nodeCount).toBe(nodeCount);
-  expect(notes.join().includes("npx pulumi config set nodeCount 2")).toBe(nodeCount === 1);
+  expect(settings.nodeCount).toBe(1);
+  expect(notes.join()).toContain("npx pulumi config set nodeCount 2");
+  expect(notes.join()).toContain(writes ? "two could damage the data" : "nodes share no memory");
 });
+
+test.each<Service>([{ scale: 3 }, { deploy: { replicas: 3 } }])(
+  "each replica becomes a node, also with shared data: %j",
+  (replicas) => {
+    const web = { image: "shop", expose: [80], volumes: [mount("/data")], ...replicas };
+    const { notes, settings } = deriveSiteSettings({ name: "shop", services: { web } });
+    expect(settings.nodeCount).toBe(3);
+    expect(notes).toEqual(["As with Docker Compose: nodeCount 3"]);
+  },
+);
 
 test("a new site has one node if one of several possible web services writes to shared data", () => {
   const a = { build: { context: "." }, expose: [80] };

@@ -216,7 +216,7 @@ server { listen 443 ssl; location /api { proxy_pass http://back; } location / { 
 test("a proxy with a certificate keeps its ports, and init names the routes behind it", () => {
   const model = inSite("listen 443 ssl;\nlocation /v1/ { proxy_pass http://api:3000; }");
   const { notes, settings } = deriveSiteSettings(model);
-  expect(settings).toEqual({ appService: "app", publishAddress: "127.0.0.1" });
+  expect(settings).toEqual({ appService: "app", nodeCount: 1, publishAddress: "127.0.0.1" });
   expect(notes.join("\n")).toContain("appService app");
   expect(notes.join("\n")).toContain("npx pulumi config set --path routes.api /v1");
 });

@@ -104,6 +104,7 @@ test("nginx from Debian's package stays in front of the application", () => {
   expect(deriveSiteSettings(behindNginx(content, { shop: built() }, proxy)).settings).toEqual({
     appService: "shop",
     appPort: 8000,
+    nodeCount: 1,
     publishAddress: "127.0.0.1",
   });
 });
@@ -127,7 +128,7 @@ test.each<[string, boolean, Service?]>([
 describe("if no rule decides", () => {
   const model = behindTraefik({ view: image("example/view"), shop });
   const refusal = /behind traefik: view, shop; name it with: npx scaling-lab init --service NAME$/;
-  const settings = { appService: "shop", publishAddress: "127.0.0.1", appPort: 8000 };
+  const settings = { appService: "shop", publishAddress: "127.0.0.1", appPort: 8000, nodeCount: 1 };
 
   test("init asks, and takes the port from the proxy", async () => {
     jest.mocked(promptUser).mockResolvedValue("shop");
