@@ -205,13 +205,15 @@ export function formatCheckResult(
   const get = `GET ${path}`;
   const endpoint = `${address}:${port}`;
   const isRefused = checkDetail?.startsWith("Connection refused");
+  // HAProxy reports the status 0 while the next check is under way.
+  const returned = Number(checkStatus) > 0 ? `${get} returned ${checkStatus}` : undefined;
   const reasons: Record<string, string> = {
     SOCKERR: `${endpoint} closed the connection before it responded to ${get}`,
     L4CON: isRefused ? `${endpoint} refused the connection` : `no connection to ${endpoint}`,
     L4TOUT: `no connection to ${endpoint} in time`,
-    L7OK: `${get} returned ${checkStatus}`,
+    L7OK: returned ?? `${get} succeeded`,
     L7RSP: `${get} got no valid HTTP response`,
-    L7STS: `${get} returned ${checkStatus}`,
+    L7STS: returned ?? `${get} returned an unexpected status`,
     L7TOUT: `${get} timed out`,
   };
   if (["", "INI", "UNK"].includes(check)) return "not checked yet";

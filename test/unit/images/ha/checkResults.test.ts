@@ -6,6 +6,8 @@ test.each([
   ["INI", "", "", "not checked yet"],
   ["L7OK", "200", "", "GET /health returned 200 [L7OK]"],
   ["L7STS", "404", "Not Found", "GET /health returned 404 [L7STS]"],
+  ["L7STS", "0", "", "GET /health returned an unexpected status [L7STS]"],
+  ["L7OK", "0", "", "GET /health succeeded [L7OK]"],
   ["L7RSP", "", "", "GET /health got no valid HTTP response [L7RSP]"],
   ["L7TOUT", "", "", "GET /health timed out [L7TOUT]"],
   ["L4TOUT", "", "", "no connection to 10.0.0.11:3000 in time [L4TOUT]"],
