@@ -4,7 +4,8 @@ import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../lib/settings/labConfig";
 import { listAccessHints, detectThisComputer } from "./site/access";
-import type { LabModel } from "./site/siteModel";
+import { receivesRequests } from "./site/nodeState";
+import { formatProblem, type LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
 import { repair } from "./repair";
 import { readKind } from "./stack/kind";
@@ -28,13 +29,13 @@ import { readStackConfig } from "./stack/stackConfig";
  * @param option ` --stack NAME` if the stack is not the selected one
  */
 export function formatStartSummary(
-  { balancers, closedSince, nodes }: LabModel,
+  { balancers, closedSince, nodes, problems }: LabModel,
   url: string,
   access: string[],
   option = "",
 ): string {
   const versions = [...new Set(nodes.map(({ version }) => version))].join(", ");
-  const serving = nodes.filter(({ state }) => state === "serving").length;
+  const serving = nodes.filter(receivesRequests).length;
   const declared = nodes.filter(
     ({ details, name }) => details.declared !== "by hand" && !suffixOf(name),
   ).length;
@@ -44,6 +45,7 @@ export function formatStartSummary(
     ...access,
     ...(closedSince ? [formatClosedNotice(closedSince)] : []),
     `${serving} of ${nodes.length} nodes serve version ${versions} behind ${balancers.length} balancer${balancers.length === 1 ? "" : "s"}.`,
+    ...problems.map(formatProblem),
     "",
     "Watch the nodes and the traffic in a browser:",
     `  ${PROGRAM} live${option}`,
@@ -85,7 +87,7 @@ async function start({ stack: requested, verbose }: Values<typeof OPTIONS>): Pro
 /** Returns an error handler that adds which nodes still serve, and what to do next. */
 const explainFailure = (stack: string) => async (error: Error) => {
   const model = await readModel(stack).catch(() => undefined);
-  const serving = model?.nodes.filter(({ state }) => state === "serving") ?? [];
+  const serving = model?.nodes.filter(receivesRequests) ?? [];
   const names = serving.map(({ name }) => name).join(", ");
   const isInterrupted = error instanceof Interruption;
   const summary = isInterrupted

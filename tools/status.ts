@@ -3,7 +3,8 @@ import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { command, STACK, UsageError } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { NO_GOSSIP, type LabModel, type LabNode } from "./site/siteModel";
+import { receivesRequests } from "./site/nodeState";
+import { formatProblem, type LabModel, type LabNode } from "./site/siteModel";
 import { followLab, readModel } from "./site/observe";
 import { chooseStack } from "./stack/stack";
 import { readStackConfig } from "./stack/stackConfig";
@@ -45,9 +46,7 @@ function format(model: LabModel, hasDetails: boolean): string {
       ...parts.map((part) => details[part] ?? "-"),
     ]),
   );
-  const serving = nodes.filter(({ state }) => state === "serving").length;
-  // A spare node never has an agent.
-  const hasNoGossip = nodes.every(({ details }) => details.gossip === NO_GOSSIP);
+  const serving = nodes.filter(receivesRequests).length;
   const count = `${serving} of ${nodes.length} nodes serve.`;
   const waiting = formatWaiting(model);
   const lines = [
@@ -62,17 +61,9 @@ function format(model: LabModel, hasDetails: boolean): string {
   }
   const isHealthy = problems.length === 0 && waiting.length === 0;
   lines.push("", isHealthy ? styleText("green", `No problems. ${count}`) : count, ...waiting);
-  if (hasNoGossip) {
-    lines.push(
-      "The image of the nodes has no gossip agent, so only health checks tell who serves.",
-    );
-  }
   if (closedSince) lines.push(formatClosedNotice(closedSince));
   if (readStackConfig(stack, "rollback")) lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack));
-  for (const { text, command } of problems) {
-    lines.push(`${styleText("red", text)} Run:\n  ${command}`);
-  }
-  return lines.join("\n");
+  return [...lines, ...problems.map(formatProblem)].join("\n");
 }
 
 export default command({

@@ -6,6 +6,7 @@ import {
   type ClusterView,
   type ServerStatus,
 } from "../../lib/haproxy/protocol/control";
+import { suffixOf } from "../../lib/settings/nodeName";
 import type { LabContainer } from "./inventory";
 
 export type NodeServingState =
@@ -13,6 +14,8 @@ export type NodeServingState =
   | "serving"
   /** The node started less than 10 s ago and has not passed a health check yet. */
   | "starting"
+  /** The node's health check times out, but it receives requests, because no other node is healthy. */
+  | "busy"
   /** The node runs, but fails its health check. */
   | "failing"
   /** Somebody took the node out of rotation with HAProxy's admin CLI. */
@@ -33,7 +36,12 @@ export interface NodeAssessment {
   reason?: string;
   /** The command that fixes the problem or shows its cause. A state without a command is not a problem. */
   command?: string;
+  /** Whether the node receives requests despite its failed health check, because no other node is healthy. */
+  isLastResort?: boolean;
 }
+
+export const receivesRequests = ({ state, isLastResort = false }: NodeAssessment) =>
+  state === "serving" || isLastResort;
 
 /** What the parts of the site know about one node. */
 export interface NodeFacts {
@@ -79,6 +87,13 @@ function judgeStopped(container: LabContainer, stack: string): NodeAssessment {
   return { state: "starting", reason };
 }
 
+/** While no node of a service is healthy, the balancer sends requests to those that accept connections. */
+function isLastResort({ name, check }: ServerStatus, servers: ServerStatus[]): boolean {
+  const isHealthyPeer = (other: ServerStatus) =>
+    suffixOf(other.name) === suffixOf(name) && other.status.startsWith("UP");
+  return ["L7TOUT", "L7STS"].includes(check) && !servers.some(isHealthyPeer);
+}
+
 export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterView): NodeAssessment {
   const { container, server, isInConfig, isDeclared, isManuallyAdded, gossip } = facts;
   const repair = commandToRepair(stack);
@@ -113,6 +128,14 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
   const isNew = /^Up (Less than a|\d) second/.test(container.status ?? "");
   if (isNew) return { state: "starting", reason };
   if (facts.hasJustLeft) return { state: "leaving", reason: "it finishes its open requests" };
+  if (server && isLastResort(server, cluster.servers)) {
+    return {
+      state: server.check === "L7TOUT" ? "busy" : "failing",
+      reason: `${reason}; it still gets requests, because no other node is healthy`,
+      command: commandToExplain(container),
+      isLastResort: true,
+    };
+  }
   if (isManuallyAdded && !server && [undefined, "alive"].includes(gossip)) {
     const { containerName, name } = container;
     const command = `docker rm -f ${containerName} && npx scaling-lab node add ${name} --stack ${stack}`;

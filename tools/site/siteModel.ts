@@ -1,10 +1,12 @@
 /** The model of the running site that `npx scaling-lab status`, the live page and the report share. Pure functions. */
+import { styleText } from "node:util";
 import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState";
 import { sortNodes } from "../../lib/haproxy/render";
 import { RELAY_NAME, STOP_SECONDS } from "../../lib/plan/topology";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { commandToRepair, assessBalancer, assessNode, type NodeAssessment } from "./nodeState";
 import { commandToRetry, formatRefused } from "./imageMarks";
+import { listRejectedChecks } from "./rejectedChecks";
 import type { SiteInventory, LabContainer } from "./inventory";
 
 /** A web node or a balancer. */
@@ -18,10 +20,10 @@ export interface LabNode extends NodeAssessment {
 }
 
 /** Value of `details.gossip` for a node without a gossip agent. */
-export const NO_GOSSIP = "none";
+const NO_GOSSIP = "none";
 
 export interface Problem {
-  /** One sentence. */
+  /** One or more sentences. */
   text: string;
   /** The command that fixes the problem or shows its cause. */
   command: string;
@@ -104,6 +106,7 @@ function listProblems(
     report("The balancer is missing.");
   }
   if (cluster) {
+    problems.push(...listRejectedChecks(cluster, stack));
     for (const line of cluster.runtime ?? []) {
       // A node in maintenance is reported above.
       if (!/got (MAINT|DRAIN)/.test(line)) report(`HAProxy was changed manually: ${line}.`);
@@ -161,6 +164,9 @@ function listUnresponsiveAgents(
   const names = shown.filter(isUnresponsive).map(({ name }) => name);
   return containers.filter(({ name }) => names.includes(name));
 }
+
+export const formatProblem = ({ text, command }: Problem): string =>
+  `${styleText("red", text)} Run:\n  ${command}`;
 
 /** One sentence, such as `s2 is stopped.` */
 export function formatNodeState({ name, state, reason }: LabNode): string {

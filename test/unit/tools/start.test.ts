@@ -30,6 +30,10 @@ test("npm start ends with the URL, the state of the lab and the next commands", 
   expect(formatStartSummary(model, "", [], " --stack second")).toContain(
     "npx scaling-lab status --stack second\n",
   );
+  const problems = [{ text: "The health check returns 400.", command: "fix it" }];
+  expect(stripVTControlCharacters(formatStartSummary({ ...model, problems }, "", []))).toContain(
+    "balancer.\nThe health check returns 400. Run:\n  fix it\n",
+  );
 });
 
 test("an update prints one line for each changed container and image, and names its spare nodes", () => {

@@ -1,28 +1,107 @@
+import { stripVTControlCharacters } from "node:util";
 import status from "../../../tools/status";
 import { readModel } from "../../../tools/site/observe";
-import type { LabNode } from "../../../tools/site/siteModel";
+import { buildSiteModel } from "../../../tools/site/siteModel";
+import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
+import type { SiteInventory } from "../../../tools/site/inventory";
 
 jest.mock("../../../tools/site/observe", () => ({ readModel: jest.fn() }));
 jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
 
-test.each([
-  ["none", true],
-  ["alive", false],
-])(
-  "with a spare node and a node whose gossip is %s, status reports a missing agent: %s",
-  async (gossip, isReported) => {
-    const nodes = [gossip, "none"].map((gossip, i): LabNode => {
-      return {
-        name: `s${i}`,
-        state: "serving",
-        version: "",
-        address: "",
-        details: { gossip },
-      };
-    });
-    jest.mocked(readModel).mockResolvedValue({ stack: "dev", balancers: [], nodes, problems: [] });
-    const print = jest.spyOn(console, "log").mockImplementation();
-    await status.run({ details: false, watch: false, json: false }, []);
-    expect(String(print.mock.lastCall).includes("no gossip agent")).toBe(isReported);
-  },
-);
+/** Runs `status` for a site without gossip agents. @param checks how each node's server differs from a healthy one */
+async function runStatus(checks: Record<string, Partial<ServerStatus>>) {
+  const nodes = Object.keys(checks).map((name) => ({ name, address: "10.0.0.1", port: 8000 }));
+  const healthy = { status: "UP", check: "L7OK", checkStatus: "200", checking: false };
+  const containers = ["ha", ...Object.keys(checks)].map((name) => ({
+    id: name,
+    name,
+    containerName: `shop-${name}`,
+    address: "10.0.0.1",
+    role: name === "ha" ? "balancer" : "backend",
+    origin: "pulumi",
+    state: "running",
+    status: "Up 5 minutes",
+  }));
+  const inventory = { stack: "dev", containers, relays: [] } as unknown as SiteInventory;
+  const model = buildSiteModel(inventory, {
+    declared: nodes.map((node) => ({ ...node, hasAgent: false })),
+    healthPaths: { ".api": "/ready" },
+    members: [],
+    nodes,
+    file: nodes,
+    servers: nodes.map((node) => ({ ...node, ...healthy, unchangedFor: 0, ...checks[node.name] })),
+  });
+  jest.mocked(readModel).mockResolvedValue(model);
+  const print = jest.spyOn(console, "log").mockImplementation();
+  const code = await status.run({ details: false, watch: false, json: false }, []);
+  return { code, output: stripVTControlCharacters(String(print.mock.lastCall)) };
+}
+
+const TIMED_OUT = { status: "DOWN", check: "L7TOUT", checkStatus: "" };
+const LAST_RESORT = "it still gets requests, because no other node is healthy";
+
+test("a healthy site has no problems, and needs no gossip agent", async () => {
+  const { code, output } = await runStatus({ s1: {} });
+  expect(code).toBe(0);
+  expect(output).toMatch(/\nNo problems\. 1 of 1 nodes serve\.$/);
+});
+
+test.each<[string, Record<string, Partial<ServerStatus>>, RegExp]>([
+  [
+    "400, once for all nodes",
+    { s1: { checkStatus: "400" }, s2: { checkStatus: "400" } },
+    /GET \/ returns 400 on s1, s2\..*\n {2}npx pulumi config set healthHost NAME --stack dev && /,
+  ],
+  [
+    "400 on a node that fails its check",
+    { s1: {}, s2: { status: "DOWN", check: "L7STS", checkStatus: "400" } },
+    /returns 400 on s2\..*\n.* healthHost /,
+  ],
+  [
+    "429",
+    { s1: { checkStatus: "429" } },
+    /returns 429 on s1\..*trust the proxy.* docs\/your-app\.md.*healthInterval.*\n.* healthPath PATH/,
+  ],
+  [
+    "429 from a routed service",
+    { s1: {}, "api.1": { checkStatus: "429" } },
+    /GET \/ready returns 429 on api\.1\..*\n.* set --path healthPath\.api PATH/,
+  ],
+])("status names the fix for a rejected health check: %s", async (_, checks, expected) => {
+  const { code, output } = await runStatus(checks);
+  expect(code).toBe(1);
+  expect(output).toMatch(expected);
+  expect(output).not.toContain("No problems");
+});
+
+test.each<[string, Record<string, Partial<ServerStatus>>, string]>([
+  [
+    "is busy",
+    { s1: TIMED_OUT },
+    `1 of 1 nodes serve.\ns1 is busy: GET / timed out [L7TOUT]; ${LAST_RESORT}.`,
+  ],
+  [
+    "returns an error",
+    { s1: { status: "DOWN", check: "L7STS", checkStatus: "503" } },
+    `1 of 1 nodes serve.\ns1 is failing: GET / returned 503 [L7STS]; ${LAST_RESORT}.`,
+  ],
+  [
+    "is busy beside a healthy node of another service",
+    { s1: {}, "api.1": TIMED_OUT },
+    "2 of 2 nodes serve.\napi.1 is busy",
+  ],
+  [
+    "hangs beside a healthy node",
+    { s1: TIMED_OUT, s2: { status: "UP 1/2" } },
+    "1 of 2 nodes serve.\ns1 is failing: GET / timed out [L7TOUT].",
+  ],
+  [
+    "accepts no connections",
+    { s1: { status: "DOWN", check: "L4CON" } },
+    "0 of 1 nodes serve.\ns1 is failing: no connection to 10.0.0.1:8000 [L4CON].",
+  ],
+])("status says whether a node gets requests if it %s", async (_, checks, expected) => {
+  const { code, output } = await runStatus(checks);
+  expect(code).toBe(1);
+  expect(output).toContain(expected);
+});

@@ -1,0 +1,46 @@
+/**
+ * Finds health checks that the application rejects. A node can pass such a check, so nothing else reveals them, while
+ * the application logs each as an error or runs out of its rate limit.
+ */
+import { pathOf, type ClusterView } from "../../lib/haproxy/protocol/control";
+import { commandToSet, suffixOf } from "../../lib/settings/nodeName";
+import { GUIDE } from "../setup/paths";
+
+/** The likely cause of each HTTP status, and the setting that helps. */
+const REJECTIONS = [
+  {
+    status: "400",
+    key: "healthHost",
+    placeholder: "NAME",
+    advice:
+      "The application probably rejects the check's host name, and may report each check as an error. " +
+      "Set healthHost to the site's host name. If the page always returns 400, set healthPath instead.",
+  },
+  {
+    status: "429",
+    key: "healthPath",
+    placeholder: "PATH",
+    advice:
+      "The application's rate limit counts the checks, and probably all visitors too, under the balancer's address. " +
+      `Make the application trust the proxy: see "Behind the balancer" in ${GUIDE}. ` +
+      "Then set healthPath to a page that is exempt from the limit, or increase healthInterval.",
+  },
+];
+
+/** One problem for each service and status. */
+export function listRejectedChecks(cluster: ClusterView, stack: string) {
+  return REJECTIONS.flatMap(({ status, key, placeholder, advice }) => {
+    const rejecting = (cluster.servers ?? [])
+      .filter(({ checkStatus }) => checkStatus === status)
+      .map(({ name }) => name);
+    return [...new Set(rejecting.map(suffixOf))].map((suffix) => {
+      const names = rejecting.filter((name) => suffixOf(name) === suffix);
+      const request = `GET ${pathOf(cluster, names[0])}`;
+      const set = `${commandToSet(key, names[0])} ${placeholder} --stack ${stack}`;
+      return {
+        text: `The health check ${request} returns ${status} on ${names.join(", ")}. ${advice}`,
+        command: `${set} && npx pulumi up --stack ${stack}`,
+      };
+    });
+  });
+}
