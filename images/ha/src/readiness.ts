@@ -13,7 +13,7 @@ import {
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import { readConfigured } from "./reconciler";
 import type { Connections, Removals } from "./removals";
-import { markHealthy } from "./servers";
+import { hasReturned } from "./returnedServers";
 
 const POLL_MS = 50;
 /** Minimum time between two progress lines about open connections, whose number changes constantly. */
@@ -68,13 +68,9 @@ export async function waitUntilServing(
       return last?.check && last.check !== "INI" ? last : { reason: NOT_APPLIED };
     }
     const isOld = worker.id === before?.id && oldNames.has(name);
-    if (!isOld && isServing(server)) return undefined;
-    // After a passed check, HAProxy's next one can be a whole interval away, even if the server was set DOWN since.
-    if (server.check === "L7OK" && /^(UP|DOWN)$/.test(server.status)) {
-      const failure = await checkNow(node, health);
-      if (!failure && server.status === "DOWN") await markHealthy([name]);
-      return failure;
-    }
+    // The result of an old server can date from a whole interval ago.
+    if (isServing(server)) return isOld ? checkNow(node, health) : undefined;
+    if (hasReturned(server)) return (await checkNow(node, health)) ?? { reason: "not checked yet" };
     const status = server.check === "L7STS" ? Number(server.checkStatus) : undefined;
     // During the next check, HAProxy reports status 0 for the previous one.
     if (status === 0 && last) return last;

@@ -20,6 +20,7 @@ import type { Member } from "../../../lib/haproxy/protocol/control";
 import { readPushed, type Pushed } from "./pushed";
 import { followSerf, readMembers } from "./serf";
 import { Removals } from "./removals";
+import { checkReturned } from "./returnedServers";
 import { listServers } from "./servers";
 import { formatBalancerView } from "./views";
 import { listDifferences, type Broadcast } from "./broadcast";
@@ -180,6 +181,7 @@ export class Reconciler {
     const currentWorker = applied ? await readWorker() : worker;
     if (currentWorker)
       await this.removals.proceed(currentWorker, new Set(nodes.map(({ name }) => name)), pushed);
+    checkReturned(currentWorker?.servers ?? [], settings);
     // Serf responds to queries with these files; see images/ha/rootfs/etc/serf/balancer.json.
     await writeChanged(paths.load, String(currentWorker?.load ?? 0));
     if (settings.byName) {

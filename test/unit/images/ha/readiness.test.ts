@@ -6,6 +6,7 @@ import { readWorker } from "../../../../images/ha/src/haproxyProcess";
 import { writeNodes } from "../../../../images/ha/src/nodesFolder";
 import { paths } from "../../../../images/ha/src/paths";
 import { waitUntilDrained, waitUntilServing } from "../../../../images/ha/src/readiness";
+import { checkReturned } from "../../../../images/ha/src/returnedServers";
 import { sendCheck } from "../../../../images/ha/src/sendCheck";
 import { listServers } from "../../../../images/ha/src/servers";
 import { readPushed, writePushed, type Pushed } from "../../../../images/ha/src/pushed";
@@ -125,7 +126,14 @@ test("an old result of HAProxy does not count, and the new checks are paced", as
 
 test("a server that returns from maintenance serves without waiting for HAProxy's next check", async () => {
   set("s2", { status: "DOWN", check: "L7OK" });
-  expect((await wait(600)).result).toBe("all serve");
+  const checkServers = async () => checkReturned((await readWorker())!.servers, settings);
+  respondWith(500);
+  await checkServers();
+  expect((await wait(100)).result).toContain("s2 (GET /health returned 500");
+  expect(haproxy.servers!.get("s2")!.status).toBe("DOWN");
+  respondWith(200);
+  await checkServers();
+  expect((await wait(9000)).result).toBe("all serve");
   expect(haproxy.servers!.get("s2")!.status).toBe("UP");
 });
 

@@ -21,6 +21,9 @@ type Mocks = typeof import("../../../support/configuratorMocks");
 jest.mock("node:child_process", () =>
   jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
 );
+jest.mock("../../../../images/ha/src/sendCheck", () =>
+  jest.requireActual<Mocks>("../../../support/configuratorMocks").passingChecks(),
+);
 jest.mock("../../../../images/ha/src/paths", () =>
   jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
 );
