@@ -1,13 +1,7 @@
 /** How often the balancer checks a running node, and how long it waits for the response. */
 import type { LabConfig } from "../settings/labConfig";
 import type { HealthCheck } from "../settings/version";
-import type { App } from "./app";
-
-/** Seconds. */
-export interface CheckTiming {
-  interval: number;
-  timeout: number;
-}
+import type { App, CheckTiming } from "./app";
 
 /**
  * The interval is also the connect timeout of a check, so with 1 s a killed node would be DOWN after 2.6 s instead of
