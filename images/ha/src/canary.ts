@@ -102,13 +102,7 @@ async function compare(
   if (!isVisited(start, backend) && !wasVisited) return { notes: [], warnings: [] };
   onProgress(`canary check: comparing both versions for at most ${seconds} s`, []);
 
-  if (current.length > 0) {
-    // Visitors who are loading a page right now are not marked as new, so nobody is moved until they have finished.
-    await successors.route(canaries[0], { moves: [], marksNew: true }, 2000 * seconds);
-    await delay(PAGE_LOAD_MS, undefined, { signal });
-  }
-
-  const began = Date.now();
+  let began = Date.now();
   const roundMs = (1000 * seconds) / ROUNDS;
   /** End time of each finished round, by the round's name. */
   const roundEnds = new Map<string, number>();
@@ -119,15 +113,23 @@ async function compare(
   // The load balancing skips a draining server, so the version of each request is known when the request begins.
   const setCanaries = (state: "drain" | "ready") =>
     sendCommands(canaries.map((name) => setState(name, state)));
+  const hasControlGroup = (worker: Worker) =>
+    serversOf(worker, current).some(({ status }) => status.startsWith("UP"));
   let isWide = false;
   let downPolls = 0;
   try {
+    if (hasControlGroup(start)) {
+      // Visitors who are loading a page are not marked as new yet, so nobody is moved until they have finished.
+      await successors.route(canaries[0], { moves: [], marksNew: true }, 2000 * seconds);
+      await setCanaries("drain");
+      await delay(PAGE_LOAD_MS, undefined, { signal });
+      began = Date.now();
+    }
     await route(isWide);
-    if (current.length > 0) await setCanaries("drain");
     await successors.beginRound(canaries[0], roundName());
     let worker = start;
     for (;;) {
-      const hasControl = serversOf(worker, current).some(({ status }) => status.startsWith("UP"));
+      const hasControl = hasControlGroup(worker);
       await setCanaries(hasControl ? "drain" : "ready");
       await delay(POLL_EVERY_MS, undefined, { signal });
       if (Date.now() - began >= roundMs * (roundEnds.size + 1)) {

@@ -73,9 +73,21 @@ function wasBroken({ before, canary, current }: Page, count: typeof countErrors)
   return earlier.failed > 0 && 2 * rateOf(earlier) >= rateOf(count([canary, current]));
 }
 
+/**
+ * Requests to an old node that has died are retried until a health check notices it. These retries must not excuse a
+ * new version that fails in another way.
+ */
+function ignoreRetries(page: Page): Page {
+  const { before, canary, current } = page;
+  if (canary.broken >= canary.serverErrors + canary.hanging) return page;
+  const asOk = (tally: Tally) => ({ ...tally, ok: tally.ok + tally.broken, broken: 0 });
+  return { ...page, before: asOk(before), current: asOk(current) };
+}
+
 /** Only simultaneous requests can show that the release is the cause of 5xx, hangs and broken connections. */
 const compareErrors = (pages: Page[]): Comparison[] =>
   pages
+    .map(ignoreRetries)
     .filter((page) => !wasBroken(page, countErrors))
     .map((page) => ({
       page,

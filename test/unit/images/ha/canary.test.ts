@@ -1,4 +1,5 @@
 /** How often the canary check fails, with simulated visitors. docs/updates.md has the rates of a `LONG` run. */
+import { judgeCanary, NO_REQUESTS } from "../../../../images/ha/src/judgeCanary";
 import { BAD, GOOD, simulate, type Load, type Scenario } from "../../../support/canarySimulation";
 import { LONG } from "../../../support/long";
 
@@ -48,4 +49,13 @@ test("on a busy site, the check ends earlier, but not before it has seen each re
 
 test("a page that is always slow leads to no warning, also without a control group", () => {
   expect(simulateMany(GOOD["the checkout always takes 8 s"], ALONE).warned).toBe(0);
+});
+
+test("the retried requests of an old node that has died do not excuse a page that returns 500", () => {
+  const retried = { ...NO_REQUESTS, ok: 10, broken: 10 };
+  const canary = { ...NO_REQUESTS, serverErrors: 12 };
+  const page = { name: "GET /checkout", canary, current: retried, before: retried };
+  expect(judgeCanary([page], new Map(), 2)).toBe("fail");
+  const alsoBroken = { ...page, canary: { ...NO_REQUESTS, ok: 6, broken: 6 } };
+  expect(judgeCanary([alsoBroken], new Map(), 2)).toBe("pass");
 });
