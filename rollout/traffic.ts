@@ -3,7 +3,7 @@
  * An older balancer ignores the newer fields: it runs a simpler canary check or none, and drains streams like requests.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { RollRequest } from "../lib/haproxy/protocol/control";
+import { isLastResort, type RollRequest } from "../lib/haproxy/protocol/control";
 import { suffixOf } from "../lib/settings/nodeName";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";
 import type { Context } from "../plugins/resourceType";
@@ -58,7 +58,8 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     );
   }
 
-  async function view(signal = context.signal): Promise<BalancerNodes> {
+  /** @param mustBeHealthy whether to leave out the nodes that get requests only as a last resort */
+  async function view(signal = context.signal, mustBeHealthy = false): Promise<BalancerNodes> {
     let result = EMPTY;
     await retryUntilDone(
       { ...context, signal },
@@ -72,10 +73,12 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
         const declared = allDeclared.filter(({ name }) => suffixOf(name) === suffix);
         if (declared.length > 0 && !servers) return { unavailable: "HAProxy" };
         // A node in a canary check has the status DRAIN.
-        const healthy = servers?.filter(({ status }) => /^(UP|DRAIN|no check)/.test(status)) ?? [];
-        const serving = declared.filter(({ name }) =>
-          healthy.some((server) => server.name === name),
+        const used = (servers ?? []).filter(
+          (server, _i, all) =>
+            /^(UP|DRAIN|no check)/.test(server.status) ||
+            (!mustBeHealthy && isLastResort(server, all)),
         );
+        const serving = declared.filter(({ name }) => used.some((server) => server.name === name));
         result = { declared, serving: serving.map(({ name }) => name) };
         return undefined;
       },
@@ -102,7 +105,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     for (;;) {
       await Promise.race([drainEnd, delay(POLL_INTERVAL_MS, undefined, { signal })]);
       const isLastCheck = isDrained;
-      const { declared, serving } = await view(signal);
+      const { declared, serving } = await view(signal, true);
       // The balancer ignores a service to which no route leads yet.
       const isKnown = declared.some(({ name }) => watchedNodes.includes(name));
       if (!isKnown || serving.some((name) => watchedNodes.includes(name))) {

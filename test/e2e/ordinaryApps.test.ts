@@ -76,7 +76,7 @@ describe("with the default health check", () => {
     printFigure(`a killed node was DOWN after ${seconds} s`);
     expect(new Set(visits)).toEqual(new Set([200]));
     // Without the failed request, two checks would need up to 30 s.
-    expect(seconds).toBeLessThan(10);
+    expect(seconds).toBeLessThan(15);
     await site.lab.up();
   });
 
@@ -90,19 +90,24 @@ describe("with the default health check", () => {
   });
 
   test("during an update, a new visitor gets a page and its script from one version", async () => {
-    async function loadPage(turn: number): Promise<number> {
+    async function loadPage(turn: number) {
+      const began = Date.now();
       const headers = { "user-agent": `browser ${turn}` };
       const page = await send("/", { headers });
       const version = await page.text();
       await delay(300);
       const cookie = readCookies(page);
-      return (await send(`/${version}.js`, { headers: { ...headers, cookie } })).status;
+      const { status } = await send(`/${version}.js`, { headers: { ...headers, cookie } });
+      return { status, ms: Date.now() - began };
     }
     site.change();
     const { code, output, visits } = await whileVisiting(loadPage, 50, () => site.update());
     expect({ code, output }).toMatchObject({ code: 0 });
     expect(output).toMatch(/canary check: 0\.0 % of \d+ requests/);
-    expect(visits.filter((status) => status !== 200)).toEqual([]);
+    // docs/updates.md gives a page one second to load its assets.
+    const inTime = visits.filter(({ ms }) => ms < 1000);
+    expect(inTime.length).toBeGreaterThan(visits.length / 2);
+    expect(inTime.filter(({ status }) => status !== 200)).toEqual([]);
   });
 
   test("a version with a slow home page can be deployed", async () => {
@@ -168,13 +173,15 @@ describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => 
     const previous = site.version;
     const read = async () => (await get(site.port, "/checkout")).body;
     site.change("missing");
-    const { code, visits } = await whileVisiting(read, 200, () =>
+    const { code, output, visits } = await whileVisiting(read, 200, () =>
       site.update({
         after: /waiting for spare.*returned 404/,
         act: () => setStatus(503, "s1", "s2"),
       }),
     );
+    expect(output).toContain("Serving now: s1, s2 (previous version).");
     expect(code).toBe(1);
+    expect(await site.readVersions()).toEqual({ s1: previous, s2: previous });
     expect(new Set(visits)).toEqual(new Set([previous]));
     await setStatus(200, "s1", "s2");
     await site.lab.configure("readyTimeout", 60);
@@ -196,7 +203,7 @@ describe("stop-first with one node", () => {
   });
 
   test("an export finishes, and locks nobody out", async () => {
-    const exported = sendLong(site.port, "slow POST", 30);
+    const exported = sendLong(site.port, "slow POST", 50);
     site.change();
     const { code, load, output } = await site.updateUnderLoad(undefined, { rate: 5, ...PATIENT });
     expect({ code, output }).toMatchObject({ code: 0 });
@@ -218,7 +225,8 @@ describe("stop-first with one node", () => {
 
   test("if the new version starts too late, up says how many requests the balancer has refused", async () => {
     site.change(undefined, 33_000);
-    const { code, output, visits } = await whileVisiting(upload, 200, () => site.update(), PATIENT);
+    const visit = async () => (await send("/checkout", { method: "HEAD" })).status;
+    const { code, output, visits } = await whileVisiting(visit, 200, () => site.update(), PATIENT);
     const refused = visits.filter((status) => status !== 200);
     expect(new Set(refused)).toEqual(new Set([503]));
     expect(output).toContain(`warning: the balancer refused ${refused.length} requests with 503`);

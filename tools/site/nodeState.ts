@@ -3,10 +3,10 @@ import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState"
 import {
   formatCheckResult,
   pathOf,
+  isLastResort,
   type ClusterView,
   type ServerStatus,
 } from "../../lib/haproxy/protocol/control";
-import { suffixOf } from "../../lib/settings/nodeName";
 import type { LabContainer } from "./inventory";
 
 export type NodeServingState =
@@ -85,13 +85,6 @@ function judgeStopped(container: LabContainer, stack: string): NodeAssessment {
   if (isFailing) return { state: "failing", reason, command: commandToExplain(container) };
   // A Swarm task passes through other states before `running`.
   return { state: "starting", reason };
-}
-
-/** While no node of a service is healthy, the balancer sends requests to those that accept connections. */
-function isLastResort({ name, check }: ServerStatus, servers: ServerStatus[]): boolean {
-  const isHealthyPeer = (other: ServerStatus) =>
-    suffixOf(other.name) === suffixOf(name) && other.status.startsWith("UP");
-  return ["L7TOUT", "L7STS"].includes(check) && !servers.some(isHealthyPeer);
 }
 
 export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterView): NodeAssessment {

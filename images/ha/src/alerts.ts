@@ -2,7 +2,11 @@
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { formatCheckResult, isManuallyDisabled } from "../../../lib/haproxy/protocol/control";
+import {
+  formatCheckResult,
+  isLastResort,
+  isManuallyDisabled,
+} from "../../../lib/haproxy/protocol/control";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { healthOf } from "../../../lib/haproxy/render";
 import { suffixOf } from "../../../lib/settings/nodeName";
@@ -93,7 +97,7 @@ export class Alerts {
       const since = this.downSince.get(suffix) ?? now;
       this.downSince.set(suffix, since);
       const isReachable = down.some(
-        ({ name, check }) => suffixOf(name) === suffix && /^L7(TOUT|STS)$/.test(check),
+        (server) => suffixOf(server.name) === suffix && isLastResort(server, servers),
       );
       const state = isReachable
         ? "passes its health check, so requests go to busy or failing nodes"

@@ -188,6 +188,18 @@ export function isServing(server: ServerStatus | undefined): boolean {
   return server?.check === "L7OK" && server.status === "UP";
 }
 
+/** Whether an unhealthy server can get requests, because its service has no healthy one; see parts/noHealthyNode.hbs. */
+export function isLastResort(
+  { check, name, status }: ServerStatus,
+  servers: readonly ServerStatus[],
+): boolean {
+  const isHealthyPeer = (other: ServerStatus) =>
+    suffixOf(other.name) === suffixOf(name) && /^(UP|no check)/.test(other.status);
+  return (
+    status.startsWith("DOWN") && ["L7TOUT", "L7STS"].includes(check) && !servers.some(isHealthyPeer)
+  );
+}
+
 /**
  * Whether a server whose health checks time out may only be busy. It counts as hung once it has no open requests, and
  * has failed its checks for longer than any request may take.
