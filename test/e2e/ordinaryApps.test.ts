@@ -3,6 +3,7 @@
  * test/e2e/slow/realApps.test.ts.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { readLogs } from "../../lib/engine/logs";
 import { LabCheckout } from "../support/checkout";
 import { LONG } from "../support/long";
 import { eventually, get, identity, inContainer, runningServers } from "../support/observe";
@@ -221,6 +222,8 @@ describe("stop-first with one node", () => {
     expect(output).toMatch(/warning: slow requests such as long polls .*: 1 on s1/);
     expect(output).not.toContain("the balancer refused");
     expect(await poll).toBeDefined();
+    // After a reload, the held requests would wait in the old worker, which never gets the new node.
+    expect(await readLogs(site.lab.container("ha"))).not.toContain("reloading, because");
   });
 
   test("if the new version starts too late, up says how many requests the balancer has refused", async () => {

@@ -106,9 +106,11 @@ describe.each(KINDS)("$kind", ({ nodeType, Site, stack }) => {
     await forBothNodes((name) => lab.container(name).stop());
     await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
     await forBothNodes((name) => lab.container(name).start());
-    await eventually(async () =>
-      expect(await runningServers(lab)).toEqual({ s1: "UP L7OK", s2: "UP L7OK" }),
-    );
+    // HAProxy's last checks can date from before the stop, so only a response shows that the site is up again.
+    await eventually(async () => {
+      expect((await get(site.port)).status).toBe(200);
+      expect(await runningServers(lab)).toEqual({ s1: "UP L7OK", s2: "UP L7OK" });
+    });
     const before = await readIds();
     await expectSuccess();
     for (const id of await readIds()) expect(before).not.toContain(id);

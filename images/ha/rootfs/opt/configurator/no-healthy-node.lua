@@ -37,6 +37,8 @@ local function read_nodes(backend, is_switching)
   if not list or now_ms() - list.at >= POLL_MS then
     list = { at = now_ms(), nodes = list_nodes(backend, is_switching) }
     lists[backend] = list
+    -- A deleted server keeps its guid while Lua refers to it, and could be added again only with a reload.
+    collectgarbage()
   end
   return list.nodes
 end
