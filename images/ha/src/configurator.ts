@@ -204,7 +204,7 @@ export class Configurator {
   private async drift(): Promise<string[]> {
     await this.reconciler.finish();
     return readDrift(
-      (await readConfigured()).filter(({ name }) => !this.rolls.canaries.includes(name)),
+      (await readConfigured()).filter(({ name }) => !this.rolls.paused.includes(name)),
     );
   }
 }

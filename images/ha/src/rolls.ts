@@ -22,7 +22,7 @@ import {
   type Report,
 } from "./readiness";
 import { readConfigured, type Reconciler } from "./reconciler";
-import { disableChecks, markHealthy } from "./servers";
+import { disableChecks, markHealthy, sendCommands, setState } from "./servers";
 import { PAGE_LOAD_MS, pairNodes, Successors } from "./successors";
 import { waitForLastRequests, waitForQuietMoment, type Switches } from "./switchover";
 
@@ -56,8 +56,8 @@ function isOutdated(current: HealthCheck, wanted: HealthCheck): boolean {
 }
 
 export class Rolls {
-  /** Nodes that only get the requests which the canary check sends them. */
-  canaries: string[] = [];
+  /** Nodes that a roll has taken out of the load balancing for a moment, which is not drift. */
+  paused: string[] = [];
   private readonly successors = new Successors();
 
   constructor(
@@ -93,10 +93,9 @@ export class Rolls {
       pushed.versions = { ...pushed.versions, [backend]: release };
     }
 
-    if (!result.worse) await this.prepareDrain(roll, successors);
     const drains = result.worse
       ? await this.drain(roll, names, replaces)
-      : await this.drain(roll, leaving, successors);
+      : await this.letVisitorsFinish(roll, () => this.drain(roll, leaving, successors));
     await requireHealthy(roll);
     return {
       ...result,
@@ -138,27 +137,41 @@ export class Rolls {
     );
     const replaced = replaces.filter((name) => current.includes(name));
     const check = { canaries, current, replaced, before, seconds };
-    this.canaries = canaries;
-    const result = await runCanary(check, this.successors, wait).finally(
-      () => (this.canaries = []),
-    );
+    this.paused = canaries;
+    const result = await runCanary(check, this.successors, wait).finally(() => (this.paused = []));
     // Without a control group, the cause can be a dependency, and the next phase waits for it.
     if (result.worse || current.length === 0) return result;
     const failing = await listFailing(arrived, health, wait.signal);
     return failing.length > 0 ? reportDown() : result;
   }
 
-  /** Lets visitors finish what they have begun on the leaving nodes, which still get requests. */
-  private async prepareDrain({ request, node, pushed, wait }: Roll, successors: string[]) {
-    const { leaving } = request;
-    if (await isSwitch(leaving)) return waitForQuietMoment(leaving, pushed, wait);
-    if (leaving.length === 0 || successors.length === 0 || !pushed.settings.stickySessions) return;
+  /** Lets visitors finish what they have begun on the leaving nodes, and then starts the drain. */
+  private async letVisitorsFinish(
+    { request: { leaving }, node, pushed, wait }: Roll,
+    drain: () => Promise<Report>,
+  ): Promise<Report> {
+    if (await isSwitch(leaving)) {
+      await waitForQuietMoment(leaving, pushed, wait);
+      return drain();
+    }
     const worker = await readWorker();
-    if (!worker || !isVisited(worker, backendOf(node))) return;
-    // New visitors go to the successors from now on, and the others load the assets of their page.
-    const sample = { nodes: successors, fraction: 1 };
-    await this.successors.route(node, { moves: [], sample }, 2 * PAGE_LOAD_MS);
-    await delay(PAGE_LOAD_MS, undefined, { signal: wait.signal });
+    const isSticky = pushed.settings.stickySessions && worker && isVisited(worker, backendOf(node));
+    const servers = isSticky ? worker.servers : [];
+    const closing = namesOf(
+      servers.filter(({ name, status }) => leaving.includes(name) && status.startsWith("UP")),
+    );
+    if (closing.length === 0) return drain();
+    this.paused = closing;
+    try {
+      // New visitors go to the other nodes from now on, while those who are loading a page get its assets.
+      await sendCommands(closing.map((name) => setState(name, "drain")));
+      await delay(PAGE_LOAD_MS, undefined, { signal: wait.signal });
+      return await drain();
+    } finally {
+      const remaining = namesOf(await readConfigured()).filter((name) => closing.includes(name));
+      await sendCommands(remaining.map((name) => setState(name, "ready"))).catch(() => undefined);
+      this.paused = [];
+    }
   }
 
   /** Takes nodes out of the balancer, moves their sticky clients, and waits for their open requests. */

@@ -69,10 +69,9 @@ async function writeMaps(suffix: string, { marksNew, moves, sample }: Routing): 
     const cookieOf = new Map(parseTable(stat, ",").map((cell) => [cell("svname"), cell("cookie")]));
     // Without sticky sessions, no server has a cookie.
     const sticky = moves.filter(({ from, to }) => cookieOf.get(from) && cookieOf.get(to));
-    const sampled = sample?.nodes.filter((name) => cookieOf.get(name)) ?? [];
-    const targets = new Set([...sticky.map(({ to }) => to), ...sampled]);
+    const targets = new Set(sticky.map(({ to }) => to));
     // Without sticky sessions, this map does not exist, and the responses are ignored.
-    await sendToWorker(`clear map ${marks}`, ...(marksNew ? [`add map ${marks} on yes`] : []));
+    await sendToWorker(marksNew ? `add map ${marks} on yes` : `clear map ${marks}`);
     await sendCommands([
       `clear map ${successors}`,
       ...(targets.size > 0 ? [`clear map ${cookies}`] : []),

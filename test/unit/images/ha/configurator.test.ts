@@ -126,6 +126,18 @@ test("a drain fails if no watched node passes a new check, although HAProxy has 
   await expect(roll([], ["s2"], { watched: ["spare1"] })).resolves.toBeDefined();
 });
 
+test("on a visited site, a leaving node first gets no new visitors, and serves again if the roll is aborted", async () => {
+  await roll([spare], []);
+  haproxy.idleSeconds = 0;
+  const s1 = haproxy.servers!.get("s1")!;
+  const aborted = roll([], ["s1"]).catch((error: Error) => error.name);
+  await new Promise<void>((resolve) => {
+    haproxy.onCommand = (command) => void (command.endsWith("s1 state drain") && resolve());
+  });
+  await roll([], []);
+  expect([await aborted, s1.status]).toEqual(["AbortError", "UP"]);
+});
+
 describe("when the last nodes leave", () => {
   test("they keep serving until no slow request is open", async () => {
     let age = "25s";
