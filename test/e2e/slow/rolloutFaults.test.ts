@@ -182,6 +182,8 @@ describe("stop-first with one node", () => {
   beforeAll(async () => {
     await site.lab.configure("updateOrder", "stop-first");
     await site.lab.configure("compareSeconds", 20);
+    // The visitors below leave no moment without a slow request, so each update waits this long.
+    await site.lab.configure("drainTimeout", 8);
     await site.lab.scale(1);
   });
 

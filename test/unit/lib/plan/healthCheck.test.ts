@@ -21,7 +21,7 @@ test.each<[string, Partial<LabConfig>, healthcheck: object | undefined, ms: numb
   ["the settings", { ...PATH, healthInterval: 3, healthTimeout: 20 }, FAST, [3000, 20_000]],
 ])("the interval and the timeout for %s", (_, change, healthcheck, expected) => {
   const config = { ...LAB, ...change };
-  const rollout = readRolloutHints({ service: { healthcheck } } as ComposeNodeModel);
+  const rollout = readRolloutHints({ service: { healthcheck } } as unknown as ComposeNodeModel);
   const app = { hasAgent: config.app === "", health: DEFAULT_APP_HEALTH, rollout };
   const { intervalMs, timeoutMs } = planHealthCheck(config, app);
   expect([intervalMs, timeoutMs]).toEqual(expected);
