@@ -58,12 +58,12 @@ export async function waitUntilServing(
   const checkNow = paceChecks(wait.signal);
   const lastFailures = new Map<string, Failure>();
 
-  async function findFailure(node: ProxyNode, worker: Worker, configured: ProxyNode[]) {
+  /** @param server undefined if the node is not in haproxy.cfg */
+  async function findFailure(node: ProxyNode, worker: Worker, server?: ServerStatus) {
     const { name } = node;
     const health = healthOf(settings, name);
-    const server = worker.servers.find((candidate) => candidate.name === name);
     const last = lastFailures.get(name);
-    if (!server || !configured.some((other) => other.name === name)) {
+    if (!server) {
       // A failing node leaves the cluster when it is restarted, and its last check still names the cause.
       return last?.check && last.check !== "INI" ? last : { reason: NOT_APPLIED };
     }
@@ -80,7 +80,12 @@ export async function waitUntilServing(
   const listWaiting = async (): Promise<Waiting[]> => {
     const [worker, configured] = await Promise.all([readWorker(), readConfigured()]);
     if (worker === undefined) return [{ name: "ha", reason: "HAProxy does not run" }];
-    const failures = await Promise.all(nodes.map((node) => findFailure(node, worker, configured)));
+    const names = new Set(configured.map(({ name }) => name));
+    const inUse = worker.servers.filter(({ name }) => names.has(name));
+    const servers = new Map(inUse.map((server) => [server.name, server]));
+    const failures = await Promise.all(
+      nodes.map((node) => findFailure(node, worker, servers.get(node.name))),
+    );
     return nodes.flatMap((node, i) => {
       const failure = failures[i];
       if (!failure) {

@@ -10,7 +10,7 @@ const CONNECT_TIMEOUT_MS = 1200;
 const DEFAULT_TIMEOUT_MS = 1000;
 
 /** Each response has the code L7STS, whatever its status. */
-export type CheckResult = Pick<ServerStatus, "check" | "checkDetail" | "checkStatus">;
+type CheckResult = Pick<ServerStatus, "check" | "checkDetail" | "checkStatus">;
 
 export function sendCheck({ address, port }: ProxyNode, health: HealthCheck, signal?: AbortSignal) {
   const { path, host = "localhost", protocol = "http", timeoutMs = DEFAULT_TIMEOUT_MS } = health;

@@ -27,7 +27,7 @@ const STOP_WITHIN_MS = 60_000;
  *
  * @param sessions the response to `show sess`, in which a younger connection has `age=0s`
  */
-export function countSlow(sessions: string, names: readonly string[]): number {
+function countSlow(sessions: string, names: readonly string[]): number {
   return [...sessions.matchAll(/ srv=(\S+) .*? age=(\S+)/g)].filter(
     ([, name, age]) => names.includes(name) && age !== "0s",
   ).length;
