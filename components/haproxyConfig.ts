@@ -29,6 +29,9 @@ export interface HaproxyConfigArgs {
  * of the file. An update is complete when every declared node has passed a health check.
  */
 export class HaproxyConfig extends LabResource {
+  /** Resolves when the site serves with this file. */
+  declare readonly text: pulumi.Output<string>;
+
   constructor(name: string, args: HaproxyConfigArgs, opts: pulumi.CustomResourceOptions) {
     const { declaration, statsPassword, timeoutSeconds, balancer, nodes, identity } = args;
     const { waiting } = args.existing;

@@ -5,6 +5,7 @@ import { planTopology } from "../lib/plan/planTopology";
 import type { StackState } from "../lib/plan/stackState";
 import { serversOf } from "../lib/plan/topology";
 import type { LabConfig } from "../lib/settings/labConfig";
+import { assumeHealthy } from "../rollout/checks/assumeHealthy";
 import { inspectEngine } from "../rollout/checks/inspectEngine";
 import { planRollout } from "../rollout/planRollout";
 
@@ -20,7 +21,7 @@ export async function planLab(config: LabConfig, state: StackState, parent?: pul
   const site = await planSite(
     config,
     state,
-    { plan: planTopology, inspect: inspectEngine },
+    { plan: planTopology, inspect: inspectEngine, assume: assumeHealthy },
     parent,
   );
   const { topology } = site;

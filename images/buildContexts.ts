@@ -93,6 +93,18 @@ const STRAY: Ignored = { has: isStray, hasExceptions: () => false };
 /** The bundles contain packages whose versions are in package.json, so that file is part of each folder's digest. */
 const sourcesIn = (folder: string) => ({ folder, dockerfile: join(packageRoot, "package.json") });
 
+/** The sources of the lab's images, which the summary of a preview names if they have changed. */
+export function listImageSources() {
+  const isPackage = packageRoot.includes(`${sep}node_modules${sep}`);
+  return IMAGES.map((image) => {
+    const folder = join(__dirname, image);
+    const files = { folder, dockerfile: join(folder, "Dockerfile"), ignored: STRAY };
+    // The user has upgraded the package, and does not know its files.
+    if (isPackage) return { ...files, name: `scaling-lab's image ${image}`, maxDepth: 0 };
+    return { ...files, name: `images/${image}` };
+  });
+}
+
 /** Copies file by file, so that a folder with only a `.DS_Store` does not become a service of s6. */
 function copyFiles(image: string): void {
   for (const { path, source } of listEntries(sourcesIn(join(__dirname, image)), "", STRAY)) {

@@ -9,6 +9,9 @@ export type DiffKind =
 /** The changed properties by path, such as `versions.s1`. */
 export type Changes = Record<string, DiffKind>;
 
+/** The input that says what an update of a resource does; see `bookkeeping` of ResourceType. */
+export const ACTION = "action";
+
 /** `urn:pulumi:stack::project::parent$type::name`; a name may contain `::`. */
 export function parseUrn(urn: string): { stack: string; type: string; name: string } {
   const [stack, , types = "", ...name] = urn.split("::");
@@ -35,22 +38,31 @@ const KINDS: Record<DiffKind, rpc.PropertyDiff.Kind> = {
   "delete-replace": rpc.PropertyDiff.Kind.DELETE_REPLACE,
 };
 
-/** Leaves out the properties that begin with two underscores, which Pulumi does not show. */
-export function toDiffResponse(changes: Changes) {
+/**
+ * Leaves out the properties that begin with two underscores, which Pulumi does not show.
+ *
+ * @param bookkeeping see ResourceType. The list of changed properties keeps them, for the commands that check a preview.
+ */
+export function toDiffResponse(changes: Changes, bookkeeping?: readonly string[]) {
   const { DIFF_SOME, DIFF_NONE } = rpc.DiffResponse.DiffChanges;
   const entries = Object.entries(changes);
   const changed = entries
     .filter(([path]) => !path.startsWith("__"))
     .map(([path, kind]) => ({ path, kind, property: path.replace(/[.[].*/, "") }));
+  const shown = changed.filter(({ property }) => !bookkeeping?.includes(property));
+  // Without a change to show, Pulumi would print all inputs.
+  if (bookkeeping && entries.length > 0 && shown.length === 0) {
+    shown.push({ path: ACTION, kind: "add", property: ACTION });
+  }
   const replacing = changed.filter(({ kind }) => kind.endsWith("-replace"));
   const response = new rpc.DiffResponse()
     .setChanges(entries.length > 0 ? DIFF_SOME : DIFF_NONE)
     .setHasdetaileddiff(true)
-    .setDiffsList([...new Set(changed.map(({ property }) => property))])
+    .setDiffsList([...new Set([...changed, ...shown].map(({ property }) => property))])
     .setReplacesList([...new Set(replacing.map(({ property }) => property))])
     // Two resources cannot have the same name, address or port at the same time.
     .setDeletebeforereplace(true);
-  for (const { path, kind } of changed) {
+  for (const { path, kind } of shown) {
     response.getDetaileddiffMap().set(path, new rpc.PropertyDiff().setKind(KINDS[kind]));
   }
   return response;

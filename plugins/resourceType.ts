@@ -77,6 +77,11 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
     outputs?: Partial<Outputs>,
   ): Changes | Promise<Changes>;
   /**
+   * Inputs whose values mean nothing to a reader, such as digests and ids. A preview leaves them out of a diff, and shows
+   * `action` if nothing else is left.
+   */
+  bookkeeping?: { inputs: readonly string[]; action: string };
+  /**
    * Runs before each create or update, also in a preview.
    *
    * @param last as for `apply`

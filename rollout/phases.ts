@@ -47,7 +47,7 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
   async "clean up"({ leaving }, { containers, logInfo }) {
     await containers.remove(leaving);
-    if (leaving.length > 0) logInfo(`removed ${leaving.join(", ")}, because all nodes serve`);
+    if (leaving.length > 0) logInfo(`removed ${leaving.join(", ")}, because all nodes serve`, true);
   },
 
   probe: ({ arriving, ids }, { originals }) => originals.probe(arriving, ids),

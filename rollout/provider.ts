@@ -2,10 +2,10 @@
 import { randomUUID } from "node:crypto";
 import type { Unwrap } from "@pulumi/pulumi";
 import { PREVIOUS } from "../lib/engine/labels";
-import { diffParts, listReplaced } from "../plugins/diff";
-import { isUnknown, type Changes, type ResourceType } from "../plugins/resourceType";
+import { listReplaced } from "../plugins/diff";
+import { isUnknown, type Changes, type Context, type ResourceType } from "../plugins/resourceType";
 import { checkImage, listSpares } from "./containers";
-import type { GroupProperties, SpareNodesInputs } from "./inputs";
+import type { GroupProperties, SpareNodesInputs, TrialInputs } from "./inputs";
 import { listServing } from "./phases";
 import { findWaitingStage, resumeAfterPublish, Session } from "./session";
 import { namesOf, type RolloutTools } from "./stage";
@@ -25,17 +25,11 @@ export const defineRollingStep = (
     return changes;
   },
 
-  begin(news, { log }, last) {
-    const { inPlace, nodes = [], warning } = news.__spares ?? {};
-    if (!hasNewVersion(last, news)) return;
-    if (warning) log("warning", warning);
-    if (inPlace || nodes.length === 0) return;
-    const names = namesOf(nodes).join(", ");
-    log("info", `starts ${names} with the new version, to serve while the nodes are replaced`);
-  },
+  bookkeeping: { inputs: ["versions"], action: "drain a group of nodes for the new version" },
 
   async apply(news, context, last) {
     const isNew = hasNewVersion(last, news);
+    if (isNew && news.__spares) announceTrial(news.__spares, context);
     if (isNew || news.surplus) {
       const trial = news.__spares && { ...news.__spares, starter };
       if (isNew && trial) await checkImage(trial);
@@ -49,7 +43,7 @@ export const defineRollingStep = (
         await tools.traffic.drain(surplus);
       }
       await tools.containers.removeDrained(surplus);
-      if (surplus.length > 0) tools.logInfo(`removed ${surplus.join(", ")}`);
+      if (surplus.length > 0) tools.logInfo(`removed ${surplus.join(", ")}`, true);
     }
     return { done: last || isNew ? randomUUID() : "" };
   },
@@ -58,10 +52,11 @@ export const defineRollingStep = (
 /** The last resource of a rollout. Once all nodes serve, it removes spare nodes and stops the original containers. */
 export const spareNodes: ResourceType<Unwrap<SpareNodesInputs>> = {
   diff: (last, news) => ({
-    ...diffParts(["__steps"], last, news),
+    ...(hasStepRun(last.__steps, news.__steps) ? { __steps: "update" } : {}),
     ...(news.left.length > 0 ? { left: "update" } : {}),
     ...(news.former ? { former: "update" } : {}),
   }),
+  bookkeeping: { inputs: [], action: "wait until all nodes serve, and remove any spare nodes" },
 
   async apply(news, context) {
     const isInProgress = findWaitingStage(news) || (await listSpares(news)).length > 0;
@@ -92,6 +87,23 @@ export const withPublishPhase = <Inputs extends { backends: Record<string, strin
     await resumeAfterPublish(ids, "success");
   },
 });
+
+function announceTrial({ inPlace, nodes, warning }: TrialInputs, { log }: Context): void {
+  if (warning) log("warning", warning);
+  if (inPlace || nodes.length === 0) return;
+  const names = namesOf(nodes).join(", ");
+  log("info", `starts ${names} with the new version, to serve while the nodes are replaced`, true);
+}
+
+/**
+ * Whether a step has run since the last update. Scaling adds and removes steps, which does not count: a new step has
+ * work only if it follows one that has, or if its nodes are missing from the state.
+ */
+const hasStepRun = (last: string[] = [], results: string[]): boolean =>
+  isUnknown(results) ||
+  results.some((result, i) =>
+    i < last.length ? result !== last[i] : result && !isUnknown(result),
+  );
 
 /** Names of the nodes whose version has changed. In a preview, the versions can be unknown. */
 function listChangedVersions(last: GroupProperties, { versions }: GroupProperties): string[] {

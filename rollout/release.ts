@@ -37,6 +37,7 @@ export const listEarlierVersions = ({ __previous, __older = [] }: History): Vers
 
 export const release: ResourceType<Inputs, History> = {
   diff: (last, news) => diffParts(["image", "__settings", "__built"], last, news),
+  bookkeeping: { inputs: ["image"], action: "record the version for a rollback" },
 
   async apply(news, _context, last) {
     const kept = await retainVersions(listVersions(news, last), news);

@@ -80,7 +80,7 @@ export class Session {
       traffic: hasBalancer ? traffic : fallback,
       containers: connectContainers(step, context, trial),
       originals: connectOriginals(step, context),
-      logInfo: (line) => context.log("info", line),
+      logInfo: (line, ephemeral) => context.log("info", line, ephemeral),
     };
   };
 

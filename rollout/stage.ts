@@ -96,7 +96,8 @@ export interface RolloutTools {
   containers: Containers;
   originals: Originals;
   /** Shows a line to the user. */
-  logInfo: (line: string) => void;
+  /** Pulumi shows an ephemeral line only as progress, and repeats any other line at the end. */
+  logInfo: (line: string, ephemeral?: boolean) => void;
 }
 
 /** The canary check has failed: visitors get worse responses from the new version than from the current one. */

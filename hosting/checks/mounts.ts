@@ -3,10 +3,10 @@ import type Docker from "dockerode";
 import type { BackendFindings, Check } from "../../lib/checks/host";
 import { nodeOf } from "../compose/containers";
 import { findLostMount } from "../../lib/engine/mounts";
-import type { App } from "../../lib/plan/app";
+import type { Sources } from "../compose/buildContexts";
 
 /** The files and folders of this computer that the services of a compose file mount. */
-export const listMounts = ({ compose }: Pick<App, "compose">) => {
+export const listMounts = ({ compose }: Sources) => {
   const { services = {}, secrets = {}, configs = {} } = compose?.model ?? {};
   return Object.entries(services).flatMap(([name, service]) =>
     [

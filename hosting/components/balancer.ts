@@ -34,7 +34,7 @@ export interface PublicBalancerArgs {
 export function declareBalancer(
   args: PublicBalancerArgs,
   opts: pulumi.ResourceOptions,
-): HaproxyConfig {
+): { haproxyConfig: HaproxyConfig; containerId: pulumi.Output<string> } {
   const { topology, image, timeoutSeconds, serviceChanges, nodes, network, identity, existing } =
     args;
   const { config } = topology;
@@ -66,7 +66,7 @@ export function declareBalancer(
 
   const { alertUrl, domain, sitePassword, stack, statsPassword, tlsCertificate } = config;
   const alerts = { url: alertUrl, site: domain.split(",")[0] || stack };
-  return new HaproxyConfig(
+  const haproxyConfig = new HaproxyConfig(
     "haproxy.cfg",
     {
       declaration: buildDeclaration(topology, serversOf(topology)),
@@ -87,6 +87,7 @@ export function declareBalancer(
     },
     { parent: balancer, dependsOn: sharedProxies },
   );
+  return { haproxyConfig, containerId: balancer.containerId };
 }
 
 function buildCertificateMount({ namePrefix, stack }: LabConfig) {

@@ -38,6 +38,8 @@ export interface ComposeWebAppArgs {
 /** The nodes of one service, started by Docker Compose, and the relay through which other containers call them. */
 export class ComposeWebApp extends LabComponent implements DeclaredNodes {
   readonly containerIds: DeclaredNodes["containerIds"];
+  /** The container id of the relay by its name, if the service has one. */
+  readonly relayIds: DeclaredNodes["containerIds"] = {};
   readonly steps: DeclaredNodes["steps"];
   readonly rolloutDone: DeclaredNodes["rolloutDone"];
 
@@ -62,6 +64,7 @@ export class ComposeWebApp extends LabComponent implements DeclaredNodes {
     const relay = isRelayFirst ? earlyRelay : declareRelay(rolloutDone);
 
     this.containerIds = containerIds;
+    if (backend.relay) this.relayIds[backend.relay.name] = relay[0].id;
     this.steps = steps;
     // Services that start after the balancer call the nodes through the relay.
     this.rolloutDone = [...rolloutDone, ...relay];

@@ -12,12 +12,14 @@ export interface NodesArgs extends Omit<ComposeWebAppArgs, PerBackend | "after">
   existing: Pick<Existing, "generations" | "mounts">;
 }
 
+export type HostedNodes = DeclaredNodes & Pick<ComposeWebApp, "relayIds">;
+
 /** Declares the nodes of all services. An update replaces one service after the other. */
 export function declareNodes(
   { backends, ...shared }: NodesArgs,
   opts: pulumi.ResourceOptions,
-): DeclaredNodes {
-  const all: DeclaredNodes = { containerIds: {}, steps: [], rolloutDone: [] };
+): HostedNodes {
+  const all: HostedNodes = { containerIds: {}, relayIds: {}, steps: [], rolloutDone: [] };
   for (const { backend, image, rollout } of backends) {
     const { app, nodes, service } = backend;
     const name = service ? `webapp.${service}` : "webapp";
@@ -27,6 +29,7 @@ export function declareNodes(
       ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after }, opts)
       : new WebApp(name, { ...shared, nodes, app, image, rollout }, opts);
     Object.assign(all.containerIds, declared.containerIds);
+    if (declared instanceof ComposeWebApp) Object.assign(all.relayIds, declared.relayIds);
     all.steps.push(...declared.steps);
     all.rolloutDone.push(...declared.rolloutDone);
   }

@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Existing, FoundBackend } from "../../lib/checks/planSite";
 import { readUnattended } from "../../lib/plan/unattended";
 import { LabComponent, LabResource } from "../../plugins/labResource";
+import type { Effects } from "../../summary/effects";
 import type { ComposeApp } from "../compose/app";
 import type { Restarts } from "../compose/changes";
 import {
@@ -36,6 +37,8 @@ export class ComposeServices extends LabComponent {
   readonly changes: pulumi.Output<string | undefined>;
   /** Ids of the images that Docker Compose built. */
   readonly built: pulumi.Output<string>[];
+  /** What a preview does to the services. Complete after {@link startDependents}. */
+  readonly effects: pulumi.Output<Effects | undefined>[] = [];
 
   private readonly builtByName: Record<string, pulumi.Output<string>>;
   private readonly routed: string[];
@@ -141,6 +144,7 @@ export class ComposeServices extends LabComponent {
       webImage: undefined,
       otherImages: undefined,
       done: undefined,
+      __effects: undefined,
       // The provider counts the restarts. Without a value here, a preview of an older state would show them as unknown.
       __restarts: {},
     };
@@ -159,7 +163,9 @@ export class ComposeServices extends LabComponent {
     // A rollback must neither run migrations again nor change other services. Only the list of routed services may change.
     const ignoreChanges = isRollback ? Object.keys(omit(inputs, "__others")) : [];
     const opts = { parent: this, dependsOn: [this.project, ...dependsOn], ignoreChanges };
-    return new ServiceGroup("ComposeServices", name, { ...inputs, ...repairs }, opts);
+    const declared = new ServiceGroup("ComposeServices", name, { ...inputs, ...repairs }, opts);
+    this.effects.push(declared.__effects);
+    return declared;
   }
 }
 
@@ -177,6 +183,7 @@ class ServiceGroup extends LabResource {
   /** Undefined without routed services. */
   declare readonly otherImages: pulumi.Output<Record<string, string> | undefined>;
   declare readonly __restarts: pulumi.Output<Restarts>;
+  declare readonly __effects: pulumi.Output<Effects | undefined>;
   /** Undefined in older states. */
   declare readonly done: pulumi.Output<string | undefined>;
 }

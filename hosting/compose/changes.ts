@@ -28,6 +28,13 @@ export interface Replaceable extends Pick<ComposeModel, "services" | "networks">
   __restarts?: Restarts;
 }
 
+/** Whether the image, the settings or a network of a service differ. */
+export const isServiceChanged = (name: string, last: Replaceable, news: Replaceable): boolean =>
+  last.images[name] !== news.images[name] ||
+  listMembers(news, listChangedNetworks(last, news)).includes(name) ||
+  !isDeepStrictEqual(listNetworksOf(last, name), listNetworksOf(news, name)) ||
+  !isDeepStrictEqual(last.services[name], news.services[name]);
+
 /**
  * Counts how often Compose has replaced or started each dependency that has `restart: true` in the `depends_on` of a
  * service on nodes. A higher count restarts the nodes. Without a change, the counts stay the same.
@@ -42,10 +49,7 @@ export function countRestarts(
   const isReplaced = (name: string) =>
     last !== undefined &&
     ([news.stopped, news.outdated].some((names) => names?.includes(name)) ||
-      last.images[name] !== news.images[name] ||
-      listMembers(news, listChangedNetworks(last, news)).includes(name) ||
-      !isDeepStrictEqual(listNetworksOf(last, name), listNetworksOf(news, name)) ||
-      !isDeepStrictEqual(last.services[name], news.services[name]));
+      isServiceChanged(name, last, news));
   const needs = nodeServices.flatMap((service) => Object.entries(service?.depends_on ?? {}));
   const restarting = needs.filter(([name, { restart }]) => restart && name in news.services);
   const counts = [...new Set(restarting.map(([name]) => name))]

@@ -19,9 +19,13 @@ const PROGRESS =
 /** Removes the progress lines from Compose's output, so that an error shows only its cause. */
 export const withoutProgress = (output: string) => output.replace(PROGRESS, "").trim() || output;
 
+/** The lines that are worth a progress message: a step of a build, and what Compose waits for or has finished. */
+const MILESTONE =
+  /^(#\d+ \[.*\d+\/\d+\] |Step \d+\/)|^(Container +\S+ +(Started|Waiting|Healthy|Exited)|(Image +)?\S+ +Pull(ing|ed))$/;
+
 /** @throws Error with the end of Compose's output, without its progress */
 export async function runCompose(
-  { project, folder, model, ...options }: ComposeRun,
+  { project, folder, model, onLine, ...options }: ComposeRun,
   ...command: string[]
 ): Promise<void> {
   const input = model ? ["--file", "-", "--project-directory", folder] : [];
@@ -39,6 +43,9 @@ export async function runCompose(
       BUILDX_NO_DEFAULT_ATTESTATIONS: "1",
     },
     input: model && printModel(model),
+    onLine(line) {
+      if (MILESTONE.test(line)) onLine?.(line);
+    },
     ...options,
   }).catch((error: Error) => {
     options.signal?.throwIfAborted();

@@ -26,7 +26,10 @@ type ContainerSummary = Pick<Docker.ContainerInfo, "Labels" | "State" | "Status"
 const hasCompleted = ({ Status }: ContainerSummary) => Status.startsWith("Exited (0)");
 
 /** The services that exit when they have done their work, such as a migration. */
-export function listJobs({ services, ended = [] }: RecordedServices): string[] {
+export function listJobs({
+  services,
+  ended = [],
+}: Pick<RecordedServices, "services" | "ended">): string[] {
   const awaited = Object.values(services).flatMap(({ depends_on }) =>
     Object.entries(depends_on ?? {})
       .filter(([, { condition }]) => condition === "service_completed_successfully")

@@ -53,6 +53,8 @@ export const composeImage: ResourceType<Inputs, { repoDigest: string }> = {
     return diffParts(PARTS, last, news);
   },
 
+  bookkeeping: { inputs: ["files", "bases"], action: "build the image again" },
+
   apply: build,
 
   // No `delete`: other stacks and containers can use the image.

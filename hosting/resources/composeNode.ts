@@ -105,7 +105,7 @@ const BATCH_WINDOW_MS = 30;
 /** Nodes that are started with a single run of Compose. */
 interface Batch {
   nodes: ComposeNode[];
-  contexts: Context[];
+  signal: AbortSignal;
   finished: Promise<void>;
 }
 
@@ -113,12 +113,12 @@ interface Batch {
 const openBatches = new Map<string, Batch>();
 
 /** Returns the project's open batch, or opens one that starts after a short delay. */
-function findOrOpenBatch(project: string): Batch {
+function findOrOpenBatch(project: string, signal: AbortSignal): Batch {
   const open = openBatches.get(project);
   if (open) return open;
   const batch: Batch = {
     nodes: [],
-    contexts: [],
+    signal,
     finished: delay(BATCH_WINDOW_MS).then(() => {
       openBatches.delete(project);
       return startBatch(batch);
@@ -134,9 +134,8 @@ function findOrOpenBatch(project: string): Batch {
  * @returns the container's id
  */
 export async function startNode(node: ComposeNode, context: Context): Promise<string> {
-  const batch = findOrOpenBatch(node.__project);
+  const batch = findOrOpenBatch(node.__project, context.signal);
   batch.nodes.push(node);
-  batch.contexts.push(context);
   const error = await batch.finished.catch((error: Error) => error);
   const container = connectDocker().getContainer(node.name);
   const details = await container.inspect().catch(() => undefined);
@@ -157,14 +156,13 @@ export async function startNode(node: ComposeNode, context: Context): Promise<st
 const HOOK_RETAINED = / \(hook container \w+ retained for inspection\)/g;
 
 /** Compose has to start new containers itself, because that is when it copies the secrets and configs into them. */
-async function startBatch({ nodes, contexts }: Batch): Promise<void> {
+async function startBatch({ nodes, signal }: Batch): Promise<void> {
   const containers = await connectDocker().listContainers({ all: true });
   const projectOf = (node: ComposeNode) => chooseProject(node.__project, node.name, containers);
-  const onLine = (line: string) => contexts.forEach(({ log }) => log("info", line, true));
   const runs = [...new Set(nodes.map(projectOf))].map(async (project) => {
     const members = nodes.filter((node) => projectOf(node) === project);
     const model = await buildBatchModel(project, members);
-    const run = { project, folder: members[0].__folder, model, signal: contexts[0].signal, onLine };
+    const run = { project, folder: members[0].__folder, model, signal };
     // Without --force-recreate, Compose would reuse containers that an interrupted run has left without all networks.
     try {
       await runCompose(run, "up", "--detach", "--no-build", "--force-recreate");

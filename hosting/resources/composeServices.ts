@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { nodeOf, serviceOf } from "../compose/containers";
 import { countRestarts, listChangedVolumes, type Restarts } from "../compose/changes";
+import { listServiceEffects } from "../compose/effects";
 import { limitLogs } from "../compose/logLimit";
 import { runCompose } from "../compose/run";
 import { listNodes } from "../compose/anonymousVolumes";
@@ -9,7 +10,7 @@ import { imageOf, mapValues, omit, type ComposeModel } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
 import { withoutContainers } from "../compose/split";
-import { listContainers } from "../compose/stopped";
+import { listContainers, listJobs } from "../compose/stopped";
 import { stopAndRemoveContainer } from "../../lib/engine/remove";
 import { RELAY_NAME } from "../../lib/plan/topology";
 import { suffixOf } from "../../lib/settings/nodeName";
@@ -18,6 +19,7 @@ import { nameOf } from "../../lib/engine/containerName";
 import { readLastLines } from "../../lib/engine/logs";
 import type { Context, ResourceType } from "../../plugins/resourceType";
 import { awaitServing } from "../../rollout/balancer";
+import type { Effects } from "../../summary/effects";
 import { recreateDetached, replaceNetworks } from "./composeNetworks";
 import {
   checkImageVolumes,
@@ -61,6 +63,8 @@ interface Outputs {
   otherImages?: Record<string, string>;
   /** Changes with each update. */
   done: string;
+  /** Only in a preview: what the update would do, for the summary. */
+  __effects?: Effects;
 }
 
 const PARTS = [
@@ -101,13 +105,10 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     ...(listRemoved(last, news).length > 0 ? { services: "update" } : {}),
   }),
 
+  bookkeeping: { inputs: ["images"], action: "use the new images" },
+
   // Returns the image ids that are already known, so that a preview shows whether the nodes change.
-  begin: (news, { log }, last) => {
-    const used = Object.values(news.volumes ?? {}).map(({ name }) => name);
-    const oldVolumes = startsBeforeNodes(news) ? Object.values(last?.volumes ?? {}) : [];
-    for (const { name } of oldVolumes.filter((volume) => !used.includes(volume.name))) {
-      log("warning", `volume ${name} keeps its data; to use it, name it in the compose file`);
-    }
+  begin: (news, { log, preview }, last) => {
     const networkWarnings = last ? listNetworkWarnings(last, news) : [];
     for (const message of networkWarnings) log("warning", message);
 
@@ -118,6 +119,7 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     );
     const isKnown = otherImages.every(([, id]) => id !== undefined);
     return {
+      ...(preview && { __effects: predictEffects(news, last) }),
       ...(webImage !== undefined && { webImage }),
       ...(others &&
         isKnown && { otherImages: Object.fromEntries(otherImages) as Record<string, string> }),
@@ -127,6 +129,14 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   async apply(news, context, last) {
     if (news.__selected) return upSelected(news, last, context);
     if (last === undefined) return up(news, undefined, context);
+    const used = Object.values(news.volumes ?? {}).map(({ name }) => name);
+    const oldVolumes = startsBeforeNodes(news) ? Object.values(last.volumes ?? {}) : [];
+    for (const { name } of oldVolumes.filter((volume) => !used.includes(volume.name))) {
+      context.log(
+        "warning",
+        `volume ${name} keeps its data; to use it, name it in the compose file`,
+      );
+    }
     for (const name of startsBeforeNodes(news)
       ? listChangedVolumes(last.volumes, news.volumes)
       : []) {
@@ -162,6 +172,17 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     }
   },
 };
+
+function predictEffects(next: ComposeServicesInputs, last?: ComposeServicesInputs): Effects {
+  return listServiceEffects({
+    last,
+    next,
+    onNodes: { last: last ? listNodeServices(last) : [], next: listNodeServices(next) },
+    // Both parts remove the same services, so only one of them reports that.
+    removed: last && startsBeforeNodes(next) ? listRemoved(last, next) : [],
+    jobs: listJobs(next),
+  });
+}
 
 /** The services of this part that nodes run. */
 const listNodeServices = ({ __others = [], __web, services }: ComposeServicesInputs) =>

@@ -45,8 +45,14 @@ export function checkContext(contexts: BuildFiles[], stack: string) {
   return [...new Set(problems)];
 }
 
+/** Warns about files in a build that change although the application does not. */
+export const listContextWarnings = (contexts: BuildFiles[]): string[] => [
+  ...listGitWarnings(contexts),
+  ...listInitFileWarnings(contexts),
+];
+
 /** Warns if each commit would be a new version of the application. */
-export function listGitWarnings(contexts: BuildFiles[]): string[] {
+function listGitWarnings(contexts: BuildFiles[]): string[] {
   return contexts
     .filter((files) => existsSync(join(files.folder, ".git")))
     .filter((files) => !readIgnored(files).has(".git"))
@@ -55,4 +61,25 @@ export function listGitWarnings(contexts: BuildFiles[]): string[] {
         "app: the image contains .git, so each commit replaces all nodes; " +
         `to avoid this, add this line to ${findIgnoreFile(files)}: .git`,
     );
+}
+
+/** What `init` writes beside the settings. */
+export const INIT_FILES = ["Pulumi.yaml", "scaling-lab.cjs", ".scaling-lab"];
+
+/** Warns if an edit of these files would be a new version of the application. Older versions of `init` left them in. */
+function listInitFileWarnings(contexts: BuildFiles[]): string[] {
+  if (!INIT_FILES.every((file) => existsSync(file))) return [];
+  const warnings = new Set<string>();
+  for (const files of contexts) {
+    const ignored = readIgnored(files);
+    const paths = INIT_FILES.map((file) => relative(files.folder, file)).filter(
+      (path) => !path.startsWith("../") && !ignored.has(path),
+    );
+    if (paths.length === 0) continue;
+    warnings.add(
+      "app: the build contains files of scaling-lab, so editing them can replace all nodes; " +
+        `to avoid this, add these lines to ${findIgnoreFile(files)}: ${paths.join(", ")}`,
+    );
+  }
+  return [...warnings];
 }

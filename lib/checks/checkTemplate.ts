@@ -2,6 +2,7 @@
 import { serversOf } from "../plan/topology";
 import { connectDocker } from "../engine/connect";
 import { runInContainer } from "../engine/exec";
+import { withoutServers } from "../haproxy/configLines";
 import { renderHaproxyConfig, renderUsers } from "../haproxy/render";
 import { locateError, locateLines, readTemplate, TEMPLATE } from "../haproxy/template";
 import type { DeclaredLab, Host } from "./host";
@@ -27,7 +28,7 @@ export async function checkTemplate(
   }
   if (!host) return [];
   // HAProxy has accepted the current file, and a change of the server lines alone needs no new check.
-  if (withoutNodes(text) === withoutNodes(host.recorded.haproxyConfig ?? "")) return [];
+  if (withoutServers(text) === withoutServers(host.recorded.haproxyConfig ?? "")) return [];
   const balancer = host.containers.find(
     ({ name, own, state }) => name === containerName && own && state === "running",
   );
@@ -43,8 +44,6 @@ export async function checkTemplate(
     ? [formatHaproxyErrors(stderr, config.haproxyLines, locateLines(render))]
     : [];
 }
-
-const withoutNodes = (text: string) => text.replace(/^ +server s\d+ .*\n/gm, "");
 
 /** Skips the check if the balancer has stopped in the meantime. The configurator validates the file again anyway. */
 const skipCheck = () => ({ exitCode: 0, stderr: "" });

@@ -5,7 +5,7 @@
  */
 import { connectDocker } from "../engine/connect";
 import { hasImage, isLostImage } from "../engine/image";
-import { GENERATION_LABEL, PREVIOUS } from "../engine/labels";
+import { GENERATION_LABEL, PREVIOUS, type Label } from "../engine/labels";
 import type { StackState } from "../plan/stackState";
 import { containersOf, type Topology } from "../plan/topology";
 import type { Host } from "./host";
@@ -20,6 +20,9 @@ const toEntry = (name: string, recorded: string | undefined, isMissing: boolean)
   return generation > 0 ? [[name, generation] as const] : [];
 };
 
+const readGeneration = (labels?: Label[]) =>
+  labels?.find(({ label }) => label === GENERATION_LABEL)?.value;
+
 export function planContainerGenerations(
   topology: Topology,
   { containers, recorded }: Pick<Host, "containers" | "recorded">,
@@ -27,13 +30,16 @@ export function planContainerGenerations(
   const existing = new Set(containers.map(({ name }) => name));
   const entries = containersOf(topology).flatMap(({ containerName: name }) => {
     const labels = recorded.labels.get(name);
-    const generation = labels?.find(({ label }) => label === GENERATION_LABEL)?.value;
     // An interrupted update can have parked the container under another name.
     const isMissing = labels !== undefined && !existing.has(name) && !existing.has(name + PREVIOUS);
-    return toEntry(name, generation, isMissing);
+    return toEntry(name, readGeneration(labels), isMissing);
   });
   return Object.fromEntries(entries);
 }
+
+/** Whether the plan has raised a container's generation, because the container is missing. */
+export const isRecreated = (name: string, planned: Generations, recorded: StackState): boolean =>
+  (planned[name] ?? 0) > Number(readGeneration(recorded.labels.get(name)) ?? 0);
 
 export async function planImageGenerations(
   { collector, images, registry }: Topology,

@@ -62,6 +62,7 @@ export async function preflight(
     warnings.push(...(files?.warnings ?? []));
     if (isReviewDryRun || isMocked()) {
       problems.push(...(await checkTemplate(lab)));
+      findings = planner.assume?.(lab, recorded) ?? NO_FINDINGS;
     } else {
       // The provider starts in parallel. If the engine does not respond, that error is the more useful one.
       const providerProblems = checkDockerProvider(recorded.dockerProvider, parent).catch(

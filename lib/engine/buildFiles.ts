@@ -71,7 +71,7 @@ const digestText = (text: string) => createHash("sha256").update(text).digest();
 const buffer = Buffer.alloc(1024 * 1024);
 
 /** Reads the file in chunks, because it may not fit in memory. */
-function digestFile(path: string): Buffer {
+export function digestFile(path: string): Buffer {
   const digest = createHash("sha256");
   const file = openSync(path, "r");
   try {

@@ -40,6 +40,10 @@ export const isDirective = ({ words: [keyword = ""] }: ConfigLine): boolean =>
 export const parseConfigLines = (text: string): ConfigLine[] =>
   text.split(/\r*\n|\r/).map((line, index) => parseLine(line, index + 1));
 
+/** A rendered haproxy.cfg without the lines of its nodes, which can change without a reload. */
+export const withoutServers = (text: string): string =>
+  text.replace(/^ +server \S+ \S+ guid .*\n/gm, "");
+
 const SEPARATORS = " \t\v\f";
 /** Before any other character, a backslash stands for itself. */
 const ESCAPE = /^\\(x[\da-fA-F]{2}|[ #\\'"nrt])/;

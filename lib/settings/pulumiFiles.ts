@@ -16,6 +16,7 @@ export interface ProjectFile {
   name: string;
   main?: string;
   backend?: { url?: string };
+  config?: Record<string, unknown>;
   plugins?: { providers?: { name: string; path: string }[] };
 }
 
@@ -27,6 +28,8 @@ export interface StackFile {
   encryptionsalt?: string;
   /** `passphrase`, or the URL of a key service. */
   secretsprovider?: string;
+  /** The environments of Pulumi ESC from which the stack gets further settings. */
+  environment?: unknown;
 }
 
 export const projectFileOf = (folder: string): string => join(folder, "Pulumi.yaml");

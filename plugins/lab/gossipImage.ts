@@ -31,6 +31,8 @@ export const gossipImage: ResourceType<GossipImageInputs, { repoDigest: string }
     return tagged?.Config.Labels?.[IMAGE_LABEL] === news.image ? {} : { name: "update" };
   },
 
+  bookkeeping: { inputs: ["image"], action: "build the image for `docker run` again" },
+
   async apply({ name, image, __build, __labId, __gossipKey }, { signal }) {
     const { context, dockerfile, platform, args } = __build;
     // With the containerd image store, a build deletes the image that had its name before, and the nodes still need

@@ -4,8 +4,10 @@ import { PREVIOUS } from "../../lib/engine/labels";
 import type { Backend } from "../../lib/plan/topology";
 import { suffixOf } from "../../lib/settings/nodeName";
 
+type Engine = Pick<Host, "containers">;
+
 /** Names of the declared nodes whose containers run. */
-export function listRunningNodes({ nodes }: Backend, { containers }: Host): Set<string> {
+export function listRunningNodes({ nodes }: Backend, { containers }: Engine): Set<string> {
   const ownRunning = containers.filter(({ own, state }) => own && state === "running");
   const names = new Set(ownRunning.map(({ name }) => name));
   const running = nodes.filter(({ containerName }) => names.has(containerName));
@@ -13,7 +15,7 @@ export function listRunningNodes({ nodes }: Backend, { containers }: Host): Set<
 }
 
 /** Names of the declared nodes that have a container, even a stopped or parked one. */
-export function listExistingNodes({ nodes }: Backend, { containers }: Host): Set<string> {
+export function listExistingNodes({ nodes }: Backend, { containers }: Engine): Set<string> {
   const names = new Set(containers.filter(({ own }) => own).map(({ name }) => name));
   const existing = nodes.filter(
     ({ containerName }) => names.has(containerName) || names.has(containerName + PREVIOUS),
@@ -28,7 +30,7 @@ export function isNodeOf({ service }: Pick<Backend, "service">, name: string): b
 }
 
 /** Whether any node of the service runs, including surplus and spare nodes, or is parked and will run again. */
-export function hasNodeThatCanServe(backend: Backend, { containers }: Host): boolean {
+export function hasNodeThatCanServe(backend: Backend, { containers }: Engine): boolean {
   const { namePrefix } = backend.config;
   return containers.some(({ name, own, state }) => {
     if (!own || !name.startsWith(namePrefix)) return false;

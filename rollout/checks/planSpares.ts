@@ -15,7 +15,11 @@ import { hasNodeThatCanServe } from "./nodes";
  *
  * @param site the topology of all services
  */
-export function planSpares(site: Topology, backend: Backend, host: Host): SparePlan {
+export function planSpares(
+  site: Topology,
+  backend: Backend,
+  host: Pick<Host, "containers" | "neighbours">,
+): SparePlan {
   const { config, nodes: replaced, service } = backend;
   const { containers, neighbours = Infinity } = host;
   const base = service ? `${service}.spare` : "spare";
@@ -64,7 +68,7 @@ export function planSpares(site: Topology, backend: Backend, host: Host): SpareP
 export const findOrder = ({ app, config }: Backend) => config.updateOrder || app.rollout?.order;
 
 /** Why an update must not run an extra container of the application; undefined if it may. */
-function findStopFirstReason(backend: Backend, host: Host): string | undefined {
+function findStopFirstReason(backend: Backend, host: Pick<Host, "containers">): string | undefined {
   const { rollout } = backend.app;
   const [{ containerName, name }, ...others] = backend.nodes;
   const order = findOrder(backend);

@@ -27,6 +27,11 @@ export interface SwarmLoadBalancerArgs {
 
 /** A balancer on each engine of a Swarm, and their common configuration. */
 export class SwarmLoadBalancer extends LabComponent {
+  /** Changes when the balancers are replaced. */
+  readonly run: pulumi.Output<string>;
+  /** The text of haproxy.cfg. It resolves when the site serves. */
+  readonly text: pulumi.Output<string>;
+
   constructor(name: string, args: SwarmLoadBalancerArgs, opts: pulumi.ComponentResourceOptions) {
     super("SwarmLoadBalancer", name, opts);
     const { topology, image, nodes, existing, swarm } = args;
@@ -42,7 +47,8 @@ export class SwarmLoadBalancer extends LabComponent {
       "declaration",
       {
         name: `${topology.network.name}-declaration-${revisionOf(declaration)}`,
-        data: Buffer.from(data).toString("base64"),
+        // As a secret, the text stays out of previews, which show the diff of haproxy.cfg instead.
+        data: pulumi.secret(Buffer.from(data).toString("base64")),
       },
       { ...child, deleteBeforeReplace: false },
     );
@@ -75,7 +81,13 @@ export class SwarmLoadBalancer extends LabComponent {
       __proxy: { template, settings },
     };
     const options = { ...child, timeoutSeconds: readyTimeout };
-    new LabResource("SwarmHaproxyConfig", "haproxy.cfg", inputs, options);
+    const config = new SwarmHaproxyConfig("SwarmHaproxyConfig", "haproxy.cfg", inputs, options);
+    this.run = service.run;
+    this.text = config.text;
     this.registerOutputs({});
   }
+}
+
+class SwarmHaproxyConfig extends LabResource {
+  declare readonly text: pulumi.Output<string>;
 }

@@ -32,6 +32,7 @@ export type SwarmImagesProperties = pulumi.Unwrap<SwarmImagesInputs>;
 export const swarmImages: ResourceType<SwarmImagesProperties> = {
   /** A new login alone changes nothing, because the engines have the images already. */
   diff: (last, news) => diffParts([...IMAGES, "__constraints"], last, news),
+  bookkeeping: { inputs: IMAGES, action: "pull the new images on all engines" },
 
   async apply(news, context, last) {
     const hasNewPlacement = !isDeepStrictEqual(last?.__constraints, news.__constraints);

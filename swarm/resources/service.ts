@@ -6,7 +6,8 @@ import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import { SERVICE_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 import { compareInputs, LABELS } from "../../plugins/containers/inputs";
-import type { ResourceType } from "../../plugins/resourceType";
+import { diffParts } from "../../plugins/diff";
+import { UNKNOWN, type ResourceType } from "../../plugins/resourceType";
 
 /** Time in which a Swarm removes the container of a task that has exited. */
 const REMOVAL_MS = 10_000;
@@ -36,18 +37,34 @@ interface ServiceInfo {
   UpdateStatus?: { State: string };
 }
 
+const compared = compareInputs<Inputs>(
+  { name: {}, labels: LABELS, spec: {}, login: {} },
+  (property, oldValue, newValue) => {
+    if (property !== "spec") return property === "name" ? "replace" : "update";
+    const networksOf = (spec: unknown) => (spec as ServiceSpec).TaskTemplate?.Networks;
+    // `newValue` is unknown if Pulumi is about to replace the network. The service must then be deleted first.
+    const isSame = !oldValue || isDeepStrictEqual(networksOf(oldValue), networksOf(newValue));
+    return isSame && typeof newValue === "object" ? "update" : "replace";
+  },
+);
+
 /** A service of a Swarm. Nothing here waits until its tasks run; the balancers report that. */
-export const swarmService: ResourceType<Inputs> = {
-  ...compareInputs(
-    { name: {}, labels: LABELS, spec: {}, login: {} },
-    (property, oldValue, newValue) => {
-      if (property !== "spec") return property === "name" ? "replace" : "update";
-      const networksOf = (spec: unknown) => (spec as ServiceSpec).TaskTemplate?.Networks;
-      // `newValue` is unknown if Pulumi is about to replace the network. The service must then be deleted first.
-      const isSame = !oldValue || isDeepStrictEqual(networksOf(oldValue), networksOf(newValue));
-      return isSame && typeof newValue === "object" ? "update" : "replace";
-    },
-  ),
+export const swarmService: ResourceType<Inputs, { run?: string }> = {
+  ...compared,
+
+  diff(olds, news) {
+    const { spec, ...others } = compared.diff(olds, news);
+    if (spec === undefined) return others;
+    // With only the property's name, a preview would print the whole `spec`.
+    const parts = spec === "update" ? diffParts(["spec"], olds, news) : {};
+    return { ...others, ...(Object.keys(parts).length > 0 ? parts : { spec }) };
+  },
+
+  // A new login or label replaces no task, which a preview can show only if it knows the output.
+  begin: (inputs, { id }, last) =>
+    last && !JSON.stringify(inputs.spec).includes(UNKNOWN)
+      ? { run: fingerprintOf(id, inputs) }
+      : {},
 
   async apply(inputs, context, last) {
     const id = last ? context.id : await create(inputs);

@@ -8,6 +8,7 @@ import type { ProxySettings } from "../../lib/haproxy/proxySettings";
 import type { ResourceType } from "../../plugins/resourceType";
 import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/balancer";
 import { diffParts, diffReplacedNodes, listReplaced } from "../../plugins/diff";
+import { formatOutcome } from "../../summary/outcome";
 import { isUp, listWaiting } from "./waiting";
 import type { WatchTargets } from "../../rollout/health/watch";
 
@@ -41,6 +42,7 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
     ...diffReplacedNodes("runs", last.runs, news.runs),
     ...(news.waiting ? { waiting: "add" } : {}),
   }),
+  bookkeeping: { inputs: ["runs", "balancerRun"], action: "wait until the nodes are healthy" },
 
   /**
    * Waits until the balancers on all engines send requests to the nodes.
@@ -91,6 +93,9 @@ export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
       everyMs: SLOW_POLL_INTERVAL_MS,
       seconds,
     });
+    if (!isLastStep) return;
+    const before = last && { nodes: last.runs, balancer: last.balancerRun };
+    context.log("info", formatOutcome(before, { nodes: runs, balancer: balancerRun }));
   },
 
   /**

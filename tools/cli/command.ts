@@ -42,10 +42,13 @@ export interface Command<T extends Options = Options> extends Scope {
   run(values: Values<T>, operands: string[]): Promise<number | void>;
 }
 
-/** Infers the types of the options for `run`. Every command with `--stack` also gets `--site`. */
+export const worksOnOneStack = ({ options }: Pick<Command, "options">): boolean =>
+  "stack" in options && !options.stack.isRepeated;
+
+/** Infers the types of the options for `run`. Every command that works on one stack also gets `--site`. */
 export const command = <const T extends Options>(declaration: Command<T>): Command => ({
   ...declaration,
-  options: { ...declaration.options, ...("stack" in declaration.options && { site: SITE }) },
+  options: { ...declaration.options, ...(worksOnOneStack(declaration) && { site: SITE }) },
 });
 
 /** The `--stack` option of all commands that work on one site. */

@@ -1,6 +1,7 @@
 /** The lines that the ignore files of a project need. */
 import { join, relative } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
+import { INIT_FILES } from "../../lib/checks/checkContext";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../hosting/compose/buildContexts";
@@ -10,8 +11,10 @@ import { STATE } from "../setup/paths";
 /** Lines that keep the state and its secrets out of git. */
 const GIT_IGNORED = [`${STATE}/`, "node_modules/"];
 
+const PROJECT_FILES = [STATE, "Pulumi.*.yaml", ...INIT_FILES, "node_modules"];
+
 /** Lines that keep the state out of images, along with everything else that changes with each command or commit. */
-export const DOCKER_IGNORED = [STATE, "Pulumi.*.yaml", "node_modules", ".git"];
+export const DOCKER_IGNORED = [...PROJECT_FILES, ".git"];
 
 /** Otherwise, with `COPY . .`, opening a folder in the Finder or a file in an editor would produce a new version. */
 const STRAY_IGNORED = STRAY_FILES.map((name) => `**/${name}`);
@@ -53,15 +56,14 @@ export function completeIgnored(
  */
 export function listIgnored(app: Sources): Map<string, string[]> {
   const ignored = new Map([[".gitignore", GIT_IGNORED]]);
-  const [state, settings, packages, commits] = DOCKER_IGNORED;
   const add = (file: string, lines: string[]) =>
     ignored.set(file, [...new Set([...(ignored.get(file) ?? []), ...lines])]);
   for (const files of listContexts(app)) {
     const project = relative(files.folder, ".");
     if (project.startsWith("..")) continue;
-    const projectFiles = [state, settings, packages].map((line) => join(project, line));
+    const projectFiles = PROJECT_FILES.map((line) => join(project, line));
     // npm may also have installed packages at the root of the build context.
-    add(findIgnoreFile(files), [...projectFiles, packages, commits, ...STRAY_IGNORED]);
+    add(findIgnoreFile(files), [...projectFiles, "node_modules", ".git", ...STRAY_IGNORED]);
   }
   // No build context contains the project yet, but the user may add one later.
   if (ignored.size === 1) add(".dockerignore", [...DOCKER_IGNORED, ...STRAY_IGNORED]);

@@ -1,90 +1,101 @@
-/** Formats what a change does to a deployed site as Markdown, for a comment on a pull request. */
-import type { StepEventMetadata } from "@pulumi/pulumi/automation";
+/** Formats a review as Markdown, for a comment on a pull request. */
 import { createTwoFilesPatch } from "diff";
-import type { GitRevision } from "./version";
-
-/** The result of a review. */
-export interface ReviewResult {
-  base: GitRevision;
-  head: GitRevision;
-  /** The text of haproxy.cfg before and after the change. */
-  config: { before: string; after: string };
-  /** What the preview changes. */
-  steps: Pick<StepEventMetadata, "op" | "urn" | "type" | "keys">[];
-  /** Number of unchanged resources. */
-  unchanged: number;
-  /** The warnings of the preview, which Pulumi prints separately from its text. */
-  warnings: string[];
-  /** The whole preview, as Pulumi prints it. */
-  text: string;
-}
+import { formatBlock, formatCode, formatText } from "./escape";
+import type { PreviewFacts } from "./events";
+import type { GitRevision } from "./git";
+import { isAffected, type Review, type StackReview } from "./result";
 
 /** Marks the text, so that a workflow that writes comments can find and edit its last one. */
 const MARKER = "<!-- npx scaling-lab review -->";
 
-/** The operations in the order of the summary. */
-const OPERATIONS = ["create", "update", "replace", "delete"];
+/** GitHub limits a comment to 65,536 characters. The code blocks of all stacks share this part of it. */
+const MAX_BLOCK_BYTES = 45_000;
+const BLOCKS_PER_STACK = 3;
 
-/** GitHub limits a comment to 65,536 characters, which two long texts and the warnings have to share. */
-const MAX_TEXT_LENGTH = 25_000;
-const MAX_WARNINGS_LENGTH = 8000;
-
-/** The comment: a summary, the warnings, the diff of haproxy.cfg, the resources, and the collapsed full preview. */
-export function formatReview(findings: ReviewResult): string {
-  const { base, head, config, steps, text, warnings } = findings;
-  const diff = formatDiff(config);
-  const parts = [
-    `${MARKER}\n### ${summarize(findings, diff)}`,
-    `${formatVersion(head)} against ${formatVersion(base)}`,
-  ];
-  if (warnings.length > 0) {
-    parts.push("#### Warnings", fence(warnings.join("\n"), "text", MAX_WARNINGS_LENGTH));
-  }
-  if (diff) parts.push("#### haproxy.cfg", fence(diff));
-  if (steps.length > 0) {
-    parts.push("#### Resources", formatSteps(steps));
-    const preview = text.replace(/^Previewing update.*\n+/, "").trimEnd();
-    parts.push("<details><summary>The whole preview</summary>", fence(preview), "</details>");
-  }
-  return `${parts.join("\n\n")}\n`;
+/** The affected stacks come first. Each begins with the effect and its cause, and ends with the folded preview. */
+export function formatReview({ base, head, stacks }: Review): string {
+  const affected = stacks.filter(isAffected);
+  const maxBytes = Math.floor(MAX_BLOCK_BYTES / BLOCKS_PER_STACK / Math.max(1, affected.length));
+  const sections = [...affected, ...stacks.filter((stack) => !isAffected(stack))].flatMap((stack) =>
+    formatStack(stack, maxBytes),
+  );
+  const footer =
+    `<sub>${formatVersion(head)} against a healthy deployment of ${formatVersion(base)}. ` +
+    "Not examined: the running site, files outside of git, and the content of images.</sub>";
+  return `${MARKER}\n${[...sections, footer].join("\n\n")}\n`;
 }
 
-const formatVersion = ({ name, commit }: GitRevision) =>
-  !commit || commit.startsWith(name) ? `\`${name}\`` : `\`${name}\` (${commit.slice(0, 12)})`;
+function formatVersion({ name, commit }: GitRevision): string {
+  if (!commit) return name;
+  const short = commit.slice(0, 12);
+  return commit.startsWith(name) ? formatCode(short) : `${formatCode(name)} (${short})`;
+}
 
-/** A unified diff without the file header; empty if nothing differs. */
-function formatDiff({ before, after }: ReviewResult["config"]): string {
-  if (before === after) return "";
-  const patch = createTwoFilesPatch("", "", before, after);
+function formatStack(stack: StackReview, maxBytes: number): string[] {
+  const { error, name, preview } = stack;
+  const parts = [`### Stack ${formatCode(name)}: ${formatText(findHeadline(stack))}`];
+  const facts = listFacts(stack).map((fact) => `- ${formatText(fact)}`);
+  if (preview?.isRisky) parts.push(["[!WARNING]", ...facts].map((line) => `> ${line}`).join("\n"));
+  else if (facts.length > 0) parts.push(facts.join("\n"));
+  if (error) parts.push(formatBlock(error, "text", maxBytes));
+  if (!preview) return parts;
+
+  const { config, steps, text, warnings } = preview;
+  if (warnings.length > 0) {
+    parts.push("New warnings:", formatBlock(warnings.join("\n"), "text", maxBytes));
+  }
+  // For a new site, the diff would be the whole file.
+  if (config.before !== "" && config.before !== config.after) {
+    parts.push("haproxy.cfg:", formatBlock(formatDiff(config), "diff", maxBytes));
+  }
+  if (steps.length > 0) {
+    const resources = text.replace(/^Previewing update.*\n+/, "").trimEnd();
+    parts.push(
+      `<details><summary>Pulumi's preview: ${countSteps(preview)}</summary>`,
+      formatBlock(resources, "diff", maxBytes),
+      "</details>",
+    );
+  }
+  return parts;
+}
+
+function findHeadline({ error, kind, notes, preview, unexamined }: StackReview): string {
+  if (error) return "Not examined, because of an error.";
+  if (kind === "removed") return "Not examined, because its file is deleted.";
+  if (unexamined.some(({ hasChanged }) => hasChanged)) return "Only partly examined.";
+  if (preview && preview.steps.length > 0) {
+    return preview.summary[0] ?? `Resources: ${countSteps(preview)}.`;
+  }
+  if (notes.length > 0) return "Changes mounted files.";
+  return unexamined.length > 0 ? "No change in what was examined." : "No change.";
+}
+
+function listFacts(stack: StackReview): string[] {
+  const { kind, notes, preview, unexamined } = stack;
+  const facts: string[] = [];
+  const namesIf = (isChanged: boolean) =>
+    unexamined.filter(({ hasChanged }) => hasChanged === isChanged).map(({ name }) => name);
+  for (const name of namesIf(true)) facts.push(`Changed, with an unknown effect: ${name}.`);
+  const headline = findHeadline(stack);
+  facts.push(...(preview?.summary ?? []).filter((line) => line !== headline), ...notes);
+  if (kind === "new") facts.push("The stack's file is new, so the stack counts as not deployed.");
+  if (kind === "removed") facts.push("A deployed site keeps running until someone destroys it.");
+  if (namesIf(false).length > 0) facts.push(`Not examined: ${namesIf(false).join("; ")}.`);
+  return facts;
+}
+
+/** A unified diff without the file header. */
+function formatDiff({ before, after }: PreviewFacts["config"]): string {
+  const patch = createTwoFilesPatch("", "", before, after, "", "", { context: 2 });
   return patch.slice(patch.indexOf("@@")).trimEnd();
 }
 
-/** The whole change in one line. */
-function summarize({ steps, unchanged }: ReviewResult, diff: string): string {
-  const counts = OPERATIONS.map((op) => ({
-    op,
-    count: steps.filter((step) => step.op === op).length,
-  }));
-  const parts = counts.filter(({ count }) => count).map(({ op, count }) => `${count} to ${op}`);
-  const countLines = (sign: string) => diff.split("\n").filter((line) => line[0] === sign).length;
-  const lines = diff ? `+${countLines("+")} −${countLines("-")} lines` : "unchanged";
-  return `${[...parts, `${unchanged} unchanged`].join(", ")}; haproxy.cfg ${lines}`;
-}
-
-function formatSteps(steps: ReviewResult["steps"]): string {
-  const rows = steps.map(({ op, urn, type, keys = [] }) => {
-    const reasons = keys.map((key) => `\`${key}\``).join(", ");
-    return `| ${op} | \`${urn.split("::").at(-1)}\` | \`${type}\` | ${reasons} |`;
-  });
-  const header = ["| operation | resource | type | because of |", "| --- | --- | --- | --- |"];
-  return [...header, ...rows.sort()].join("\n");
-}
-
-/** A fenced code block. Its fence is longer than any fence in the text. */
-function fence(text: string, language = "diff", limit = MAX_TEXT_LENGTH): string {
-  const end = text.lastIndexOf("\n", limit) + 1;
-  const truncated = `${text.slice(0, end)}… shortened, because a comment cannot be longer`;
-  const longest = Math.max(2, ...(text.match(/`+/g) ?? []).map(({ length }) => length));
-  const ticks = "`".repeat(longest + 1);
-  return `${ticks}${language}\n${text.length > limit ? truncated : text}\n${ticks}`;
+/** Such as `1 to create, 1 to update`. */
+function countSteps({ steps }: PreviewFacts): string {
+  const counts: string[] = [];
+  for (const operation of ["create", "update", "replace", "delete"]) {
+    const { length } = steps.filter(({ op }) => op === operation);
+    if (length > 0) counts.push(`${length} to ${operation}`);
+  }
+  return counts.join(", ");
 }

@@ -1,82 +1,195 @@
-/** Previews one version of the project on top of another. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+/** Previews one version of the project on top of another, for each stack. */
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { FIRST_STACK } from "../setup/paths";
+import { join, relative } from "node:path";
+import { listMounts } from "../../hosting/checks/mounts";
+import type { ComposeModel } from "../../hosting/compose/model";
+import { Interruption } from "../../lib/engine/spawnAsync";
+import { formatList } from "../../lib/text/formatList";
 import { capturePulumi } from "../stack/runPulumi";
-import { toPlainText } from "../stack/update";
-import { parseEvents } from "./events";
-import type { ReviewResult } from "./markdown";
+import { completeCompose } from "./composeFiles";
+import { listLockFiles, providePackages, usePlugins, type Copy } from "./copy";
+import { readEvents, readPreviewFacts } from "./events";
+import { checkOut, findPrefix, listChangedFiles, listStackFiles, resolveVersion } from "./git";
+import type { ChangedFile, Version } from "./git";
+import type { Review, StackReview } from "./result";
+import { takeSettings } from "./settings";
 import { simulateDeployment, type PulumiRunner } from "./simulate";
-import { resolveRevision, checkOutRevision, type GitRevision } from "./version";
+import { planStacks, type PlannedStack } from "./stacks";
+
+export interface ReviewRequest {
+  base: string;
+  /** By default the working tree. */
+  head?: string;
+  /** By default all stacks. */
+  stacks?: string[];
+}
+
+/** What a stack's base leaves for the preview of its head. */
+interface DeployedBase {
+  /** See ReviewSettings. */
+  unknown: Record<string, string>;
+  /** The warnings that are not due to the change. */
+  warnings: string[];
+}
 
 /**
  * Creates a temporary state in which the base is deployed, and previews the head on it. The plugins run in dry-run mode
  * and create nothing, so a running site may use the same names and ports.
  *
- * @param head a git reference; by default the working tree
- * @throws Error if there is no such commit; if the base has resources without a dry-run mode; with Pulumi's output if a
- * version has an error
+ * @throws Error if there is no such commit or stack. The error of one stack is part of the result.
  */
 export async function previewOnBase(
-  base: string,
-  head: string | undefined,
+  request: ReviewRequest,
   log: (line: string) => void,
-): Promise<ReviewResult> {
-  const before = resolveRevision(base);
-  const after = resolveRevision(head);
-  const folder = mkdtempSync(join(tmpdir(), "lab-review-"));
-  const events = join(folder, "events");
-  const env = {
-    ...process.env,
-    SCALING_LAB_PRETEND: "true",
-    PULUMI_BACKEND_URL: `file://${folder}`,
-    // An empty passphrase is enough, because the state is removed afterwards.
-    PULUMI_CONFIG_PASSPHRASE: "",
-    PULUMI_CONFIG_PASSPHRASE_FILE: undefined,
-    // Enables the CLI's `--event-log` option.
-    PULUMI_DEBUG_COMMANDS: "true",
-  };
-  const open = async (version: GitRevision): Promise<PulumiRunner> => {
-    log(`reading ${version.name}`);
-    const { cwd, settings } = checkOutRevision(version, folder, log);
-    const pulumi = async (...words: string[]) => {
-      const options = ["--stack", FIRST_STACK, "--non-interactive", "--color", "never"];
-      const output = await capturePulumi([...words, ...options], { cwd, env });
-      return output.replaceAll(cwd, ".");
-    };
-    if (version === before) await pulumi("stack", "init", "--no-select");
-    await pulumi("config", "set-all", "--json", settings);
-    return pulumi;
-  };
+): Promise<Review> {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), "lab-review-")));
   try {
-    await simulateDeployment(before, await open(before), join(folder, "base-events"));
-    const pulumi = await open(after);
-    const text = await pulumi("preview", "--diff", "--suppress-progress", "--event-log", events);
-    return { base: before, head: after, text, ...parsePreviewEvents(readFileSync(events, "utf8")) };
+    const base = resolveVersion(request.base, folder);
+    const head = resolveVersion(request.head, folder);
+    const changed = listChangedFiles(base, head);
+    const planned = planStacks({
+      base: listStackFiles(base),
+      head: listStackFiles(head),
+      requested: request.stacks,
+      changed: changed.map(({ path }) => relative(findPrefix(), path)),
+    });
+    const workspace = new Workspace(folder, changed, log);
+    const previewed = planned.filter(({ kind }) => kind === "existing" || kind === "new");
+    const reviews = await workspace.previewStacks(previewed, base, head);
+    const stacks = planned.map(
+      (stack) => reviews.get(stack.name) ?? { ...stack, notes: [], unexamined: [] },
+    );
+    return { base, head, stacks };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-/** @param lines one JSON object per line */
-export function parsePreviewEvents(lines: string): Omit<ReviewResult, "base" | "head" | "text"> {
-  const events = parseEvents(lines);
-  const steps = events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata ?? []);
-  const config = steps.find(({ type }) => type.endsWith("HaproxyConfig"));
-  const before = String(config?.old?.inputs.text ?? "");
-  const after = String(config?.new?.inputs.text ?? "");
-  const warnings = events
-    .flatMap(({ diagnosticEvent }) => diagnosticEvent ?? [])
-    .filter(({ severity }) => severity === "warning")
-    .map(({ message }) => toPlainText(message));
-  return {
-    config: { before, after },
-    warnings: [...new Set(warnings)],
-    // Pulumi lists a replacement three times: as a whole and as its two parts. Providers are not part of the site.
-    steps: steps
-      .filter(({ type }) => !type.startsWith("pulumi:providers:"))
-      .filter(({ op }) => !/^(same|create-replacement|delete-replaced)$/.test(op)),
-    unchanged: events.find((event) => event.summaryEvent)?.summaryEvent?.resourceChanges.same ?? 0,
-  };
+/** The temporary folder of a review, with the state and with one version at a time. */
+class Workspace {
+  constructor(
+    private readonly folder: string,
+    private readonly changed: ChangedFile[],
+    private readonly log: (line: string) => void,
+  ) {}
+
+  async previewStacks(stacks: PlannedStack[], base: Version, head: Version) {
+    const reviews = new Map<string, StackReview>();
+    const attempt = async (stack: PlannedStack, version: Version, work: () => Promise<void>) => {
+      this.log(`reading stack ${stack.name} of ${version.name}`);
+      try {
+        await work();
+      } catch (error) {
+        if (error instanceof Interruption) throw error;
+        const message = `stack ${stack.name} of ${version.name}: ${(error as Error).message}`;
+        reviews.set(stack.name, { ...stack, notes: [], unexamined: [], error: message });
+      }
+    };
+
+    const bases = new Map<string, DeployedBase>();
+    const existing = stacks.filter(({ kind }) => kind === "existing");
+    if (existing.length > 0) {
+      const copy = await this.open(base);
+      for (const stack of existing) {
+        await attempt(stack, base, async () => {
+          bases.set(stack.name, await this.deploy(stack.name, copy));
+        });
+      }
+    }
+    const remaining = stacks.filter(({ name }) => !reviews.has(name));
+    if (remaining.length > 0) {
+      const copy = await this.open(head);
+      for (const stack of remaining) {
+        await attempt(stack, head, async () => {
+          reviews.set(stack.name, await this.preview(stack, copy, bases.get(stack.name)));
+        });
+      }
+    }
+    return reviews;
+  }
+
+  private async open(version: Version): Promise<Copy> {
+    const root = checkOut(version, this.folder);
+    const copy = { root, cwd: join(root, findPrefix(), ".") };
+    const lockFiles = listLockFiles();
+    const haveSamePackages = !this.changed.some(({ path }) => lockFiles.includes(path));
+    await providePackages(copy, haveSamePackages);
+    if (!usePlugins(copy)) {
+      this.log(`${version.name} is so old that its names and ports must be free here`);
+    }
+    return copy;
+  }
+
+  /** Gives a stack the settings of the version in the copy. */
+  private async configure(stack: string, copy: Copy, isNew: boolean) {
+    const { app, unknown, values } = takeSettings(stack, copy);
+    const compose = completeCompose(app, copy);
+    const pulumi = this.connect(stack, copy);
+    if (isNew) await pulumi("stack", "init", "--no-select");
+    await pulumi("config", "set-all", "--json", JSON.stringify(values));
+    return { ...compose, pulumi, unknown };
+  }
+
+  private connect(stack: string, { cwd }: Copy): PulumiRunner {
+    const env = {
+      ...process.env,
+      SCALING_LAB_PRETEND: "true",
+      PULUMI_BACKEND_URL: `file://${this.folder}`,
+      // An empty passphrase is enough, because the state is removed afterwards.
+      PULUMI_CONFIG_PASSPHRASE: "",
+      PULUMI_CONFIG_PASSPHRASE_FILE: undefined,
+      // Enables the CLI's `--event-log` option.
+      PULUMI_DEBUG_COMMANDS: "true",
+    };
+    const options = [`--stack=${stack}`, "--non-interactive", "--color", "never"];
+    return (...words) => capturePulumi([...words, ...options], { cwd, env });
+  }
+
+  private async deploy(stack: string, copy: Copy): Promise<DeployedBase> {
+    const { pulumi, supplied, unknown } = await this.configure(stack, copy, true);
+    const events = await simulateDeployment(pulumi, join(this.folder, `${stack}.base`));
+    for (const name of supplied) unknown[`${name}, which is not in git`] = "";
+    return { unknown, warnings: readPreviewFacts(events).warnings };
+  }
+
+  private async preview(stack: PlannedStack, copy: Copy, base?: DeployedBase) {
+    const { model, pulumi, supplied, unknown } = await this.configure(stack.name, copy, !base);
+    const file = join(this.folder, `${stack.name}.head`);
+    const text = await pulumi("preview", "--diff", "--suppress-progress", "--event-log", file);
+    const facts = readPreviewFacts(readEvents(file));
+    const withoutCopy = (line: string) => line.replaceAll(copy.cwd, ".");
+
+    for (const name of supplied) unknown[`${name}, which is not in git`] = "";
+    for (const { path, isSubmodule } of this.changed) {
+      if (isSubmodule) unknown[`the submodule ${path}`] = "changed";
+    }
+    const before = base?.unknown ?? {};
+    const unexamined = Object.keys({ ...before, ...unknown }).map((name) => {
+      return { name, hasChanged: (before[name] ?? "") !== (unknown[name] ?? "") };
+    });
+    const preview = {
+      ...facts,
+      summary: facts.summary.map(withoutCopy),
+      warnings: facts.warnings.filter((line) => !base?.warnings.includes(line)).map(withoutCopy),
+      text: withoutCopy(text),
+    };
+    const notes = model ? this.listMountNotes(model, copy) : [];
+    return { ...stack, preview, notes, unexamined } satisfies StackReview;
+  }
+
+  /** Pulumi does not compare mounted files, but their containers see each change. */
+  private listMountNotes(model: ComposeModel, { root }: Copy): string[] {
+    const notes = new Set<string>();
+    for (const { name, path } of listMounts({ compose: { model } })) {
+      const mounted = this.changed
+        .map((file) => file.path)
+        .filter((file) => !relative(path, join(root, file)).startsWith(".."));
+      if (mounted.length === 0) continue;
+      notes.add(
+        `${name} mounts ${formatList(mounted)}. It sees the change as soon as the server has it, without a restart or a check.`,
+      );
+    }
+    return [...notes];
+  }
 }

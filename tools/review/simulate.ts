@@ -1,8 +1,7 @@
 /** Fills a temporary state as if a version were deployed. Only this package's providers have such a dry-run mode. */
-import { existsSync, readFileSync } from "node:fs";
+import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { formatResources, isForeign, SITE_PACKAGES } from "../stack/ownership";
-import { parseEvents } from "./events";
-import type { GitRevision } from "./version";
+import { readEvents } from "./events";
 
 /** Runs the Pulumi CLI for one version, and returns its output. */
 export type PulumiRunner = (...words: string[]) => Promise<string>;
@@ -12,35 +11,37 @@ const DRY_RUN_URNS = SITE_PACKAGES.flatMap((name) => [`**::${name}:*:*::**`, `**
 
 /**
  * @param log a file for Pulumi's events
+ * @returns the events of the preview
  * @throws before the update, if the preview has a resource whose provider has no dry-run mode
  */
-export async function simulateDeployment(version: GitRevision, pulumi: PulumiRunner, log: string) {
-  let declared: ReturnType<typeof readDeclared>;
+export async function simulateDeployment(pulumi: PulumiRunner, log: string) {
+  let events: EngineEvent[];
   try {
     await pulumi("preview", "--suppress-progress", "--event-log", log);
   } finally {
     // Also checks after a failed preview: another provider may be the cause, because its credentials are digests here.
-    declared = readDeclared(log);
-    refuseForeign(version, declared);
+    events = readEvents(log);
+    refuseForeign(events);
   }
   // An update can declare more than its preview, for example inside `apply`. Pulumi skips whatever is not a target.
-  const others = declared.filter(({ type }) => !SITE_PACKAGES.includes(type.split(":")[0]));
+  const others = listDeclared(events).filter(
+    ({ type }) => !SITE_PACKAGES.includes(type.split(":")[0]),
+  );
   const targets = [...DRY_RUN_URNS, ...others.map(({ urn }) => urn)].map(
     (urn) => `--target=${urn}`,
   );
   await pulumi("up", "--yes", "--skip-preview", "--suppress-progress", ...targets);
+  return events;
 }
 
-const readDeclared = (log: string) =>
-  parseEvents(existsSync(log) ? readFileSync(log, "utf8") : "").flatMap(
-    ({ resourcePreEvent }) => resourcePreEvent?.metadata.new ?? [],
-  );
+const listDeclared = (events: EngineEvent[]) =>
+  events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata.new ?? []);
 
-function refuseForeign({ name }: GitRevision, declared: ReturnType<typeof readDeclared>): void {
-  const foreign = declared.filter(isForeign);
+function refuseForeign(events: EngineEvent[]): void {
+  const foreign = listDeclared(events).filter(isForeign);
   if (foreign.length === 0) return;
   throw new Error(
-    `BASE: the program of ${name} declares ${formatResources(foreign)}, and review can only simulate a deployment of the ` +
+    `the program declares ${formatResources(foreign)}, and review can only simulate a deployment of the ` +
       "package's own program, so nothing was created. To see what a commit changes, check it out, then run: npx pulumi preview --diff",
   );
 }

@@ -5,6 +5,7 @@ import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { omit } from "../../hosting/compose/model";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 import { formatUnattended, type Unattended } from "../../lib/plan/unattended";
+import { ACTION } from "../../plugins/protocol";
 import { settingsOf } from "../setup/paths";
 import { streamPulumiEvents } from "./update";
 
@@ -33,6 +34,9 @@ const OPS: Record<string, PreviewStep["op"] | undefined> = {
 /** A replacement has three events. Only `create-replacement` is kept, because it carries the reason. */
 const IGNORED_OPS = ["same", "read", "replace", "delete-replaced"];
 
+const isWithin = (path: string, input: string) =>
+  path === input || path.startsWith(`${input}.`) || path.startsWith(`${input}[`);
+
 /** @returns undefined if the event is not a change */
 export function parseStep({ resourcePreEvent }: EngineEvent): PreviewStep | undefined {
   if (!resourcePreEvent) return undefined;
@@ -41,20 +45,21 @@ export function parseStep({ resourcePreEvent }: EngineEvent): PreviewStep | unde
   if (IGNORED_OPS.includes(op) || !(next ?? old)?.custom) return undefined;
   const before = old?.inputs.__declaration as Declaration | undefined;
   const after = next?.inputs.__declaration as Declaration | undefined;
+  // The detailed diff leaves out bookkeeping, such as digests; see plugins/resourceType.ts.
+  const shown = Object.keys(detailedDiff ?? {});
+  const unshown = (diffs ?? []).filter((input) => !shown.some((path) => isWithin(path, input)));
   return {
     op: OPS[op] ?? "other",
     urn,
     type: type.split(":").at(-1)!,
     name: urn.split("::").at(-1)!,
-    paths: detailedDiff ? Object.keys(detailedDiff) : (diffs ?? []),
+    paths: [...shown, ...unshown].filter((path) => path !== ACTION),
     ...(before && after && { declarations: [before, after] }),
   };
 }
 
 /** Whether a step changes an existing resource, and only these inputs of it. */
 export function changesOnly({ op, paths }: PreviewStep, ...inputs: string[]): boolean {
-  const isWithin = (path: string, input: string) =>
-    path === input || path.startsWith(`${input}.`) || path.startsWith(`${input}[`);
   // Pulumi names no path if it replaces a resource because of another one.
   const isExplained = op === "update" || (op === "replace" && paths.length > 0);
   return isExplained && paths.every((path) => inputs.some((input) => isWithin(path, input)));

@@ -5,7 +5,7 @@ import { planTopology } from "../../../../lib/plan/planTopology";
 import {
   checkContext,
   listFolderContext,
-  listGitWarnings,
+  listContextWarnings,
 } from "../../../../lib/checks/checkContext";
 import { DOCKER_IGNORED } from "../../../../tools/init/ignored";
 import { LAB } from "../../../support/labConfig";
@@ -29,7 +29,7 @@ afterEach(() => {
 const check = (app: string) => {
   const lab = { topology: planTopology({ ...LAB, app }) };
   const contexts = listFolderContext(lab.topology.app.folder);
-  return [...checkContext(contexts, LAB.stack), ...listGitWarnings(contexts)].map((text) =>
+  return [...checkContext(contexts, LAB.stack), ...listContextWarnings(contexts)].map((text) =>
     text.split(": ").at(-1),
   );
 };

@@ -1,0 +1,107 @@
+/** What an update does to the services that Docker Compose runs, and to the data of all services. Pure functions. */
+import { formatList } from "../../lib/text/formatList";
+import { isUnknown } from "../../plugins/resourceType";
+import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../summary/effects";
+import { isServiceChanged, type Replaceable } from "./changes";
+import { mapValues, omit, type ComposeModel, type Service } from "./model";
+import { isConfigMount, isScratch } from "./sharedData";
+
+/** One of the two parts of a project; see split.ts. */
+export interface ProjectPart extends Replaceable, Pick<ComposeModel, "volumes"> {
+  __folder: string;
+}
+
+export interface PartChange {
+  /** Undefined if the part is new. */
+  last?: ProjectPart;
+  next: ProjectPart;
+  /** The services that run as nodes, before and after the update. */
+  onNodes: { last: string[]; next: string[] };
+  /** The services that are no longer in the compose file. */
+  removed: string[];
+  /** The services that exit when they have done their work. No request waits for them. */
+  jobs: string[];
+}
+
+export function listServiceEffects(change: PartChange): Effects {
+  const { last, next, onNodes, removed, jobs } = change;
+  const effects = noEffects();
+  const added: string[] = [];
+  const replaced: string[] = [];
+  const started: string[] = [];
+  for (const name of Object.keys(next.services)) {
+    if (onNodes.next.includes(name)) continue;
+    if (!last || !(name in last.services)) added.push(name);
+    else if (onNodes.last.includes(name) || getsNewContainer(name, last, next)) replaced.push(name);
+    else if (next.stopped?.includes(name)) started.push(name);
+  }
+
+  const addAction = (verb: string, names: string[]) => {
+    const noun = names.length > 1 ? "services" : "service";
+    if (names.length > 0) effects.actions.push(`${verb} the ${noun} ${formatList(names)}.`);
+  };
+  addAction("Adds", added);
+  addAction("Removes", removed);
+  addAction("Starts", started);
+  addAction("Replaces", replaced);
+  const needed = replaced.filter((name) => !jobs.includes(name));
+  if (needed.length > 0) {
+    effects.interruptions.push(`requests that need ${formatList(needed)} can fail meanwhile`);
+  }
+  if (replaced.some((name) => isUnknown(next.images[name]))) effects.notes.push(DEPENDS_ON_IMAGE);
+  if (last) effects.risks.push(...listDataRisks(last, change));
+  return effects;
+}
+
+function getsNewContainer(name: string, last: ProjectPart, next: ProjectPart): boolean {
+  // Compose does not compare these keys.
+  const withComparedKeys = (part: ProjectPart) => ({
+    ...part,
+    services: mapValues(part.services, (service) =>
+      omit(service, "build", "depends_on", "profiles", "pull_policy"),
+    ),
+  });
+  const isOutdated = next.outdated?.includes(name) ?? false;
+  return isOutdated || isServiceChanged(name, withComparedKeys(last), withComparedKeys(next));
+}
+
+function listDataRisks(last: ProjectPart, { next, onNodes, removed }: PartChange): string[] {
+  const risks: string[] = [];
+  // If the project's folder has moved, its bind mounts have moved with it.
+  const hasMoved = last.__folder !== next.__folder;
+  for (const [name, before] of Object.entries(last.services)) {
+    const after = next.services[name] as Service | undefined;
+    // The service has moved to the other part of the project.
+    if (!after && !removed.includes(name)) continue;
+    const mounts = after ? listDataMounts(after, next) : [];
+    for (const { source, target, isBind } of listDataMounts(before, last)) {
+      const isKept = mounts.some((mount) => mount.source === source && mount.target === target);
+      if (!isKept && !(isBind && hasMoved)) {
+        const place = isBind ? source : `the volume ${source}`;
+        risks.push(`${name} no longer has ${place} at ${target}; the data is not deleted`);
+      } else if (isKept && !onNodes.next.includes(name) && before.image !== after!.image) {
+        risks.push(
+          `another image of ${name} opens the data in ${source}, which no rollback undoes`,
+        );
+      }
+    }
+  }
+  return risks;
+}
+
+/** The named volumes and host paths in which a service keeps data. */
+function listDataMounts({ volumes = [] }: Service, part: ProjectPart) {
+  const mounts: { source: string; target: string; isBind: boolean }[] = [];
+  for (const volume of volumes) {
+    const { read_only, source, target, type } = volume;
+    if (!source || read_only || source.endsWith(".sock")) continue;
+    if (isConfigMount(volume) || isScratch(target)) continue;
+    const isBind = type === "bind";
+    mounts.push({
+      source: isBind ? source : (part.volumes?.[source].name ?? source),
+      target,
+      isBind,
+    });
+  }
+  return mounts;
+}

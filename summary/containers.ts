@@ -1,0 +1,134 @@
+/** Turns what a preview does to a site's containers into its effects. Pure functions. */
+import type { SparePlan } from "../lib/checks/host";
+import { formatList } from "../lib/text/formatList";
+import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "./effects";
+
+/** `recreate`: someone has removed the container. `restore`: it exists, but does not serve. */
+export type Fate = "add" | "keep" | "recreate" | "replace" | "restore";
+
+export interface ContainerChange {
+  /** Such as `s1`, without the site's prefix. */
+  name: string;
+  fate: Fate;
+}
+
+/** The nodes of one service. */
+export interface ServiceChange {
+  /** Empty for the web service. */
+  service: string;
+  nodes: ContainerChange[];
+  relay?: ContainerChange;
+  /** Whether only the update will know the nodes' image. */
+  isImageUnknown: boolean;
+  /** Number of groups in which an update replaces the nodes. */
+  groupCount: number;
+  /** Undefined on a Swarm, which replaces each group in place. */
+  spares?: Pick<SparePlan, "inPlace" | "warning"> & { names: string[] };
+  /** The containers of `docker compose up` from which the nodes take over. */
+  originalContainers: string[];
+}
+
+export interface SiteChange {
+  services: ServiceChange[];
+  balancer: Fate;
+  isBalancerImageUnknown: boolean;
+  /** What visitors notice while the balancer is replaced. */
+  balancerOutage: string;
+  collector?: ContainerChange;
+  /** Names of the containers that are no longer declared. */
+  removed: string[];
+  isNetworkReplaced: boolean;
+  /** Whether haproxy.cfg changes in more than its list of servers. */
+  hasNewRules: boolean;
+}
+
+const namesWith = (wanted: Fate, containers: ContainerChange[]) =>
+  containers.filter(({ fate }) => fate === wanted).map(({ name }) => name);
+
+export function listContainerEffects(site: SiteChange): Effects {
+  const { balancer, collector, removed, services } = site;
+  const effects = noEffects();
+  const nodes = services.flatMap((service) => service.nodes);
+  if (balancer === "add" && nodes.every(({ fate }) => fate === "add")) {
+    const names = formatList(namesWith("add", nodes));
+    effects.actions.push(`Creates the site, with the balancer and ${names}.`);
+    for (const service of services) addMigration(effects, service);
+    return effects;
+  }
+
+  const others = [
+    ...services.flatMap(({ relay }) => relay ?? []),
+    ...(collector ? [collector] : []),
+  ];
+  const theBalancer = { name: "the balancer", fate: balancer };
+  const all = [theBalancer, ...nodes, ...others];
+  const added = namesWith("add", all);
+  if (added.length > 0) effects.actions.push(`Adds ${formatList(added)}.`);
+  if (removed.length > 0) effects.actions.push(`Removes ${formatList(removed)}.`);
+  addRepairs(effects, all);
+
+  if (site.isNetworkReplaced) {
+    effects.actions.push("Replaces the network and all containers.");
+    effects.interruptions.push("the site is down until its nodes serve in the new network");
+    return effects;
+  }
+  for (const service of services) {
+    addMigration(effects, service);
+    addRollout(effects, service);
+  }
+  const replaced = namesWith("replace", [theBalancer, ...others]);
+  if (replaced.length > 0) effects.actions.push(`Replaces ${formatList(replaced)}.`);
+  if (balancer === "replace") {
+    effects.interruptions.push(site.balancerOutage);
+    if (site.isBalancerImageUnknown) effects.notes.push(DEPENDS_ON_IMAGE);
+    return effects;
+  }
+  if (services.some(({ relay }) => relay?.fate === "replace")) {
+    effects.interruptions.push("other containers cannot call the nodes for a few seconds");
+  }
+  if (site.hasNewRules) effects.actions.push("Reloads HAProxy with a changed haproxy.cfg.");
+  return effects;
+}
+
+function addRepairs({ actions }: Effects, containers: ContainerChange[]): void {
+  const missing = namesWith("recreate", containers);
+  if (missing.length > 0) {
+    const subject = formatList(missing).replace(/^the /, "The ");
+    actions.push(`${subject} ${missing.length > 1 ? "are" : "is"} missing and will be recreated.`);
+  }
+  const idle = namesWith("restore", containers);
+  if (idle.length > 0) {
+    actions.push(
+      `Restores ${formatList(idle)}, which ${idle.length > 1 ? "do" : "does"} not serve.`,
+    );
+  }
+}
+
+function addMigration(effects: Effects, { originalContainers, service }: ServiceChange): void {
+  if (originalContainers.length === 0) return;
+  effects.actions.push(`Stops ${formatList(originalContainers)} once the nodes are healthy.`);
+  effects.interruptions.push(
+    service ? `calls to ${service} fail for a few seconds` : "the site is down for a few seconds",
+  );
+}
+
+function addRollout(effects: Effects, service: ServiceChange): void {
+  const { groupCount, nodes, spares } = service;
+  const replaced = namesWith("replace", nodes);
+  if (replaced.length === 0) return;
+  const names = formatList(replaced);
+  // Without spare nodes, only the other groups can serve meanwhile.
+  const hasSpares = spares !== undefined && !spares.inPlace;
+  const staying = nodes.filter(({ fate }) => fate === "keep" || fate === "replace");
+  if (hasSpares || (groupCount > 1 && staying.length > 1)) {
+    effects.actions.push(`Replaces ${names} in a rolling update.`);
+    if (spares?.names.length) {
+      effects.notes.push(`The new version is checked on ${formatList(spares.names)} first.`);
+    }
+    if (spares?.warning) effects.notes.push(`Note: ${spares.warning}.`);
+  } else {
+    effects.actions.push(`Stops ${names}, and then starts the new version.`);
+    effects.interruptions.push(spares?.warning ?? "no node serves until the new version does");
+  }
+  if (service.isImageUnknown) effects.notes.push(DEPENDS_ON_IMAGE);
+}

@@ -1,0 +1,33 @@
+/** Formats the summary of a preview. `npx scaling-lab review` shows the same lines. */
+import { formatList } from "../lib/text/formatList";
+import type { Effects } from "./effects";
+
+export interface SummaryMessage {
+  /** The headline, and then one line for each fact. */
+  text: string;
+  isWarning: boolean;
+}
+
+/**
+ * @param causes the settings and files that have changed since the last update
+ * @returns undefined if there is nothing to say
+ */
+export function formatSummary(effects: Effects, causes: string[]): SummaryMessage | undefined {
+  const { actions, interruptions, notes, risks } = effects;
+  if ([actions, interruptions, risks, causes].every((list) => list.length === 0)) return undefined;
+
+  const headline = actions.length > 0 ? [...actions] : ["Replaces no container."];
+  if (interruptions.length === 0) headline.push("No interruption.");
+  const lines = [headline.join(" ")];
+  for (const text of interruptions) lines.push(`Interruption: ${text}.`);
+  for (const text of risks) lines.push(`Data at risk: ${text}.`);
+  if (causes.length > 0) lines.push(`Changed: ${formatList(causes)}.`);
+  lines.push(...notes);
+  return {
+    text: lines.map(withoutControls).join("\n"),
+    isWarning: interruptions.length > 0 || risks.length > 0,
+  };
+}
+
+/** A file's name must not add a line, or a colour in the syntax of a terminal or of Pulumi. */
+const withoutControls = (line: string) => line.replace(/\p{Cc}|(?<=<\{)%/gu, "?");

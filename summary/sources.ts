@@ -1,0 +1,73 @@
+/**
+ * The causes of an update. Each successful update records its settings and files in Pulumi's state, so that the next
+ * preview can name what has changed.
+ */
+import { createHash } from "node:crypto";
+import { KEYS, type LabConfig } from "../lib/settings/labConfig";
+import { SETTINGS } from "../lib/settings/settings";
+import { nameArgument } from "../lib/settings/siteArguments";
+import { asOriginal } from "../lib/text/asOriginal";
+
+export interface Sources {
+  /** The values that a preview may show, by name. */
+  shown: Record<string, string>;
+  /** Digests of all other values, by name. */
+  hidden: Record<string, string>;
+}
+
+/** A longer value would not fit into a summary. */
+const MAX_SHOWN_LENGTH = 60;
+
+/** Short, because the state has one for each file. A collision only leaves a name out of a summary. */
+export const digestValue = (value: unknown): string =>
+  createHash("sha256")
+    .update(JSON.stringify(asOriginal([value])))
+    .digest("hex")
+    .slice(0, 8);
+
+/** The settings of a site, with the names under which the user sets them. */
+export function readSettingSources(config: LabConfig): Sources {
+  const sources: Sources = { shown: {}, hidden: {} };
+  const addHidden = (name: string, value: unknown) => {
+    if (value !== undefined && value !== "") sources.hidden[name] = digestValue(value);
+  };
+  for (const key of KEYS) {
+    const name = config.site ? nameArgument(key) : key;
+    const value = config[key];
+    const isSecret = SETTINGS[key].isSecret || config.encrypted?.has(key);
+    if (key === "rollback") {
+      addHidden(name, value);
+    } else if (typeof value === "object") {
+      for (const [part, text] of Object.entries(value)) addHidden(`${name}.${part}`, text);
+    } else if (isSecret || String(value).length > MAX_SHOWN_LENGTH) {
+      addHidden(name, value);
+    } else {
+      sources.shown[name] = value === "" ? '""' : String(value);
+    }
+  }
+  for (const [service, values] of Object.entries(config.services ?? {})) {
+    for (const [key, value] of Object.entries(values)) addHidden(`${key}.${service}`, value);
+  }
+  return sources;
+}
+
+export const mergeSources = (a: Sources, b?: Sources): Sources => ({
+  shown: { ...a.shown, ...b?.shown },
+  hidden: { ...a.hidden, ...b?.hidden },
+});
+
+/** Such as `nodeCount 2 → 3` and `appEnv.LANGUAGE`. */
+export function listChangedSources(last: Sources, next: Sources): string[] {
+  const changes: string[] = [];
+  for (const [name, value] of Object.entries(next.shown)) {
+    // A setting that the last version did not have has not changed.
+    const before = last.shown[name] ?? value;
+    if (before !== value) changes.push(`${name} ${before} → ${value}`);
+  }
+  return [...changes, ...listDifferentKeys(last.hidden, next.hidden)];
+}
+
+export const listDifferentKeys = (a: Record<string, string>, b: Record<string, string>): string[] =>
+  Object.keys({ ...a, ...b })
+    .filter((name) => a[name] !== b[name])
+    .sort();

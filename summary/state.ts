@@ -1,0 +1,31 @@
+/** What Pulumi's state records of the last update, for comparing a preview with it. */
+import type { StackState } from "../lib/plan/stackState";
+import { parseUrn } from "../plugins/protocol";
+import type { FileSources } from "./files";
+import { compareNames } from "./outcome";
+import type { Sources } from "./sources";
+
+interface RecordedSources {
+  settings: Sources;
+  files: FileSources;
+}
+
+const CONTAINER_TYPE = /:(Container|Service|ComposeNode|ComposeRelay|SwarmService)$/;
+
+/** Names of the site's containers, such as `s1` and `ha`. */
+export function listRecordedContainers({ resources, site }: StackState): string[] {
+  const prefix = site ? `${site}-` : "";
+  return resources
+    .filter(({ type }) => CONTAINER_TYPE.test(type))
+    .map(({ urn }) => parseUrn(urn).name.slice(prefix.length))
+    .sort(compareNames);
+}
+
+export const readRecordedConfig = ({ resources }: StackState): string | undefined =>
+  resources.find(({ type }) => type.endsWith("HaproxyConfig"))?.outputs?.text;
+
+/** @returns undefined before the first update, and for older states */
+export function findRecordedSources({ resources }: StackState): RecordedSources | undefined {
+  const outputs = resources.find(({ type }) => type === "lab:index:Summary")?.outputs;
+  return (outputs as { __sources?: RecordedSources } | undefined)?.__sources;
+}

@@ -1,0 +1,29 @@
+/** The result of a review, as plain data. */
+import type { PreviewFacts } from "./events";
+import type { GitRevision } from "./git";
+import type { PlannedStack } from "./stacks";
+
+export interface Review {
+  base: GitRevision;
+  head: GitRevision;
+  stacks: StackReview[];
+}
+
+export interface StackReview extends PlannedStack {
+  /** `text` is the preview as Pulumi prints it. Undefined for an untouched or removed stack, and after an error. */
+  preview?: PreviewFacts & { text: string };
+  /** Effects of the change that no preview shows. */
+  notes: string[];
+  /** What the review could not examine, and whether the change touches it. */
+  unexamined: { name: string; hasChanged: boolean }[];
+  /** Why the stack has no preview. */
+  error?: string;
+}
+
+/** Whether a change affects a stack, or might. */
+export const isAffected = ({ error, kind, notes, preview, unexamined }: StackReview): boolean =>
+  error !== undefined ||
+  kind === "removed" ||
+  (preview?.steps.length ?? 0) > 0 ||
+  notes.length > 0 ||
+  unexamined.some(({ hasChanged }) => hasChanged);
