@@ -50,8 +50,8 @@ export function listContainerEffects(site: SiteChange): Effects {
   const effects = noEffects();
   const nodes = services.flatMap((service) => service.nodes);
   if (balancer === "add" && nodes.every(({ fate }) => fate === "add")) {
-    const names = formatList(namesWith("add", nodes));
-    effects.actions.push(`Creates the site, with the balancer and ${names}.`);
+    const names = formatList(["the balancer", ...namesWith("add", nodes)]);
+    effects.actions.push(`Creates the site, with ${names}.`);
     for (const service of services) addMigration(effects, service);
     return effects;
   }

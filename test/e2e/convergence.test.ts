@@ -125,7 +125,7 @@ test("a failed update names the cause, and the next update completes the change"
       'const until = Date.now() + (tag === "s2" ? 4000 : 0);\nwhile (Date.now() < until);\n';
     lab.edit(SERVER, "const app =", `${slow}const app =`);
     const preview = await lab.succeed("preview", "--diff", ...stackArgs());
-    expect(preview).toMatch(/~ backends: \{\n +~ s1: "[0-9a-f]+" => \[unknown\]/);
+    expect(preview).toContain('+ action: "wait until the nodes are healthy"');
     await lab.up();
     await expectServing(3);
     await expectNothingToDo();

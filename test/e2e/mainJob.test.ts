@@ -14,6 +14,7 @@ import {
   names,
   portOf,
 } from "../support/observe";
+import { commitAll, readHeadlines, runGit, runReview } from "../support/review";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -68,6 +69,20 @@ test("the preview from 2 to 3 nodes shows only one container and one line of hap
     "+ 1 to create",
     "~ 1 to update",
   ]);
+  expect(diff).toContain("Adds s3. No interruption.\nChanged: nodeCount 2 → 3.\n");
+  await lab.configure("nodeCount", 2);
+});
+
+test("review names the stack that a commit scales", async () => {
+  runGit(lab.folder, "init", "--quiet");
+  commitAll(lab.folder);
+  await lab.configure("nodeCount", 5);
+  const { code, markdown } = await runReview(lab.folder, ["HEAD"]);
+  expect(readHeadlines(markdown)).toEqual({
+    [lab.stack]: "Adds s3, s4 and s5. No interruption.",
+    dev: "No change.",
+  });
+  expect(code).toBe(1);
   await lab.configure("nodeCount", 2);
 });
 
@@ -94,9 +109,17 @@ test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers h
 test("a new version replaces all nodes, and no request is lost", async () => {
   const ha = await identity(lab, "ha");
   lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "again"');
+  const preview = await lab.succeed("preview", "--diff", "--stack", lab.stack);
+  expect(preview).toContain("Replaces s1, s2 and s3 in a rolling update. No interruption.");
+  expect(preview).toContain("Changed: images/webapp/src/app.ts.");
+  let output = "";
   const { sent, lost } = await underLoad(lab, async () => {
-    await lab.up();
+    output = await lab.up();
   });
+  expect(output.match(/starts spare1|removed spare1/g)).toHaveLength(2);
+  expect(output).toMatch(
+    /^Diagnostics:$[^]*^ +Done: replaced s1, s2 and s3\. All nodes are healthy/m,
+  );
   console.log(`new version: ${sent} requests sent, ${lost.length} lost`);
   expect(lost).toEqual([]);
   await expectConfig(lab, 3);

@@ -106,7 +106,9 @@ test("removed containers and images are recreated as previewed, and the next pre
   for (let round = 0; round < 2; round++) {
     await lab.container("s2").remove({ force: true });
     await engine.getImage(imageName("webapp")).remove();
-    expect(await run("pulumi preview")).toMatch(/Container +s2 +replace/);
+    const preview = await run("pulumi preview");
+    expect(preview).toMatch(/Container +s2 +replace/);
+    expect(preview).toContain("s2 is missing and will be recreated.");
     await up();
     expect(await listRespondingNodes(lab, 2)).toEqual(names(2));
     await expectNoChanges();

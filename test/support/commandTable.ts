@@ -76,7 +76,7 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
   },
   // The working tree has the resource of another provider, and the commit does not.
   review: {
-    calls: [{ args: ["HEAD"], says: /\| create \| `record`/, code: 1 }],
+    calls: [{ args: ["HEAD"], says: /other:index:Record: \(create\)/, code: 1 }],
     except: IN_PROGRAM,
   },
   exercise: {

@@ -149,7 +149,7 @@ test("review accepts every secret setting, and shows no secret of a compose file
   for (const file of ["shop/compose.yaml", "shop/.env"]) lab.edit(file, /marker-/g, "new-marker-");
 
   const { code, output } = await lab.shell("node tools/pulumi/bin/scaling-lab review HEAD");
-  expect(output).toContain("| replace | `s1` |");
+  expect(output).toContain("Replaces s1");
   expect(findMarkers(output, NAMES)).toEqual([]);
   expect(code).toBe(1);
 });

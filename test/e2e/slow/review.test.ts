@@ -1,11 +1,17 @@
-/** `npx scaling-lab review` in a copy of this checkout that has its own git history. */
-import { execFile, execFileSync } from "node:child_process";
-import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+/** `npx scaling-lab review` in a copy of this checkout that has its own git history. See also reviewTruth.test.ts. */
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { LAB_LABEL } from "../../../lib/engine/labels";
 import { engine, LabCheckout } from "../../support/checkout";
 import { declareOther, withOtherProvider } from "../../support/otherProvider";
+import { readHeadlines, runGit, runReview } from "../../support/review";
 
 /** Settings that cannot be deployed here: the secrets cannot be decrypted, and Docker's bridge uses the subnet. */
 const SETTINGS = `config:
@@ -16,10 +22,20 @@ const SETTINGS = `config:
   dynamic-scaling-lab:tlsCertificate: { secure: "v1:a:b" }
   dynamic-scaling-lab:statsPassword: { secure: "v1:a:b" }
 `;
+const SWARM_SETTINGS = `config:
+  dynamic-scaling-lab:orchestrator: swarm
+  dynamic-scaling-lab:registry: registry.example:5000
+  dynamic-scaling-lab:registryUser: me
+  dynamic-scaling-lab:registryPassword: { secure: "v1:a:b" }
+  dynamic-scaling-lab:statsPassword: { secure: "v1:a:b" }
+`;
+/** As on a CI runner, the file with the passwords is missing. */
 const FILES = {
-  "shop/compose.yaml": `services:
-  web: { build: ./web, ports: ["8000:8000"] }
-  db: { image: "postgres:16" }
+  "shop/.gitignore": "*.env\npassword\n",
+  "shop/compose.yaml": `secrets: { password: { file: ./password } }
+services:
+  web: { build: ./web, ports: ["8000:8000"], env_file: web.env, secrets: [password] }
+  db: { image: "postgres:16", environment: { POSTGRES_PASSWORD: "\${DB_PASSWORD:?}" } }
 `,
   "shop/web/Dockerfile": "FROM debian:trixie-slim\nCOPY page /\n",
   "shop/web/page": "hello",
@@ -30,10 +46,14 @@ beforeAll(async () => {
   lab = await LabCheckout.create("e2e-review");
   mkdirSync(join(lab.folder, "shop/web"), { recursive: true });
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(lab.folder, name), text);
+  rmSync(join(lab.folder, `Pulumi.${lab.stack}.yaml`));
   git("init", "--quiet", "--initial-branch=lab");
   git("add", "--all");
   git("commit", "--quiet", "--message=lab");
-  git("checkout", "--quiet", "-b", "shop");
+  git("checkout", "--quiet", "-b", "swarm");
+  appendFileSync(join(lab.folder, "Pulumi.dev.yaml"), SWARM_SETTINGS);
+  git("commit", "--quiet", "--all", "--message=swarm");
+  git("checkout", "--quiet", "-b", "shop", "lab");
   appendFileSync(join(lab.folder, "Pulumi.dev.yaml"), SETTINGS);
   // The site runs with the official Docker plugin, which would create containers.
   edit("Pulumi.yaml", "    - { name: docker, path: ./plugins/docker-auto }\n", "");
@@ -52,10 +72,7 @@ beforeAll(async () => {
 afterEach(() => git("checkout", "--quiet", "--force", "lab"));
 afterAll(() => lab.remove());
 
-function git(...args: string[]): void {
-  const author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
-  execFileSync("git", [...author, ...args], { cwd: lab.folder });
-}
+const git = (...args: string[]) => runGit(lab.folder, ...args);
 
 function edit(file: string, from: string, to: string): void {
   const path = join(lab.folder, file);
@@ -64,66 +81,97 @@ function edit(file: string, from: string, to: string): void {
   writeFileSync(path, text.replace(from, to));
 }
 
-async function review(...args: string[]) {
-  const command = ["tools/pulumi/bin/scaling-lab", "review", ...args];
-  const env = { ...process.env, PATH: withOtherProvider() };
-  const options = { cwd: lab.folder, env, maxBuffer: 2 ** 26 };
-  const running = promisify(execFile)(process.execPath, command, options);
-  const outcome = await running.catch((error: unknown) => error);
-  const { code = 0, stdout, stderr } = outcome as { code?: number; stdout: string; stderr: string };
-  return { code, markdown: stdout, stderr };
+const review = (...args: string[]) =>
+  runReview(lab.folder, args, { ...process.env, PATH: withOtherProvider() });
+
+interface Change {
+  base: string;
+  change: [file: string, from: string, to: string];
+  headline: string;
+  detail: string;
 }
 
-/** A change, and the title of its review without the number of unchanged resources. */
-const CHANGES: Record<
-  string,
-  { base: string; change: [file: string, from: string, to: string]; title: string }
-> = {
-  "documents only": {
-    base: "lab",
-    change: ["README.md", "# scaling-lab", "# Another title"],
-    title: "haproxy.cfg unchanged",
-  },
-  "the number of nodes": {
+const CHANGES: Record<string, Change> = {
+  "a default in Pulumi.yaml": {
     base: "lab",
     change: ["Pulumi.yaml", "nodeCount: 2", "nodeCount: 3"],
-    title: "1 to create, 1 to update, haproxy.cfg +1 −0 lines",
+    headline: "Adds s3. No interruption.",
+    detail: "+  server s3 ",
   },
-  "the template": {
-    base: "lab",
-    change: ["lib/haproxy/parts/process.hbs", "timeout queue 5s", "timeout queue 6s"],
-    title: "1 to update, haproxy.cfg +1 −1 lines",
-  },
-  "a file of the lab's web application": {
-    base: "lab",
-    change: ["images/webapp/src/app.ts", 'hello: "world"', 'hello: "everybody"'],
-    title: "6 to update, 2 to replace, haproxy.cfg unchanged",
-  },
-  "a file of an application with a compose file": {
+  "a document, without the files that git ignores": {
     base: "shop",
-    change: ["shop/web/page", "hello", "goodbye"],
-    title: "6 to update, 2 to replace, haproxy.cfg unchanged",
+    change: ["README.md", "# scaling-lab", "# Another title"],
+    headline: "No change in what was examined.",
+    detail: "Not examined: shop/web.env, which is not in git; $DB_PASSWORD, which is not in git.",
   },
-  "a compose file": {
+  "a prebuilt image": {
     base: "shop",
     change: ["shop/compose.yaml", "postgres:16", "postgres:17"],
-    title: "2 to update, haproxy.cfg unchanged",
+    headline: "Replaces the service db.",
+    detail: "Changed: db.image postgres:16 → postgres:17.",
+  },
+  "the certificate": {
+    base: "shop",
+    change: ["Pulumi.dev.yaml", 'Certificate: { secure: "v1:a:b', 'Certificate: { secure: "v1:a:c'],
+    headline: "Replaces no container. No interruption.",
+    detail: "Changed: tlsCertificate.",
+  },
+  "an encrypted number of nodes": {
+    base: "shop",
+    change: [
+      "Pulumi.dev.yaml",
+      "config:",
+      'config:\n  dynamic-scaling-lab:nodeCount: { secure: "v1:a" }',
+    ],
+    headline: "Only partly examined.",
+    detail: "Changed, with an unknown effect: the encrypted setting nodeCount.",
   },
   "a route": {
     base: "routes",
     change: ["Pulumi.dev.yaml", "api: /api", "api: /v1"],
-    title: "1 to update, haproxy.cfg +1 −1 lines",
+    headline: "Reloads HAProxy with a changed haproxy.cfg. No interruption.",
+    detail: "Changed: routes.api.",
+  },
+  "the template on a Swarm": {
+    base: "swarm",
+    change: ["lib/haproxy/haproxy.cfg.hbs", "roundrobin", "leastconn"],
+    headline: "Replaces the balancer.",
+    detail: "Interruption: the engines refuse connections",
+  },
+  "the application on a Swarm": {
+    base: "swarm",
+    change: ["images/webapp/src/app.ts", 'hello: "world"', 'hello: "everybody"'],
+    headline: "Replaces s1 and s2 in a rolling update. No interruption.",
+    detail: "Changed: images/webapp/src/app.ts.",
   },
 };
 
-test.each(Object.entries(CHANGES))("a change of %s", async (_, { base, change, title }) => {
+test.each(Object.entries(CHANGES))("a change of %s", async (_, expected) => {
+  const { base, change, detail, headline } = expected;
   git("checkout", "--quiet", base);
   edit(...change);
   const { code, markdown } = await review("HEAD");
-  expect(markdown.split("\n")[1].replace(/\d+ unchanged; /, "")).toBe(`### ${title}`);
-  expect(code).toBe(title === "haproxy.cfg unchanged" ? 0 : 1);
+  expect(markdown.replaceAll("`", "")).toContain(detail);
+  expect(readHeadlines(markdown)).toEqual({ dev: headline });
+  expect(markdown).not.toMatch(/[\w+/]{200}/);
+  expect(code).toBe(headline.startsWith("No change") ? 0 : 1);
   const filters = { label: [`${LAB_LABEL}=review`] };
   expect(await engine.listContainers({ all: true, filters })).toEqual([]);
+});
+
+test("a new stack is reviewed as not deployed, and a new submodule as not examined", async () => {
+  git("checkout", "--quiet", "-B", "more", "lab");
+  writeFileSync(join(lab.folder, "Pulumi.server.yaml"), "");
+  git("add", "--all");
+  git("commit", "--quiet", "--message=server");
+  expect(readHeadlines((await review("lab")).markdown)).toEqual({
+    server: "Creates the site, with the balancer, s1 and s2. No interruption.",
+    dev: "No change.",
+  });
+  git("update-index", "--add", "--cacheinfo", `160000,${"1".repeat(40)},shop/web/vendor`);
+  git("commit", "--quiet", "--message=submodule");
+  const { markdown } = await review("more^", "--head", "more", "--stack", "server");
+  expect(readHeadlines(markdown)).toEqual({ server: "Only partly examined." });
 });
 
 describe("a base commit whose program declares additional resources", () => {
@@ -142,7 +190,7 @@ describe("a base commit whose program declares additional resources", () => {
     commit(`${site}\n${IN_UPDATE} require("node:fs").writeFileSync("${made}", "");\n`);
     const { code, stderr } = await review("more");
     expect(existsSync(made)).toBe(false);
-    expect(stderr).toContain("the program of more declares shop (lab:index:Lab)");
+    expect(stderr).toContain("stack dev of more: the program declares shop (lab:index:Lab)");
     expect(code).toBe(2);
   });
 
@@ -157,14 +205,14 @@ describe("a base commit whose program declares additional resources", () => {
 
 test.each([
   ["a version that cannot be deployed", ["lab", "--head", "broken"], /nodeCount: got 0/],
+  ["an unknown stack", ["lab", "--stack", "prod"], /--stack: got "prod", expected .*: dev/],
   ["an unknown commit", ["nosuch"], /^\nBASE, --head: got "nosuch", expected a commit, branch/],
 ])("the exit code for %s is 2", async (_, args, message) => {
   git("checkout", "--quiet", "-B", "broken", "lab");
   edit("Pulumi.yaml", "nodeCount: 2", "nodeCount: 0");
   git("commit", "--quiet", "--all", "--message=broken");
-  expect(await review(...args)).toEqual({
-    code: 2,
-    markdown: "",
-    stderr: expect.stringMatching(message) as string,
-  });
+  const { code, markdown, stderr } = await review(...args);
+  expect(stderr).toMatch(message);
+  expect(markdown).not.toContain("No change");
+  expect(code).toBe(2);
 });

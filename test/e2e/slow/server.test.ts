@@ -210,7 +210,7 @@ test("the workflow shows what a pull request would change, and changes nothing",
   expect(failure).toBeUndefined();
   expect(summary).toMatch(/^ +\+ +server s3 /m);
   expect(summary).toMatch(/^ +~ .*ComposeImage: \(update\)/m);
-  expect(summary).toContain("warning: this update replaces the balancer");
+  expect(summary).toContain("Interruption: nobody can open the site");
   expect(await runCommand(`docker ps --quiet --filter name=${NAME}-`)).toBe(before);
   expect(await read()).toMatch(/^fourth\n/);
   expect(await onServer("cd shop && git status --short && git worktree list | wc -l")).toBe("1\n");

@@ -1,9 +1,8 @@
 import { composeStarter } from "../../../hosting/resources/starter";
 import { defineRollingStep, spareNodes } from "../../../rollout/provider";
-import { UNKNOWN, type Context } from "../../../plugins/resourceType";
+import { UNKNOWN } from "../../../plugins/resourceType";
 
 const rollingStep = defineRollingStep(composeStarter);
-const context = {} as Context;
 const versions = { s1: "a", s2: "b" };
 const old = {
   balancer: "ha",
@@ -41,26 +40,11 @@ test.each([
   },
 );
 
-test("a preview names the spare nodes, and says why there are too few", () => {
-  const log = jest.fn();
-  const spare = {
-    name: "spare1",
-    address: "10.0.0.9",
-    hasAgent: false,
-    container: { name: "x-spare1" },
-  };
-  const __spares = { nodes: [spare], warning: "up to 1 of 2 nodes are missing" };
-  const news = { ...old, versions: { s1: "x" }, __spares };
-  rollingStep.begin!({ ...news, versions }, { ...context, log }, { ...old, done: "" });
-  expect(log).not.toHaveBeenCalled();
-  rollingStep.begin!(news, { ...context, log }, { ...old, done: "" });
-  expect(log).toHaveBeenCalledWith("info", expect.stringMatching(/^starts spare1 /));
-  expect(log).toHaveBeenCalledWith("warning", __spares.warning);
-});
-
 test.each([
   ["no step", [], ["a"], false],
   ["a step", [], ["b"], true],
+  ["scaling, which adds idle steps", [], ["a", "", UNKNOWN], false],
+  ["a new step that has work", [], ["a", "b"], true],
   ["an update that was interrupted", ["spare1"], ["a"], true],
 ])("after %s, the spare nodes are removed if there are any", (_what, left, steps, changes) => {
   const olds = { ...old, left: [], __steps: ["a"] };

@@ -398,8 +398,13 @@ describe("after a change of the registry's password", () => {
     },
   );
 
+  test("the preview of another version shows only the image", () => {
+    expect(swarmService.diff!(inputs, { ...inputs, spec: spec("b") })).toEqual({
+      "spec.TaskTemplate.ContainerSpec.Image": "update",
+    });
+  });
+
   test.each<[string, object, object, string]>([
-    ["another version", inputs, { spec: spec("b") }, "update"],
     ["a network that will be replaced", inputs, { spec: UNKNOWN }, "update-replace"],
     [
       "a service that the Docker provider created",

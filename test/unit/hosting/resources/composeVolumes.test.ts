@@ -19,7 +19,6 @@ import {
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../../../lib/engine/labels";
 import { readHostingState, type HostingResource } from "../../../../hosting/state";
 import { parseStackState } from "../../../../lib/plan/stackState";
-import { composeServices } from "../../../../hosting/resources/composeServices";
 import { checkImageVolumes } from "../../../../hosting/resources/composeVolumes";
 
 type ListedVolume = Parameters<typeof classifyVolumes>[0][number];
@@ -315,16 +314,4 @@ test("without a compose file, a warning says that a new version loses the data i
   // A `LoadBalancedSite` with `volumes`.
   expect(listWarnings({}, "shop-data")).toEqual([]);
   expect(listWarnings({ compose: {} }, anonymous)).toEqual([]);
-});
-
-test("a preview warns about volumes that the compose file no longer declares", () => {
-  const buildInputs = (...names: string[]) => {
-    const volumes = Object.fromEntries(names.map((name) => [name, { name: `shop_${name}` }]));
-    return { services: { web: {} }, __web: "web", volumes };
-  };
-  const log = jest.fn();
-  const last = buildInputs("files", "uploads");
-  const news = buildInputs("files", "media");
-  composeServices.begin!(news as never, { log } as never, last as never);
-  expect(log.mock.calls).toEqual([["warning", expect.stringContaining("volume shop_uploads ")]]);
 });

@@ -52,3 +52,12 @@ test("symlinks to the state are allowed, even next to a .DS_Store file", () => {
 test("an application in a subfolder needs no .dockerignore", () => {
   expect(check("shop")).toEqual([]);
 });
+
+test("a project from an older init is told to leave its files out of the build", () => {
+  for (const file of ["Pulumi.yaml", "scaling-lab.cjs", ".scaling-lab"]) writeFileSync(file, "");
+  writeFileSync(".dockerignore", ".git\n.pulumi-state\nPulumi.*.yaml\n");
+  expect(check(".")).toEqual(["Pulumi.yaml, scaling-lab.cjs, .scaling-lab"]);
+  expect(check("shop")).toEqual([]);
+  writeFileSync(".dockerignore", DOCKER_IGNORED.join("\n"));
+  expect(check(".")).toEqual([]);
+});

@@ -86,21 +86,3 @@ test.each([
     before,
   );
 });
-
-test("a preview warns of an interruption, unless requests wait at the shared proxy", () => {
-  const declare = (entrance: string) => {
-    const settings = { ...state.__declaration.settings, entrance };
-    return { ...state, __declaration: { ...state.__declaration, settings } };
-  };
-  const preview = (news: HaproxyConfigProperties, last?: HaproxyConfigProperties) => {
-    const log = jest.fn();
-    haproxyConfig.begin!(news, { log, preview: true } as unknown as Context, last);
-    return log.mock.calls.length;
-  };
-  const replaced = { container: UNKNOWN };
-  expect(preview({ ...state, ...replaced }, state)).toBe(1);
-  expect(preview({ ...declare("10.20.30.4"), ...replaced }, state)).toBe(1);
-  expect(preview({ ...declare("10.20.30.4"), ...replaced }, declare("10.20.30.4"))).toBe(0);
-  expect(preview({ ...state, ...replaced })).toBe(0);
-  expect(preview(state, state)).toBe(0);
-});

@@ -8,6 +8,7 @@ import { isDataFolder, listWrittenFolders } from "../../../../hosting/checks/wri
 import { digestFiles } from "../../../../lib/engine/buildFiles";
 import { STRAY_FILES } from "../../../../lib/engine/strayFiles";
 import { listIgnored } from "../../../../tools/init/ignored";
+import { buildProjectFiles } from "../../../../tools/init/files";
 import { leaveFiles, listStrayFiles } from "../../../support/strayFiles";
 
 const before = process.cwd();
@@ -39,7 +40,26 @@ const mounting = (context: string, ...sources: string[]) => {
 };
 
 const STRAY = STRAY_FILES.map((name) => `**/${name}`);
-const EXPECTED_LINES = [".pulumi-state", "Pulumi.*.yaml", "node_modules", ".git", ...STRAY];
+const PROJECT_LINES = [
+  ".pulumi-state",
+  "Pulumi.*.yaml",
+  "Pulumi.yaml",
+  "scaling-lab.cjs",
+  ".scaling-lab",
+  "node_modules",
+];
+const EXPECTED_LINES = [...PROJECT_LINES, ".git", ...STRAY];
+
+test("no file that init writes produces a new version", () => {
+  write("Dockerfile", "FROM x\nCOPY . .\n");
+  write(".dockerignore", listIgnored({ folder: "." }).get(".dockerignore")!.join("\n"));
+  const files = { folder: ".", dockerfile: "Dockerfile" };
+  const before = digestFiles(files);
+  for (const { path, text } of buildProjectFiles("package", { name: "shop", settings: {} })) {
+    write(path, text);
+  }
+  expect(digestFiles(files)).toBe(before);
+});
 
 test("with the lines that init adds, stray files of desktops and editors do not produce a new version", () => {
   write("Dockerfile", "FROM x\nCOPY . .\n");
@@ -69,9 +89,7 @@ test("a build above the project leaves out the state of the project", () => {
   const ignored = listIgnored(mounting(".", "apps/web/uploads"));
   expect([...ignored.keys()]).toEqual([".gitignore", "../../.dockerignore"]);
   expect(ignored.get("../../.dockerignore")).toEqual([
-    "apps/web/.pulumi-state",
-    "apps/web/Pulumi.*.yaml",
-    "apps/web/node_modules",
+    ...PROJECT_LINES.map((line) => `apps/web/${line}`),
     "node_modules",
     ".git",
     ...STRAY,

@@ -96,3 +96,16 @@ test("a component whose arguments change is not a step, because its children hav
   const metadata = { op: "update", type, urn: `${type}::shop`, old: component, new: component };
   expect(parseStep({ resourcePreEvent: { metadata } } as unknown as EngineEvent)).toBeUndefined();
 });
+
+test("a change that the preview shows only as its action still counts", () => {
+  const metadata = {
+    op: "update",
+    type: "lab:index:RollingStep",
+    urn: "group1",
+    diffs: ["versions", "action"],
+    detailedDiff: { action: {} },
+    new: { custom: true, inputs: {} },
+  };
+  const step = parseStep({ resourcePreEvent: { metadata } } as unknown as EngineEvent);
+  expect(step?.paths).toEqual(["versions"]);
+});

@@ -1,0 +1,226 @@
+/** Compares what `review` and a plain preview say about ordinary changes with what the real update then does. */
+import { appendFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { applyPatch } from "diff";
+import { nameOf } from "../../../lib/engine/containerName";
+import { writeStackConfig } from "../../../tools/stack/stackConfig";
+import { engine, LabCheckout } from "../../support/checkout";
+import { underLoads } from "../../support/load";
+import { configOnDisk } from "../../support/observe";
+import { commitAll, readHeadlines, runGit, runReview } from "../../support/review";
+
+interface Change {
+  make: () => unknown;
+  headline: string;
+  /** Parts of the lines below the headline. */
+  details?: string[];
+  /** Set if the review makes its statement depend on a build, and the build yields the same image. */
+  isSameImage?: true;
+}
+
+const STACK = "e2e-truth";
+const ROLLING = "Replaces s1 and s2 in a rolling update. No interruption.";
+const COMPOSE = "shop/compose.yaml";
+const COMPOSE_TEXT = `name: ${STACK}
+services:
+  web:
+    build: ./web
+    expose: ["8000"]
+    environment: { VERSION: "1" }
+    volumes: []
+  db:
+    image: debian:trixie-slim
+    command: [sleep, "100000"]
+    init: true
+    volumes: ["data:/data", "./db.conf:/etc/db.conf"]
+  # more
+volumes: { data: {}, other: {} }
+`;
+
+let lab: LabCheckout;
+const append = (file: string, text: string) => appendFileSync(join(lab.folder, file), text);
+const set = (key: string, value: string | number) =>
+  writeStackConfig(STACK, key, String(value), lab.folder);
+
+const LAB_CHANGES: Record<string, Change> = {
+  "a document": { make: () => append("README.md", "More.\n"), headline: "No change." },
+  "more nodes": {
+    make: () => set("nodeCount", 6),
+    headline: "Adds s3, s4, s5 and s6. No interruption.",
+    details: ["Changed: nodeCount 2 → 6."],
+  },
+  "fewer nodes": {
+    make: () => set("nodeCount", 2),
+    headline: "Removes s3, s4, s5 and s6. No interruption.",
+  },
+  "the template": {
+    make: () => lab.edit("lib/haproxy/haproxy.cfg.hbs", "roundrobin", "leastconn"),
+    headline: "Reloads HAProxy with a changed haproxy.cfg. No interruption.",
+  },
+  "the web application": {
+    make: () => lab.edit("images/webapp/src/app.ts", 'hello: "world"', 'hello: "everybody"'),
+    headline: ROLLING,
+    details: ["Changed: images/webapp/src/app.ts."],
+  },
+  "the memory limit": {
+    make: () => set("nodeMemory", 256),
+    headline: "Replaces no container. No interruption.",
+    details: ["Changed: nodeMemory 512 → 256."],
+  },
+  "a port of the balancer": {
+    make: () => set("adminPort", 0),
+    headline: "Replaces the balancer.",
+    details: ["Interruption: nobody can open the site"],
+  },
+};
+
+const COMPOSE_CHANGES: Record<string, Change> = {
+  "a file of the application": {
+    make: () => append("shop/web/app.mjs", "// A new version.\n"),
+    headline: ROLLING,
+    details: ["Changed: shop/web/app.mjs."],
+  },
+  "a file that the Dockerfile does not copy": {
+    make: () => append("shop/web/notes.md", "Notes.\n"),
+    headline: ROLLING,
+    details: ["Changed: shop/web/notes.md.", "depends on the result of a build"],
+    isSameImage: true,
+  },
+  "a variable": {
+    make: () => lab.edit(COMPOSE, 'VERSION: "1"', 'VERSION: "2"'),
+    headline: ROLLING,
+    details: ["Changed: web.environment."],
+  },
+  "a new service": {
+    make: () =>
+      lab.edit(
+        COMPOSE,
+        "# more",
+        "cache: { image: debian:trixie-slim, command: [sleep, 1d], init: true }",
+      ),
+    headline: "Adds the service cache. No interruption.",
+  },
+  "a removed service": {
+    make: () => lab.edit(COMPOSE, /cache: .*/, ""),
+    headline: "Removes the service cache. No interruption.",
+  },
+  "the database's volume": {
+    make: () => lab.edit(COMPOSE, "data:/data", "other:/data"),
+    headline: "Replaces the service db.",
+    details: [`Data at risk: db no longer has the volume ${STACK}_data at /data`],
+  },
+  "a mounted file": {
+    make: () => append("shop/db.conf", "more\n"),
+    headline: "Changes mounted files.",
+    details: ["db mounts shop/db.conf."],
+  },
+  "one node with a volume": {
+    make() {
+      set("nodeCount", 1);
+      lab.edit(COMPOSE, "volumes: []", 'volumes: ["data:/files"]');
+    },
+    headline: "Removes s2. Stops s1, and then starts the new version.",
+    details: ["Interruption: requests wait until the new version serves"],
+  },
+};
+
+/** Ids of the site's containers, by the names that a review uses. */
+async function readContainers(): Promise<Map<string, string>> {
+  const ids = new Map<string, string>();
+  for (const container of await engine.listContainers({ all: true })) {
+    const [, name] = new RegExp(`^${STACK}-(.+?)(-1)?$`).exec(nameOf(container)) ?? [];
+    if (name) ids.set(name === "ha" ? "the balancer" : name, container.Id);
+  }
+  return ids;
+}
+
+function compareContainers(before: Map<string, string>, after: Map<string, string>) {
+  const names = [...after.keys()].sort();
+  return {
+    added: names.filter((name) => !before.has(name)),
+    removed: [...before.keys()].filter((name) => !after.has(name)).sort(),
+    replaced: names.filter((name) => before.has(name) && before.get(name) !== after.get(name)),
+  };
+}
+
+/** The containers that a headline names, in the form of {@link compareContainers}. */
+function parseHeadline(headline: string) {
+  const findNames = (verb: string) =>
+    [
+      ...headline.matchAll(
+        new RegExp(`${verb} (?:the services? )?(.+?)(?:\\.| in a |, and then)`, "g"),
+      ),
+    ]
+      .flatMap(([, names]) => names.split(/, | and /))
+      .filter((name) => name !== "no container")
+      .sort();
+  return {
+    added: findNames("Adds"),
+    removed: findNames("Removes"),
+    replaced: findNames("(?:Replaces|Stops)"),
+  };
+}
+
+async function expectTrueReview(
+  { details = [], headline, isSameImage, make }: Change,
+  postStatus: number,
+) {
+  make();
+  commitAll(lab.folder);
+  const { code, markdown } = await runReview(lab.folder, ["HEAD^", "--stack", STACK]);
+  expect(readHeadlines(markdown)).toEqual({ [STACK]: headline });
+  expect(code).toBe(headline === "No change." ? 0 : 1);
+  const [statement] = markdown.replaceAll("`", "").split("<details>");
+  for (const detail of details) expect(statement).toContain(detail);
+
+  const preview = await lab.succeed("preview", "--stack", STACK);
+  if (markdown.includes("<details>")) {
+    for (const line of [headline, ...details]) expect(preview).toContain(line);
+  } else {
+    expect(preview).not.toMatch(/Summary| to (create|update|replace|delete)/);
+  }
+
+  const [containers, config] = [await readContainers(), await configOnDisk(lab)];
+  const update = async () => void (await lab.up());
+  const options = { rate: 10, postRate: 2, expectedStatuses: { GET: 200, POST: postStatus } };
+  const [{ lost }] = await underLoads([Number(lab.config.httpPort)], update, options);
+  if (!statement.includes("Interruption:")) expect(lost).toEqual([]);
+  const stated = { ...parseHeadline(headline), ...(isSameImage && { replaced: [] }) };
+  expect(compareContainers(containers, await readContainers())).toEqual(stated);
+  const [, diff = ""] = /^haproxy\.cfg:\n\n```diff\n([^]*?\n)```$/m.exec(markdown) ?? [];
+  expect(applyPatch(config, diff)).toBe(await configOnDisk(lab));
+}
+
+async function deploy(): Promise<void> {
+  runGit(lab.folder, "init", "--quiet");
+  commitAll(lab.folder);
+  await lab.up();
+}
+
+describe("the lab", () => {
+  beforeAll(async () => {
+    lab = await LabCheckout.create(STACK);
+    await deploy();
+  });
+  afterAll(() => lab.remove());
+
+  test.each(Object.entries(LAB_CHANGES))("%s", (_, change) => expectTrueReview(change, 404));
+});
+
+describe("a compose file", () => {
+  beforeAll(async () => {
+    lab = await LabCheckout.create(STACK);
+    mkdirSync(join(lab.folder, "shop"));
+    cpSync(join(__dirname, "../../support/rolloutApp"), join(lab.folder, "shop/web"), {
+      recursive: true,
+    });
+    writeFileSync(join(lab.folder, COMPOSE), COMPOSE_TEXT);
+    append("shop/db.conf", "");
+    const settings = { app: COMPOSE, appService: "web", appPort: 8000, compareSeconds: 2 };
+    for (const [key, value] of Object.entries(settings)) set(key, value);
+    await deploy();
+  });
+  afterAll(() => lab.remove(STACK));
+
+  test.each(Object.entries(COMPOSE_CHANGES))("%s", (_, change) => expectTrueReview(change, 200));
+});

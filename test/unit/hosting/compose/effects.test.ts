@@ -1,0 +1,78 @@
+import {
+  listServiceEffects,
+  type PartChange,
+  type ProjectPart,
+} from "../../../../hosting/compose/effects";
+import type { Service } from "../../../../hosting/compose/model";
+import { UNKNOWN } from "../../../../plugins/resourceType";
+import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../../../summary/effects";
+
+const mount = (source: string, target = "/data") => [{ type: "volume", source, target }];
+const DB: Service = { image: "postgres:16", volumes: mount("data") };
+const WEB: Service = { image: "shop:1", volumes: mount("files") };
+const LAST: ProjectPart = {
+  services: { web: WEB, db: DB, migrate: { image: "shop:1" } },
+  volumes: { data: { name: "shop_data" }, files: { name: "shop_files" } },
+  images: {},
+  __folder: "/srv/shop",
+};
+const withServices = (services: Record<string, Service>) => ({
+  next: { ...LAST, services: { ...LAST.services, ...services } },
+});
+const DB_REPLACED = {
+  actions: ["Replaces the service db."],
+  interruptions: ["requests that need db can fail meanwhile"],
+};
+
+test.each<[string, Partial<PartChange>, Partial<Effects>]>([
+  ["nothing", {}, {}],
+  ["a new version of the nodes", withServices({ web: { ...WEB, image: "shop:2" } }), {}],
+  [
+    "a key that Compose does not compare",
+    withServices({ db: { ...DB, pull_policy: "never" } }),
+    {},
+  ],
+  ["a new service", withServices({ cache: {} }), { actions: ["Adds the service cache."] }],
+  [
+    "a stopped service",
+    { next: { ...LAST, stopped: ["db"] } },
+    { actions: ["Starts the service db."] },
+  ],
+  [
+    "a job",
+    withServices({ migrate: { image: "shop:2" } }),
+    { actions: ["Replaces the service migrate."] },
+  ],
+  ["a command", withServices({ db: { ...DB, command: ["x"] } }), DB_REPLACED],
+  ["a pulled image", { next: { ...LAST, outdated: ["db"] } }, DB_REPLACED],
+  [
+    "a build",
+    { next: { ...LAST, images: { db: UNKNOWN } } },
+    { ...DB_REPLACED, notes: [DEPENDS_ON_IMAGE] },
+  ],
+  [
+    "another version of a database",
+    withServices({ db: { ...DB, image: "postgres:17" } }),
+    {
+      ...DB_REPLACED,
+      risks: ["another image of db opens the data in shop_data, which no rollback undoes"],
+    },
+  ],
+  [
+    "a renamed volume",
+    { next: { ...LAST, volumes: { ...LAST.volumes, files: { name: "shop_media" } } } },
+    { risks: ["web no longer has the volume shop_files at /data; the data is not deleted"] },
+  ],
+  [
+    "a removed service",
+    { next: { ...LAST, services: { web: WEB } }, removed: ["db"] },
+    {
+      actions: ["Removes the service db."],
+      risks: ["db no longer has the volume shop_data at /data; the data is not deleted"],
+    },
+  ],
+])("the effects of %s", (_what, change, expected) => {
+  const onNodes = { last: ["web"], next: ["web"] };
+  const base = { last: LAST, next: LAST, onNodes, removed: [], jobs: ["migrate"] };
+  expect(listServiceEffects({ ...base, ...change })).toEqual({ ...noEffects(), ...expected });
+});
