@@ -14,7 +14,7 @@ import { listChangedFiles, readFileSources, type SourceFolder } from "../summary
 import { formatSummary } from "../summary/format";
 import { findRecordedSources, listRecordedContainers, readRecordedConfig } from "../summary/state";
 import { listChangedSources, mergeSources, readSettingSources } from "../summary/sources";
-import type { Sources } from "../summary/sources";
+import type { SettingSources } from "../summary/sources";
 import type { HaproxyConfig } from "./haproxyConfig";
 import type { LabImages } from "./images";
 
@@ -33,7 +33,7 @@ export interface SummaryArgs {
   /** The build contexts of your application. */
   folders?: SourceFolder[];
   /** Settings outside of the stack's configuration. */
-  sources?: Sources;
+  sources?: SettingSources;
   /** Effects of other resources than the containers. */
   effects?: pulumi.Output<Effects | undefined>[];
 }
@@ -63,7 +63,7 @@ export class Summary extends LabComponent {
 
 async function logSummary(
   args: SummaryArgs,
-  settings: Sources,
+  settings: SettingSources,
   folders: SourceFolder[],
   resource: pulumi.Resource,
 ): Promise<void> {

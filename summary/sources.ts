@@ -8,7 +8,7 @@ import { SETTINGS } from "../lib/settings/settings";
 import { nameArgument } from "../lib/settings/siteArguments";
 import { asOriginal } from "../lib/text/asOriginal";
 
-export interface Sources {
+export interface SettingSources {
   /** The values that a preview may show, by name. */
   shown: Record<string, string>;
   /** Digests of all other values, by name. */
@@ -26,8 +26,8 @@ export const digestValue = (value: unknown): string =>
     .slice(0, 8);
 
 /** The settings of a site, with the names under which the user sets them. */
-export function readSettingSources(config: LabConfig): Sources {
-  const sources: Sources = { shown: {}, hidden: {} };
+export function readSettingSources(config: LabConfig): SettingSources {
+  const sources: SettingSources = { shown: {}, hidden: {} };
   const addHidden = (name: string, value: unknown) => {
     if (value !== undefined && value !== "") sources.hidden[name] = digestValue(value);
   };
@@ -51,13 +51,13 @@ export function readSettingSources(config: LabConfig): Sources {
   return sources;
 }
 
-export const mergeSources = (a: Sources, b?: Sources): Sources => ({
+export const mergeSources = (a: SettingSources, b?: SettingSources): SettingSources => ({
   shown: { ...a.shown, ...b?.shown },
   hidden: { ...a.hidden, ...b?.hidden },
 });
 
 /** Such as `nodeCount 2 → 3` and `appEnv.LANGUAGE`. */
-export function listChangedSources(last: Sources, next: Sources): string[] {
+export function listChangedSources(last: SettingSources, next: SettingSources): string[] {
   const changes: string[] = [];
   for (const [name, value] of Object.entries(next.shown)) {
     // A setting that the last version did not have has not changed.

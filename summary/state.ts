@@ -3,10 +3,10 @@ import type { StackState } from "../lib/plan/stackState";
 import { parseUrn } from "../plugins/protocol";
 import type { FileSources } from "./files";
 import { compareNames } from "./outcome";
-import type { Sources } from "./sources";
+import type { SettingSources } from "./sources";
 
 interface RecordedSources {
-  settings: Sources;
+  settings: SettingSources;
   files: FileSources;
 }
 

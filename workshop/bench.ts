@@ -7,7 +7,7 @@ import { command } from "../tools/cli/command";
 import { formatTable } from "../tools/cli/table";
 import { destroy } from "../tools/stack/update";
 import { quantile, sendDuring } from "../tools/live/load";
-import { timePreviews } from "./bench/previews";
+import { timePulumi } from "./bench/pulumiTimes";
 import { deploy, withTemporarySite } from "./temporarySite";
 
 const STACK = "bench";
@@ -21,6 +21,12 @@ const SCENARIOS = {
   noChange: [`${NODES} nodes, without a change`, 5],
   scaleUp: [`${NODES} → ${NODES + 1} nodes, without the time of a run that changes nothing`, 0.9],
 } as const;
+/** The same for plain `pulumi`, as ratios to a plain program. */
+const PULUMI_JOBS = [
+  ["preview", "pulumi preview, without a change", 1.35],
+  ["oneMore", "pulumi up --skip-preview, one more node", 1.5],
+  ["oneLess", "pulumi up --skip-preview, one node less", 2],
+] as const;
 const RESPONSE_TIMEOUT_MS = 180_000;
 
 /** Durations in seconds of this site and of the program it is compared with, measured one after the other. */
@@ -126,25 +132,19 @@ async function compareDeployments(url: string): Promise<string[][]> {
   return [...deployments, ...versions];
 }
 
-/** Compares the duration of a preview without changes with that of an empty program. */
-async function comparePreviews(): Promise<string[][]> {
-  const rounds = await timePreviews(STACK);
-  const commands = { plain: "pulumi", launcher: "npx pulumi" } as const;
-  return (["plain", "launcher"] as const).map((variant) => {
-    const pairs = rounds.map((round): Pair => [round[variant], round.empty]);
-    return formatBenchmarkRow(
-      `${commands[variant]} preview, without a change`,
-      "empty program",
-      1.3,
-      pairs,
-    );
+/** Compares the main jobs with a plain `@pulumi/docker` program of the same containers. */
+async function compareWithPlainProgram(): Promise<string[][]> {
+  const rounds = await timePulumi(STACK);
+  return PULUMI_JOBS.map(([job, label, target]) => {
+    const pairs = rounds.map(({ site, plain }): Pair => [site[job], plain[job]]);
+    return formatBenchmarkRow(label, "plain program", target, pairs);
   });
 }
 
 export default command({
-  about: "Compares durations with those of Docker Compose and of an empty Pulumi program.",
+  about: "Compares durations with those of Docker Compose and of a plain Pulumi program.",
   details:
-    "All are measured in one run, because durations depend on the machine. Takes about 10 minutes, and prints a table.",
+    "All are measured in one run, because durations depend on the machine. Takes about 15 minutes, and prints a table.",
   supports: "independent",
   touches: ["temporary", "machine"],
   options: {},
@@ -152,7 +152,7 @@ export default command({
     // There are not enough free ports for all nodes.
     await withTemporarySite(STACK, { nodePorts: 0 }, async ({ url }) => {
       const header = ["", "this site", "compared with", "ratio", "target"];
-      const rows = [...(await comparePreviews()), ...(await compareDeployments(url))];
+      const rows = [...(await compareWithPlainProgram()), ...(await compareDeployments(url))];
       console.log(formatTable(header, rows).join("\n"));
     });
   },

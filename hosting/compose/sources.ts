@@ -1,10 +1,10 @@
 /** A compose file as a cause of updates; see summary/sources.ts. */
-import { digestValue, type Sources } from "../../summary/sources";
+import { digestValue, type SettingSources } from "../../summary/sources";
 import { omit, type ComposeModel } from "./model";
 
 /** Has an entry for each key of a service, such as `db.environment`, and for each volume, network and so on. */
-export function readComposeSources(model: ComposeModel): Sources {
-  const sources: Sources = { shown: { "the project's name": model.name }, hidden: {} };
+export function readComposeSources(model: ComposeModel): SettingSources {
+  const sources: SettingSources = { shown: { "the project's name": model.name }, hidden: {} };
   for (const [name, service] of Object.entries(model.services)) {
     for (const [key, value] of Object.entries(service)) {
       if (key === "image") sources.shown[`${name}.image`] = service.image!;

@@ -101,6 +101,17 @@ test("an error names the TypeScript file and its line", async () => {
   expect(output).toMatch(new RegExp(`broken\n.*components/network\\.ts:${line}:`));
 });
 
+test("a syntax error in a file that loads late stops the update before it removes a node", async () => {
+  const s2 = await identity(lab, "s2");
+  const restore = lab.edit("summary/outcome.ts", "export function", "export function function");
+  await lab.configure("nodeCount", 1);
+  const { code, output } = await attempt("pulumi up --skip-preview").finally(restore);
+  await lab.configure("nodeCount", 2);
+  expect(await identity(lab, "s2")).toEqual(s2);
+  expect(output).toMatch(/summary\/outcome\.ts:\d+/);
+  expect(code).not.toBe(0);
+});
+
 test("removed containers and images are recreated as previewed, and the next preview is empty", async () => {
   const kept = await identity(lab, "s1");
   for (let round = 0; round < 2; round++) {

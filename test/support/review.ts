@@ -9,6 +9,8 @@ export function runGit(cwd: string, ...args: string[]): void {
 
 export function commitAll(cwd: string): void {
   runGit(cwd, "add", "--all");
+  // A clone ignores the stacks of the tests.
+  runGit(cwd, "add", "--force", "--", ":(glob)Pulumi.*.yaml");
   runGit(cwd, "commit", "--quiet", "--allow-empty", "--message=change");
 }
 

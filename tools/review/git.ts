@@ -12,7 +12,7 @@ export interface GitRevision {
 }
 
 /** A revision with its files. */
-export interface Version extends GitRevision {
+export interface GitVersion extends GitRevision {
   tree: string;
 }
 
@@ -43,7 +43,7 @@ export const findPrefix = (): string => git(["rev-parse", "--show-prefix"]);
  * @param folder a temporary folder
  * @throws if there is no such commit
  */
-export function resolveVersion(name: string | undefined, folder: string): Version {
+export function resolveVersion(name: string | undefined, folder: string): GitVersion {
   if (name === undefined) {
     const env = withIndexIn(folder);
     git(["read-tree", "HEAD"], env);
@@ -66,7 +66,7 @@ export function resolveVersion(name: string | undefined, folder: string): Versio
   }
 }
 
-export function listChangedFiles(base: Version, head: Version): ChangedFile[] {
+export function listDifferentFiles(base: GitVersion, head: GitVersion): ChangedFile[] {
   const fields = git(["-C", findRoot(), "diff-tree", "-r", "-z", base.tree, head.tree]).split("\0");
   const files: ChangedFile[] = [];
   // Each file has two fields: `:MODE MODE ID ID STATUS`, and its path.
@@ -78,7 +78,7 @@ export function listChangedFiles(base: Version, head: Version): ChangedFile[] {
 }
 
 /** Names of the stacks that have a file in the project's folder. */
-export function listStackFiles({ tree }: Version): string[] {
+export function listStackFiles({ tree }: GitVersion): string[] {
   const names = git(["ls-tree", "--name-only", "-z", tree]).split("\0");
   return names.flatMap((name) => /^Pulumi\.([\w.-]+)\.yaml$/.exec(name)?.[1] ?? []);
 }
@@ -92,7 +92,7 @@ export const isIgnoredByGit = (path: string): boolean =>
  *
  * @returns the root of the copy
  */
-export function checkOut({ tree }: Version, folder: string): string {
+export function checkOut({ tree }: GitVersion, folder: string): string {
   const root = findRoot();
   // Docker Compose names a project after its folder.
   const copy = join(folder, "copy", basename(root));

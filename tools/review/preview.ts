@@ -10,8 +10,8 @@ import { capturePulumi } from "../stack/runPulumi";
 import { completeCompose } from "./composeFiles";
 import { listLockFiles, providePackages, usePlugins, type Copy } from "./copy";
 import { readEvents, readPreviewFacts } from "./events";
-import { checkOut, findPrefix, listChangedFiles, listStackFiles, resolveVersion } from "./git";
-import type { ChangedFile, Version } from "./git";
+import { checkOut, findPrefix, listDifferentFiles, listStackFiles, resolveVersion } from "./git";
+import type { ChangedFile, GitVersion } from "./git";
 import type { Review, StackReview } from "./result";
 import { takeSettings } from "./settings";
 import { simulateDeployment, type PulumiRunner } from "./simulate";
@@ -47,7 +47,7 @@ export async function previewOnBase(
   try {
     const base = resolveVersion(request.base, folder);
     const head = resolveVersion(request.head, folder);
-    const changed = listChangedFiles(base, head);
+    const changed = listDifferentFiles(base, head);
     const planned = planStacks({
       base: listStackFiles(base),
       head: listStackFiles(head),
@@ -74,9 +74,9 @@ class Workspace {
     private readonly log: (line: string) => void,
   ) {}
 
-  async previewStacks(stacks: PlannedStack[], base: Version, head: Version) {
+  async previewStacks(stacks: PlannedStack[], base: GitVersion, head: GitVersion) {
     const reviews = new Map<string, StackReview>();
-    const attempt = async (stack: PlannedStack, version: Version, work: () => Promise<void>) => {
+    const attempt = async (stack: PlannedStack, version: GitVersion, work: () => Promise<void>) => {
       this.log(`reading stack ${stack.name} of ${version.name}`);
       try {
         await work();
@@ -109,7 +109,7 @@ class Workspace {
     return reviews;
   }
 
-  private async open(version: Version): Promise<Copy> {
+  private async open(version: GitVersion): Promise<Copy> {
     const root = checkOut(version, this.folder);
     const copy = { root, cwd: join(root, findPrefix(), ".") };
     const lockFiles = listLockFiles();

@@ -1,12 +1,5 @@
 /** `npx scaling-lab review` in a copy of this checkout that has its own git history. See also reviewTruth.test.ts. */
-import {
-  appendFileSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LAB_LABEL } from "../../../lib/engine/labels";
 import { engine, LabCheckout } from "../../support/checkout";
@@ -46,7 +39,6 @@ beforeAll(async () => {
   lab = await LabCheckout.create("e2e-review");
   mkdirSync(join(lab.folder, "shop/web"), { recursive: true });
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(lab.folder, name), text);
-  rmSync(join(lab.folder, `Pulumi.${lab.stack}.yaml`));
   git("init", "--quiet", "--initial-branch=lab");
   git("add", "--all");
   git("commit", "--quiet", "--message=lab");

@@ -180,7 +180,8 @@ async function expectTrueReview(
     expect(preview).not.toMatch(/Summary| to (create|update|replace|delete)/);
   }
 
-  const [containers, config] = [await readContainers(), await configOnDisk(lab)];
+  const containers = await readContainers();
+  const config = await configOnDisk(lab);
   const update = async () => void (await lab.up());
   const options = { rate: 10, postRate: 2, expectedStatuses: { GET: 200, POST: postStatus } };
   const [{ lost }] = await underLoads([Number(lab.config.httpPort)], update, options);

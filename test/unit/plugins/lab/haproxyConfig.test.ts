@@ -6,7 +6,7 @@ import {
 } from "../../../../plugins/lab/haproxyConfig";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { toDiffResponse } from "../../../../plugins/protocol";
-import { UNKNOWN, type Context } from "../../../../plugins/resourceType";
+import { UNKNOWN } from "../../../../plugins/resourceType";
 import { LAB } from "../../../support/labConfig";
 
 const { DIFF_SOME } = DiffResponse.DiffChanges;

@@ -1,12 +1,14 @@
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import * as fc from "fast-check";
 import type * as Marked from "marked" with { "resolution-mode": "import" };
 import { readPreviewFacts } from "../../../../tools/review/events";
 import { formatReview } from "../../../../tools/review/markdown";
 import type { StackReview } from "../../../../tools/review/result";
+import { fc } from "../../../support/random";
 
 // Jest cannot load the package's ES module.
-const { marked } = jest.requireActual<typeof Marked>("../../../../node_modules/marked/lib/marked.umd.js");
+const { marked } = jest.requireActual<typeof Marked>(
+  "../../../../node_modules/marked/lib/marked.umd.js",
+);
 
 const TICKS = "```";
 
@@ -137,5 +139,5 @@ test("users' text adds no markup, link or mention", () => {
     expect(listTags(outsideOfCode)).toEqual(expected);
     expect(outsideOfCode).not.toMatch(/@team|#1|www\./);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  fc.assert(property, { numRuns: 300 });
 });
