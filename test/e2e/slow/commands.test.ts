@@ -147,7 +147,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     test("review refuses a base, and clean a stack, with a resource of another provider", async () => {
       git(project.folder, "commit", "--quiet", "--all", "--message=other provider");
       const says = /record \(other:index:Record\)/;
-      await expectOnly([], "review", { args: ["HEAD"], says, code: 2 });
+      await expectOnly([], "review", { args: ["HEAD", "--head", "HEAD^"], says, code: 2 });
       await expectOnly([], "clean", { args: argumentsOf("clean"), says, code: 1 });
     });
   }
