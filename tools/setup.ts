@@ -19,6 +19,8 @@ export async function setUp(stack?: string): Promise<void> {
   const inOrder = async (...steps: SetupStep[]) => {
     for (const step of steps) await completeSetupStep(step);
   };
+  // A user without access to the engine learns that at once, and not after the CLI has been installed.
+  await dockerEngine.check();
   const buildImagesEarly =
     stack !== undefined && !findCli() ? () => prebuildImages(stack) : undefined;
   const results = await Promise.allSettled([

@@ -3,7 +3,11 @@ import { progress } from "./progress";
 /** A prerequisite that the setup checks, and installs if it is missing. */
 export interface SetupStep {
   name: string;
-  /** Returns a short description of what is installed, or undefined if it is missing. */
+  /**
+   * Returns a short description of what is installed, or undefined if it is missing.
+   *
+   * @throws with the command that helps if it is installed but unusable
+   */
   check(): Promise<string | undefined>;
   /**
    * The installation methods for this machine, in the order in which they are tried.
@@ -35,15 +39,16 @@ export async function completeSetupStep(step: SetupStep): Promise<void> {
   for (const method of await step.methods()) {
     try {
       await progress.during(step.name, method.description, () => method.run());
-      const installed = await step.check();
-      if (installed === undefined) {
-        throw new Error("the command succeeded, but the result is missing");
-      }
-      const seconds = Math.round((Date.now() - started) / 1000);
-      return progress.print(`✓ ${step.name}: ${installed} (${seconds} s)`);
     } catch (error) {
       failures.push(`  ${method.description}: ${(error as Error).message}\n`);
+      continue;
     }
+    const installed = await step.check();
+    if (installed !== undefined) {
+      const seconds = Math.round((Date.now() - started) / 1000);
+      return progress.print(`✓ ${step.name}: ${installed} (${seconds} s)`);
+    }
+    failures.push(`  ${method.description}: the command succeeded, but the result is missing\n`);
   }
   const reasons = failures.length > 0 ? `this failed:\n${failures.join("")}  To continue, ` : "";
   throw new Error(`${step.name}: ${reasons}${step.help}`);
