@@ -24,9 +24,12 @@ beforeAll(async () => {
   port = (await findFreePorts("e2e-own")).httpPort;
   user.installPulumi();
   user.write(filesIn(adapt(readFileSync(PAGE, "utf8"))));
-  for (const command of commandsIn(PAGE)) {
-    await run(command.replace("git+URL", () => `"${user.pack()}"`));
-  }
+  // The page's commands must set the passphrase themselves.
+  const script = commandsIn(PAGE)
+    .join("\n")
+    .replace("git+URL", () => `"${user.pack()}"`)
+    .replace("YOUR PASSPHRASE", user.env.PULUMI_CONFIG_PASSPHRASE!);
+  await run(`unset PULUMI_CONFIG_PASSPHRASE\n${script}`);
 });
 afterAll(async () => {
   await run("pulumi destroy --yes --skip-preview");
