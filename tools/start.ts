@@ -3,6 +3,7 @@ import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../lib/settings/labConfig";
+import { findWorkspaceFile } from "../lib/settings/pulumiFiles";
 import { listAccessHints, detectThisComputer } from "./site/access";
 import { receivesRequests } from "./site/nodeState";
 import { formatProblem, type LabModel } from "./site/siteModel";
@@ -10,12 +11,12 @@ import { readModel } from "./site/observe";
 import { repair } from "./repair";
 import { readKind } from "./stack/kind";
 import { requireOnlySite } from "./stack/onlySite";
-import { runPulumi } from "./stack/runPulumi";
+import { capturePulumi, runPulumi } from "./stack/runPulumi";
 import { readAddresses } from "./stack/state";
 import { setUp } from "./setup";
 import { suffixOf } from "../lib/settings/nodeName";
 import { ROLLOUT_STOPPED } from "../rollout/run";
-import { FIRST_STACK } from "./setup/paths";
+import { FIRST_STACK, project } from "./setup/paths";
 import { command, PROGRAM, STACK, type Values } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { update } from "./stack/update";
@@ -67,6 +68,10 @@ async function start({ stack: requested, verbose }: Values<typeof OPTIONS>): Pro
   const stack = chooseFrom(stacks, requested, true);
   const selected = stacks.find(({ current }) => current)?.name ?? stack;
   if (stacks.some(({ name }) => name === stack)) {
+    // A state that was copied or restored has no selection. Unlike the launcher, plain `pulumi` needs one.
+    if (stack === FIRST_STACK && !findWorkspaceFile(project)) {
+      await capturePulumi(["stack", "select", stack]);
+    }
     // The state can be stale after an interrupted update, or if somebody removed a container.
     await repair(stack);
   } else {

@@ -81,18 +81,30 @@ interface WorkspaceFile {
 }
 
 /**
- * The stack that `pulumi stack select` has chosen.
+ * The path of a project's workspace file; undefined if no stack is selected.
  *
- * @param folder the project folder, spelled as Pulumi saw it: the workspace file's name contains a hash of this path
- * @param backends the spellings of the backend's URL; the first that has a selection wins
+ * @param folder the project folder, spelled as Pulumi saw it: the file's name contains a hash of this path
  */
-export function readSelectedStack(folder: string, backends: string[]): string | undefined {
+export function findWorkspaceFile(folder: string): string | undefined {
   const hash = createHash("sha1").update(projectFileOf(folder)).digest("hex");
   const workspaces = join(pulumiHome, "workspaces");
   const files = existsSync(workspaces) ? readdirSync(workspaces) : [];
   const file = files.find((name) => name.endsWith(`-${hash}-workspace.json`));
+  return file === undefined ? undefined : join(workspaces, file);
+}
+
+export const readWorkspaceFile = (file: string): WorkspaceFile => readJson(file);
+
+/**
+ * The stack that `pulumi stack select` has chosen.
+ *
+ * @param folder as for {@link findWorkspaceFile}
+ * @param backends the spellings of the backend's URL; the first that has a selection wins
+ */
+export function readSelectedStack(folder: string, backends: string[]): string | undefined {
+  const file = findWorkspaceFile(folder);
   if (file === undefined) return undefined;
-  const { stack, stacks = {} } = readJson<WorkspaceFile>(join(workspaces, file));
+  const { stack, stacks = {} } = readWorkspaceFile(file);
   return backends.map((url) => stacks[url]).find(Boolean) ?? stack;
 }
 

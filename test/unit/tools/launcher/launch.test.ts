@@ -6,6 +6,7 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
+  readFileSync,
   realpathSync,
   rmSync,
   statSync,
@@ -255,6 +256,25 @@ test("a stack that Pulumi 3.256 or newer has selected for this backend counts", 
   const plain = { stack: "organization/lab/dev", stacks: { "file://./.pulumi-state": second } };
   expect(selectedWith(plain)).toBe(second);
   expect(selectedWith({ stacks: { "https://api.pulumi.com": "me/lab/cloud" } })).toBe("dev");
+});
+
+test("a stack that the launcher's CLI selects under its URL is also selected for plain `pulumi`", () => {
+  write(".pulumi-state/.pulumi/stacks/lab/second.json", "{}");
+  write("Pulumi.yaml", "name: lab\nbackend: { url: file://./.pulumi-state }\n");
+  const hash = createHash("sha1").update(`${checkout}/Pulumi.yaml`).digest("hex");
+  const file = `home/workspaces/lab-${hash}-workspace.json`;
+  write(file, "{}");
+  // As Pulumi 3.256, which keeps the selections under other URLs.
+  const others = '"file://./.pulumi-state": "dev", "s3://other": "cloud"';
+  writeProgram(
+    OFFICIAL,
+    `printf '{ "stacks": { "%s": "second", ${others} } }' "$PULUMI_BACKEND_URL" >${file}`,
+  );
+  expect(launch({ PWD: checkout }, "stack", "select", "second").status).toBe(0);
+  expect(JSON.parse(readFileSync(join(checkout, file), "utf8"))).toEqual({
+    stack: "second",
+    stacks: { "s3://other": "cloud" },
+  });
 });
 
 describe("the offline CLI", () => {
