@@ -22,7 +22,7 @@ const PACKAGE = __dirname.includes("node_modules") ? "./node_modules/dynamic-sca
 
 const WOULD_REPLACE =
   "the official Docker provider would replace networks and containers of this stack, because the fallback provider has created " +
-  `them; to keep the fallback, add this under plugins.providers in Pulumi.yaml: - { name: docker, path: ${PACKAGE}/plugins/docker }; ` +
+  `them; to keep the fallback, make this the docker entry under plugins.providers in Pulumi.yaml: - { name: docker, path: ${PACKAGE}/plugins/docker }; ` +
   `after that, ${SWITCH_TO_OFFICIAL}`;
 
 /** The program runs that have already warned about the fallback. A program can have several sites, but warns once. */

@@ -9,9 +9,12 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
+import { findStateWriter } from "../../lib/plan/dockerProvider";
+import type { RecordedResource } from "../../lib/plan/stackState";
+import { findOfficialProvider } from "../../tools/setup/officialProvider";
 import { commandsIn } from "../support/commandsIn";
 import { engine } from "../support/checkout";
-import { userEnvironment } from "../support/userEnvironment";
+import { pathWithCli, userEnvironment } from "../support/userEnvironment";
 
 const checkout = resolve(__dirname, "../..");
 const [first, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
@@ -124,6 +127,20 @@ test("the application serves with its database and HTTPS, and cannot read the Pu
     }).on("error", reject),
   );
   expect(status).toBe(200);
+});
+
+test("after `start`, plain `pulumi` has a selected stack, even if the state had none", async () => {
+  await run("npx pulumi stack unselect && npx scaling-lab start");
+  const variables = `PATH='${pathWithCli()}' PULUMI_CONFIG_PASSPHRASE_FILE=.pulumi-state/passphrase`;
+  expect(await run(`${variables} pulumi stack --show-name`)).toBe("dev\n");
+});
+
+test("the official Docker provider manages the stack if it is installed", async () => {
+  const { deployment } = JSON.parse(await run("npx pulumi stack export")) as {
+    deployment: { resources: RecordedResource[] };
+  };
+  const expected = findOfficialProvider() ? "official" : "fallback";
+  expect(findStateWriter(deployment.resources)).toBe(expected);
 });
 
 test("clean stops all nodes at the same time, also from a subfolder", async () => {

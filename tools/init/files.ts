@@ -42,13 +42,13 @@ export function buildProjectFiles(packageName: string, { name, settings }: Proje
     text: stringify({ config: Object.fromEntries(config) as object, encryptionsalt: PUBLIC_SALT }),
     about: "the settings of `npx pulumi config`",
   };
-  const pluginLauncher = (plugin: string): NewFile => ({
+  const pluginLauncher = (plugin: string, folder: string): NewFile => ({
     path: `${PLUGINS}/pulumi-resource-${plugin}`,
     // The package can also be in a folder above the project, as with the workspaces of npm.
     text: `#!/bin/sh
 folder=$(dirname "$0")
 until [ -e "$folder/node_modules/${packageName}" ] || [ "$folder" -ef / ]; do folder=$folder/..; done
-exec "$folder/node_modules/${packageName}/plugins/${plugin}/pulumi-resource-${plugin}" "$@"
+exec "$folder/node_modules/${packageName}/plugins/${folder}/pulumi-resource-${plugin}" "$@"
 `,
     about: `starts the package's plugin ${plugin}`,
     isExecutable: true,
@@ -67,8 +67,8 @@ exec "$folder/node_modules/${packageName}/plugins/${plugin}/pulumi-resource-${pl
       text: `module.exports = require("${packageName}").program;\n`,
       about: "the program, which calls the package",
     },
-    pluginLauncher("lab"),
-    pluginLauncher("docker"),
+    pluginLauncher("lab", "lab"),
+    pluginLauncher("docker", "docker-auto"),
     serverScript("deploy", "updates and starts the site on a server"),
     serverScript("preview", "shows what a branch would change there"),
     {

@@ -1,11 +1,13 @@
 /**
  * Chooses the Docker provider for a Pulumi command, and prints the shell commands that start it. A stack that the
  * fallback has created stays with the fallback. Any other stack gets the official provider, if that is installed or can
- * be downloaded.
+ * be downloaded, and can build images on this engine.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { connectDocker } from "../../lib/engine/connect";
+import { hasContainerdStore } from "../../lib/engine/imageStore";
 import { FALLBACK_REASON, findStateWriter } from "../../lib/plan/dockerProvider";
 import { readLocalState } from "./localState";
 import {
@@ -23,12 +25,33 @@ interface ProviderCommand {
 
 /** @param command the command line of the Pulumi CLI */
 async function choose(command: string[]): Promise<ProviderCommand> {
-  if (findStateWriter(readLocalState(command)) === "fallback") return { file: FALLBACK };
+  const writer = findStateWriter(readLocalState(command));
+  if (writer === "fallback") return { file: FALLBACK };
   const cli = /^\/.*pulumi$/.test(command[0]) ? command[0] : "pulumi";
   const file = findOfficialProvider() ?? (await downloadOfficialProvider(cli));
-  if (file) return { file, env: buildEngineEnv() };
-  const reason = "the official Docker provider is not installed and could not be downloaded";
-  return { file: FALLBACK, env: { [FALLBACK_REASON]: reason } };
+  if (!file) {
+    return fallBack("the official Docker provider is not installed and could not be downloaded");
+  }
+  // If the engine does not respond, the program's checks report that.
+  if (writer === undefined && !(await canBuildWithOfficial().catch(() => true))) {
+    return fallBack(
+      "with the containerd image store, the official Docker provider needs Docker 28.3 or newer",
+    );
+  }
+  return { file, env: buildEngineEnv() };
+}
+
+const fallBack = (reason: string): ProviderCommand => ({
+  file: FALLBACK,
+  env: { [FALLBACK_REASON]: reason },
+});
+
+/** On other engines, its builds end with "failed to read downloaded context". */
+async function canBuildWithOfficial(): Promise<boolean> {
+  const { Version } = await connectDocker().version();
+  const [major, minor] = Version.split(".").map(Number);
+  if (major > 28 || (major === 28 && minor >= 3)) return true;
+  return !(await hasContainerdStore());
 }
 
 const quote = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`;

@@ -31,8 +31,9 @@ test("the generated program calls the package, and Pulumi finds the plugins next
   };
   expect(read(main)).toBe('module.exports = require("lab").program;\n');
   for (const { name, path } of plugins.providers) {
+    const folder = name === "docker" ? "docker-auto" : name;
     expect(read(`${path.slice(2)}/pulumi-resource-${name}`)).toContain(
-      `/node_modules/lab/plugins/${name}/pulumi-resource-${name}"`,
+      `/node_modules/lab/plugins/${folder}/pulumi-resource-${name}"`,
     );
   }
   expect(parse(read("Pulumi.dev.yaml"))).toMatchObject({

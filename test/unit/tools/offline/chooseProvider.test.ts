@@ -1,23 +1,38 @@
 /** Which Docker provider plugins/docker-auto starts. Scripts replace Pulumi, Docker and the official provider. */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { createHash } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { createServer, type Server } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
+import { buildProjectFiles } from "../../../../tools/init/files";
+import { commandsIn } from "../../../support/commandsIn";
 
 const PLUGIN = resolve("plugins/docker-auto/pulumi-resource-docker");
 const INSTALLED = "home/plugins/resource-docker-v5.2.0/pulumi-resource-docker";
 const OFFICIAL = 'echo "official $1 $DOCKER_HOST $DOCKER_CERT_PATH"';
 
 let folder: string;
-beforeEach(() => {
+/** What the engine says about itself, in response to every request. */
+let engineInfo: object;
+let engine: Server;
+let plugin: string;
+beforeEach(async () => {
+  plugin = PLUGIN;
+  engineInfo = { Version: "20.10.24" };
   folder = realpathSync(mkdtempSync(join(tmpdir(), "docker auto's ")));
   write("Pulumi.yaml", 'name: lab\nbackend: { url: "file://./.pulumi-state" }\n');
   writeScript("bin/pulumi", 'echo "$*" >>"$FOLDER/calls"; exit 1');
+  engine = createServer((_, response) => response.end(JSON.stringify(engineInfo)));
+  await once(engine.listen(join(folder, "engine")), "listening");
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => {
+  engine.close();
+  rmSync(folder, { recursive: true });
+});
 
 function write(path: string, text: string, mode = 0o644): void {
   mkdirSync(dirname(join(folder, path)), { recursive: true });
@@ -34,17 +49,19 @@ function writeState(stack: string, ...outputs: object[]): void {
   write(`.pulumi-state/.pulumi/stacks/lab/${stack}.json`, JSON.stringify(state));
 }
 
+const buildEnv = () => ({
+  FOLDER: folder,
+  PATH: [join(folder, "bin"), dirname(process.execPath), "/usr/bin", "/bin"].join(":"),
+  PULUMI_HOME: join(folder, "home"),
+  XDG_CACHE_HOME: join(folder, "cache"),
+  DOCKER_CONFIG: folder,
+  DOCKER_HOST: `unix://${folder}/engine`,
+});
+
 /** Starts the plugin from a parent with these arguments. @returns `fallback`, or the official provider's output */
 async function start(args: string[] = [], extraEnv: NodeJS.ProcessEnv = {}): Promise<string> {
-  const env = {
-    FOLDER: folder,
-    PATH: [join(folder, "bin"), dirname(process.execPath), "/usr/bin", "/bin"].join(":"),
-    PULUMI_HOME: join(folder, "home"),
-    XDG_CACHE_HOME: join(folder, "cache"),
-    DOCKER_CONFIG: folder,
-    ...extraEnv,
-  };
-  const parent = spawn("sh", ["-c", '"$0" 127.0.0.1:1; exit', PLUGIN, ...args], {
+  const env = { ...buildEnv(), ...extraEnv };
+  const parent = spawn("sh", ["-c", '"$0" 127.0.0.1:1; exit', plugin, ...args], {
     cwd: folder,
     env,
   });
@@ -59,7 +76,7 @@ test.each([INSTALLED, "bin/pulumi-resource-docker"])(
   "the official provider in %s",
   async (file) => {
     writeScript(file, OFFICIAL);
-    expect(await start()).toBe("official 127.0.0.1:1 unix:///var/run/docker.sock");
+    expect(await start()).toBe(`official 127.0.0.1:1 unix://${folder}/engine`);
   },
 );
 
@@ -114,7 +131,56 @@ test("the official provider gets the engine and the certificates of the Docker c
     "bin/docker",
     `case "$*" in *TLSPath*) echo "$FOLDER/tls" ;; *) printf 'far\\ntcp://far.test:2376\\n' ;; esac`,
   );
-  expect(await start([], { DOCKER_CONTEXT: "far" })).toBe(
+  expect(await start([], { DOCKER_HOST: "", DOCKER_CONTEXT: "far" })).toBe(
     `official 127.0.0.1:1 tcp://far.test:2376 ${folder}/tls/docker`,
   );
+});
+
+test.each([
+  ["28.2.2", "io.containerd.snapshotter.v1", "fallback"],
+  ["28.3.0", "io.containerd.snapshotter.v1", "official"],
+  ["29.0.1", "io.containerd.snapshotter.v1", "official"],
+  ["26.1.5+dfsg1", "extfs", "official"],
+])(
+  "a new stack on Docker %s with the store %s gets the %s provider",
+  async (Version, store, name) => {
+    writeScript(INSTALLED, OFFICIAL);
+    engineInfo = { Version, DriverStatus: [["driver-type", store]] };
+    expect((await start()).split(" ")[0]).toBe(name);
+  },
+);
+
+describe("a project from `init`", () => {
+  const SCRIPT = ".scaling-lab/pulumi-resource-docker";
+  beforeEach(() => {
+    for (const { path, text } of buildProjectFiles("package", { name: "lab" })) {
+      write(path, text, 0o755);
+    }
+    mkdirSync(join(folder, "node_modules"));
+    symlinkSync(resolve("."), join(folder, "node_modules/package"));
+    plugin = join(folder, SCRIPT);
+    writeScript(INSTALLED, OFFICIAL);
+  });
+
+  test("uses the official provider, except for a stack that the fallback has created", async () => {
+    writeState("old", {});
+    expect(await start(["up", "--stack", "new"])).toMatch(/^official/);
+    expect(await start(["up", "--stack", "old"])).toBe("fallback");
+  });
+
+  test("of an earlier version keeps the fallback until the manual's command has run", async () => {
+    const script = readFileSync(plugin, "utf8");
+    write(SCRIPT, script.replace("/docker-auto/", "/docker/"));
+    expect(await start()).toBe("fallback");
+    const [command] = commandsIn("docs/pulumi.md", "The Docker provider");
+    execFileSync("sh", ["-ec", command], { cwd: folder });
+    expect(await start()).toMatch(/^official/);
+  });
+
+  test("has the entry that the manual names for it", () => {
+    const [, entry] = /^\| A project from `init` +\| `(.*?)`/m.exec(
+      readFileSync("docs/pulumi.md", "utf8"),
+    )!;
+    expect(readFileSync(join(folder, "Pulumi.yaml"), "utf8")).toContain(entry);
+  });
 });
