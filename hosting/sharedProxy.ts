@@ -13,7 +13,10 @@ import type { LabConfig } from "../lib/settings/labConfig";
 import { ALL_IPV4, ALL_IPV6, listAddresses } from "../lib/settings/publishAddress";
 import { PROXY_PORTS } from "../lib/haproxy/ports";
 
-/** Raising this number replaces the container, which interrupts all sites. */
+/**
+ * Raising this number replaces the container, which interrupts all sites. Raise it with each change of the proxy's files
+ * or container: within one version, the image of any site can become the proxy's.
+ */
 export const SHARED_PROXY_VERSION = 2;
 
 /** Folder in the container with one configuration file per site. */

@@ -1,7 +1,7 @@
 /** Checks the ports that several sites share; see hosting/sharedProxy.ts. */
 import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
-import { sharedProxyNameOf, SHARED_PROXY_VERSION, LIST_SITES, parseSites } from "../sharedProxy";
+import { sharedProxyNameOf, LIST_SITES, parseSites } from "../sharedProxy";
 import { listAddresses } from "../../lib/settings/publishAddress";
 import { formatInvalidSetting } from "../../lib/settings/labConfig";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
@@ -11,10 +11,9 @@ interface SharedProxyFindings {
   /** The shared proxies whose ports this site may use, because it shares them or is the only site left there. */
   available: string[];
   problems: string[];
-  warnings: string[];
 }
 
-/** Finds problems that keep the site from sharing its ports, and warns if the update interrupts other sites. */
+/** Finds problems that keep the site from sharing its ports. */
 export async function checkSharedProxy(lab: DeclaredLab, host: Host): Promise<SharedProxyFindings> {
   const names = listAddresses(lab.config.publishAddress).map((ip) =>
     sharedProxyNameOf(lab.config, ip),
@@ -24,7 +23,6 @@ export async function checkSharedProxy(lab: DeclaredLab, host: Host): Promise<Sh
     available: results.flatMap(({ available }) => available),
     // The IPv4 proxy and the IPv6 proxy list the same sites, so both report the same problem.
     problems: [...new Set(results.flatMap(({ problems }) => problems))],
-    warnings: results.flatMap(({ warnings }) => warnings),
   };
 }
 
@@ -34,12 +32,12 @@ async function checkProxyContainer(
   { containers, networks }: Host,
 ): Promise<SharedProxyFindings> {
   const proxy = containers.find((container) => container.name === name);
-  if (!proxy) return { available: [], problems: [], warnings: [] };
+  if (!proxy) return { available: [], problems: [] };
   if (proxy.sharedProxyVersion === undefined) {
     const problem =
       `sharePorts: the shared proxy needs the name ${name}, which another container has; ` +
       `to rename that one: docker rename ${name} NAME`;
-    return { available: [], problems: config.sharePorts ? [problem] : [], warnings: [] };
+    return { available: [], problems: config.sharePorts ? [problem] : [] };
   }
   const container = connectDocker().getContainer(name);
   const { stdout } = await runInContainer(container, LIST_SITES).catch(() => ({ stdout: "" }));
@@ -48,25 +46,16 @@ async function checkProxyContainer(
   const otherSites = parseSites(stdout).filter(({ network }) =>
     otherNetworks.includes(network.name),
   );
-  if (!config.sharePorts)
-    return { available: otherSites.length === 0 ? [name] : [], problems: [], warnings: [] };
+  if (!config.sharePorts) return { available: otherSites.length === 0 ? [name] : [], problems: [] };
 
   const hostNames = topology.balancer.proxy.domain.split(" ");
   const taken = otherSites.flatMap(({ names, title }) =>
     names.filter((name) => hostNames.includes(name)).map((name) => `${name} leads to ${title}`),
   );
   const allowed = `names that lead to no other site on this server (${list(taken)})`;
-  const isOutdated = proxy.sharedProxyVersion < SHARED_PROXY_VERSION;
-  const interrupted = otherSites.flatMap(({ names }) => names);
   return {
     available: [name],
     problems: taken.length > 0 ? [formatInvalidSetting(config, "domain", allowed)] : [],
-    warnings:
-      isOutdated && interrupted.length > 0
-        ? [
-            `sharePorts: this update replaces ${name}, which interrupts ${interrupted.join(", ")} for about 3 s`,
-          ]
-        : [],
   };
 }
 

@@ -7,9 +7,9 @@ import { LOGGING, type PublishedPort } from "../../lib/engine/containerPlan";
 import { runInContainer } from "../../lib/engine/exec";
 import { SHARED_PROXY_LABEL, LAB_LABEL, STACK_LABEL } from "../../lib/engine/labels";
 import { poll } from "../../lib/engine/poll";
+import { isReviewDryRun } from "../../lib/engine/pretend";
 import { removeContainer } from "../../lib/engine/remove";
 import {
-  SHARED_PROXY_VERSION,
   LIST_SITES,
   sharedProxyNetworkOf,
   parseSites,
@@ -19,6 +19,12 @@ import {
 } from "../sharedProxy";
 import type { ResourceType } from "../../plugins/resourceType";
 import { diffParts } from "../../plugins/diff";
+import {
+  findReplacementReason,
+  formatReplacement,
+  toProxyImage,
+  type Replacement,
+} from "./sharedProxyUpgrade";
 
 /** One site's entry in the shared proxy. */
 export interface SharedProxyInputs extends Omit<SharedSite, "network"> {
@@ -33,26 +39,45 @@ export interface SharedProxyInputs extends Omit<SharedSite, "network"> {
   __image: pulumi.Input<string>;
 }
 
-type Inputs = pulumi.Unwrap<SharedProxyInputs>;
+interface Inputs extends pulumi.Unwrap<SharedProxyInputs> {
+  /** Set if this update replaces the container, or may do so. Added by the plugin. */
+  replacesProxy?: Replacement;
+}
 
 export const sharedProxyResource: ResourceType<Inputs> = {
+  check: async (news, olds) => ({ ...news, replacesProxy: await planReplacement(news, olds) }),
+
   diff(last, news) {
     // A replacement deletes first: the site has to leave the old proxy before it gets the ports of the new one, and
     // the proxy has to leave the site's network before that network is deleted.
     const moved = Object.keys(diffParts(["container", "network"], last, news));
     return {
-      ...diffParts(["names", "version", "title", "address"], last, news),
+      ...diffParts(["names", "version", "title", "address", "__image"], last, news),
+      ...(news.replacesProxy && { replacesProxy: "add" }),
       ...Object.fromEntries(moved.map((path) => [path, "update-replace"])),
     };
   },
 
-  async apply(news, { signal }) {
+  begin({ container, replacesProxy }, { log }) {
+    if (replacesProxy) log("warning", formatReplacement(container, replacesProxy));
+  },
+
+  async apply(news, { log, signal }, last) {
     // Without names, the site stops sharing, and its balancer gets the ports back.
     if (news.names.length === 0) return removeSite(news, signal);
-    await ensureRunning(news, signal);
+    await ensureRunning(news, last?.__image, signal);
     await connectSites(news, signal);
     await changeSite(news, renderSite(news), signal);
     await connectSites(news, signal);
+
+    const { version } = toProxyImage(await connectDocker().getContainer(news.container).inspect());
+    if (last && last.__image !== news.__image && version > news.version) {
+      log(
+        "warning",
+        `sharePorts: ${news.container} keeps its image, which is from a newer version of scaling-lab; ` +
+          `for security updates, run this in a site with that version: npx pulumi up --replace '**Image::*'`,
+      );
+    }
   },
 
   async read({ container, network: { name } }) {
@@ -63,6 +88,27 @@ export const sharedProxyResource: ResourceType<Inputs> = {
 
   delete: (last, { signal }) => removeSite(last, signal),
 };
+
+/** Finds out whether the update replaces the container, so that the preview can say so. */
+async function planReplacement(site: Inputs, olds?: Inputs): Promise<Replacement | undefined> {
+  if (site.names.length === 0) return undefined;
+  const last = olds?.container === site.container ? olds : undefined;
+  const offered = { version: site.version, image: site.__image };
+  if (isReviewDryRun) {
+    // A review has no engine, so it assumes that the proxy runs the site's last image.
+    const running = last && { version: last.version, image: last.__image };
+    const reason = running && (await findReplacementReason(running, offered, running.image));
+    return reason && { reason, interrupts: site.names };
+  }
+  const container = connectDocker().getContainer(site.container);
+  const existing = await container.inspect().catch(ignoreNotFound);
+  if (!existing) return undefined;
+  const reason = await findReplacementReason(toProxyImage(existing), offered, last?.__image);
+  if (!reason) return undefined;
+  const { stdout } = await runInContainer(container, LIST_SITES).catch(() => ({ stdout: "" }));
+  const listed = parseSites(stdout).flatMap(({ names }) => names);
+  return { reason, interrupts: [...new Set([...listed, ...site.names])] };
+}
 
 /** Removes a site from the shared proxy. The last site also removes the proxy. */
 async function removeSite(site: Inputs, signal: AbortSignal): Promise<void> {
@@ -87,13 +133,21 @@ async function removeSite(site: Inputs, signal: AbortSignal): Promise<void> {
   await docker.getNetwork(sharedProxyNetworkOf(site.container)).remove().catch(ignoreNotFound);
 }
 
-/** Creates and starts the container if necessary, and replaces it if its version is outdated. */
-async function ensureRunning(site: Inputs, signal: AbortSignal): Promise<void> {
-  const docker = connectDocker();
-  const container = docker.getContainer(site.container);
+/**
+ * Creates and starts the container if necessary, and replaces it if the site has a newer image for it.
+ *
+ * @param lastImage the site's image in its last update
+ */
+async function ensureRunning(
+  site: Inputs,
+  lastImage: string | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const container = connectDocker().getContainer(site.container);
   const existing = await container.inspect().catch(ignoreNotFound);
+  const offered = { version: site.version, image: site.__image };
   const isOutdated =
-    existing && Number(existing.Config.Labels[SHARED_PROXY_LABEL]) < SHARED_PROXY_VERSION;
+    existing && (await findReplacementReason(toProxyImage(existing), offered, lastImage));
   if (existing && !isOutdated) {
     // Another site's update may have just created the container. In that case, give that update time to start it.
     const withinMs = existing.State.Status === "created" ? 5000 : 0;
@@ -102,17 +156,39 @@ async function ensureRunning(site: Inputs, signal: AbortSignal): Promise<void> {
     await container.start();
     return;
   }
+  // With a separate tag, the image stays exactly as long as the container.
+  await connectDocker().getImage(site.__image).tag({ repo: site.container });
   try {
-    if (isOutdated) await removeContainer(docker.getContainer(existing.Id));
-    await createProxy(site, signal);
+    if (existing) await replaceProxy(site, existing, signal);
+    else await createProxy(site, signal);
   } catch (error) {
     ignoreConflict(error);
-    await ensureRunning(site, signal);
+    await ensureRunning(site, lastImage, signal);
   }
 }
 
+/** The entries of the sites are in a volume, so the new container has them too. */
+async function replaceProxy(
+  site: Inputs,
+  old: Docker.ContainerInspectInfo,
+  signal: AbortSignal,
+): Promise<void> {
+  const docker = connectDocker();
+  signal.throwIfAborted();
+  await removeContainer(docker.getContainer(old.Id));
+  await createProxy(site, signal);
+  // Ctrl-C must not leave the other sites unreachable.
+  await connectSites(site, new AbortController().signal);
+
+  // The site that built the old image may be gone, so nothing else would remove it.
+  const image = docker.getImage(old.Image);
+  const details = await image.inspect().catch(ignoreNotFound);
+  if (details?.RepoTags.length === 0)
+    await image.remove().catch(ignoreNotFound).catch(ignoreConflict);
+}
+
 async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
-  const { container: name, __balancer, __image, __ports } = site;
+  const { container: name, __balancer, __ports } = site;
   const docker = connectDocker();
   const network = sharedProxyNetworkOf(name);
   await docker.createNetwork({ Name: network, CheckDuplicate: true }).catch(ignoreConflict);
@@ -122,8 +198,6 @@ async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
     key,
     [{ HostIp: ip, HostPort: String(external) }],
   ]);
-  // With a separate tag, the image stays exactly as long as the container.
-  await docker.getImage(__image).tag({ repo: name });
   const created = await docker.createContainer({
     name,
     Image: name,
@@ -131,7 +205,7 @@ async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
     Env: [`GATEWAY=${IPAM!.Config![0].Gateway}`],
     // The container is neither a node nor part of any one site.
     Labels: {
-      [SHARED_PROXY_LABEL]: String(SHARED_PROXY_VERSION),
+      [SHARED_PROXY_LABEL]: String(site.version),
       [LAB_LABEL]: "shared",
       [STACK_LABEL]: "",
     },

@@ -45,6 +45,5 @@ test("a container that only has the name of the shared proxy is left alone", asy
   expect(await checkSharedProxy({ config } as DeclaredLab, host)).toEqual({
     available: [],
     problems: [expect.stringContaining(`docker rename ${name} NAME`)],
-    warnings: [],
   });
 });

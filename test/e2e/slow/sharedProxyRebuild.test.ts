@@ -1,0 +1,96 @@
+/** Security updates reach the shared proxy, and nothing else replaces it. */
+import { sharedProxyNameOf } from "../../../hosting/sharedProxy";
+import { createTestCertificate } from "../../support/certificate";
+import { engine, LabCheckout } from "../../support/checkout";
+import { longestGap, underLoads } from "../../support/load";
+import { configOf, portOf, visit } from "../../support/observe";
+
+const WARNING = /this update replaces the shared proxy .*: blog\.test, shop\.test/;
+const REBUILD = ["--replace", "**Image::base"];
+
+let shop: LabCheckout;
+let blog: LabCheckout;
+
+beforeAll(async () => {
+  shop = await LabCheckout.create("e2e-rebuild-shop");
+  blog = await LabCheckout.create("e2e-rebuild-blog");
+  const ports = { httpPort: portOf(shop, "httpPort"), httpsPort: portOf(shop, "nodePorts") + 19 };
+  for (const [lab, domain] of [
+    [shop, "shop.test"],
+    [blog, "blog.test"],
+  ] as const) {
+    const settings = { ...ports, domain, publishAddress: "127.0.0.1", nodeCount: 1 };
+    for (const [key, value] of Object.entries(settings)) await lab.configure(key, value);
+    Object.assign(lab.config, settings);
+    await lab.configure("sharePorts", "true");
+    await lab.configureSecret("tlsCertificate", createTestCertificate(domain));
+  }
+  // The proxy begins with the blog's image.
+  await blog.up();
+  await shop.up();
+});
+afterAll(async () => {
+  for (const lab of [blog, shop]) {
+    await lab.pulumi("destroy", "--yes", "--skip-preview", "--stack", lab.stack);
+    await lab.remove();
+  }
+});
+
+const inspectProxy = () => engine.getContainer(sharedProxyNameOf(configOf(shop, 1))).inspect();
+
+async function expectBothSites(): Promise<void> {
+  for (const name of ["shop.test", "blog.test"]) {
+    expect(await visit(portOf(shop, "httpsPort"), name)).toMatchObject({ status: 200 });
+  }
+}
+
+test("a rebuild in one site replaces the proxy as the preview says, and both sites keep their entries", async () => {
+  const before = await inspectProxy();
+  const preview = await shop.succeed("preview", "--diff", ...REBUILD, "--stack", shop.stack);
+  expect(preview).toContain("replacesProxy");
+  expect(preview).toMatch(WARNING);
+
+  const rebuild = async () => {
+    await shop.succeed("up", "--yes", "--skip-preview", ...REBUILD, "--stack", shop.stack);
+  };
+  const place = { host: "127.0.0.1", headers: { host: "blog.test" } };
+  const options = { place, isSecure: true, rate: 5, postRate: 0 };
+  const [load] = await underLoads([portOf(shop, "httpsPort")], rebuild, options);
+  console.log(`the other site had a gap of ${longestGap(load).toFixed(0)} ms`);
+
+  const after = await inspectProxy();
+  expect(after.Image).not.toBe(before.Image);
+  expect(after.Image).toBe((await shop.container("ha").inspect()).Image);
+  await expectBothSites();
+});
+
+test("neither site has a change afterwards", async () => {
+  for (const lab of [shop, blog]) {
+    await lab.succeed("preview", "--refresh", "--expect-no-changes", "--stack", lab.stack);
+  }
+});
+
+test("a later image with the same or older packages does not replace the proxy", async () => {
+  const { Id } = await inspectProxy();
+  const { Image } = await blog.container("ha").inspect();
+  blog.edit("images/ha/Dockerfile", /$/, "LABEL changed=yes\n");
+  expect(await blog.up()).not.toMatch(WARNING);
+  expect((await blog.container("ha").inspect()).Image).not.toBe(Image);
+  expect((await inspectProxy()).Id).toBe(Id);
+  await expectBothSites();
+});
+
+test("a newer version replaces the proxy, and a rebuild in an older site does not undo that", async () => {
+  const { Id } = await inspectProxy();
+  blog.edit("hosting/sharedProxy.ts", /SHARED_PROXY_VERSION = \d+/, "SHARED_PROXY_VERSION = 1000");
+  expect(await blog.up()).toMatch(WARNING);
+  const newer = await inspectProxy();
+  expect(newer.Id).not.toBe(Id);
+
+  const rebuild = ["--replace", "**Image::ha", "--stack", shop.stack];
+  const output = await shop.succeed("up", "--yes", ...rebuild);
+  expect(output).not.toMatch(WARNING);
+  expect(output).toContain("from a newer version of scaling-lab");
+  expect((await inspectProxy()).Id).toBe(newer.Id);
+  await expectBothSites();
+});
