@@ -5,10 +5,13 @@ import type { ImagesByService } from "../lib/settings/version";
 import { imageOf, listExternalVolumes, type ComposeModel, type Service } from "./compose/model";
 import { LAB_NETWORK } from "./compose/nodeModel";
 import { readRecordedServices, type RecordedServices } from "./compose/stopped";
+import type { RelayVersion } from "./relayOrder";
 
 export interface HostingState extends StackState {
   /** Addresses of the nodes that Docker Compose runs, by node name. */
   addresses: Map<string, string>;
+  /** The relays, by container name. */
+  relays: Map<string, RelayVersion>;
   /** Names of the shared proxy's containers that serve this site, one for each address family. */
   sharedProxies: string[];
   /** Images of the last update, even if it failed. */
@@ -49,6 +52,9 @@ export function readHostingState(recorded: StackState): HostingState {
         const address = outputs?.service?.networks?.[LAB_NETWORK]?.ipv4_address;
         return address ? [[urn.replace(/.*::/, ""), address]] : [];
       }),
+    ),
+    relays: new Map(
+      outputsOf("lab:index:ComposeRelay").map((relay) => [relay!.name!, relay as RelayVersion]),
     ),
     sharedProxies: outputsOf("lab:index:Entrance").flatMap((proxy) =>
       proxy?.names?.length ? proxy.container! : [],

@@ -42,7 +42,7 @@ export interface RolloutArgs {
   network: pulumi.Resource;
   identity: Record<"gossipKey" | "labId", pulumi.Output<string>>;
   /** Resources that have to be ready before the first step. */
-  dependsOn?: pulumi.Resource[];
+  dependsOn?: pulumi.Input<pulumi.Resource[]>;
 }
 
 /** What the balancer needs to know about the nodes. */

@@ -15,9 +15,9 @@ import { buildSingleNodeModel, findHooks, type ComposeNodeModel } from "../compo
 import { isScratch, listSharedMounts } from "../compose/sharedData";
 import type { NodeUpdateInputs } from "../resources/composeNode";
 import { buildComposeNodeInputs, type ExternalInputs } from "./nodeInputs";
-import { createRelay } from "./relay";
+import { createRelay, isReplacedWithBalancer, type RelayArgs } from "./relay";
 
-export interface ComposeWebAppArgs {
+export interface ComposeWebAppArgs extends Pick<RelayArgs, "recordedRelays"> {
   /** The service that the nodes run. */
   backend: FoundBackend;
   /** Id of the nodes' image. */
@@ -25,6 +25,8 @@ export interface ComposeWebAppArgs {
   rollout: RolloutPlan;
   /** Resources that have to be ready before a node starts. */
   after: pulumi.Resource[];
+  /** The resources for which the balancer waits: the rollouts of all services. */
+  allNodesDone: Promise<pulumi.Resource[]>;
   topology: Pick<Topology, "app" | "balancer" | "config" | "network">;
   /** Id of the image `ha`. The relay runs it, and so do health checks while there is no balancer. */
   balancerImage: pulumi.Input<string>;
@@ -38,36 +40,43 @@ export interface ComposeWebAppArgs {
 /** The nodes of one service, started by Docker Compose, and the relay through which other containers call them. */
 export class ComposeWebApp extends LabComponent implements DeclaredNodes {
   readonly containerIds: DeclaredNodes["containerIds"];
-  /** The container id of the relay by its name, if the service has one. */
-  readonly relayIds: DeclaredNodes["containerIds"] = {};
   readonly steps: DeclaredNodes["steps"];
   readonly rolloutDone: DeclaredNodes["rolloutDone"];
+  readonly relay?: pulumi.CustomResource;
 
   constructor(name: string, args: ComposeWebAppArgs, opts: pulumi.ComponentResourceOptions) {
     super("WebApp", name, opts);
     const { backend, rollout, after, network, identity } = args;
-    const declareRelay = (prerequisites: pulumi.Resource[]) => {
-      const dependsOn = [network, ...after, ...prerequisites];
-      return backend.relay ? [createRelay(args, { parent: this, dependsOn })] : [];
-    };
+    const prerequisites = [network, ...after];
 
-    // In older states, running nodes have the service's DNS names, so the relay has to start before they are replaced.
+    // A site that runs gets its relay before the nodes are replaced, unless relayOrder.ts lets the relay wait.
     // In a migration it comes last, because the original containers hold its names and ports.
-    const isRelayFirst = backend.running.size > 0 && backend.originalContainers.length === 0;
-    const earlyRelay = isRelayFirst ? declareRelay([]) : [];
+    const isRunning = backend.running.size > 0 && backend.originalContainers.length === 0;
+    let dependsOn: pulumi.Input<pulumi.Resource[]> = prerequisites;
+    if (backend.relay && isRunning) {
+      const waits = isReplacedWithBalancer(args);
+      const relayAfter = pulumi
+        .output(waits)
+        .apply(async (isLate) => (isLate ? args.allNodesDone : prerequisites));
+      this.relay = createRelay(args, { parent: this, dependsOn: relayAfter });
+      dependsOn = choose(waits, prerequisites, [...prerequisites, this.relay]);
+    }
     const factory = createFactory(args, this);
-    const dependsOn = [network, ...after, ...earlyRelay];
     const { containerIds, steps, rolloutDone } = declareRollout(
       { nodes: backend.nodes, factory, rollout, network, identity, dependsOn },
       this,
     );
-    const relay = isRelayFirst ? earlyRelay : declareRelay(rolloutDone);
-
     this.containerIds = containerIds;
-    if (backend.relay) this.relayIds[backend.relay.name] = relay[0].id;
     this.steps = steps;
-    // Services that start after the balancer call the nodes through the relay.
-    this.rolloutDone = [...rolloutDone, ...relay];
+    this.rolloutDone = rolloutDone;
+    if (backend.relay && !isRunning) {
+      this.relay = createRelay(args, {
+        parent: this,
+        dependsOn: [...prerequisites, ...rolloutDone],
+      });
+      // The nodes of the next service call these nodes through the relay.
+      this.rolloutDone = [...rolloutDone, this.relay];
+    }
     this.registerOutputs({});
   }
 }

@@ -6,32 +6,42 @@ import { ComposeWebApp, type ComposeWebAppArgs } from "./composeWebApp";
 
 type PerBackend = "backend" | "image" | "rollout";
 
-export interface NodesArgs extends Omit<ComposeWebAppArgs, PerBackend | "after"> {
+export interface NodesArgs extends Omit<ComposeWebAppArgs, PerBackend | "after" | "allNodesDone"> {
   /** In the order of the update: the routed services, with dependencies first, and then the web service. */
   backends: Pick<ComposeWebAppArgs, PerBackend>[];
   existing: Pick<Existing, "generations" | "mounts">;
 }
 
-export type HostedNodes = DeclaredNodes & Pick<ComposeWebApp, "relayIds">;
+interface HostedNodes extends DeclaredNodes {
+  /** By name. `rolloutDone` does not always cover the relays, because they can be replaced together with the balancer. */
+  relays: Record<string, pulumi.CustomResource>;
+}
 
 /** Declares the nodes of all services. An update replaces one service after the other. */
 export function declareNodes(
   { backends, ...shared }: NodesArgs,
   opts: pulumi.ResourceOptions,
 ): HostedNodes {
-  const all: HostedNodes = { containerIds: {}, relayIds: {}, steps: [], rolloutDone: [] };
+  const all: HostedNodes = { containerIds: {}, steps: [], rolloutDone: [], relays: {} };
+  let finish!: (resources: pulumi.Resource[]) => void;
+  const allNodesDone = new Promise<pulumi.Resource[]>((resolve) => {
+    finish = resolve;
+  });
   for (const { backend, image, rollout } of backends) {
     const { app, nodes, service } = backend;
     const name = service ? `webapp.${service}` : "webapp";
     const after = [...all.rolloutDone];
     // The lab's application, and any application on its base image, runs as in the lab.
     const declared = app.node
-      ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after }, opts)
+      ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after, allNodesDone }, opts)
       : new WebApp(name, { ...shared, nodes, app, image, rollout }, opts);
     Object.assign(all.containerIds, declared.containerIds);
-    if (declared instanceof ComposeWebApp) Object.assign(all.relayIds, declared.relayIds);
     all.steps.push(...declared.steps);
     all.rolloutDone.push(...declared.rolloutDone);
+    if (declared instanceof ComposeWebApp && declared.relay) {
+      all.relays[backend.relay!.name] = declared.relay;
+    }
   }
+  finish(all.rolloutDone);
   return all;
 }

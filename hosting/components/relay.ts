@@ -1,10 +1,14 @@
-import type * as pulumi from "@pulumi/pulumi";
+import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
+import { buildSingleNodeModel } from "../compose/nodeModel";
 import { buildRelayModel, listPorts, type RelayPlan } from "../compose/relay";
 import { matchNodes } from "../frontProxy/visitorPaths";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import type { Backend, Topology } from "../../lib/plan/topology";
 import { LabResource } from "../../plugins/labResource";
+import { canWaitForBalancer, type RelayVersion } from "../relayOrder";
+import { listImagePorts } from "../resources/composeRelay";
 import { buildComposeNodeInputs } from "./nodeInputs";
 
 /** Plans the container of a service's relay, and the values for the relay's haproxy.cfg. */
@@ -37,6 +41,30 @@ export interface RelayArgs {
   balancerImage: pulumi.Input<string>;
   topology: Pick<Topology, "app" | "balancer" | "config" | "network">;
   identity: SiteIdentity;
+  /** The relays in Pulumi's state, by container name. */
+  recordedRelays: Map<string, RelayVersion>;
+}
+
+/** Whether this update replaces the relay together with the balancer. That depends on the results of the builds. */
+export function isReplacedWithBalancer(args: RelayArgs): false | pulumi.Output<boolean> {
+  const { backend, image, balancerImage, topology, recordedRelays } = args;
+  const { containerName } = backend.relay!;
+  const recorded = recordedRelays.get(containerName);
+  if (!recorded) return false;
+  const { node, plan } = planRelay(topology, backend);
+  const { networks, service } = buildSingleNodeModel(node, backend.relay!, topology.network.name);
+  return pulumi.all([balancerImage, image]).apply(async ([relayImage, nodesImage]) => {
+    if (relayImage === recorded.service.image) return false;
+    const container = connectDocker().getContainer(containerName);
+    const details = await container.inspect().catch(ignoreNotFound);
+    if (details?.State.Status !== "running") return false;
+    return canWaitForBalancer(recorded, {
+      networks,
+      service,
+      __plan: plan,
+      __exposed: await listImagePorts(nodesImage),
+    });
+  });
 }
 
 /** Creates the container through which the other containers of a compose file call the nodes. */

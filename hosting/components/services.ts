@@ -91,12 +91,14 @@ export class ComposeServices extends LabComponent {
     }
   }
 
-  /** Starts the services that depend on the nodes, such as a worker or a proxy, once the balancer is configured. */
-  startDependents(haproxyConfig: pulumi.CustomResource): void {
+  /** Starts the services that depend on the nodes, such as a worker or a proxy, once they can call the nodes. */
+  startDependents(haproxyConfig: pulumi.CustomResource, relays: pulumi.Resource[]): void {
     const { balancer, compose, existing } = this.args;
     const dependents =
       this.dependents &&
-      this.declareGroup("dependents", this.dependents, [haproxyConfig], { __balancer: balancer });
+      this.declareGroup("dependents", this.dependents, [haproxyConfig, ...relays], {
+        __balancer: balancer,
+      });
 
     // The state records the services that have completed, so that the next update does not run them again. An unattended
     // update leaves stopped services alone, and these have not completed, whatever their exit code.

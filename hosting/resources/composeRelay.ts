@@ -1,7 +1,8 @@
 import { renderConfigs, type RelayPlan } from "../compose/relay";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { isUnknown, type ResourceType } from "../../plugins/resourceType";
-import { composeNode, startNode, type ComposeNode } from "./composeNode";
+import { composeNode, type ComposeNode } from "./composeNode";
+import { hasMoved, removeRelay, startRelay } from "./relayAddresses";
 import { reloadProxies } from "./reloadProxies";
 
 /** See hosting/components/relay.ts. Pulumi does not show properties that begin with two underscores. */
@@ -18,20 +19,36 @@ export const composeRelay: ResourceType<ComposeRelay> = {
   ...(composeNode as ResourceType<ComposeRelay>),
 
   async check(news, olds) {
-    const ports = isUnknown(news.__webImage) ? undefined : await listExposed(news.__webImage);
+    const ports = isUnknown(news.__webImage) ? undefined : await listImagePorts(news.__webImage);
     const exposed = ports ?? olds?.__exposed ?? [];
     return { ...news, configs: renderConfigs(news.__plan, exposed), __exposed: exposed };
   },
 
   async apply(inputs, context) {
-    const id = await startNode(inputs, context);
-    await reloadProxies(inputs.labels);
+    const id = await startRelay(withOwnConfigNames(inputs), context);
+    await reloadProxies(inputs.labels, { includesNodes: await hasMoved(inputs, id) });
     return { id };
   },
+
+  delete: removeRelay,
 };
 
+/** Relays that start together share one Compose model, in which each name of a config has one content. */
+function withOwnConfigNames(relay: ComposeNode): ComposeNode {
+  const rename = (name: string) => `${relay.__service}-${name}`;
+  const contents = Object.entries(relay.configs!).map(
+    ([name, config]) => [rename(name), config] as const,
+  );
+  const files = relay.service.configs!.map((file) => ({ ...file, source: rename(file.source) }));
+  return {
+    ...relay,
+    configs: Object.fromEntries(contents),
+    service: { ...relay.service, configs: files },
+  };
+}
+
 /** @returns undefined if the image has been removed */
-async function listExposed(image: string): Promise<number[] | undefined> {
+export async function listImagePorts(image: string): Promise<number[] | undefined> {
   const details = await connectDocker().getImage(image).inspect().catch(ignoreNotFound);
   const ports = details && Object.keys(details.Config.ExposedPorts ?? {});
   return ports?.filter((port) => port.endsWith("/tcp")).map((port) => parseInt(port));

@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import { buildProjectFilter } from "../compose/containers";
 import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
-import { PROJECT_LABEL, type Label } from "../../lib/engine/labels";
+import { PROJECT_LABEL, ROLE_LABEL, type Label } from "../../lib/engine/labels";
 
 /** Reload commands for proxies that resolve host names only when they load their configuration. */
 const RELOADS = new Map([
@@ -28,8 +28,12 @@ export function chooseReloads({ Processes }: Top): string[][] {
   return [...RELOADS].filter(([name]) => programs.includes(name)).map(([, command]) => command);
 }
 
-/** Reloads the proxies of a project, so that they resolve the new relay with these labels. */
-export async function reloadProxies(labels: Label[]): Promise<void> {
+/**
+ * Reloads the proxies of a project, so that they resolve the new relay with these labels.
+ *
+ * @param includesNodes whether to reload the proxies that run in nodes too, such as an nginx that is the web service
+ */
+export async function reloadProxies(labels: Label[], { includesNodes = false }): Promise<void> {
   const project = labels.find(({ label }) => label === PROJECT_LABEL)!.value;
   const docker = connectDocker();
   const reload = async (id: string) => {
@@ -39,5 +43,9 @@ export async function reloadProxies(labels: Label[]): Promise<void> {
     }
   };
   const containers = await docker.listContainers({ filters: buildProjectFilter(project) });
+  if (includesNodes) {
+    const label = [`${PROJECT_LABEL}=${project}`, `${ROLE_LABEL}=backend`];
+    containers.push(...(await docker.listContainers({ filters: { label } })));
+  }
   await Promise.allSettled(containers.map(({ Id }) => reload(Id)));
 }

@@ -71,16 +71,17 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
  * Expects that all lost requests belong to one short outage. While other tests run in parallel, everything takes
  * longer, so the limit is then half of the update's duration.
  *
- * @param relays number of relays that are replaced before the balancer, if requests depend on calls between services
+ * @param hasRelays whether requests depend on calls between services, whose relays are replaced with the balancer
  */
-export function expectLossesInOneShortOutage(load: LoadResult, relays = 0): void {
+export function expectLossesInOneShortOutage(load: LoadResult, hasRelays = false): void {
   const { from, until } = findOutageWindow(load);
   const interrupted = Math.round(Math.max(longestGap(load), until - from) - load.stalled);
   const duration = Math.round(load.exchanges.at(-1)!.at);
   console.log(
     `${load.lost.length} of ${load.sent} requests lost in ${interrupted} of ${duration} ms`,
   );
-  expect(interrupted).toBeLessThan(LONG ? MAX_OUTAGE_MS * (1 + relays) : duration / 2);
+  const limit = MAX_OUTAGE_MS * (hasRelays ? 1.5 : 1);
+  expect(interrupted).toBeLessThan(LONG ? limit : duration / 2);
   if (LONG) expect(longestGap(load) - load.stalled).toBeLessThan(MAX_OUTAGE_MS);
 }
 
@@ -88,7 +89,7 @@ export function expectLossesInOneShortOutage(load: LoadResult, relays = 0): void
 export async function expectNoLossUnlessBalancerReplaced(
   lab: LabCheckout,
   update: () => Promise<unknown>,
-  { relays, ...options }: LoadOptions & { relays?: number } = {},
+  { hasRelays, ...options }: LoadOptions & { hasRelays?: boolean } = {},
 ): Promise<void> {
   const readBalancerId = async () => (await lab.container("ha").inspect()).Id;
   const before = await readBalancerId();
@@ -97,7 +98,7 @@ export async function expectNoLossUnlessBalancerReplaced(
   };
   const load = await underLoad(lab, work, options);
   if ((await readBalancerId()) === before) expect(load.lost).toEqual([]);
-  else expectLossesInOneShortOutage(load, relays);
+  else expectLossesInOneShortOutage(load, hasRelays);
 }
 
 /**

@@ -32,7 +32,10 @@ const driver = execFileSync("docker", ["info", "--format={{.DriverStatus}}"], { 
 const ON_THIS_ENGINE = driver.includes("io.containerd.snapshotter") ? RELEASES.slice(1) : RELEASES;
 
 /** This version takes over a site under load, and replaces only what the last release would replace too. */
-async function takeOver(lab: LabCheckout, load?: LoadOptions & { relays?: number }): Promise<void> {
+async function takeOver(
+  lab: LabCheckout,
+  load?: LoadOptions & { hasRelays?: boolean },
+): Promise<void> {
   const expectKept = await rememberContainers(lab);
   await expectNoLossUnlessBalancerReplaced(lab, () => lab.up(), load);
   await expectKept();
@@ -138,7 +141,7 @@ test.each(SITES)(
       await pebble?.stop();
       pebble = undefined;
       // With a route, the web service reaches the store through a relay; see docs/reference.md.
-      await takeOver(lab, { ...load, relays: feature === "routes" ? 2 : 0 });
+      await takeOver(lab, { ...load, hasRelays: feature === "routes" });
       expect(await readPages()).toBe(before);
     } finally {
       await pebble?.stop();
