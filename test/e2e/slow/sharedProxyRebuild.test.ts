@@ -32,8 +32,9 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const lab of [blog, shop]) {
     await lab.pulumi("destroy", "--yes", "--skip-preview", "--stack", lab.stack);
-    await lab.remove();
   }
+  // The proxy runs the image of one site until the last site has left.
+  for (const lab of [blog, shop]) await lab.remove();
 });
 
 const inspectProxy = () => engine.getContainer(sharedProxyNameOf(configOf(shop, 1))).inspect();
