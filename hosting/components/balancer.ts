@@ -15,6 +15,7 @@ import { certificateVolume } from "../../lib/settings/certificate";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { LabResource } from "../../plugins/labResource";
 import type { DeclaredNodes } from "../../rollout/resources";
+import type { Effects } from "../../summary/effects";
 import type { SharedProxyInputs } from "../resources/sharedProxy";
 import { SHARED_PROXY_VERSION, sharedProxyNameOf } from "../sharedProxy";
 
@@ -31,10 +32,22 @@ export interface PublicBalancerArgs {
   existing: Pick<Existing, "generations" | "leavesSharedProxy" | "mounts" | "waiting">;
 }
 
+interface DeclaredBalancer {
+  haproxyConfig: HaproxyConfig;
+  containerId: pulumi.Output<string>;
+  /** What a preview does to the shared proxies. */
+  effects: pulumi.Output<Effects | undefined>[];
+}
+
+/** The site's entry in a shared proxy. */
+class SharedProxyEntry extends LabResource {
+  declare readonly __effects: pulumi.Output<Effects | undefined>;
+}
+
 export function declareBalancer(
   args: PublicBalancerArgs,
   opts: pulumi.ResourceOptions,
-): { haproxyConfig: HaproxyConfig; containerId: pulumi.Output<string> } {
+): DeclaredBalancer {
   const { topology, image, timeoutSeconds, serviceChanges, nodes, network, identity, existing } =
     args;
   const { config } = topology;
@@ -87,7 +100,8 @@ export function declareBalancer(
     },
     { parent: balancer, dependsOn: sharedProxies },
   );
-  return { haproxyConfig, containerId: balancer.containerId };
+  const effects = sharedProxies.map(({ __effects }) => __effects);
+  return { haproxyConfig, containerId: balancer.containerId, effects };
 }
 
 function buildCertificateMount({ namePrefix, stack }: LabConfig) {
@@ -109,7 +123,7 @@ function declareSharedProxies(
   names: string[],
   { image, network, nodes, topology }: PublicBalancerArgs,
   parent: pulumi.Resource,
-): pulumi.Resource[] {
+): SharedProxyEntry[] {
   const { address, containerName, ports, proxy } = topology.balancer;
   return listVisitorPorts(ports, "http").map(({ ip }) => {
     const ipv6 = isIPv4(ip) ? undefined : proxy.ipv6;
@@ -131,6 +145,7 @@ function declareSharedProxies(
       __image: image,
     };
     const name = isIPv4(ip) ? "entrance" : "entrance-ipv6";
-    return new LabResource("Entrance", name, inputs, { parent, dependsOn: nodes.rolloutDone });
+    const opts = { parent, dependsOn: nodes.rolloutDone };
+    return new SharedProxyEntry("Entrance", name, { ...inputs, __effects: undefined }, opts);
   });
 }

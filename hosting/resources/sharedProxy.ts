@@ -18,6 +18,7 @@ import {
   type SharedSite,
 } from "../sharedProxy";
 import type { ResourceType } from "../../plugins/resourceType";
+import { noEffects, type Effects } from "../../summary/effects";
 import { diffParts } from "../../plugins/diff";
 import {
   findReplacementReason,
@@ -44,7 +45,7 @@ interface Inputs extends pulumi.Unwrap<SharedProxyInputs> {
   replacesProxy?: Replacement;
 }
 
-export const sharedProxyResource: ResourceType<Inputs> = {
+export const sharedProxyResource: ResourceType<Inputs, { __effects?: Effects }> = {
   check: async (news, olds) => ({ ...news, replacesProxy: await planReplacement(news, olds) }),
 
   diff(last, news) {
@@ -58,8 +59,11 @@ export const sharedProxyResource: ResourceType<Inputs> = {
     };
   },
 
-  begin({ container, replacesProxy }, { log }) {
-    if (replacesProxy) log("warning", formatReplacement(container, replacesProxy));
+  begin({ container, replacesProxy }, { log, preview }) {
+    if (!replacesProxy) return;
+    log("warning", formatReplacement(container, replacesProxy));
+    const interruptions = ["all sites behind the shared proxy are down if it is replaced"];
+    return preview ? { __effects: { ...noEffects(), interruptions } } : {};
   },
 
   async apply(news, { log, signal }, last) {
