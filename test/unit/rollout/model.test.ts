@@ -59,6 +59,7 @@ jest.mock("../../../lib/haproxy/render", () => ({
 }));
 jest.mock("../../../images/buildContexts", () => ({
   contextOf: (image: string) => image,
+  listImageSources: () => [],
   prepareBuildContexts: () => undefined,
 }));
 
