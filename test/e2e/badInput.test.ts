@@ -38,9 +38,11 @@ async function observe() {
 async function readState(): Promise<unknown> {
   const args = ["stack", "export", "--show-secrets", "--stack", lab.stack];
   const { deployment } = JSON.parse(await lab.succeed(...args)) as {
-    deployment: { manifest?: unknown };
+    deployment: { resources: { urn: string }[] };
   };
-  return { ...deployment, manifest: undefined };
+  // Pulumi lists the providers that a run has started first.
+  const resources = deployment.resources.toSorted((a, b) => a.urn.localeCompare(b.urn));
+  return { ...deployment, resources, manifest: undefined };
 }
 
 /** Runs an update that must be refused. Returns the lines of its error message. */

@@ -54,7 +54,7 @@ test("the official provider manages the stack if it is installed; otherwise the 
   const isOfficial = findOfficialProvider() !== undefined;
   expect(findStateWriter(deployment.resources)).toBe(isOfficial ? "official" : "fallback");
   const countNotes = (output: string) =>
-    output.split("Diagnostics:").slice(1).join().split("a fallback with").length - 1;
+    output.split("Diagnostics:").at(-1)!.split("a fallback with").length - 1;
   expect(countNotes(firstOutput)).toBe(isOfficial ? 0 : 1);
   expect(countNotes(await up())).toBe(0);
 });
