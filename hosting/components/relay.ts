@@ -19,7 +19,7 @@ export function planRelay(
   const { address, proxy } = balancer;
   const { relayPorts, model, port, service } = app.compose!;
   const hasVisitors = proxy.callers?.relays.includes(service);
-  const node = buildRelayModel(model, service, relayPorts, hasVisitors);
+  const node = buildRelayModel(model, service, port, relayPorts, hasVisitors);
   const http = route === "" ? PROXY_PORTS.http : undefined;
   const plan: RelayPlan = {
     port,

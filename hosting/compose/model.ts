@@ -24,6 +24,8 @@ export interface Service extends Hooks {
   volumes?: Volume[];
   /** `volumes` plus the `VOLUME`s of the image, which `init` reads from the engine. */
   allVolumes?: Volume[];
+  /** The TCP ports that the image exposes, which `init` reads from the engine or the Dockerfile. */
+  imagePorts?: number[];
   tmpfs?: string[];
   networks?: Record<string, { aliases?: string[]; ipv4_address?: string } | null>;
   depends_on?: Record<string, { condition: string; required: boolean; restart?: boolean }>;

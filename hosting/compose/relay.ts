@@ -16,7 +16,7 @@ import {
   toExternal,
   type ComposeNodeModel,
 } from "./nodeModel";
-import { findWebPort, isLabelled } from "./webService";
+import { isLabelled } from "./webService";
 
 /** What the relay has to know about the site. */
 export interface RelayPlan {
@@ -46,11 +46,13 @@ const SCRIPT = { source: "nameCaller.lua", target: "/etc/nameCaller.lua" };
  * Builds the Compose model of the relay, without the content of its haproxy.cfg.
  *
  * @param web name of the service that the nodes run
+ * @param port the port on which this service listens
  * @param published the host ports that the relay publishes
  */
 export function buildRelayModel(
   model: ComposeModel,
   web: string,
+  port: number,
   published: Port[],
   hasVisitors = false,
 ): ComposeNodeModel {
@@ -77,10 +79,11 @@ export function buildRelayModel(
       ...(published.length > 0 && { ports: published }),
       ...(isLabelled(model.services[web]) && {
         // Without these keys, Traefik could pick the wrong port, or the relay's address in the site's network.
-        expose: [String(findWebPort(model.services[web]) ?? 80)],
+        expose: [String(port)],
         labels: {
-          ...(otherNetworks.length === 0 && { "traefik.docker.network": network }),
           ...labels,
+          // The compose file can name the network without the project's prefix, which Traefik does not recognize.
+          ...(otherNetworks.length === 0 && { "traefik.docker.network": network }),
         },
       }),
     },

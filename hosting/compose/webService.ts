@@ -2,7 +2,7 @@
 import { isLoopback } from "../../lib/engine/address";
 import { listBasesOf } from "./bases";
 import { listServiceDependencies, type ComposeModel, type Port, type Service } from "./model";
-import { startsProxy } from "../frontProxy/startsProxy";
+import { listInstructions, startsProxy } from "../frontProxy/dockerfile";
 
 /** Builds a pattern for the last part of an image name, without the tag. */
 const matchImageName = (names: string) => new RegExp(`(^|[/-])(${names})$`);
@@ -26,7 +26,9 @@ const NOT_PROPOSED = matchImageName(
 const PROXIES = "nginx|nginx-unprivileged|traefik|caddy|haproxy|httpd|apache|envoy|openresty";
 const PROXY = matchImageName(PROXIES);
 /** Images of proxies that a new site keeps in front of the balancer. */
-const FRONT_PROXY = matchImageName(`${PROXIES}|nginx-proxy|nginx-certbot|angie`);
+const FRONT_PROXY = matchImageName(
+  `${PROXIES}|nginx-proxy(-manager)?|nginx-certbot|caddy-docker-proxy|angie`,
+);
 const PROXY_LABEL = /^(traefik\.|caddy$|VIRTUAL_HOST$)/;
 export const API_NAME = /(^|[-_.])(api|backend|worker)$/;
 const WEB_NAME = /(^|[-_.])(web|frontend|front|client|ui|www|site|nginx|proxy)$/;
@@ -152,13 +154,21 @@ export const isAuxiliary = (name: string, service: Service) =>
   [ADMIN_TOOL, NOT_PROPOSED].some((kind) => kind.test(baseOf(service)) || kind.test(name));
 
 export const isFrontProxy = (service: Service) =>
-  FRONT_PROXY.test(baseOf(service)) || startsProxy(service);
+  FRONT_PROXY.test(finalBaseOf(service)) || startsProxy(service);
 
 /** The image of a service without its tag; for a build, its base image. Empty if a build has several base images. */
 export function baseOf({ build, image = "" }: Service): string {
   const [base = "", ...others] = build ? listBasesOf(build) : [image];
-  return others.length > 0 ? "" : base.replace(/@.*$/, "").replace(/:[^:/]*$/, "");
+  return others.length > 0 ? "" : withoutTag(base);
 }
+
+/** Like {@link baseOf}, but for a build with several base images, the one of its final stage. */
+export function finalBaseOf(service: Service): string {
+  const from = listInstructions(service).find(({ name }) => name === "FROM")?.args ?? "";
+  return baseOf(service) || withoutTag(from.replace(/--\S+\s+|\s.*/g, ""));
+}
+
+const withoutTag = (image: string) => image.replace(/@.*$/, "").replace(/:[^:/]*$/, "");
 
 const listTcp = ({ ports = [] }: Service): Port[] => ports.filter(isTcp);
 

@@ -10,12 +10,12 @@ import type { Callers } from "../../lib/haproxy/proxySettings";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { listAddresses } from "../../lib/settings/publishAddress";
 import type { ComposeApp } from "../compose/app";
-import { readFrontProxyConfig } from "./config";
+import { readProxyConfig } from "./config";
 import type { Upstream } from "./config/directives";
 import type { ComposeModel, Port, Service } from "../compose/model";
-import { listNames } from "../compose/nodeModel";
 import {
   baseOf,
+  finalBaseOf,
   findWebPort,
   isFrontProxy,
   isLabelled,
@@ -69,7 +69,9 @@ export function findVisitorPaths(
     services[name].ports?.some(isTcp);
   const fronts = followProxies(model, proxies.filter(isEntry), proxies, served, config);
 
-  const hasTraefik = [...fronts.keys()].some((name) => baseOf(services[name]).endsWith("traefik"));
+  const hasTraefik = [...fronts.keys()].some((name) =>
+    finalBaseOf(services[name]).endsWith("traefik"),
+  );
   const gaps = [
     ...[...fronts.values()].flat(),
     ...tunnels.flatMap((name) => listExternalProxyGaps(`the tunnel ${name}`)),
@@ -121,18 +123,22 @@ function followProxies(
   const behindOthers = new Set<string>();
   const reached = new Set(entries);
   for (const name of reached) {
-    const gaps = readFrontProxyConfig(model, name).flatMap((finding): Gap[] => {
-      const formatGap = (what: string) => `the proxy ${name} ${what} (${finding.place})`;
-      if ("kind" in finding) return [{ kind: finding.kind, text: formatGap(finding.what) }];
-      const target = findService(model, finding.host);
+    const { obstacles, upstreams } = readProxyConfig(model, name);
+    const formatGap = (what: string, place: string) => `the proxy ${name} ${what} (${place})`;
+    const gaps: Gap[] = [];
+    for (const upstream of upstreams) {
+      const { place, service: target } = upstream;
       if (target !== undefined && proxies.includes(target)) {
         reached.add(target);
         behindOthers.add(target);
-        return [];
+        continue;
       }
-      const gap = checkUpstream(finding, target, served, config);
-      return gap ? [{ kind: gap.kind, text: formatGap(gap.what) + (gap.hint ?? "") }] : [];
-    });
+      const gap = checkUpstream(upstream, target, served, config);
+      if (gap) gaps.push({ kind: gap.kind, text: formatGap(gap.what, place) + (gap.hint ?? "") });
+    }
+    gaps.push(
+      ...obstacles.map(({ kind, place, what }) => ({ kind, text: formatGap(what, place) })),
+    );
     const text = `the proxy ${name} has the connections of visitors; use the header X-Forwarded-Proto`;
     fronts.set(name, [...gaps, { kind: "tls", text }]);
   }
@@ -142,12 +148,6 @@ function followProxies(
   }
   return fronts;
 }
-
-const findService = (model: ComposeModel, host: string) =>
-  Object.entries(model.services).find(([name, { networks = {} }]) => {
-    const aliases = Object.values(networks).flatMap((network) => network?.aliases ?? []);
-    return [...listNames(model, name), ...aliases].includes(host);
-  })?.[0];
 
 /** @param target the service with the upstream's host name */
 function checkUpstream(
@@ -166,7 +166,9 @@ function checkUpstream(
     return { kind: "bypass", what: `leads to ${target}`, hint };
   }
   if (!app.needsRelay) return { kind: "bypass", what: `reaches ${target} without a relay` };
-  if (port !== app.port)
+  if (port === "unknown") return { kind: "bypass", what: `leads to an unknown port of ${target}` };
+  // The relay exposes the application's port.
+  if (port !== "exposed" && port !== app.port)
     return { kind: "bypass", what: `leads to port ${port} of ${target} instead of ${app.port}` };
   return isPlain ? undefined : { kind: "bypass", what: `reaches ${target} by TLS or HTTP/2` };
 }

@@ -4,7 +4,7 @@ import { findDatabaseFolder } from "../compose/app";
 import type { ComposeModel } from "../compose/model";
 import { listSharedMounts } from "../compose/sharedData";
 import { countReplicas } from "../compose/stopped";
-import { listTargets, readProxy } from "../frontProxy/detect";
+import { readProxy } from "../frontProxy/detect";
 import {
   chooseWebService,
   findPublished,
@@ -19,7 +19,7 @@ import {
 import { isLoopback } from "../../lib/engine/address";
 import { ALL_ADDRESSES } from "../../lib/settings/publishAddress";
 import { joinAddresses } from "./addresses";
-import { chooseBehindProxy, findProxyOf } from "./behindProxy";
+import { chooseBehindProxy, findLabelledPort, findProxyOf, listTargets } from "./behindProxy";
 
 /** Settings that differ from the defaults. */
 export type DerivedSettings = Record<string, string | number | boolean>;
@@ -57,7 +57,11 @@ export function deriveSiteSettings(
     const candidates = choices.flatMap((choice) =>
       "service" in choice ? choice.service : choice.candidates,
     );
-    return proposeChoice(model, [...new Set(candidates)], defaultAddress);
+    const proxy = entry.candidates.find((_, i) => "candidates" in choices[i]);
+    return {
+      ...proposeChoice(model, [...new Set(candidates)], defaultAddress),
+      ...(proxy && { proxy }),
+    };
   }
   const chosen = chooseBehindProxy(model, entry.service);
   if ("service" in chosen)
@@ -76,10 +80,10 @@ function deriveServiceSettings(
   defaultAddress: string,
 ): DerivedSite {
   const proxy = readProxy(model, entry);
-  const targets = listTargets(model, entry);
+  const { targets } = listTargets(model, entry);
   const behind = targets.find(({ service }) => service === name);
   const isReplaced = behind !== undefined && proxy?.extras.length === 0 && proxy.service === name;
-  const paths = new Map(targets.map(({ path, service }) => [service, path]));
+  const paths = new Map(targets.map(({ path = "", service }) => [service, path]));
   const service = model.services[name];
   const front = isReplaced ? model.services[entry] : service;
   const published =
@@ -107,13 +111,13 @@ function deriveServiceSettings(
   };
   const keptSettings = Object.entries(kept).map(([key, value]) => `${key} ${value}`);
   const directPort = isReplaced ? findPublished(service) : undefined;
-  const appPort = behind?.port ?? port?.target;
+  const appPort = behind?.port ?? port?.target ?? findLabelledPort(model, name);
   return {
     settings: {
       appService: name,
       ...(appPort && findWebPort(service) !== appPort && { appPort }),
       ...(isReplaced && { replacedProxy: entry }),
-      ...(behind && !port && { publishAddress: "127.0.0.1" }),
+      ...(entry !== name && !port && { publishAddress: "127.0.0.1" }),
       ...kept,
     },
     notes: [
@@ -133,7 +137,7 @@ function deriveServiceSettings(
           ]
         : []),
       ...(directPort ? [`The port ${directPort.published} of ${name} closes.`] : []),
-      ...(behind && !isReplaced
+      ...(entry !== name && !isReplaced
         ? [
             `${entry} keeps its ports and certificates. Behind it, the balancer serves ${name}: appService ${name}`,
           ]

@@ -1,5 +1,9 @@
 /** Lets the user choose the web service if the compose file is ambiguous. */
-import type { ComposeModel } from "../../hosting/compose/model";
+import { readDockerfileOf } from "../../hosting/compose/bases";
+import { imageOf, type ComposeModel } from "../../hosting/compose/model";
+import { isLabelled } from "../../hosting/compose/webService";
+import { connectDocker } from "../../lib/engine/connect";
+import { listExposed } from "./files";
 import { promptUser, PROGRAM, UsageError } from "../cli/command";
 import { readDefaultAddress } from "../../hosting/migration/addresses";
 import { deriveSiteSettings, type DerivedSite } from "../../hosting/migration/deriveSettings";
@@ -14,6 +18,9 @@ export async function promptForWebService(
   isUnattended: boolean,
 ): Promise<DerivedSite> {
   const defaultAddress = await readDefaultAddress(model.name);
+  for (const [name, service] of Object.entries(model.services)) {
+    if (isLabelled(service)) service.imagePorts = await readImagePorts(model, name);
+  }
   const deriveFor = (service: string) => {
     const names = Object.keys(model.services);
     if (names.includes(service)) return deriveSiteSettings(model, service, defaultAddress);
@@ -33,4 +40,18 @@ export async function promptForWebService(
     `cannot tell which service is your application behind ${site.proxy}: ${names}; ` +
       `name it with: ${PROGRAM} init --service NAME`,
   );
+}
+
+/** The TCP ports that the image of a service exposes. If the engine does not have the image, only a Dockerfile can tell. */
+async function readImagePorts(model: ComposeModel, name: string): Promise<number[]> {
+  const service = model.services[name];
+  try {
+    const { Config } = await connectDocker()
+      .getImage(imageOf(model, name, service))
+      .inspect();
+    const ports = Object.keys(Config.ExposedPorts ?? {}).filter((port) => port.endsWith("/tcp"));
+    return ports.map((port) => parseInt(port));
+  } catch {
+    return service.build ? listExposed(readDockerfileOf(service.build)) : [];
+  }
 }

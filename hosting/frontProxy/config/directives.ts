@@ -1,35 +1,64 @@
 /** Parses the configuration of a proxy into directives, and defines the findings that this folder's readers report. */
 import type { Gap } from "../../../lib/haproxy/accessGaps";
-import type { ProxyFile } from "../detect";
+import type { ReplacedProxy } from "../../../lib/haproxy/proxySettings";
+import { LIMITS, Unreadable, type ProxyFile, type ProxyLine } from "../files";
 
 export interface Directive {
   words: string[];
   /** File and line. */
   place: string;
   block: Directive[];
+  /** Distinguishes an empty block from none. */
+  hasBraces?: true;
 }
 
 /** An address to which a proxy passes requests. */
 export interface Upstream {
   place: string;
+  /** Empty if it is a variable without a known value. */
   host: string;
-  port: number;
+  /** With `exposed`, the proxy asks Docker which ports the container exposes. */
+  port: number | "exposed" | "unknown";
   /** Whether the proxy uses HTTP/1 without TLS here. The relay passes everything else directly to the nodes. */
   isPlain: boolean;
+  /** The path prefix of these requests, without a final slash. Undefined if a pattern selects them. */
+  path: string | undefined;
+  /** The host names of these requests, as far as the configuration has them. */
+  names: string[];
 }
+
+/** The requests to which a block applies. */
+export type Scope = Pick<Upstream, "names" | "path">;
+
+export const ALL_REQUESTS: Scope = { names: [], path: "" };
 
 /** Something that defeats an access rule. `what` follows the proxy's name in a message, and contains no secrets. */
 export interface Obstacle {
   kind: Gap["kind"];
   place: string;
   what: string;
+  /** Set if the proxy is the web server of some pages, such as static files or PHP. */
+  servesPages?: true;
+  /** Set if a part of the configuration was not read. */
+  isUnread?: true;
 }
 
 export type Finding = Upstream | Obstacle;
 
+/** What a reader has found in a configuration. */
+export interface Reading {
+  findings: Finding[];
+  /** Absent if the balancer never replaces this kind of proxy. */
+  replacement?: {
+    /** The statements whose job the balancer would not do. */
+    extras: ProxyLine[];
+    headers: ReplacedProxy;
+  };
+}
+
 /** Obstacles that several readers report. The texts are stored in the proxy settings. */
 export const OBSTACLES = {
-  files: { kind: "bypass", what: "serves files itself" },
+  files: { kind: "bypass", what: "serves files itself", servesPages: true },
   response: { kind: "bypass", what: "responds itself" },
   cache: { kind: "bypass", what: "responds from its cache" },
   page: { kind: "page", what: "replaces error pages with its own" },
@@ -49,18 +78,42 @@ export const unknownDirective = (place: string, name: string): Obstacle => ({
   kind: "bypass",
   place,
   what: `uses ${/^[\w.-]*/.exec(name)![0]}, which can lead visitors past the balancer`,
+  ...(/cgi|uwsgi|grpc/.test(name) && { servesPages: true }),
 });
+
+export const unreadableAt = (place: string, reason: string): Obstacle => ({
+  kind: "bypass",
+  place,
+  what: `has a configuration that cannot be read (${reason}), so it can lead visitors past the balancer`,
+  isUnread: true,
+});
+
+export const missingInclude = (place: string) =>
+  unreadableAt(place, "it includes a file that is not in the project");
 
 /** Paths that do not belong to the site: ACME challenges and the proxy's own health check. */
 export const EXEMPT_PATH =
   /\/\\?\.well-known\/acme-challenge|^\/(nginx[-_])?(health(z|check)?|ping)\/?$/;
 
 /** @param address such as `http://web:8000/api` or `web:8000` */
-export function parseUpstream(place: string, address: string): Upstream {
-  const [, scheme = "http", host, port = 80] = /^(?:(\w+):\/\/)?([^:/$]*)(?::(\d+))?/.exec(
-    address.replace(/^[^/]*\/\/[^/]*@/, ""),
+export function parseUpstream(place: string, address: string, scope = ALL_REQUESTS): Upstream {
+  const [, scheme = "http", host, port = "80"] = /^(?:(\w+):\/\/)?([^:/]*)(?::([^/]*))?/.exec(
+    address.replace(/^[^/]*\/\/[^/]*@/, "").replace("$request_uri", ""),
   )!;
-  return { place, host, port: Number(port), isPlain: scheme === "http" || scheme === "ws" };
+  return {
+    place,
+    host: /^[\w.-]+$/.test(host) ? host : "",
+    port: /^\d+$/.test(port) ? Number(port) : "unknown",
+    isPlain: scheme === "http" || scheme === "ws",
+    names: scope.names.filter((name) => /^[a-z0-9][\w.-]*$/i.test(name)),
+    path: scope.path,
+  };
+}
+
+/** The literal beginning of a path pattern, such as `/api` of `^/api/(.*)`; undefined if it has none. */
+export function findPrefix(pattern: string): string | undefined {
+  if (/^\^?\/?\*?$/.test(pattern)) return "";
+  return /^\^?((\/[\w.~-]+)+)/.exec(pattern)?.[1];
 }
 
 const QUOTED = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'/.source;
@@ -74,6 +127,7 @@ export const SYNTAX = {
   caddy: { word: /#.*|"(?:\\.|[^"\\])*"|`[^`]*`|\n|\S+/g, end: "\n" },
 };
 
+/** @throws Unreadable if the blocks are nested too deeply */
 export function parseDirectives(file: ProxyFile, syntax: (typeof SYNTAX)["nginx"]): Directive[] {
   const top: Directive[] = [];
   const openBlocks = [top];
@@ -94,6 +148,10 @@ export function parseDirectives(file: ProxyFile, syntax: (typeof SYNTAX)["nginx"
       openBlocks.at(-1)!.push(current);
     }
     if (word === "{") {
+      if (openBlocks.length > LIMITS.blockDepth) {
+        throw new Unreadable(current.place, `more than ${LIMITS.blockDepth} blocks are nested`);
+      }
+      current.hasBraces = true;
       openBlocks.push(current.block);
       current = undefined;
     } else {
@@ -102,6 +160,17 @@ export function parseDirectives(file: ProxyFile, syntax: (typeof SYNTAX)["nginx"
   }
   return top;
 }
+
+/** @throws Unreadable if the includes are nested too deeply, as when a file includes itself */
+export function checkIncludeDepth({ place }: Directive, depth: number): void {
+  if (depth < LIMITS.includeDepth) return;
+  throw new Unreadable(place, `more than ${LIMITS.includeDepth} includes are nested`);
+}
+
+export const toLine = ({ place, words }: Directive): ProxyLine => ({
+  place,
+  text: words.join(" "),
+});
 
 /** The directives of a block with this name. */
 export const filterDirectives = (block: Directive[], name: string) =>

@@ -1,64 +1,131 @@
-/** Reads the configuration of a proxy that stays in front of the nodes. Anything unrecognized counts as a bypass. */
-import type { ComposeModel } from "../../compose/model";
-import { listFiles, listLabels, showsImagePage, UNREADABLE, type ProxyFile } from "../detect";
-import { baseOf } from "../../compose/webService";
+/** Reads the configuration of a proxy in a compose file. What cannot be read counts as a way past the balancer. */
+import type { ComposeModel, Service } from "../../compose/model";
+import { listNames } from "../../compose/nodeModel";
+import { finalBaseOf } from "../../compose/webService";
+import { listCommandLines, listInstructions } from "../dockerfile";
+import { ProxyFiles, Unreadable } from "../files";
 import { CADDY_FILES, readCaddy } from "./caddy";
-import { OBSTACLES, parseUpstream, type Finding } from "./directives";
 import {
-  APACHE_FILES,
-  HAPROXY_FILES,
-  readApache,
-  readHaproxy,
-  readTraefik,
-  splitLines,
-  TRAEFIK_FILES,
-} from "./lines";
-import { NGINX_CONFIGURATION, readNginx } from "./nginx";
+  OBSTACLES,
+  parseUpstream,
+  unreadableAt,
+  type Finding,
+  type Obstacle,
+  type Reading,
+  type Upstream,
+} from "./directives";
+import { listLabelled } from "./labels";
+import { APACHE_FILES, HAPROXY_FILES, readApache, readHaproxy } from "./lines";
+import { NGINX_FILES, readNginx } from "./nginx";
+import { readTraefik } from "./traefik";
 
-type Reader = (files: ProxyFile[], environment: Record<string, string | null>) => Finding[];
+export interface ProxyConfig extends Pick<Reading, "replacement"> {
+  /** `service` is the service of the compose file that has the host name. */
+  upstreams: (Upstream & { service?: string })[];
+  obstacles: Obstacle[];
+}
+
+type Reader = (files: ProxyFiles, environment: Record<string, string | null>) => Reading;
 
 const READERS: [files: RegExp, read: Reader][] = [
-  [NGINX_CONFIGURATION, readNginx],
+  [NGINX_FILES, readNginx],
   [CADDY_FILES, readCaddy],
   [APACHE_FILES, readApache],
   [HAPROXY_FILES, readHaproxy],
 ];
 
-const unreadableAt = (place: string): Finding => ({
-  kind: "bypass",
-  place,
-  what: "has a configuration that cannot be read from the project's files, so it can lead visitors past the balancer",
-});
+/** The folders in which proxies have their configuration, but not those for pages, logs and caches. */
+const CONFIGURATION_FOLDERS =
+  /^(?!\/(usr\/share|var|srv)\/|.*\/(html|htdocs|logs)(\/|$)).*\/(nginx|angie|caddy|haproxy|apache2|httpd)(\/|$)/;
+/** Traefik serves no pages, and its file provider can have any folder. */
+const TRAEFIK_FOLDERS = /^(?!\/var\/(log|run)(\/|$))/;
+/** The folders whose files the images of nginx, Apache and Caddy serve by default. */
+const PAGES = /^\/usr\/(share\/nginx\/html|local\/apache2\/htdocs|share\/caddy)(\/|$)/;
+/** Proxies that generate their configuration from the labels and variables of containers. */
+const DISCOVERY = /(nginx-proxy|caddy-docker-proxy)$/;
 
-export function readFrontProxyConfig(model: ComposeModel, name: string): Finding[] {
+export function readProxyConfig(model: ComposeModel, name: string): ProxyConfig {
+  const { findings, replacement } = readOrRefuse(model, name);
+  const upstreams: ProxyConfig["upstreams"] = [];
+  const obstacles: Obstacle[] = [];
+  for (const finding of findings) {
+    if ("kind" in finding) obstacles.push(finding);
+    else upstreams.push({ ...finding, service: findService(model, finding.host) });
+  }
+  // Every proxy forwards requests or serves pages, so the rest of its configuration must be somewhere else.
+  if (upstreams.length === 0 && !obstacles.some((found) => found.servesPages || found.isUnread)) {
+    obstacles.push(unreadableAt(name, "the project's files name no upstream"));
+  }
+  // An unread part could pass on the X-Forwarded-For of a visitor.
+  if (obstacles.some(({ isUnread }) => isUnread)) {
+    obstacles.push({ place: name, ...OBSTACLES.address });
+  }
+  return { upstreams, obstacles, replacement };
+}
+
+function readOrRefuse(model: ComposeModel, name: string): Reading {
+  try {
+    return read(model, name);
+  } catch (error) {
+    if (!(error instanceof Unreadable)) throw error;
+    return { findings: [unreadableAt(error.place, error.message)] };
+  }
+}
+
+function read(model: ComposeModel, name: string): Reading {
   const service = model.services[name];
-  const { command, environment = {}, volumes = [] } = service;
-  const allFiles = listFiles(model, name);
-  const filterFiles = (pattern: RegExp) => allFiles.filter(({ path }) => pattern.test(path));
-  const listUnreadable = (files: ProxyFile[]) =>
-    files.filter(({ text }) => text === UNREADABLE).map(({ place }) => unreadableAt(place));
-
-  if (baseOf(service).endsWith("traefik")) {
-    const variables = Object.entries(environment).map(([key, value]) => `${key}=${value}`);
-    const options = [...(command ?? []), ...variables].map((text) => ({ place: name, text }));
-    const files = filterFiles(TRAEFIK_FILES);
-    const lines = [...options, ...splitLines(files), ...listLabels(model, name)];
-    const hasFileProvider = lines.some(({ text }) => /providers[._]file|^file:/i.test(text));
-    const missing = hasFileProvider && files.length === 0 ? [unreadableAt(name)] : [];
-    return [...listUnreadable(files), ...missing, ...readTraefik(lines, name)];
+  const image = finalBaseOf(service);
+  if (DISCOVERY.test(image)) {
+    const what = "generates its configuration, so it can lead visitors past the balancer";
+    const generates: Finding = { kind: "bypass", place: name, what };
+    const address = { place: name, ...OBSTACLES.address };
+    return { findings: [...listLabelled(model, name), generates, address] };
+  }
+  const command = listCommandLines(service).join(" ");
+  const [, target] = /\breverse-proxy\s.*--to[\s=]+(\S+)/.exec(command) ?? [];
+  if (target) {
+    const names = /--from[\s=]+(?:\w+:\/\/)?([\w.-]+)/.exec(command)?.slice(1) ?? [];
+    return { findings: [parseUpstream(name, target, { names, path: "" })] };
   }
 
-  const [, target] = /\breverse-proxy\s.*--to[\s=](\S+)/.exec(command?.join(" ") ?? "") ?? [];
-  if (target) return [parseUpstream(name, target)];
+  const isTraefik = image.endsWith("traefik");
+  const files = new ProxyFiles(model, name, isTraefik ? TRAEFIK_FOLDERS : CONFIGURATION_FOLDERS);
+  const [, reader] =
+    READERS.find(([pattern]) => !isTraefik && files.list(pattern).length > 0) ?? [];
+  const reading = isTraefik
+    ? readTraefik(files, model, name)
+    : (reader?.(files, service.environment ?? {}) ?? { findings: [] });
 
-  const [pattern, read] =
-    READERS.find(([filePattern]) => filterFiles(filePattern).length > 0) ?? [];
-  if (!pattern || !read) return [unreadableAt(name), { place: name, ...OBSTACLES.address }];
-  const hasPages = volumes.some(({ target }) => target.startsWith("/usr/share/nginx/html"));
-  const showsPages = read === readNginx && hasPages && showsImagePage(model, name);
-  return [
-    ...listUnreadable(filterFiles(pattern)),
-    ...(showsPages ? [{ place: "default.conf of its image", ...OBSTACLES.files }] : []),
-    ...read(filterFiles(pattern), environment),
-  ];
+  const [, named] =
+    /\s(?:-c|-f|--config(?:file)?)[\s=]+(\/\S+\.\w+|\/\S*file)/i.exec(command) ?? [];
+  if (named && !files.hasRead(named)) {
+    throw new Unreadable(name, `its command names ${named}, which was not read`);
+  }
+  const keepsDefaultSite = reader === readNginx && hasDefaultSite(service, files);
+  if (keepsDefaultSite) {
+    reading.replacement!.extras.push({ place: `${name} image:`, text: "default.conf" });
+  }
+  if ((keepsDefaultSite || !reader) && files.targets.some((path) => PAGES.test(path))) {
+    reading.findings.push({ place: "default.conf of its image", ...OBSTACLES.files });
+  }
+  return reading;
+}
+
+/** Whether nginx's image serves its folder of pages, because nothing replaces its default.conf. */
+function hasDefaultSite(service: Service, files: ProxyFiles): boolean {
+  const [main] = files.list(/^\/etc\/nginx\/nginx\.conf/);
+  if (main && !files.read(main).text.includes("conf.d")) return false;
+  const commands = listInstructions(service).map(({ args }) => args);
+  const replaced = /^\/etc\/nginx(\/conf\.d)?\/?$|conf\.d\/\*$|\/default\.conf(\.template)?$/;
+  return ![...files.targets, ...commands, ...files.list(NGINX_FILES)].some((text) =>
+    replaced.test(text),
+  );
+}
+
+function findService(model: ComposeModel, host: string): string | undefined {
+  return Object.keys(model.services).find((name) => {
+    const networks = Object.values(model.services[name].networks ?? {});
+    const aliases = networks.flatMap((network) => network?.aliases ?? []);
+    return [...listNames(model, name), ...aliases].includes(host);
+  });
 }

@@ -1,18 +1,24 @@
-/** Reads where Apache, HAProxy and Traefik send visitors. For these proxies, matching single lines is enough. */
-import type { ProxyFile, ProxyLine } from "../detect";
+/** Reads where Apache and HAProxy send visitors. For these proxies and for Traefik, matching single lines is enough. */
+import type { ProxyFiles, ProxyLine } from "../files";
 import {
   OBSTACLES,
   EXEMPT_PATH,
+  findPrefix,
   parseUpstream,
   unknownDirective,
   type Finding,
+  type Reading,
 } from "./directives";
 
 type ObstacleKind = keyof typeof OBSTACLES | "unknown";
 
-interface Grammar {
+export interface Grammar {
   /** Matches a line with an upstream, and captures the address in the first group. */
   upstream: RegExp;
+  /** Captures the path prefix in a line with an upstream. */
+  path?: RegExp;
+  /** Captures a host name of the site. */
+  name: RegExp;
   /** Lines that are an obstacle. */
   present: [RegExp, ObstacleKind][];
   /** Lines whose absence is an obstacle. */
@@ -21,11 +27,12 @@ interface Grammar {
 
 export const APACHE_FILES = /\/(apache2|httpd)\/.*\.conf$/;
 export const HAPROXY_FILES = /\/haproxy\/.*\.cfg$/;
-export const TRAEFIK_FILES = /\.(ya?ml|toml)$/;
 
 const APACHE: Grammar = {
   upstream:
     /^(?:ProxyPass(?:Match)?|BalancerMember|RewriteRule(?=.*\[[^\]]*\bP\b))\s(?:.*\s)?"?((?!balancer)\w+:\/\/[^\s"]+)/i,
+  path: /^ProxyPass\s+"?(\/[^\s"]*)/i,
+  name: /^ServerName\s+([\w.-]+)/i,
   present: [
     [/^ProxyPass(Match)?\s.*!$/i, "files"],
     [
@@ -44,6 +51,7 @@ const APACHE: Grammar = {
 
 const HAPROXY: Grammar = {
   upstream: /^server(?:-template\s+\S+)?\s+\S+\s+(\S+)/,
+  name: /hdr\(host\)\s+(?:-i\s+)?([\w.-]+)/,
   present: [
     [/^(mode\s+tcp|(default-)?server\s.*\s(proto|ssl)\b|use-fcgi-app)/, "unknown"],
     [/^http-request\s+(return(?!.*status [345])|use-service\s+lua)/, "response"],
@@ -61,39 +69,29 @@ const HAPROXY: Grammar = {
   ],
 };
 
-const TRAEFIK: Grammar = {
-  upstream: /(?:^labels to |\burl["']?\s*[:=]\s*["']?)([^\s"']+)/,
-  present: [
-    [/^(traefik\.|\[)?tcp[.:\]]|\bscheme=(?!http$)|\bplugins?[.:\]]/i, "unknown"],
-    [/^errors:|\.errors[.\]]/i, "page"],
-    [/\bbasicauth\b/i, "password"],
-    [/loadbalancer\.healthcheck|^healthCheck:/i, "checkOfPage"],
-    [/loadbalancer\.healthcheck|^healthCheck:/i, "checkOfLogin"],
-    [/passhostheader\W+false/i, "host"],
-    [/(strip|add)prefix|replacepath/i, "path"],
-  ],
-  absent: [],
-};
-
-export const splitLines = (files: ProxyFile[]): ProxyLine[] =>
-  files.flatMap(({ place, text }) =>
-    text.split("\n").map((line, i) => ({
+/** The lines of the files whose paths match. */
+export const splitLines = (files: ProxyFiles, pattern: RegExp): ProxyLine[] =>
+  files.list(pattern).flatMap((path) => {
+    const { place, text } = files.read(path);
+    return text.split("\n").map((line, i) => ({
       place: `${place}:${i + 1}`,
       text: line.replace(/(^|\s)#.*/, "").trim(),
-    })),
-  );
+    }));
+  });
 
 /** @param configName reported as the location of a missing line */
-function readLines(lines: ProxyLine[], grammar: Grammar, configName: string): Finding[] {
+export function readLines(lines: ProxyLine[], grammar: Grammar, configName: string): Finding[] {
   const toObstacle = (kind: ObstacleKind, { place, text }: ProxyLine) =>
     kind === "unknown" ? unknownDirective(place, text) : { place, ...OBSTACLES[kind] };
   const isAllowed = (kind: ObstacleKind, text: string) =>
     (kind === "files" || kind === "response") &&
     text.split(/\s+/).some((word) => EXEMPT_PATH.test(word));
+  const names = lines.flatMap(({ text }) => grammar.name.exec(text)?.[1] ?? []);
   return [
     ...lines.flatMap(({ place, text }) => {
       const [, address] = grammar.upstream.exec(text) ?? [];
-      return address ? parseUpstream(place, address) : [];
+      const path = findPrefix(grammar.path?.exec(text)?.[1] ?? "");
+      return address ? parseUpstream(place, address, { names, path }) : [];
     }),
     ...grammar.present.flatMap(([pattern, kind]) =>
       lines
@@ -106,42 +104,34 @@ function readLines(lines: ProxyLine[], grammar: Grammar, configName: string): Fi
   ];
 }
 
-export function readApache(files: ProxyFile[]): Finding[] {
-  const lines = splitLines(files);
+export function readApache(files: ProxyFiles): Reading {
+  const lines = splitLines(files, APACHE_FILES);
+  const outside: ProxyLine[] = [];
+  const hosts: ProxyLine[][] = [];
+  let current = outside;
+  for (const line of lines) {
+    if (/^<VirtualHost/i.test(line.text)) {
+      current = [];
+      hosts.push(current);
+    }
+    current.push(line);
+    if (/^<\/VirtualHost/i.test(line.text)) current = outside;
+  }
   const passesAll = (part: ProxyLine[]) =>
     part.some(({ text }) => /^(ProxyPass|Redirect(\s+\w+)?)\s+"?\/"?\s+"?\w+:\/\//i.test(text));
-  const hosts = lines.flatMap(({ text }, start) => {
-    if (!/^<VirtualHost/i.test(text)) return [];
-    const end = lines.findIndex((line, i) => i > start && /^<\/VirtualHost/i.test(line.text));
-    return [lines.slice(start, end)];
-  });
-  // Each virtual host inherits the top-level directives.
-  const outside = lines.filter((line) => !hosts.some((host) => host.includes(line)));
   const parts = hosts.length > 0 ? hosts : [outside];
+  // Each virtual host inherits the top-level directives.
   const serving = passesAll(outside) ? [] : parts.filter((part) => !passesAll(part));
-  return [
+  const findings = [
     ...serving.map(([{ place }]) => ({ place, ...OBSTACLES.files })),
-    ...readLines(lines, APACHE, files[0].place),
+    ...readLines(lines, APACHE, fileOf(lines)),
   ];
+  return { findings };
 }
 
-export const readHaproxy = (files: ProxyFile[]): Finding[] =>
-  readLines(splitLines(files), HAPROXY, files[0].place);
-
-/** @param lines Traefik's flags, variables and files, and the labels of all services */
-export function readTraefik(lines: ProxyLine[], name: string): Finding[] {
-  const has = (pattern: RegExp) => lines.some(({ text }) => pattern.test(text));
-  const what = "leads to every container, unless it gets --providers.docker.exposedByDefault=false";
-  const isOpen = has(/providers[._]docker|^docker:/i) && !has(/exposedbydefault\W+false/i);
-  // The labels of one service can name several ports.
-  const ports = lines.flatMap(({ place, text }) => {
-    const [, port] = /^traefik\..*\.server\.port=(\d+)$/i.exec(text) ?? [];
-    const isEnabled = lines.some((line) => line.text.startsWith(`labels to ${place}:`));
-    return port && isEnabled ? parseUpstream(place, `${place}:${port}`) : [];
-  });
-  return [
-    ...ports,
-    ...(isOpen ? [{ kind: "bypass", place: name, what } as const] : []),
-    ...readLines(lines, TRAEFIK, name),
-  ];
+export function readHaproxy(files: ProxyFiles): Reading {
+  const lines = splitLines(files, HAPROXY_FILES);
+  return { findings: readLines(lines, HAPROXY, fileOf(lines)) };
 }
+
+const fileOf = ([first]: ProxyLine[]) => first.place.replace(/:1$/, "");

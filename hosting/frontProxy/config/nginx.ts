@@ -1,80 +1,109 @@
-/** Reads where an nginx configuration sends visitors. */
+/** Reads where an nginx configuration sends visitors, and what else it does. */
 import { resolve } from "node:path/posix";
-import type { ProxyFile } from "../detect";
+import type { ReplacedProxy } from "../../../lib/haproxy/proxySettings";
+import type { ProxyFiles, ProxyLine } from "../files";
 import {
-  flatten,
-  filterDirectives,
-  OBSTACLES,
+  ALL_REQUESTS,
+  checkIncludeDepth,
   EXEMPT_PATH,
+  filterDirectives,
+  findPrefix,
+  flatten,
+  missingInclude,
+  OBSTACLES,
   parseDirectives,
   parseUpstream,
   SYNTAX,
+  toLine,
   unknownDirective,
   type Directive,
   type Finding,
+  type Reading,
+  type Scope,
 } from "./directives";
 
-export const NGINX_CONFIGURATION =
-  /\/(nginx|angie)(\/(conf\.d|templates|sites-enabled))?$|\/(nginx|angie)\/(.*\.(conf|template)|sites-enabled\/.*|proxy_params)$/;
+/** The configuration files, and the folders whose files count without an `include` in the project. */
+export const NGINX_FILES =
+  /^(?!\/(usr\/share|var|srv)\/).*\/(nginx|angie)(\/(conf\.d|templates|sites-enabled(\/.*)?|.*\.(conf|template)))?$/;
 
-/** Includes that need no check: standard files of the image or of certbot, and wildcards for files read anyway. */
-const HARMLESS_INCLUDE =
-  /(mime\.types|_params|options-ssl-nginx\.conf)$|\/nginx\/(conf\.d|modules-enabled|sites-enabled)\/\*/;
-/** The relevant lines of the file proxy_params in Debian's package. */
+/** Includes that are never followed: they have no effect on where requests go. */
+const IGNORED_INCLUDE = /(mime\.types|(cgi|uwsgi)_params|fastcgi\.conf|options-ssl-nginx\.conf)$/;
+/** Includes that may match no file of the project. Templates become files in conf.d. */
+const OPTIONAL_INCLUDE = /(^|\/nginx\/)(conf\.d|modules-enabled|sites-enabled)\/\*/;
+/** The file proxy_params in Debian's package. */
 const PROXY_PARAMS = [
   ["proxy_set_header", "Host", "$http_host"],
+  ["proxy_set_header", "X-Real-IP", "$remote_addr"],
   ["proxy_set_header", "X-Forwarded-For", "$proxy_add_x_forwarded_for"],
+  ["proxy_set_header", "X-Forwarded-Proto", "$scheme"],
 ];
 /** Directives that hand requests to something that this reader cannot follow. */
 const UNKNOWN = /^((?!proxy_pass$)\w+_pass|stream|perl|js_content|\w+_by_lua\w*|proxy_store)$/;
 
 /** @param environment the values that nginx's image substitutes in templates */
-export function readNginx(
-  files: ProxyFile[],
-  environment: Record<string, string | null>,
-): Finding[] {
-  const substitute = (text: string) =>
-    text.replace(/\$\{?(\w+)\}?/g, (variable, name: string) => environment[name] ?? variable);
-  const filled = files.map((file) =>
-    file.path.endsWith(".template") ? { ...file, text: substitute(file.text) } : file,
-  );
-  const top = joinFiles(filled);
-  const allDirectives = flatten(top);
-  return [
-    ...allDirectives.flatMap(checkDirective),
-    ...readBlock(top, { allDirectives, headers: [], path: "" }),
-  ];
+export function readNginx(files: ProxyFiles, environment: Record<string, string | null>): Reading {
+  const top = joinFiles(files, environment);
+  const all = flatten(top);
+  const context: Context = {
+    variables: listVariables(all),
+    groups: new Map(filterDirectives(all, "upstream").map((group) => [group.words[1], group])),
+    headers: [],
+    location: "",
+    scope: ALL_REQUESTS,
+  };
+  return {
+    findings: [...all.flatMap(checkDirective), ...readBlock(top, context)],
+    replacement: { extras: listExtras(top), headers: findHeaderRules(all) },
+  };
 }
 
 /** The directives of all files. A file that no other one includes is part of the image's `http` block. */
-function joinFiles(files: ProxyFile[]): Directive[] {
-  const included = new Set<ProxyFile>();
-  const expand = (directives: Directive[], parents: ProxyFile[]): Directive[] =>
+function joinFiles(files: ProxyFiles, environment: Record<string, string | null>): Directive[] {
+  const included = new Set<string>();
+  const read = (path: string, depth: number): Directive[] => {
+    const file = files.read(path);
+    const fill = (variable: string, name: string) => environment[name] ?? variable;
+    const text = path.endsWith(".template") ? file.text.replace(/\$\{?(\w+)\}?/g, fill) : file.text;
+    return expand(parseDirectives({ ...file, text }, SYNTAX.nginx), depth);
+  };
+  const expand = (directives: Directive[], depth: number): Directive[] =>
     directives.flatMap((directive) => {
       const [name, pattern = ""] = directive.words;
-      if (name !== "include") return { ...directive, block: expand(directive.block, parents) };
-      const matches = files.filter((file) => isIncluded(file, pattern) && !parents.includes(file));
-      for (const file of matches) included.add(file);
-      if (matches.length > 0) return matches.flatMap((file) => read(file, parents));
+      if (name !== "include") return { ...directive, block: expand(directive.block, depth) };
+      if (IGNORED_INCLUDE.test(pattern)) return [];
+      checkIncludeDepth(directive, depth);
+      const matches = files.glob(resolve("/etc/nginx", pattern));
+      for (const path of matches) included.add(path);
+      if (matches.length > 0) return matches.flatMap((path) => read(path, depth + 1));
+      if (OPTIONAL_INCLUDE.test(pattern)) return [];
       const isStandard = pattern.endsWith("proxy_params");
       return isStandard ? PROXY_PARAMS.map((words) => ({ ...directive, words })) : directive;
     });
-  const read = (file: ProxyFile, parents: ProxyFile[]) =>
-    expand(parseDirectives(file, SYNTAX.nginx), [...parents, file]);
-  const parsed = files.map((file) => ({ file, directives: read(file, []) }));
-  return parsed.flatMap(({ file, directives }) => (included.has(file) ? [] : directives));
+
+  const paths = files.list(NGINX_FILES).filter((path) => !IGNORED_INCLUDE.test(path));
+  const isMain = (path: string) => path.endsWith("/nginx.conf");
+  const parsed = new Map<string, Directive[]>();
+  for (const path of [...paths.filter(isMain), ...paths.filter((other) => !isMain(other))]) {
+    if (!included.has(path)) parsed.set(path, read(path, 0));
+  }
+  return [...parsed].flatMap(([path, directives]) => (included.has(path) ? [] : directives));
 }
 
-function isIncluded({ path }: ProxyFile, pattern: string): boolean {
-  const escaped = resolve("/etc/nginx", pattern).replace(/[^\w/*]/g, "\\$&");
-  return new RegExp(`^${escaped.replaceAll("*", "[^/]*")}$`).test(path);
+/** The value of each variable of `set`; undefined if it has several. */
+function listVariables(all: Directive[]): Map<string, string | undefined> {
+  const variables = new Map<string, string | undefined>();
+  for (const { words } of filterDirectives(all, "set")) {
+    const [, name, value] = words;
+    variables.set(name, !variables.has(name) || variables.get(name) === value ? value : undefined);
+  }
+  return variables;
 }
 
 /** Checks the directives whose effect does not depend on their context. */
 function checkDirective({ place, words }: Directive): Finding | [] {
   const [name = "", value = ""] = words;
   if (UNKNOWN.test(name)) return unknownDirective(place, name);
-  if (name === "include" && !HARMLESS_INCLUDE.test(value)) return unknownDirective(place, name);
+  if (name === "include") return missingInclude(place);
   if (name === "auth_basic" && value !== "off") return { place, ...OBSTACLES.password };
   if (name === "proxy_cache" && value !== "off") return { place, ...OBSTACLES.cache };
   if (name === "proxy_intercept_errors" && value === "on") return { place, ...OBSTACLES.page };
@@ -83,11 +112,14 @@ function checkDirective({ place, words }: Directive): Finding | [] {
 }
 
 interface Context {
-  allDirectives: Directive[];
+  variables: Map<string, string | undefined>;
+  /** The `upstream` blocks, by name. */
+  groups: Map<string, Directive>;
   /** The `proxy_set_header` directives in effect. A block that has any such directive inherits none. */
   headers: Directive[];
-  /** Path of the enclosing location. */
-  path: string;
+  /** Path or pattern of the enclosing location. */
+  location: string;
+  scope: Scope;
 }
 
 function readBlock(block: Directive[], outer: Context): Finding[] {
@@ -97,11 +129,23 @@ function readBlock(block: Directive[], outer: Context): Finding[] {
     const { block: inner, place, words } = directive;
     if (words[0] === "proxy_pass") return readProxyPass(directive, context);
     if (words[0] === "return" && /^2\d\d$/.test(words[1]) && words[1] !== "204")
-      return EXEMPT_PATH.test(context.path) ? [] : [{ place, ...OBSTACLES.response }];
-    const path = words[0] === "location" ? words.at(-1)! : context.path;
+      return EXEMPT_PATH.test(context.location) ? [] : [{ place, ...OBSTACLES.response }];
     const files = servesFiles(directive) ? [{ place, ...OBSTACLES.files }] : [];
-    return [...files, ...readBlock(inner, { ...context, path })];
+    return [...files, ...readBlock(inner, enter(directive, context))];
   });
+}
+
+/** The context inside the block of a directive. */
+function enter({ block, words }: Directive, context: Context): Context {
+  if (words[0] === "server") {
+    const names = filterDirectives(block, "server_name").flatMap((line) => line.words.slice(1));
+    return { ...context, scope: { names, path: "" } };
+  }
+  if (words[0] !== "location") return context;
+  const location = words.at(-1)!;
+  // A named location is usually the fallback for all paths that are no file.
+  const path = location.startsWith("@") ? "" : findPrefix(location);
+  return { ...context, location, scope: { ...context.scope, path } };
 }
 
 /** Whether a `server` or `location` block serves static files, which is nginx's default. */
@@ -117,37 +161,94 @@ function servesFiles({ block, words }: Directive): boolean {
   return !isDenied && !has(/^(\w+_pass |internal$|stub_status)/);
 }
 
-function readProxyPass(
-  { place, words }: Directive,
-  { allDirectives, headers, path }: Context,
-): Finding[] {
-  const valueOf = (variable: string) => {
-    const values = filterDirectives(allDirectives, "set").filter(
-      (directive) => directive.words[1] === variable,
-    );
-    const distinct = [...new Set(values.map((value) => value.words[2]))];
-    return distinct.length === 1 ? distinct[0] : variable;
-  };
-  const address = (words[1] ?? "").replace(/\$\w+/g, valueOf);
-  const upstream = parseUpstream(place, address);
-  const group = filterDirectives(allDirectives, "upstream").find(
-    (directive) => directive.words[1] === upstream.host,
-  );
-  const servers = filterDirectives(group?.block ?? [], "server").map((server) => {
-    return { ...parseUpstream(server.place, server.words[1]), isPlain: upstream.isPlain };
-  });
+function readProxyPass({ place, words }: Directive, context: Context): Finding[] {
+  const { groups, headers, location, scope, variables } = context;
+  const address = (words[1] ?? "").replace(/\$\w+/g, (name) => variables.get(name) ?? name);
+  const upstream = parseUpstream(place, address, scope);
+  const group = groups.get(upstream.host);
+  const servers = filterDirectives(group?.block ?? [], "server").map((server) => ({
+    ...parseUpstream(server.place, server.words[1] ?? "", scope),
+    isPlain: upstream.isPlain,
+  }));
   const sends = (header: string, value: RegExp) =>
-    headers.some(
-      (directive) => directive.words[1].toLowerCase() === header && value.test(directive.words[2]),
-    );
+    headers.some(({ words: [, name = "", text = ""] }) => {
+      return name.toLowerCase() === header && value.test(text);
+    });
   const [, uri = ""] = /^\w+:\/\/[^/]*(\/.*)/.exec(address) ?? [];
   const obstacles = [
     !sends("x-forwarded-for", /^\$(proxy_add_x_forwarded_for|remote_addr)$/) && OBSTACLES.address,
     !sends("host", /^\$(http_)?host\b/) && OBSTACLES.host,
-    uri !== "" && uri !== path && OBSTACLES.path,
+    uri !== "" && uri !== location && OBSTACLES.path,
   ];
   return [
     ...(group ? servers : [upstream]),
     ...obstacles.flatMap((obstacle) => (obstacle ? { place, ...obstacle } : [])),
   ];
+}
+
+/** Directives whose values make no difference to visitors. */
+const TUNING =
+  /^(events|http|upstream|user|pid|worker_\w+|multi_accept|use|error_log|access_log|log_format|sendfile|tcp_\w+|types_hash_\w+|default_type|server_tokens|server_name|server_names_hash_\w+|gzip_\w+|keepalive\w*|client_max_body_size|client_body_buffer_size|proxy_(busy_|request_)?buffer\w*)$/;
+const TIMEOUTS = /^(proxy_(connect|read|send)|send|client_(body|header))_timeout$/;
+/** Up to 10 minutes, which is how long the balancer waits. */
+const SHORT_TIME = /^(\d{1,2}s?|[1-5]\d\ds?|600s?|\dm|10m)$/;
+/** The other directives whose job the balancer does too, with their allowed arguments. */
+const REPLACEABLE = new Map([
+  ["gzip", /^off$/],
+  ["listen", /^(\[::\]:)?\d+( default_server)?$/],
+  ["proxy_cache_bypass", /^\$http_upgrade$/],
+  ["proxy_http_version", /^1\.[01]$/],
+  ["proxy_pass", /^http:\/\/[\w.:-]+$/],
+  ["proxy_redirect", /^off$/],
+  // The image's default error page.
+  ["error_page", /^(\d+ )+\/50x\.html$/],
+  ["root", /^\/usr\/share\/nginx\/html$/],
+]);
+const REPLACEABLE_HEADERS = new Map([
+  ["host", /^\$(http_)?host(:\$server_port)?$/],
+  ["x-real-ip", /^\$remote_addr$/],
+  ["x-forwarded-for", /^\$proxy_add_x_forwarded_for$/],
+  ["x-forwarded-proto", /^\$\w+$/],
+  ["x-forwarded-host", /^\$\w+$/],
+  ["x-forwarded-port", /^\$\w+$/],
+  ["upgrade", /^\$http_upgrade$/],
+  ["connection", /^(upgrade|\$\w+)?$/i],
+]);
+
+function listExtras(block: Directive[]): ProxyLine[] {
+  return block.flatMap((directive) => {
+    const line = toLine(directive);
+    if (line.text === "map $http_upgrade $connection_upgrade") return [];
+    return isReplaceable(directive) ? listExtras(directive.block) : line;
+  });
+}
+
+function isReplaceable({ block, words }: Directive): boolean {
+  const [name = "", ...values] = words;
+  const args = values.join(" ");
+  if (name === "server") {
+    // In an `upstream` block, this is an address.
+    if (args) return /^[\w.:-]+$/.test(args);
+    return block.some((child) => toLine(child).text === "location /");
+  }
+  if (name === "location") {
+    const forwards = /^[/\w.-]+$/.test(args) && filterDirectives(block, "proxy_pass").length > 0;
+    return forwards || args === "= /50x.html";
+  }
+  if (name === "proxy_set_header") {
+    return REPLACEABLE_HEADERS.get(values[0]?.toLowerCase())?.test(values[1]) ?? false;
+  }
+  if (TIMEOUTS.test(name)) return SHORT_TIME.test(args);
+  return TUNING.test(name) || (REPLACEABLE.get(name)?.test(args) ?? false);
+}
+
+function findHeaderRules(all: Directive[]): ReplacedProxy {
+  const overwrites = new Set<string>();
+  let appendsAddress = false;
+  for (const { words } of filterDirectives(all, "proxy_set_header")) {
+    const [, name = "", value = ""] = words.map((word) => word.toLowerCase());
+    if (name === "x-forwarded-for") appendsAddress = true;
+    else if (name.startsWith("x-") && !value.startsWith("$http_x_")) overwrites.add(name);
+  }
+  return { overwrites: [...overwrites].sort(), appendsAddress, dropsUnusualNames: true };
 }

@@ -269,7 +269,8 @@ test("what init prints fits into a terminal with 80 columns", () => {
   const files = buildProjectFiles("lab", { name: "shop", settings: {} });
   const width = Math.max(...files.map(({ path }) => path.length));
   const port = { target: 80, published: "65535", host_ip: "192.168.100.100" };
-  const volumes = [mount("/data", { source: join(process.cwd(), "storage/uploads") })];
+  const source = join(process.cwd(), "storage/uploads");
+  const volumes = [mount("/usr/share/nginx/html", { source })];
   const services = {
     frontend: { image: "nginx", ports: [port], volumes, depends_on: { application: DEPENDS } },
     application: { build: { context: "." }, expose: [3000] },

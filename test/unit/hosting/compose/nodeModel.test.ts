@@ -160,6 +160,7 @@ test("the relay has all names of the web service in all its networks", () => {
   const { networks, service } = buildRelayModel(
     { ...MODEL, services: { ...MODEL.services, web } },
     "web",
+    8000,
     [],
   );
   expect(service.networks).toEqual({
@@ -173,10 +174,13 @@ test("the relay has all names of the web service in all its networks", () => {
 });
 
 test("the relay gets the labels, the port and the network that Traefik needs to find it", () => {
-  const labels = { "traefik.http.routers.shop.rule": "Host(`shop.example`)" };
-  const web = { expose: ["8000"], labels, networks: { default: null } };
+  const labels = {
+    "traefik.http.routers.shop.rule": "Host(`shop.example`)",
+    "traefik.docker.network": "default",
+  };
+  const web = { labels, networks: { default: null } };
   const model = { ...MODEL, services: { ...MODEL.services, web } };
-  expect(buildRelayModel(model, "web", []).service).toMatchObject({
+  expect(buildRelayModel(model, "web", 8000, []).service).toMatchObject({
     expose: ["8000"],
     labels: { ...labels, "traefik.docker.network": "shop_default" },
   });
@@ -214,5 +218,5 @@ test("the relay listens once on each TCP port of the compose file and the image"
 });
 
 test("the user of the relay is a number, as Docker Compose 2.40.1 needs it for a config", () => {
-  expect(buildRelayModel(MODEL, "web", []).service.user).toMatch(/^\d+$/);
+  expect(buildRelayModel(MODEL, "web", 8000, []).service.user).toMatch(/^\d+$/);
 });

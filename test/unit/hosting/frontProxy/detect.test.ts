@@ -2,7 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { ComposeModel, Service } from "../../../../hosting/compose/model";
-import { findFrontProxies, listTargets, readProxy } from "../../../../hosting/frontProxy/detect";
+import { findFrontProxies, readProxy } from "../../../../hosting/frontProxy/detect";
+import { listTargets } from "../../../../hosting/migration/behindProxy";
 import { deriveSiteSettings } from "../../../../hosting/migration/deriveSettings";
 import { leaveFiles, listStrayFiles } from "../../../support/strayFiles";
 
@@ -105,9 +106,9 @@ map $arg_key $ok { secret 1; }`),
   [
     "a second service",
     inSite("location /api/ { proxy_pass http://api:3000; }"),
-    "file:1 proxy_pass, file:2 proxy_pass",
+    "file:1 to:app, file:2 to:api",
   ],
-  ["hidden paths", nginx(`server { location /shop/ { ${PASS} } }`), "file:1 proxy_pass"],
+  ["hidden paths", nginx(`server { location /shop/ { ${PASS} } }`), "file:1 server"],
   [
     "its mounts, entrypoint and networks",
     nginx(TYPICAL, { volumes: [{ target: "/a" }], entrypoint: ["/b"], networks: { all: null } }),
@@ -118,7 +119,7 @@ map $arg_key $ok { secret 1; }`),
     site("nginx", "/etc/nginx/conf.d/shop.conf", TYPICAL),
     "proxy image: default.conf",
   ],
-  ["an empty file", nginx(""), ""],
+  ["an empty file", nginx(""), "proxy unread"],
   [
     "certificates and passwords of Caddy",
     caddy("shop.example {\n}\n:80 {\nreverse_proxy app:3000\nbasic_auth {\nme secret\n}\n}"),
@@ -134,7 +135,7 @@ map $arg_key $ok { secret 1; }`),
   [
     "a second service of Traefik",
     traefik([], {}, { labels: { "traefik.enable": "true" } }),
-    "app labels, api labels",
+    "app to:app, api to:api",
   ],
   ["a configuration format that is not analyzed", site("haproxy:3", "/haproxy.cfg", ""), undefined],
 ])("a proxy stays because of %s", (_, model, extras) => {
@@ -207,7 +208,7 @@ server { listen 443 ssl; location /api { proxy_pass http://back; } location / { 
     "app:3000",
   ],
 ])("the balancer serves what is behind %s", (_, model, expected) => {
-  const targets = listTargets(model, "proxy");
+  const { targets } = listTargets(model, "proxy");
   expect(targets.map(({ path, port, service }) => `${service}:${port}${path}`).join(", ")).toBe(
     expected,
   );
@@ -262,10 +263,8 @@ describe("a configuration in files", () => {
       "FROM nginx:1\nCOPY conf.d/shop.conf /etc/nginx/conf.d/default.conf\nCOPY site /site",
       ["COPY"],
     ],
-    [
-      "FROM nginx:1\nCOPY conf.d/shop.conf /etc/nginx/conf.d/default.conf\nCOPY conf.d /etc/nginx/extra",
-      ["unread"],
-    ],
+    ["FROM nginx:1\nRUN rm /etc/nginx/conf.d/*\nCOPY conf.d /etc/nginx/conf.d", []],
+    ["FROM nginx:1\nCOPY missing /etc/nginx/conf.d/default.conf", ["unread"]],
     ["FROM nginx:1\nCOPY secret /etc/nginx/conf.d/default.conf", ["auth_basic"]],
     ["FROM node AS site\nFROM nginx\nCOPY --from=site /site /site", undefined],
   ])("can be in an image: %j", (dockerfile, extras) => {

@@ -93,8 +93,12 @@ test.each<[string, string, string[]]>([
   ["another port", inServer("location /a { proxy_pass http://web:9000; }"), ["port 9000 of web"]],
   ["TLS", inServer("location /a { proxy_pass https://web:8000; }"), ["by TLS or HTTP/2"]],
   ["gRPC", inServer("location /a { grpc_pass web:8000; }"), ["uses grpc_pass"]],
-  ["TCP", "stream { }", ["uses stream"]],
-  ["a file elsewhere", inServer("include /opt/more.conf;"), ["uses include"]],
+  ["TCP", `stream { } ${inServer("")}`, ["uses stream"]],
+  [
+    "a file elsewhere",
+    inServer("include /opt/more.conf;"),
+    ["includes a file that is not in the project", "address: "],
+  ],
   ["a password", inServer("auth_basic shop;"), ["login: "]],
   ["its own error pages", inServer("proxy_intercept_errors on;"), ["page: "]],
   ["another path", inServer("location /a/ { proxy_pass http://api:8000/; }"), ["path: "]],
@@ -152,7 +156,11 @@ test.each<[string, string, string[]]>([
   ["haproxy", "mode http\noption forwardfor\nserver a web:8000 check", []],
   ["haproxy", "mode http\nserver a web:8000\nserver b admin:80", ["leads to admin", "address: "]],
   ["haproxy", "option forwardfor\nserver a web:8000", ["uses mode"]],
-  ["haproxy", "mode http\noption forwardfor\noption httpchk GET /health", ["page: ", "login: "]],
+  [
+    "haproxy",
+    "mode http\noption forwardfor\noption httpchk GET /health\nserver a web:8000",
+    ["page: ", "login: "],
+  ],
   ["envoy", "", ["cannot be read", "address: "]],
 ])("%s with %j", (image, text, expected) => {
   const path = { httpd: "/usr/local/apache2/conf/a.conf", haproxy: "/etc/haproxy/a.cfg" }[image];
@@ -167,7 +175,8 @@ const labelled = (labels = {}) => ({ image: "web", labels: { ...ENABLED, ...labe
 
 test.each<[string, Record<string, Service>, string[]]>([
   ["the web service", { web: labelled() }, []],
-  ["a tool", { web: labelled(), admin: labelled() }, ["leads to admin", "leads to admin"]],
+  ["a service without a port label", { web: { labels: { "traefik.enable": "true" } } }, []],
+  ["a tool", { web: labelled(), admin: labelled() }, ["leads to admin"]],
   [
     "a second port",
     { web: labelled({ "traefik.http.services.b.loadbalancer.server.port": "9" }) },
@@ -185,7 +194,7 @@ test.each<[string, Record<string, Service>, string[]]>([
   ],
   [
     "all containers",
-    { proxy: { image: "traefik", ports, command: ["--providers.docker"] } },
+    { proxy: { image: "traefik", ports, command: ["--providers.docker"] }, web: labelled() },
     ["every container"],
   ],
 ])("Traefik for %s", (_, services, expected) => {
@@ -228,7 +237,8 @@ test.each<[string, Record<string, Service>, Change, string[]]>([
 });
 
 test("a proxy behind another one is read too, and does not know the visitor's address", () => {
-  const services = { outer: { image: "traefik", ports }, proxy: { ...labelled(), image: "nginx" } };
+  const outer = { image: "traefik", ports, command: ["--providers.docker.exposedByDefault=false"] };
+  const services = { outer, proxy: { ...labelled(), image: "nginx" } };
   const files = { "/etc/nginx/conf.d/a.conf": inServer("location /a { root /a; }") };
   expectGaps(listGaps(services, { files }), ["serves files", "address: the proxy proxy"]);
 });

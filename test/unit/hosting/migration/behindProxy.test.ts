@@ -9,7 +9,15 @@ jest.mock("../../../../tools/cli/command", () => ({
   promptUser: jest.fn(),
 }));
 jest.mock("../../../../lib/engine/connect", () => ({
-  connectDocker: () => ({ listContainers: () => Promise.resolve([]) }),
+  connectDocker: () => ({
+    listContainers: () => Promise.resolve([]),
+    getImage: (name: string) => ({
+      inspect: () =>
+        name === "on-the-engine"
+          ? Promise.resolve({ Config: { ExposedPorts: { "53/udp": {}, "4000/tcp": {} } } })
+          : Promise.reject(new Error("no such image")),
+    }),
+  }),
 }));
 beforeEach(() => jest.mocked(promptUser).mockReset());
 
@@ -123,6 +131,23 @@ test.each<[string, boolean, Service?]>([
   ["CMD nginx\nFROM python", false],
 ])("Debian with nginx and %j is a proxy: %s", (...[instructions, expected, overrides]) => {
   expect(isFrontProxy({ ...built(DEBIAN + instructions), ...overrides })).toBe(expected);
+});
+
+describe("with Traefik's labels, but none for the port,", () => {
+  const labels = { "traefik.enable": "true" };
+  const portOf = async (web: Service, proxy = {}) => {
+    const model = { name: "shop", services: { ...proxy, web: { ...web, labels } } };
+    return (await promptForWebService(model, undefined, true)).settings.appPort;
+  };
+
+  test.each([
+    ["in another project", {}],
+    ["in the compose file", behindTraefik({}).services],
+  ])("the port is the lowest exposed one, for Traefik %s", async (_, proxy) => {
+    expect(await portOf(built("FROM node\nEXPOSE 9000 3000"), proxy)).toBe(3000);
+    expect(await portOf({ image: "on-the-engine", expose: [8000] }, proxy)).toBe(4000);
+    expect(await portOf(image("not-pulled"), proxy)).toBeUndefined();
+  });
 });
 
 describe("if no rule decides", () => {

@@ -1,0 +1,155 @@
+/** The files that a project copies or mounts into the container of a proxy. Only the files that a reader asks for are read. */
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { posix, relative, resolve } from "node:path";
+import { isStray } from "../../lib/engine/strayFiles";
+import { decodeText } from "../../lib/text/decodeText";
+import type { ComposeModel, Service } from "../compose/model";
+import { listInstructions } from "./dockerfile";
+
+/** docs/security.md states these limits. A file counts each time it is included. */
+export const LIMITS = { kilobytes: 256, entries: 5000, includeDepth: 10, blockDepth: 20 };
+
+/** A statement, a flag or a label, and where the project has it. */
+export interface ProxyLine {
+  place: string;
+  text: string;
+}
+
+export interface ProxyFile extends ProxyLine {
+  /** Path in the container. */
+  path: string;
+}
+
+/** The configuration of a proxy cannot be read. The message says why, and contains no secrets. */
+export class Unreadable extends Error {
+  constructor(
+    readonly place: string,
+    reason: string,
+  ) {
+    super(reason);
+  }
+}
+
+/** A file or a folder. Without `source` and `content`, the project does not have it, as for a named volume. */
+interface Entry {
+  place: string;
+  /** Path on the host. */
+  source?: string;
+  content?: string;
+}
+
+export class ProxyFiles {
+  /** The paths in the container at which the project copies or mounts something. */
+  readonly targets: string[] = [];
+  private readonly entries = new Map<string, Entry>();
+  private readonly pathsRead = new Set<string>();
+  private visited = 0;
+  private bytesRead = 0;
+
+  /** @param folders matches the paths of the folders that can hold configuration; no other folder is opened */
+  constructor(
+    model: ComposeModel,
+    name: string,
+    private readonly folders: RegExp,
+  ) {
+    const service = model.services[name];
+    this.addCopied(service);
+    const mounts = new Map<string, Entry>();
+    for (const { source = "", target, type } of service.volumes ?? []) {
+      mounts.set(target, type === "bind" ? toEntry(source) : { place: source || name });
+    }
+    for (const { source, target = `/${source}` } of service.configs ?? []) {
+      const { content, file } = model.configs![source];
+      mounts.set(target, file ? toEntry(file) : { place: source, content });
+    }
+    // Like Docker, mount a folder before the paths in it.
+    for (const target of [...mounts.keys()].sort()) this.mount(target, mounts.get(target)!);
+  }
+
+  /** The matching paths. These can also be folders whose files are not known. */
+  list(pattern: RegExp): string[] {
+    return [...this.entries.keys()].filter((path) => pattern.test(path)).sort();
+  }
+
+  /** The paths that match an absolute pattern with `*`. */
+  glob(pattern: string): string[] {
+    const escaped = pattern.replace(/[^\w/*]/g, "\\$&").replace(/\*+/g, "[^/]*");
+    return this.list(new RegExp(`^${escaped}$`));
+  }
+
+  /** @throws Unreadable */
+  read(path: string): ProxyFile {
+    const { content, place, source } = this.entries.get(path)!;
+    const stats = source === undefined ? undefined : attempt(() => statSync(source));
+    // Empty files count too, so that the number of includes has a limit.
+    this.bytesRead += Math.max(content?.length ?? stats?.size ?? 0, 256);
+    if (this.bytesRead > LIMITS.kilobytes * 1024) {
+      throw new Unreadable(place, `it is larger than ${LIMITS.kilobytes} kB`);
+    }
+    const text = stats?.isFile() ? attempt(() => decodeText(readFileSync(source!))) : content;
+    if (text === undefined) throw new Unreadable(place, "this is no readable file of the project");
+    this.pathsRead.add(path);
+    return { path, place, text };
+  }
+
+  /** Whether a reader has read this file, or the template from which the container creates it. */
+  hasRead(path: string): boolean {
+    return this.pathsRead.has(path) || this.pathsRead.has(`${path}.template`);
+  }
+
+  private addCopied(service: Service): void {
+    let workdir = "/";
+    for (const { args, name, place } of listInstructions(service)) {
+      if (name === "WORKDIR") workdir = posix.resolve(workdir, args);
+      if (name !== "COPY" && name !== "ADD") continue;
+      const words = args.split(/[\s",[\]]+/).filter((word) => word && !word.startsWith("--"));
+      const target = words.pop() ?? "";
+      const path = posix.resolve(workdir, target);
+      for (const word of words) {
+        const source = resolve(service.build!.context, `./${word}`);
+        const entry = args.includes("--from=") ? { place } : toEntry(source);
+        // Docker copies a file into the target if the image has a folder there.
+        const isIntoFolder = /(\/|^\.|\.d|\/(nginx|caddy|templates|sites-enabled))$/.test(target);
+        const isInside = isIntoFolder && !isFolder(entry);
+        this.targets.push(isInside ? posix.join(path, posix.basename(word)) : path);
+        this.add(this.targets.at(-1)!, entry);
+      }
+    }
+  }
+
+  /** A mount hides what the image has at its path. */
+  private mount(target: string, entry: Entry): void {
+    const path = posix.resolve("/", target);
+    for (const known of this.entries.keys()) {
+      if (`${known}/`.startsWith(`${path}/`)) this.entries.delete(known);
+    }
+    this.targets.push(path);
+    this.add(path, entry);
+  }
+
+  private add(path: string, entry: Entry): void {
+    if (++this.visited > LIMITS.entries) {
+      throw new Unreadable(entry.place, `its folders have more than ${LIMITS.entries} files`);
+    }
+    const isOpened = this.folders.test(path) && isFolder(entry);
+    const names = isOpened ? attempt(() => readdirSync(entry.source!)) : undefined;
+    if (!names) this.entries.set(path, entry);
+    for (const name of names ?? []) {
+      if (!isStray(name)) this.add(posix.join(path, name), toEntry(resolve(entry.source!, name)));
+    }
+  }
+}
+
+const toEntry = (source: string): Entry => ({ place: relative("", source), source });
+
+const isFolder = ({ source }: Entry) =>
+  source !== undefined && attempt(() => statSync(source).isDirectory()) === true;
+
+/** @returns undefined if a file is missing, or belongs to another user */
+function attempt<T>(access: () => T): T | undefined {
+  try {
+    return access();
+  } catch {
+    return undefined;
+  }
+}
