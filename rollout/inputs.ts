@@ -4,6 +4,7 @@ import type { ContainerNames } from "../lib/checks/host";
 import type { Hooks } from "../lib/engine/lifecycle";
 import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../lib/settings/version";
+import type { VisitorPath } from "./visitorPath";
 
 /** The inputs that both resource types share. */
 export interface StepInputs {
@@ -63,6 +64,8 @@ export interface SpareNodesInputs extends StepInputs {
   __probeImage?: pulumi.Input<string>;
   /** The hooks of the service in the compose file, for the containers in `former`. */
   __hooks?: pulumi.Input<Hooks>;
+  /** The proxies in front of the service, which a migration and `start` try. */
+  __path?: VisitorPath;
   /** Results of the other steps. */
   __steps: pulumi.Input<string>[];
 }

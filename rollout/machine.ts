@@ -39,8 +39,12 @@ export type ForwardPhase =
   | "clean up"
   /** The nodes pass a health check while there is no balancer yet. */
   | "probe"
+  /** Requests the site through the proxies of the compose file, while the original containers serve. */
+  | "visit"
   /** Stops the original containers of `docker compose up`, which frees their ports. */
-  | "switch";
+  | "switch"
+  /** The requests of `visit` still work. */
+  | "confirm";
 
 /** Phases after a failure or an interruption. Ctrl-C does not cancel them. */
 export type RecoveryPhase =
@@ -50,8 +54,10 @@ export type RecoveryPhase =
   | "withdraw"
   /** Removes the new containers, and starts the parked ones again. */
   | "unpark"
+  /** Like `revert`, unless a node serves through the balancer. */
+  | "switch back"
   /** Starts the original containers again, with their ports. */
-  | "switch back";
+  | "revert";
 
 /** Phases that Pulumi runs between two calls to this provider. If Pulumi exits first, that is an interruption. */
 export type PulumiPhase =
@@ -114,9 +120,12 @@ const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
     restore: { success: "failed", failure: "failed" },
   },
   migration: {
-    probe: { success: "switch", failure: "failed" },
+    probe: { success: "visit", failure: "failed" },
+    visit: { success: "switch", failure: "failed" },
     switch: { success: "publish", failure: "switch back" },
-    publish: { success: "done", failure: "switch back" },
+    publish: { success: "confirm", failure: "switch back" },
+    confirm: { success: "done", failure: "revert" },
+    revert: { success: "failed", failure: "failed" },
     "switch back": { success: "failed", failure: "failed" },
   },
 };
@@ -135,7 +144,7 @@ export function nextPhase(stage: Stage, phase: Phase, outcome: PhaseOutcome): Ph
 export const isFirstStage = (stage: Stage) => stage === "start-first" || stage === "stop-first";
 
 export const isRecovery = (phase: Phase): phase is RecoveryPhase =>
-  ["restore", "withdraw", "unpark", "switch back"].includes(phase);
+  ["restore", "withdraw", "unpark", "switch back", "revert"].includes(phase);
 
 export const isForPulumi = (phase: Phase | StageResult): phase is PulumiPhase =>
   phase === "replace" || phase === "publish";

@@ -1,8 +1,10 @@
 /** The original containers, which the user's `docker compose up` has started. They serve until the nodes can. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
+import { nameOf } from "../lib/engine/containerName";
 import { runHooks, startAgain, type Hooks, type LifecycleOptions } from "../lib/engine/lifecycle";
 import { poll } from "../lib/engine/poll";
+import { reloadProxy } from "../lib/engine/reloadProxy";
 import { BALANCER_NAME, RELAY_NAME } from "../lib/plan/topology";
 import { isReachable, readListeners } from "./health/listeners";
 import { probeNodes } from "./health/probe";
@@ -10,6 +12,7 @@ import { toWarnOptions, type Context } from "../plugins/resourceType";
 import { finishAll } from "./containers";
 import { containerNameOf, type StepProperties } from "./inputs";
 import type { Originals } from "./stage";
+import { awaitPath, explainUnconfirmed, findBroken, listProxyContainers, tryPath, type VisitorPath } from "./visitorPath";
 
 /** Time for open requests once the application has closed its port. Kept short, because the site is down meanwhile. */
 const FINISH_MS = 1000;
@@ -18,16 +21,27 @@ const FINISH_MS = 1000;
 const restartedAlways = new Set<string>();
 
 export function connectOriginals(
-  step: StepProperties & { __probeImage?: string; __hooks?: Hooks },
+  step: StepProperties & { __probeImage?: string; __hooks?: Hooks; __path?: VisitorPath },
   context: Context,
 ): Originals {
   const { __appPort: appPort, __health: health, __probeImage: image = "", __suffix: suffix } = step;
+  const { __path: path = { project: "", proxies: [] }, balancer } = step;
   const docker = connectDocker();
   const options = { hooks: step.__hooks, ...toWarnOptions(context) };
   const isRunning = async (name: string) =>
     (await docker.getContainer(name).inspect().catch(ignoreNotFound))?.State.Running ?? false;
   return {
     probe: (nodes, ids) => probeNodes({ nodes, health }, { ids, image }, context),
+
+    visit: () => tryPath(path, { image }),
+
+    async confirm(before) {
+      const after = await awaitPath(path, { image, balancer }, before, context.signal);
+      const broken = findBroken(path, before, after);
+      if (broken) throw new Error(broken);
+      const reason = explainUnconfirmed(path, after);
+      if (reason) context.log("warning", `open the site to check that visitors reach it: ${reason}`);
+    },
 
     async stop(names) {
       await finishAll(names.map((name) => stop(name, appPort, options)));
@@ -47,7 +61,13 @@ export function connectOriginals(
           await container.update({ RestartPolicy: { Name: "always" } });
         }
       };
-      await finishAll(names.map(start));
+      // nginx resolves the application's name only when it starts or reloads, and exits if it cannot.
+      const proxies = await Promise.all(path.proxies.map((proxy) => listProxyContainers(path, proxy)));
+      const proxyNames = proxies.flat().map(nameOf);
+      await finishAll(names.filter((name) => !proxyNames.includes(name)).map(start));
+      await finishAll(names.filter((name) => proxyNames.includes(name)).map(start));
+      const kept = proxyNames.filter((name) => !names.includes(name));
+      await Promise.allSettled(kept.map(reloadProxy));
     },
 
     async listRunning(names) {

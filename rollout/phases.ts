@@ -52,11 +52,17 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
   probe: ({ arriving, ids }, { originals }) => originals.probe(arriving, ids),
 
+  async visit(state, { originals }) {
+    state.visited = await originals.visit();
+  },
+
   async switch({ arriving, originals: names = [] }, { originals, logInfo }) {
     await originals.stop(names);
     const hint = explainReturnToCompose(arriving[0].name);
     logInfo(`stopped ${names.join(", ")}, which starts again if this update fails; ${hint}`);
   },
+
+  confirm: ({ visited = {} }, { originals }) => originals.confirm(visited),
 
   restore,
 
@@ -82,6 +88,8 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     const serving = await listServing(tools).catch(() => []);
     if (serving.length === 0) await tools.originals.restore(names);
   },
+
+  revert: ({ originals: names = [] }, { originals }) => originals.restore(names),
 };
 
 /** @throws Error if nodes served before the stage, and none of them serves now */

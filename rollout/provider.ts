@@ -84,7 +84,7 @@ export const withPublishPhase = <Inputs extends { backends: Record<string, strin
         error as Error,
       );
     }
-    await resumeAfterPublish(ids, "success");
+    await resumeAfterPublish(ids, "success", undefined, context.signal);
   },
 });
 

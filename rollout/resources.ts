@@ -12,6 +12,7 @@ import { planUpdate, type PlannedStep } from "./groups";
 import { buildGuardOptions } from "./guardHooks";
 import type { RollingStepInputs, SpareNodesInputs, TrialInputs, StepInputs } from "./inputs";
 import type { RolloutPlan } from "./planRollout";
+import type { VisitorPath } from "./visitorPath";
 
 interface NodeOptions extends pulumi.CustomResourceOptions {
   dependsOn: pulumi.Resource[];
@@ -33,6 +34,8 @@ export interface NodeFactory {
   probeImage?: pulumi.Input<string>;
   /** The lifecycle hooks of the original containers in a migration. */
   hooks?: pulumi.Input<Hooks>;
+  /** The proxies in front of the service. */
+  visitorPath?: VisitorPath;
 }
 
 export interface RolloutArgs {
@@ -107,6 +110,7 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
       __probeImage: factory.probeImage,
       __hooks: factory.hooks,
     }),
+    ...(factory.visitorPath && { __path: factory.visitorPath }),
     __steps: results,
   };
   const last = new LabResource("SpareNodes", `spare${suffix}`, inputs, { parent, timeoutSeconds });

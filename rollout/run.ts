@@ -18,7 +18,7 @@ import { CanaryFailure, namesOf, type StageState, type RolloutTools } from "./st
 export type Connect = (signal: AbortSignal) => RolloutTools;
 
 /** Continues a stage after the phase that Pulumi does. @throws Error as {@link runStage} does */
-export type Resume = (outcome: PhaseOutcome, cause?: Error) => Promise<unknown>;
+export type Resume = (outcome: PhaseOutcome, cause?: Error, signal?: AbortSignal) => Promise<unknown>;
 
 interface Failure {
   phase: Phase;
@@ -77,11 +77,11 @@ async function runPhases(
 
 const resumeAfter =
   (phase: PulumiPhase, rollout: StageState, connect: Connect): Resume =>
-  (outcome, error = new Error("the update has ended early")) => {
+  (outcome, error = new Error("the update has ended early"), signal = UNCANCELLABLE) => {
     const isInterruption = outcome === "interruption";
     const failure = outcome === "success" ? undefined : { phase, error, isInterruption };
     const next = nextPhase(rollout.stage, phase, outcome);
-    return runPhases(rollout, connect, UNCANCELLABLE, next, failure);
+    return runPhases(rollout, connect, signal, next, failure);
   };
 
 /** Says which version serves where. Queries the balancer and the engine, because a recovery can fail too. */
@@ -123,8 +123,16 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   const { error, isInterruption, phase } = failure;
   if (stage === "migration") {
     const nodesKept = `The nodes stay for the next attempt; ${explainReturnToCompose(arriving[0].name)}`;
-    if (phase !== "probe" || isInterruption) return [nodesKept];
     const command = `docker stop ${originals.join(" ")} && npx pulumi up`;
+    if (phase === "confirm" && !isInterruption) {
+      const port = `${commandToSet("appPort", arriving[0].name)} PORT`;
+      return [
+        nodesKept,
+        `If the proxy forwards to another port than ${arriving[0].port}: ${port}`,
+        `To migrate without this check: ${command}`,
+      ];
+    }
+    if (phase !== "probe" || isInterruption) return [nodesKept];
     return [
       nodesKept,
       `If they only fail while the original containers run, as with a locked file: ${command}`,

@@ -22,11 +22,11 @@ const waiting = new Map<string, WaitingStage>();
 /** The stage of a service that has drained its nodes, and waits until Pulumi has replaced them. */
 export const findWaitingStage = (step: StepProperties) => waiting.get(serviceKeyOf(step))?.state;
 
-async function resume(key: string, outcome: PhaseOutcome, cause?: Error): Promise<void> {
+async function resume(key: string, ...args: Parameters<Resume>): Promise<void> {
   const stage = waiting.get(key);
   waiting.delete(key);
   stage?.cancelOnExit();
-  await stage?.resume(outcome, cause);
+  await stage?.resume(...args);
 }
 
 /**
@@ -35,14 +35,15 @@ async function resume(key: string, outcome: PhaseOutcome, cause?: Error): Promis
  * @param ids the container ids of the balancer's nodes
  * @throws `cause`, if there is one, extended by the reports of the recoveries
  */
-export async function resumeAfterPublish(ids: string[], outcome: PhaseOutcome, cause?: Error) {
+export async function resumeAfterPublish(ids: string[], outcome: PhaseOutcome, cause?: Error, signal?: AbortSignal) {
   let failure = cause;
   const affected = [...waiting].filter(([, { state }]) =>
     Object.values(state.ids).some((id) => ids.includes(id)),
   );
   // The service that visitors open comes first. If it takes back the balancer's ports, the other services must follow.
   for (const [key] of affected.reverse()) {
-    await resume(key, outcome, failure).catch((error: Error) => {
+    const result = failure && outcome === "success" ? "failure" : outcome;
+    await resume(key, result, failure, signal).catch((error: Error) => {
       failure = error;
     });
   }

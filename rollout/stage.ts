@@ -2,6 +2,7 @@
 import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../lib/settings/version";
 import type { Stage } from "./machine";
+import type { PathResults } from "./visitorPath";
 
 /** Container ids by node name. */
 export type ContainerIds = Record<string, string>;
@@ -32,6 +33,8 @@ export interface StageState {
   isAdopted?: boolean;
   /** Names of the containers of `docker compose up` that the nodes replace. */
   originals?: string[];
+  /** How the site responded through its proxies before the switch. */
+  visited?: PathResults;
 }
 
 export interface AdmitOptions {
@@ -85,7 +88,11 @@ export interface Containers {
 export interface Originals {
   /** Waits until the nodes pass a health check that needs no balancer. */
   probe(nodes: DeclaredNode[], ids: ContainerIds): Promise<void>;
+  /** Requests the site through the proxies in front of it. */
+  visit(): Promise<PathResults>;
   stop(names: string[]): Promise<void>;
+  /** Repeats the requests of `visit`. @throws Error if one of them no longer works */
+  confirm(before: PathResults): Promise<void>;
   /** Also stops the site's containers that have taken their ports. */
   restore(names: string[]): Promise<void>;
   listRunning(names: string[]): Promise<string[]>;

@@ -8,6 +8,7 @@ import { listAccessHints, detectThisComputer } from "./site/access";
 import { receivesRequests } from "./site/nodeState";
 import { formatProblem, type LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
+import { listUnconfirmedPaths } from "./site/visitorPaths";
 import { repair } from "./repair";
 import { readKind } from "./stack/kind";
 import { requireOnlySite } from "./stack/onlySite";
@@ -28,12 +29,14 @@ import { readStackConfig } from "./stack/stackConfig";
  *
  * @param access hints on how other computers reach the URL
  * @param option ` --stack NAME` if the stack is not the selected one
+ * @param unconfirmed why it is not known that visitors reach the balancer through the proxies in front of it
  */
 export function formatStartSummary(
   { balancers, closedSince, nodes, problems }: LabModel,
   url: string,
   access: string[],
   option = "",
+  unconfirmed: string[] = [],
 ): string {
   const versions = [...new Set(nodes.map(({ version }) => version))].join(", ");
   const serving = nodes.filter(receivesRequests).length;
@@ -41,8 +44,13 @@ export function formatStartSummary(
     ({ details, name }) => details.declared !== "by hand" && !suffixOf(name),
   ).length;
   const scale = `npx pulumi config set nodeCount ${declared + 1}${option}`;
+  const headline =
+    unconfirmed.length === 0
+      ? `The site is up: ${styleText("green", url)}`
+      : `The balancer serves ${url}, but it is not confirmed that visitors reach it:`;
   return [
-    `The site is up: ${styleText("green", url)}`,
+    headline,
+    ...unconfirmed.map((reason) => `  ${reason}`),
     ...access,
     ...(closedSince ? [formatClosedNotice(closedSince)] : []),
     `${serving} of ${nodes.length} nodes serve version ${versions} behind ${balancers.length} balancer${balancers.length === 1 ? "" : "s"}.`,
@@ -86,7 +94,8 @@ async function start({ stack: requested, verbose }: Values<typeof OPTIONS>): Pro
   const server = findServer() ?? detectThisComputer();
   const access = listAccessHints(url, publishAddress, server);
   const option = stack === selected ? "" : ` --stack ${stack}`;
-  console.log(`\n${formatStartSummary(await readModel(stack), url, access, option)}`);
+  const unconfirmed = await listUnconfirmedPaths(stack);
+  console.log(`\n${formatStartSummary(await readModel(stack), url, access, option, unconfirmed)}`);
 }
 
 /** Returns an error handler that adds which nodes still serve, and what to do next. */

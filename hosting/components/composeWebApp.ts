@@ -13,6 +13,7 @@ import type { Restarts } from "../compose/changes";
 import { mapValues, omit } from "../compose/model";
 import { buildSingleNodeModel, findHooks, type ComposeNodeModel } from "../compose/nodeModel";
 import { isScratch, listSharedMounts } from "../compose/sharedData";
+import { planVisitorPath } from "../migration/planVisitorPath";
 import type { NodeUpdateInputs } from "../resources/composeNode";
 import { buildComposeNodeInputs, type ExternalInputs } from "./nodeInputs";
 import { createRelay, isReplacedWithBalancer, type RelayArgs } from "./relay";
@@ -115,6 +116,9 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
     adoptsTrial: true,
     probeImage: balancerImage,
     hooks: hooks && pulumi.secret(hooks),
+    visitorPath:
+      app.compose &&
+      planVisitorPath(app.compose, [topology.app.compose!.service, ...Object.keys(topology.config.routes)]),
 
     create(node, options) {
       const isFirst = startsAlone !== false && !first;

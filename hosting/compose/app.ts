@@ -6,7 +6,7 @@ import { commandToSet } from "../../lib/settings/nodeName";
 import { refuse, refuseIfAny } from "../../lib/settings/refuseIfAny";
 import type { ComposeModel, Port, Service } from "./model";
 import { buildSharedNodeModel, hasCallers, type ComposeNodeModel } from "./nodeModel";
-import { findFrontProxies, withoutReplacedProxies } from "../frontProxy/detect";
+import { findFrontProxies, findReplaced, withoutReplacedProxies, type Replaced } from "../frontProxy/detect";
 import { readCompose, readVariables, type ComposeFile } from "./read";
 import { chooseWebService, findWebPort, isTcp, isTls, listOtherPorts } from "./webService";
 
@@ -32,6 +32,8 @@ export interface ComposeApp {
   needsRelay: boolean;
   /** See {@link findFrontProxies}. A proxy that only forwards requests is not started. */
   frontProxies?: Record<string, string[]>;
+  /** The proxy whose place the balancer takes, as long as the compose file has it. */
+  replaced?: Replaced;
   /** The services whose replacement restarts this service's nodes. */
   restartsWith: string[];
   /** Whether other services start only when this one is healthy. */
@@ -117,6 +119,7 @@ export function buildComposeApp(
     port,
     relayPorts,
     frontProxies,
+    replaced: isRouted ? undefined : findReplaced(fullModel, frontProxies),
     warnings,
     restartsWith: needs.filter(([, { restart }]) => restart).map(([needed]) => needed),
     isAwaited: Object.values(model.services).some(

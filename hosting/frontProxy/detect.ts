@@ -1,7 +1,7 @@
 /** Detects whether a proxy in a compose file does nothing but forward requests, so that the balancer can replace it. */
 import { listServiceDependencies, omit, type ComposeModel } from "../compose/model";
 import { baseOf, findPublished } from "../compose/webService";
-import { readProxyConfig } from "./config";
+import { readProxyConfig, type ProxyConfig } from "./config";
 import { listInstructions } from "./dockerfile";
 import type { ProxyLine } from "./files";
 
@@ -54,6 +54,23 @@ export function withoutReplacedProxies(
 ): ComposeModel {
   const replaced = Object.keys(frontProxies).filter((name) => frontProxies[name].length === 0);
   return { ...model, services: omit(model.services, ...replaced) };
+}
+
+export interface Replaced {
+  service: string;
+  /** The port of its container to which visitors came. */
+  port?: number;
+  config: ProxyConfig;
+}
+
+export function findReplaced(
+  model: ComposeModel,
+  frontProxies: ReturnType<typeof findFrontProxies>,
+): Replaced | undefined {
+  const service = Object.keys(frontProxies).find((name) => frontProxies[name].length === 0);
+  if (!service) return undefined;
+  const port = findPublished(model.services[service])?.target;
+  return { service, port, config: readProxyConfig(model, service) };
 }
 
 /** Returns undefined if the balancer never replaces a service with this image. */

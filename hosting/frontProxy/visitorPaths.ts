@@ -37,12 +37,14 @@ export interface VisitorPaths {
 const TUNNEL = /(^|[/-])(cloudflared|ngrok|tailscale|frpc|newt|playit-agent|localtunnel)$/;
 const HOST_NAMES = ["127.0.0.1", "localhost", "host.docker.internal"];
 
+export const isTunnel = (service: Service) => TUNNEL.test(baseOf(service));
+
 /** Whether visitors can enter the project at a service. */
 export const canReceiveVisitors = (service: Service): boolean =>
   (service.ports ?? []).some(({ target }) => isWebPort(service, target)) ||
   isFrontProxy(service) ||
   isLabelled(service) ||
-  TUNNEL.test(baseOf(service));
+  isTunnel(service);
 
 /**
  * @param isGuarded whether the site has an access rule. All relays then identify their callers, so that the rule also
@@ -59,7 +61,7 @@ export function findVisitorPaths(
     (name) => !served.some((app) => app.service === name),
   );
   const proxies = others.filter((name) => isFrontProxy(services[name]));
-  const tunnels = others.filter((name) => TUNNEL.test(baseOf(services[name])));
+  const tunnels = others.filter((name) => isTunnel(services[name]));
   const isShared = (name: string) =>
     Object.keys(services[name].networks ?? {}).some((key) => model.networks![key].external);
   const isEntry = (name: string) =>

@@ -128,6 +128,8 @@ export class FakeSite {
   private originals(): Originals {
     return {
       probe: async (nodes) => this.expectHealthy(namesOf(nodes)),
+      visit: async () => ({}),
+      confirm: async () => undefined,
       stop: async () => {
         this.isOriginalRunning = false;
       },

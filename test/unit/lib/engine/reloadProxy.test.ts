@@ -1,4 +1,4 @@
-import { chooseReloads } from "../../../../hosting/resources/reloadProxies";
+import { chooseReloads } from "../../../../lib/engine/reloadProxy";
 
 test.each([
   [["postgres", "postgres: checkpointer"], []],

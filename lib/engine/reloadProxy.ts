@@ -1,0 +1,35 @@
+/** Makes a proxy in a container resolve the names of its upstreams again. */
+import { basename } from "node:path";
+import { connectDocker } from "./connect";
+import { runInContainer } from "./exec";
+
+/** Reload commands for proxies that resolve host names only when they load their configuration. */
+const RELOADS = new Map([
+  ["nginx", ["nginx", "-s", "reload"]],
+  ["httpd", ["httpd", "-k", "graceful"]],
+  ["apache2", ["apache2ctl", "graceful"]],
+  // SIGHUP would kill a script or a supervisor that started HAProxy, so process 1 is checked first.
+  ["haproxy", ["sh", "-c", "grep -qx -e haproxy -e docker-init /proc/1/comm && kill -HUP 1"]],
+]);
+
+/** The engine's list of a container's processes. The last column is the command line. */
+interface Top {
+  Processes: string[][] | null;
+}
+
+/**
+ * The commands that reload the proxies among these processes. A proxy that is only installed gets none, because
+ * `apache2ctl graceful` would start it.
+ */
+export function chooseReloads({ Processes }: Top): string[][] {
+  // nginx changes its command line to `nginx: master process …`.
+  const programs = (Processes ?? []).map((row) => basename(row.at(-1)!.split(/[ :]/)[0]));
+  return [...RELOADS].filter(([name]) => programs.includes(name)).map(([, command]) => command);
+}
+
+export async function reloadProxy(id: string): Promise<void> {
+  const container = connectDocker().getContainer(id);
+  for (const command of chooseReloads((await container.top()) as Top)) {
+    await runInContainer(container, command);
+  }
+}
