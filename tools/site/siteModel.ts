@@ -112,6 +112,9 @@ function listProblems(
       if (!/got (MAINT|DRAIN)/.test(line)) report(`HAProxy was changed manually: ${line}.`);
     }
     for (const text of cluster.certificates ?? []) report(`${text}.`);
+    if (cluster.alerts) {
+      report(cluster.alerts, "npx pulumi config set --secret alertUrl && npx pulumi up");
+    }
     if (cluster.disk) {
       report(cluster.disk, "docker builder prune # all projects share the build cache");
     }

@@ -1,4 +1,5 @@
 /** Sends alerts about the site to the webhook in the setting `alertUrl`. */
+import { createHash } from "node:crypto";
 import { statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -25,12 +26,19 @@ const FLAPPING = { times: 4, withinMs: 600_000 };
 /** Errors that begin later than this after a release probably have another cause. */
 const ROLLBACK_WITHIN_MS = 30 * 60_000;
 const WEBHOOK_TIMEOUT_MS = 10_000;
+/** Discord blocks clients that keep calling a deleted webhook. */
+const MAX_BACKOFF_MS = 15 * 60_000;
+const TEST_MESSAGE = "This is a test. Alerts about the site will arrive here.";
 const GIBIBYTE = 2 ** 30;
 
 /** Alert messages, by the kind of problem. */
 type Problems = Record<string, string>;
 
+type Webhook = NonNullable<Pushed["alerts"]>;
+
 export class Alerts {
+  /** Set until a delivery succeeds. */
+  private failure?: { url: string; reason: string; waitMs: number; retryAt: number };
   /** When each service lost its last healthy node, by the suffix of the nodes' names. */
   private readonly downSince = new Map<string, number>();
   /** Times at which the state of each node changed. */
@@ -48,9 +56,15 @@ export class Alerts {
     }
   }
 
-  /** Sends one alert when a problem appears and one when it is resolved. The next check retries a failed delivery. */
+  /** Says why alerts do not arrive, without the URL; undefined if they do. */
+  formatFailure(): string | undefined {
+    return this.failure && `Alerts do not reach alertUrl: ${this.failure.reason}.`;
+  }
+
+  /** Sends one alert when a problem appears and one when it is resolved. A later check retries a failed delivery. */
   async check(): Promise<void> {
     const pushed = await readPushed();
+    if (this.failure?.url !== pushed?.alerts?.url) this.failure = undefined;
     if (!pushed?.alerts) return;
     const disk = await findFullDisk();
     const worker = await readWorker();
@@ -62,20 +76,36 @@ export class Alerts {
     for (const text of await this.listCertificates(pushed.settings)) {
       problems[`certificate ${text.split(" ", 1)[0]}`] = text;
     }
+    if (this.failure && Date.now() < this.failure.retryAt) return;
     const sent = JSON.parse((await readFileIfExists(paths.alerts)) ?? "{}") as Problems;
     for (const kind of new Set([...Object.keys(problems), ...Object.keys(sent)])) {
       if (kind in problems) {
         if (kind in sent) continue;
-        await send(pushed.alerts, problems[kind]);
+        await this.deliver(pushed.alerts, problems[kind]);
         sent[kind] = problems[kind];
       } else {
         // While a whole service is down, its nodes are not checked individually, so their problems may persist.
         if (this.downSince.has(suffixOf(kind))) continue;
-        await send(pushed.alerts, `Resolved: ${sent[kind]}`);
+        await this.deliver(pushed.alerts, `Resolved: ${sent[kind]}`);
         delete sent[kind];
       }
       await writeFileAtomically(paths.alerts, JSON.stringify(sent));
     }
+    // Without a test, a wrong URL would show only at the first outage.
+    const isProven = (await readFileIfExists(paths.webhook)) === digestOf(pushed.alerts);
+    if (this.failure || !isProven) await this.deliver(pushed.alerts, TEST_MESSAGE);
+  }
+
+  /** @throws Error with the reason why the message has not arrived */
+  private async deliver(webhook: Webhook, text: string): Promise<void> {
+    const reason = await send(webhook, text);
+    if (reason) {
+      const waitMs = Math.min(2 * (this.failure?.waitMs ?? CHECK_EVERY_MS / 2), MAX_BACKOFF_MS);
+      this.failure = { url: webhook.url, reason, waitMs, retryAt: Date.now() + waitMs };
+      throw new Error(reason);
+    }
+    this.failure = undefined;
+    await writeFileAtomically(paths.webhook, digestOf(webhook));
   }
 
   private findFailing(worker: Worker | undefined, settings: ProxySettings): Problems {
@@ -161,14 +191,26 @@ export async function findFullDisk(): Promise<string | undefined> {
   return `The disk is nearly full: ${(free / GIBIBYTE).toFixed(1)} GiB are free.`;
 }
 
-/** Posts an alert. Slack and Mattermost show the field `text`, and Discord shows `content`. */
-async function send({ site, url }: NonNullable<Pushed["alerts"]>, text: string): Promise<void> {
+const digestOf = ({ url }: Webhook) => createHash("sha256").update(url).digest("hex");
+
+/**
+ * Posts an alert. Slack and Mattermost show the field `text`, and Discord shows `content`.
+ *
+ * @returns why that has failed, if it has
+ */
+async function send({ site, url }: Webhook, text: string): Promise<string | undefined> {
   const line = `${site}: ${text}`;
-  const response = await fetch(url, {
-    method: "POST",
-    headers: { "content-type": "application/json" },
-    body: JSON.stringify({ text: line, content: line }),
-    signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS),
-  });
-  if (!response.ok) throw new Error(`the webhook returned ${response.status}`);
+  try {
+    const { ok, status } = await fetch(url, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ text: line, content: line }),
+      signal: AbortSignal.timeout(WEBHOOK_TIMEOUT_MS),
+    });
+    return ok ? undefined : `the webhook returned ${status}`;
+  } catch (error) {
+    // The error's message can contain the URL, which is secret.
+    const { cause, name } = error as Error & { cause?: { code?: string } };
+    return `the request failed with ${cause?.code ?? name}`;
+  }
 }

@@ -136,7 +136,7 @@ async function order(
       await rm(`${paths.acme}/accounts`, { recursive: true });
     const notBefore = Date.now() + findRetryAfterMs(output);
     const problem = findOrderFailureReason(output);
-    return { ...attempt, problem, notBefore };
+    return { ...attempt, problem, notBefore, limitedBy: acmeServer };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

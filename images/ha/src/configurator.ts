@@ -172,7 +172,8 @@ export class Configurator {
   /** The nodes as each part of the balancer sees them. */
   async cluster(): Promise<ClusterView> {
     const [views, worker, runtime] = await Promise.all([this.views(), readWorker(), this.drift()]);
-    return { ...views, servers: worker?.servers, runtime, disk: await findFullDisk() };
+    const problems = { disk: await findFullDisk(), alerts: this.alerts.formatFailure() };
+    return { ...views, servers: worker?.servers, runtime, ...problems };
   }
 
   /** What each balancer of a Swarm serves, including this one. */

@@ -18,6 +18,8 @@ export const paths = {
   declaration: "/var/lib/configurator/declaration.json",
   /** The alerts that have been sent and are not resolved yet. */
   alerts: "/var/lib/configurator/alerts.json",
+  /** Digest of the last `alertUrl` that has accepted a message. */
+  webhook: "/var/lib/configurator/webhook",
   /** A map with the owner's key while the site is closed. The folder is a volume. haproxy.cfg contains this path. */
   closed: "/var/lib/closed/key",
   /** The page of `close PAGE`. */

@@ -23,6 +23,8 @@ export interface Certificate {
   problem?: string;
   /** The certificate authority accepts no order before this time. */
   notBefore?: number;
+  /** ACME directory of the certificate authority that has set `notBefore`. Absent in older records. */
+  limitedBy?: string;
 }
 
 /** When a certificate is renewed: after two thirds of its lifetime, or after half of a short lifetime. */
@@ -35,7 +37,7 @@ const renewAt = ({ from, to }: Required<Certificate>["valid"]) =>
  * @param requestedAt time of the last update, which skips the backoff
  */
 export function planOrder(
-  { valid, server, failures, notBefore = 0 }: Certificate,
+  { valid, server, failures, limitedBy, notBefore = 0 }: Certificate,
   wantedServer: string,
   requestedAt: number,
 ): number {
@@ -43,7 +45,8 @@ export function planOrder(
   const last = failures.at(-1) ?? 0;
   const backoff = Math.min(MINUTE * 2 ** (failures.length - 1), MAX_BACKOFF);
   const limit = (failures.at(-FAILURES_PER_HOUR) ?? -HOUR) + HOUR;
-  return Math.max(due, limit, notBefore, last < requestedAt ? 0 : last + backoff);
+  const retryAfter = (limitedBy ?? wantedServer) === wantedServer ? notBefore : 0;
+  return Math.max(due, limit, retryAfter, last < requestedAt ? 0 : last + backoff);
 }
 
 /** Formats a warning if the certificate of a name is missing, expired or about to expire. */

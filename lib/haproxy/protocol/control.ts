@@ -121,6 +121,8 @@ export interface ClusterView {
   certificates?: string[];
   /** A warning if the engine's disk is nearly full. */
   disk?: string;
+  /** A warning if the webhook in `alertUrl` has refused the last message. */
+  alerts?: string;
   /** When the site was closed, as a timestamp in ms; absent if it is open. */
   closedSince?: number;
   /** Members of the gossip cluster; absent if the agent does not respond. */

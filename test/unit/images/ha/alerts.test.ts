@@ -33,7 +33,7 @@ jest.mock("../../../../images/ha/src/pushed", () => ({
 }));
 
 const folder = mkdtempSync(join(tmpdir(), "alerts-"));
-Object.assign(paths, { alerts: join(folder, "alerts.json") });
+Object.assign(paths, { alerts: join(folder, "alerts.json"), webhook: join(folder, "webhook") });
 let status = 200;
 const received: string[] = [];
 const receiver = createServer((request, response) => {
@@ -69,6 +69,36 @@ async function after(seconds: number, ...servers: object[]): Promise<string[]> {
   await alerts.check().catch(() => undefined);
   return [...received];
 }
+
+const TEST = "shop.test: This is a test. Alerts about the site will arrive here.";
+
+test("a new URL gets one test message, also across a restart", async () => {
+  expect(await after(10, server("s1", "UP"))).toEqual([TEST]);
+  expect(await after(10, server("s1", "UP"))).toEqual([]);
+  await new Alerts(async () => []).check();
+  expect(received).toEqual([]);
+});
+
+test("a webhook that refuses is reported, and called less and less often until the URL changes", async () => {
+  mockUrl += "deleted";
+  status = 404;
+  const seconds: number[] = [];
+  for (let second = 0; second <= 3600; second += 10) {
+    if ((await after(10, server("s1", "UP"))).length > 0) seconds.push(second);
+  }
+  expect(seconds).toEqual([0, 10, 30, 70, 150, 310, 630, 1270, 2170, 3070]);
+  expect(alerts.formatFailure()).toBe("Alerts do not reach alertUrl: the webhook returned 404.");
+
+  const url = mockUrl;
+  mockUrl = url.replace("//", "//user:secret@");
+  await after(10, server("s1", "UP"));
+  expect(alerts.formatFailure()).toMatch(/: the request failed with \w+\.$/);
+
+  mockUrl = `${url}-again`;
+  status = 200;
+  expect(await after(10, server("s1", "UP"))).toEqual([TEST]);
+  expect(alerts.formatFailure()).toBeUndefined();
+});
 
 test("each problem causes one alert when it appears, and one when it is resolved", async () => {
   const up = server("s1", "UP");

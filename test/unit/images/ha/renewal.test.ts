@@ -37,7 +37,14 @@ test.each<[string, Certificate, number, number]>([
   ["many failures", failed(...Array<number>(REMEMBERED_FAILURES).fill(0)), 0, DAY],
   ["a failure before an update", failed(1), NOW, -Infinity],
   ["four failures before an update", failed(30, 20, 10, 1), NOW, 30 * MINUTE],
-  ["a Retry-After header", { ...failed(1), notBefore: NOW + DAY }, NOW, DAY],
+  ["a Retry-After header", { ...failed(1), notBefore: NOW + DAY, limitedBy: SERVER }, NOW, DAY],
+  ["Retry-After in an older record", { ...failed(1), notBefore: NOW + DAY }, NOW, DAY],
+  [
+    "Retry-After from another issuer",
+    { ...failed(1), notBefore: NOW + DAY, limitedBy: "https://other.test" },
+    NOW,
+    -Infinity,
+  ],
 ])("with %s, the next order comes at the right time", (_, certificate, requestedAt, wait) => {
   const next = planOrder(certificate, SERVER, requestedAt);
   if (wait > 0) expect(next - NOW).toBeCloseTo(wait, -1);

@@ -290,3 +290,8 @@ test("a node from docker run is a problem if it gets no requests, with the reaso
     ],
   ]);
 });
+
+test("a webhook that refuses alerts is a problem", () => {
+  const alerts = "Alerts do not reach alertUrl: the webhook returned 404.";
+  expect(buildModel(containers, { ...cluster, alerts }).problems).toMatchObject([{ text: alerts }]);
+});
