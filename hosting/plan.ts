@@ -1,6 +1,7 @@
 import { listPorts } from "./compose/relay";
 import { findVisitorPaths } from "./frontProxy/visitorPaths";
 import { classifyRules } from "../lib/haproxy/customRules";
+import { planForwarding } from "../lib/haproxy/forwarding";
 import { OTHER_RELAY_PORTS, RELAY_PORT } from "../lib/haproxy/ports";
 import { planHealthCheck } from "../lib/plan/healthCheck";
 import { planAddresses } from "../lib/settings/addressPlan";
@@ -48,6 +49,7 @@ export function planHosting(
     relayPort,
     others,
     ...planVisitorPaths(site, routed),
+    ...planForwarding(config, site.app.compose?.replaced?.config.replacement?.headers),
   };
   const balancer = { ...site.balancer, proxy };
   const drainTimeout = chooseDrainTimeout(config, [site, ...routed]);

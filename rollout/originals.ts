@@ -12,7 +12,14 @@ import { toWarnOptions, type Context } from "../plugins/resourceType";
 import { finishAll } from "./containers";
 import { containerNameOf, type StepProperties } from "./inputs";
 import type { Originals } from "./stage";
-import { awaitPath, explainUnconfirmed, findBroken, listProxyContainers, tryPath, type VisitorPath } from "./visitorPath";
+import {
+  awaitPath,
+  explainUnconfirmed,
+  findBroken,
+  listProxyContainers,
+  tryPath,
+  type VisitorPath,
+} from "./visitorPath";
 
 /** Time for open requests once the application has closed its port. Kept short, because the site is down meanwhile. */
 const FINISH_MS = 1000;
@@ -40,7 +47,8 @@ export function connectOriginals(
       const broken = findBroken(path, before, after);
       if (broken) throw new Error(broken);
       const reason = explainUnconfirmed(path, after);
-      if (reason) context.log("warning", `open the site to check that visitors reach it: ${reason}`);
+      if (reason)
+        context.log("warning", `open the site to check that visitors reach it: ${reason}`);
     },
 
     async stop(names) {
@@ -62,7 +70,9 @@ export function connectOriginals(
         }
       };
       // nginx resolves the application's name only when it starts or reloads, and exits if it cannot.
-      const proxies = await Promise.all(path.proxies.map((proxy) => listProxyContainers(path, proxy)));
+      const proxies = await Promise.all(
+        path.proxies.map((proxy) => listProxyContainers(path, proxy)),
+      );
       const proxyNames = proxies.flat().map(nameOf);
       await finishAll(names.filter((name) => !proxyNames.includes(name)).map(start));
       await finishAll(names.filter((name) => proxyNames.includes(name)).map(start));

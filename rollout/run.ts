@@ -18,7 +18,11 @@ import { CanaryFailure, namesOf, type StageState, type RolloutTools } from "./st
 export type Connect = (signal: AbortSignal) => RolloutTools;
 
 /** Continues a stage after the phase that Pulumi does. @throws Error as {@link runStage} does */
-export type Resume = (outcome: PhaseOutcome, cause?: Error, signal?: AbortSignal) => Promise<unknown>;
+export type Resume = (
+  outcome: PhaseOutcome,
+  cause?: Error,
+  signal?: AbortSignal,
+) => Promise<unknown>;
 
 interface Failure {
   phase: Phase;

@@ -35,7 +35,12 @@ async function resume(key: string, ...args: Parameters<Resume>): Promise<void> {
  * @param ids the container ids of the balancer's nodes
  * @throws `cause`, if there is one, extended by the reports of the recoveries
  */
-export async function resumeAfterPublish(ids: string[], outcome: PhaseOutcome, cause?: Error, signal?: AbortSignal) {
+export async function resumeAfterPublish(
+  ids: string[],
+  outcome: PhaseOutcome,
+  cause?: Error,
+  signal?: AbortSignal,
+) {
   let failure = cause;
   const affected = [...waiting].filter(([, { state }]) =>
     Object.values(state.ids).some((id) => ids.includes(id)),

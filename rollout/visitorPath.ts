@@ -52,7 +52,10 @@ export const listProxyContainers = ({ project }: VisitorPath, { service }: Front
   });
 
 /** Sends each request of a path once. */
-export async function tryPath(path: VisitorPath, { balancer, image }: Visitor): Promise<PathResults> {
+export async function tryPath(
+  path: VisitorPath,
+  { balancer, image }: Visitor,
+): Promise<PathResults> {
   const results: PathResults = {};
   for (const proxy of path.proxies) {
     const { isReplaced, service, visits } = proxy;

@@ -118,7 +118,10 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
     hooks: hooks && pulumi.secret(hooks),
     visitorPath:
       app.compose &&
-      planVisitorPath(app.compose, [topology.app.compose!.service, ...Object.keys(topology.config.routes)]),
+      planVisitorPath(app.compose, [
+        topology.app.compose!.service,
+        ...Object.keys(topology.config.routes),
+      ]),
 
     create(node, options) {
       const isFirst = startsAlone !== false && !first;

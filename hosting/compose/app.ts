@@ -6,7 +6,12 @@ import { commandToSet } from "../../lib/settings/nodeName";
 import { refuse, refuseIfAny } from "../../lib/settings/refuseIfAny";
 import type { ComposeModel, Port, Service } from "./model";
 import { buildSharedNodeModel, hasCallers, type ComposeNodeModel } from "./nodeModel";
-import { findFrontProxies, findReplaced, withoutReplacedProxies, type Replaced } from "../frontProxy/detect";
+import {
+  findFrontProxies,
+  findReplaced,
+  withoutReplacedProxies,
+  type Replaced,
+} from "../frontProxy/detect";
 import { readCompose, readVariables, type ComposeFile } from "./read";
 import { chooseWebService, findWebPort, isTcp, isTls, listOtherPorts } from "./webService";
 

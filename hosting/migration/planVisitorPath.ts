@@ -21,7 +21,11 @@ export function planVisitorPath(app: ComposeApp, served: string[]): VisitorPath 
   const proxies = listProxies(app, served);
   if (replaced?.port) {
     const visits = listVisits(replaced.config.upstreams, [replaced.port]);
-    proxies.push({ service: replaced.service, isReplaced: true, visits: visits.filter(({ isTls }) => !isTls) });
+    proxies.push({
+      service: replaced.service,
+      isReplaced: true,
+      visits: visits.filter(({ isTls }) => !isTls),
+    });
   }
   if (proxies.length > 0) return { project, proxies };
 

@@ -11,7 +11,7 @@ export async function listUnconfirmedPaths(stack: string): Promise<string[]> {
   const reasons = new Set<string>();
   for (const { inputs, type } of resources as StoredResource[]) {
     if (type !== "lab:index:SpareNodes") continue;
-    const { __path: path, balancer } = inputs as unknown as SpareNodesInputs;
+    const { __path: path, balancer } = inputs as SpareNodesInputs;
     if (!path) continue;
     const kept = { ...path, proxies: path.proxies.filter(({ isReplaced }) => !isReplaced) };
     const { Image: image } = await connectDocker().getContainer(balancer).inspect();

@@ -5,6 +5,7 @@ import { filterSiteResources, isSite, type RecordedResource } from "../../lib/pl
 export interface StoredResource extends RecordedResource {
   /** False for a component, which only groups other resources. */
   custom?: boolean;
+  inputs?: object;
 }
 
 type Identified = Pick<StoredResource, "urn" | "type" | "custom">;

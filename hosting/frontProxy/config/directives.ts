@@ -1,6 +1,6 @@
 /** Parses the configuration of a proxy into directives, and defines the findings that this folder's readers report. */
 import type { Gap } from "../../../lib/haproxy/accessGaps";
-import type { ReplacedProxy } from "../../../lib/haproxy/proxySettings";
+import type { ReplacedProxy } from "../../../lib/haproxy/forwarding";
 import { LIMITS, Unreadable, type ProxyFile, type ProxyLine } from "../files";
 
 export interface Directive {

@@ -1,6 +1,6 @@
 /** Reads where an nginx configuration sends visitors, and what else it does. */
 import { resolve } from "node:path/posix";
-import type { ReplacedProxy } from "../../../lib/haproxy/proxySettings";
+import type { ReplacedProxy } from "../../../lib/haproxy/forwarding";
 import type { ProxyFiles, ProxyLine } from "../files";
 import {
   ALL_REQUESTS,
@@ -248,7 +248,9 @@ function findHeaderRules(all: Directive[]): ReplacedProxy {
   for (const { words } of filterDirectives(all, "proxy_set_header")) {
     const [, name = "", value = ""] = words.map((word) => word.toLowerCase());
     if (name === "x-forwarded-for") appendsAddress = true;
-    else if (name.startsWith("x-") && !value.startsWith("$http_x_")) overwrites.add(name);
+    if (value === "$proxy_add_x_forwarded_for") continue;
+    if (name.startsWith("x-") && REPLACEABLE_HEADERS.has(name) && !value.startsWith("$http_x_"))
+      overwrites.add(name);
   }
   return { overwrites: [...overwrites].sort(), appendsAddress, dropsUnusualNames: true };
 }

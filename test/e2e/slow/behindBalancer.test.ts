@@ -219,7 +219,8 @@ describe("with the table's code", () => {
   });
 
   test.each(SERVICES)("%s ignores the forwarding headers that a visitor sends", async (service) => {
-    const headers = { "x-forwarded-for": "192.0.2.1", "x-forwarded-proto": "https" };
-    expect(await visit(service, "http", headers)).toBe(`http ${visitorAddress()}`);
+    // The test acts as a proxy on the host, which appends the visitor's address.
+    const headers = { "x-forwarded-for": "192.0.2.1, 192.0.2.2", "x-forwarded-proto": "https" };
+    expect(await visit(service, "http", headers)).toBe("http 192.0.2.2");
   });
 });

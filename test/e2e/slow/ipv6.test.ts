@@ -109,8 +109,7 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
     await shop.up();
 
     const claim = { "x-forwarded-for": "203.0.113.9" };
-    const gateway = addressIn(shop, 1);
-    expect((await visit(IPV4, undefined, claim)).body).toBe(`web 203.0.113.9 ${gateway}`);
+    expect((await visit(IPV4, undefined, claim)).body).toBe("web 203.0.113.9");
     expect((await visit(IPV6, undefined, claim)).body).toBe(`web ${IPV6_CLIENT}`);
     for (const key of ["statsPort", "adminPort"]) {
       const request = getHttp({ host: IPV6, port: portOf(shop, key) });

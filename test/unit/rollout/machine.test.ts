@@ -133,6 +133,15 @@ function inject(scenario: Scenario, phase: Phase, failure: (typeof FAILURES)[str
 const run = ({ interruption, rollout, site }: Scenario) =>
   runStage(rollout, site.connect, interruption.signal);
 
+/** Also runs the phases after Pulumi's, of which only a migration has any. */
+async function runToEnd(scenario: Scenario): Promise<void> {
+  const { interruption, rollout, site } = scenario;
+  const resume = await run(scenario);
+  if (rollout.stage !== "migration") return;
+  for (const { name } of rollout.arriving) site.declared.add(name);
+  await resume!("success", undefined, interruption.signal);
+}
+
 const messageOf = (running: Promise<unknown>) =>
   running.then(
     () => "no error",
@@ -171,7 +180,7 @@ describe.each(Object.entries(STARTS))("%s", (_name, start) => {
   test.each(cases)("%s: %s", async (phase, failure) => {
     const scenario = setUp(start);
     inject(scenario, phase, FAILURES[failure]);
-    const message = await messageOf(run(scenario));
+    const message = await messageOf(runToEnd(scenario));
     expect(message).toContain(`The rollout stopped in the phase "${phase}".`);
     expectTrueReport(message, scenario.site);
     expect(isServing(scenario.site)).toBe(!isUnrecoverable(phase, failure));
@@ -189,7 +198,7 @@ describe.each(Object.entries(STARTS))("%s", (_name, start) => {
       const scenario = setUp(start);
       inject(scenario, phase, FAILURES["an error at its end"]);
       inject(scenario, recovery, FAILURES["an error at its start"]);
-      expectTrueReport(await messageOf(run(scenario)), scenario.site);
+      expectTrueReport(await messageOf(runToEnd(scenario)), scenario.site);
     },
   );
 
@@ -285,3 +294,14 @@ test("a migration restores the original container, although the balancer has not
     "Serving now: shop-web-1 (started by Docker Compose).",
   );
 });
+
+test.each(["an error at its start", "Ctrl-C"])(
+  "after %s of the check through the proxy, the original container returns, although the nodes serve",
+  async (failure) => {
+    const scenario = setUp(STARTS.migration);
+    inject(scenario, "confirm", FAILURES[failure]);
+    const message = await messageOf(runToEnd(scenario));
+    expect(scenario.site.isOriginalRunning).toBe(true);
+    expect(message.includes("To migrate without this check")).toBe(failure !== "Ctrl-C");
+  },
+);

@@ -30,6 +30,9 @@ test("npm start ends with the URL, the state of the lab and the next commands", 
   expect(formatStartSummary(model, "", [], " --stack second")).toContain(
     "npx scaling-lab status --stack second\n",
   );
+  expect(formatStartSummary(model, "URL", [], "", ["the proxy gate does not run"])).toMatch(
+    /^The balancer serves URL, but it is not confirmed that visitors reach it:\n {2}the proxy gate/,
+  );
   const problems = [{ text: "The health check returns 400.", command: "fix it" }];
   expect(stripVTControlCharacters(formatStartSummary({ ...model, problems }, "", []))).toContain(
     "balancer.\nThe health check returns 400. Run:\n  fix it\n",
