@@ -9,8 +9,8 @@ export interface ReplacedProxy {
   overwrites: string[];
   /** Whether it added its client's address to X-Forwarded-For. */
   appendsAddress: boolean;
-  /** Whether it dropped headers whose names have other characters than letters, digits and hyphens. */
-  dropsUnusualNames?: boolean;
+  /** A regular expression for the characters that it did not accept in the name of a header. */
+  invalidInNames?: string;
 }
 
 /** The values of parts/forwarding.hbs and parts/publicRequests.hbs. */
@@ -45,9 +45,9 @@ export function planForwarding(
   else if (isLocal && !domain && !replaced?.appendsAddress) forwarding.keepsHostAddress = true;
   if (!replaced) return forwarding;
 
-  const { dropsUnusualNames, overwrites } = replaced;
+  const { invalidInNames, overwrites } = replaced;
   const patterns = overwrites.map((name) => `^${name}$`);
-  if (dropsUnusualNames) patterns.push("[^a-z0-9-]");
+  if (invalidInNames) patterns.push(invalidInNames);
   forwarding.replacedHeaders = {
     deleted: patterns.join("|"),
     set: Object.fromEntries(Object.entries(VALUES).filter(([name]) => overwrites.includes(name))),

@@ -31,6 +31,8 @@ const REWRITES = ["handle_path", "rewrite", "uri"];
 const HEADERS = {
   overwrites: ["x-forwarded-for", "x-forwarded-host", "x-forwarded-proto"],
   appendsAddress: true,
+  // Since Caddy 2.11.4, and in Debian's package.
+  invalidInNames: "_",
 };
 
 /** @param environment the values for Caddy's `{$NAME}` placeholders */

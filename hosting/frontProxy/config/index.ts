@@ -41,6 +41,9 @@ const CONFIGURATION_FOLDERS =
 const TRAEFIK_FOLDERS = /^(?!\/var\/(log|run)(\/|$))/;
 /** The folders whose files the images of nginx, Apache and Caddy serve by default. */
 const PAGES = /^\/usr\/(share\/nginx\/html|local\/apache2\/htdocs|share\/caddy)(\/|$)/;
+/** Captures the configuration file, or the script, that a command line names. */
+const CONFIGURATION_OPTION =
+  /\s(?:-c|-f|--config(?:file)?)[\s=]+(\/\S*(?:file|\.(?:conf|cfg|json|ya?ml|toml|sh)))(?!\S)/i;
 /** Proxies that generate their configuration from the labels and variables of containers. */
 const DISCOVERY = /(nginx-proxy|caddy-docker-proxy)$/;
 
@@ -96,9 +99,9 @@ function read(model: ComposeModel, name: string): Reading {
     ? readTraefik(files, model, name)
     : (reader?.(files, service.environment ?? {}) ?? { findings: [] });
 
-  const [, named] =
-    /\s(?:-c|-f|--config(?:file)?)[\s=]+(\/\S+\.\w+|\/\S*file)/i.exec(command) ?? [];
-  if (named && !files.hasRead(named)) {
+  const [, named] = CONFIGURATION_OPTION.exec(command) ?? [];
+  // The image's nginx.conf only includes the files in conf.d.
+  if (named && named !== "/etc/nginx/nginx.conf" && !files.hasRead(named)) {
     throw new Unreadable(name, `its command names ${named}, which was not read`);
   }
   const keepsDefaultSite = reader === readNginx && hasDefaultSite(service, files);

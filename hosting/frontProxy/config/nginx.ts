@@ -252,5 +252,5 @@ function findHeaderRules(all: Directive[]): ReplacedProxy {
     if (name.startsWith("x-") && REPLACEABLE_HEADERS.has(name) && !value.startsWith("$http_x_"))
       overwrites.add(name);
   }
-  return { overwrites: [...overwrites].sort(), appendsAddress, dropsUnusualNames: true };
+  return { overwrites: [...overwrites].sort(), appendsAddress, invalidInNames: "[^a-z0-9-]" };
 }

@@ -28,7 +28,13 @@ const APP = `frontend app
   bind :3000,:3001
   http-request return status 200 content-type text/plain lf-string "for=%[req.hdr(x-forwarded-for,1)],%[req.hdr(x-forwarded-for,2)],%[req.hdr(x-forwarded-for,3)] proto=%[req.fhdr(x-forwarded-proto)] host=%[req.fhdr(host)],%[req.fhdr(x-forwarded-host)] user=%[req.fhdr(x_forwarded_user)]"
 `;
-const DOCKERFILE = `FROM ${IMAGES}/tools\nCOPY app.cfg /\nEXPOSE 3000\nCMD ["haproxy", "-f", "/app.cfg"]\n`;
+/** Under its own name, HAProxy would count as a proxy. */
+const DOCKERFILE = `FROM ${IMAGES}/tools
+RUN ln -s /usr/sbin/haproxy /app
+COPY app.cfg /
+EXPOSE 3000
+CMD ["/app", "-f", "/app.cfg"]
+`;
 
 let folder: string;
 let lab: LabCheckout;
@@ -183,7 +189,7 @@ const CASES: Case[] = [
         "conf/Caddyfile": `{\nadmin off\n}\n:${port()} {\nbind 127.0.0.1\nreverse_proxy 127.0.0.1:${port() - 1}\n}\n`,
       },
     }),
-    seen: `for=127.0.0.5,, ${SEEN_AS_HTTP} user=admin`,
+    seen: `for=127.0.0.5,, ${SEEN_AS_HTTP} user=`,
   },
   {
     name: "nginx in the compose file",
@@ -193,7 +199,7 @@ const CASES: Case[] = [
   {
     name: "Traefik in the compose file, without a port label",
     project: () => withTraefik("--entrypoints.secure.address=:443"),
-    seen: `for=gateway,, ${SEEN_AS_HTTP} user=`,
+    seen: `for=gateway,, ${SEEN_AS_HTTP} user=admin`,
   },
   {
     name: "a replaced nginx",
@@ -208,13 +214,13 @@ const CASES: Case[] = [
       files: { "conf/Caddyfile": ":80 {\nreverse_proxy web:3000\n}\n" },
     }),
     isReplaced: true,
-    seen: `for=gateway,, ${SEEN_AS_HTTP} user=admin`,
+    seen: `for=gateway,, ${SEEN_AS_HTTP} user=`,
   },
   {
     name: "a replaced Traefik",
     project: withTraefik,
     isReplaced: true,
-    seen: `for=gateway,, ${SEEN_AS_HTTP} user=`,
+    seen: `for=gateway,, ${SEEN_AS_HTTP} user=admin`,
   },
 ];
 
