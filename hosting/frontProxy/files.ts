@@ -7,7 +7,7 @@ import type { ComposeModel, Service } from "../compose/model";
 import { listInstructions } from "./dockerfile";
 
 /** docs/security.md states these limits. A file counts each time it is included. */
-export const LIMITS = { kilobytes: 256, entries: 5000, includeDepth: 10, blockDepth: 20 };
+export const READ_LIMITS = { kilobytes: 256, entries: 5000, includeDepth: 10, blockDepth: 20 };
 
 /** A statement, a flag or a label, and where the project has it. */
 export interface ProxyLine {
@@ -83,8 +83,8 @@ export class ProxyFiles {
     const stats = source === undefined ? undefined : attempt(() => statSync(source));
     // Empty files count too, so that the number of includes has a limit.
     this.bytesRead += Math.max(content?.length ?? stats?.size ?? 0, 256);
-    if (this.bytesRead > LIMITS.kilobytes * 1024) {
-      throw new Unreadable(place, `it is larger than ${LIMITS.kilobytes} kB`);
+    if (this.bytesRead > READ_LIMITS.kilobytes * 1024) {
+      throw new Unreadable(place, `it is larger than ${READ_LIMITS.kilobytes} kB`);
     }
     const text = stats?.isFile() ? attempt(() => decodeText(readFileSync(source!))) : content;
     if (text === undefined) throw new Unreadable(place, "this is no readable file of the project");
@@ -128,8 +128,8 @@ export class ProxyFiles {
   }
 
   private add(path: string, entry: Entry): void {
-    if (++this.visited > LIMITS.entries) {
-      throw new Unreadable(entry.place, `its folders have more than ${LIMITS.entries} files`);
+    if (++this.visited > READ_LIMITS.entries) {
+      throw new Unreadable(entry.place, `its folders have more than ${READ_LIMITS.entries} files`);
     }
     const isOpened = this.folders.test(path) && isFolder(entry);
     const names = isOpened ? attempt(() => readdirSync(entry.source!)) : undefined;

@@ -14,13 +14,13 @@ import type { Upstream } from "../frontProxy/config/directives";
 import { listLabelled } from "../frontProxy/config/labels";
 
 /** A service to which a proxy forwards requests over plain HTTP. */
-export interface Target extends Pick<Upstream, "path"> {
+interface Target extends Pick<Upstream, "path"> {
   service: string;
   /** Undefined if the project does not reveal it. */
   port?: number;
 }
 
-export interface Targets {
+interface Targets {
   /** The shortest path prefix comes first. */
   targets: Target[];
   /** False if the home page can be somewhere else: in a part of the configuration that was not read, or at a variable. */
@@ -78,8 +78,10 @@ function findPort({ port }: Upstream, service: Service): number | undefined {
 export function chooseBehindProxy(model: ComposeModel, entry: string): WebServiceChoice {
   const { services } = model;
   const { isCertain, targets } = listTargets(model, entry);
-  const others = Object.keys(services).filter((name) => name !== entry && !isTool(model, name));
-  if (!isCertain && others.length > 0) return { candidates: [...others, entry] };
+  const all = Object.keys(services).filter((name) => name !== entry);
+  const others = all.filter((name) => !isTool(model, name));
+  if (!isCertain && all.length > 0)
+    return { candidates: [...(others.length > 0 ? others : all), entry] };
   // A build with several stages, such as of a single-page application, can forward only the requests for its API.
   const isFrontend = baseOf(services[entry]) === "" && targets[0]?.path !== "";
   if (targets.length === 0 || isFrontend) return { service: entry };

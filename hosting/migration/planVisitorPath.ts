@@ -5,7 +5,7 @@ import type { ComposeApp } from "../compose/app";
 import type { Service } from "../compose/model";
 import { isFrontProxy, isLabelled, isTcp } from "../compose/webService";
 import { readProxyConfig } from "../frontProxy/config";
-import { ALL_REQUESTS, type Scope } from "../frontProxy/config/directives";
+import { ALL_REQUESTS, type RequestScope } from "../frontProxy/config/directives";
 import { isTunnel } from "../frontProxy/visitorPaths";
 
 /** Pages per proxy. Each is requested on each port, with and without TLS. */
@@ -42,7 +42,7 @@ function listProxies({ model, service }: ComposeApp, served: string[]): FrontPro
     (name) => !served.includes(name) && isFrontProxy(services[name]),
   );
   const configs = new Map(names.map((name) => [name, readProxyConfig(model, name)]));
-  const scopes = new Map<string, Scope[]>();
+  const scopes = new Map<string, RequestScope[]>();
   const targets = new Set([service]);
   for (const target of targets) {
     for (const [name, { upstreams }] of configs) {
@@ -69,9 +69,9 @@ function listProxies({ model, service }: ComposeApp, served: string[]): FrontPro
 const listPublished = ({ ports = [] }: Service) =>
   [...new Set(ports.filter(isTcp).map(({ target }) => target))].slice(0, 6);
 
-function listVisits(scopes: Scope[], ports: number[]): Visit[] {
+function listVisits(scopes: RequestScope[], ports: number[]): Visit[] {
   const pages = new Map<string, Pick<Visit, "host" | "path">>();
-  const lengthOf = ({ path = "" }: Scope) => path.length;
+  const lengthOf = ({ path = "" }: RequestScope) => path.length;
   const sorted = [...scopes].sort((a, b) => lengthOf(a) - lengthOf(b));
   for (const { names, path = "" } of sorted.length > 0 ? sorted : [ALL_REQUESTS]) {
     for (const host of names.length > 0 ? names : ["localhost"]) {

@@ -17,7 +17,7 @@ import {
   type Directive,
   type Finding,
   type Reading,
-  type Scope,
+  type RequestScope,
 } from "./directives";
 
 export const CADDY_FILES = /\/caddy\/[^/]*Caddyfile$/;
@@ -88,7 +88,7 @@ function addBraces(blocks: Directive[]): Directive[] {
   return [...blocks.slice(0, start), { ...blocks[start], block: blocks.slice(start + 1) }];
 }
 
-function readDirective(directive: Directive, outer: Scope): Finding[] {
+function readDirective(directive: Directive, outer: RequestScope): Finding[] {
   const { block, place, words } = directive;
   const [name = "", matcher = ""] = words;
   const scope = /^[/@]/.test(matcher) ? { ...outer, path: findPrefix(matcher) } : outer;
@@ -105,7 +105,7 @@ function readDirective(directive: Directive, outer: Scope): Finding[] {
   return /^([345]\d\d|204)$/.test(words.at(-1)!) ? [] : [{ place, ...OBSTACLES.response }];
 }
 
-function readReverseProxy({ block, place, words }: Directive, scope: Scope): Finding[] {
+function readReverseProxy({ block, place, words }: Directive, scope: RequestScope): Finding[] {
   const addresses = [words, ...filterDirectives(block, "to").map((option) => option.words)]
     .flatMap((line) => line.slice(1))
     .filter((word) => !/^[/@*]/.test(word));

@@ -1,7 +1,7 @@
 /** Parses the configuration of a proxy into directives, and defines the findings that this folder's readers report. */
 import type { Gap } from "../../../lib/haproxy/accessGaps";
 import type { ReplacedProxy } from "../../../lib/haproxy/forwarding";
-import { LIMITS, Unreadable, type ProxyFile, type ProxyLine } from "../files";
+import { READ_LIMITS, Unreadable, type ProxyFile, type ProxyLine } from "../files";
 
 export interface Directive {
   words: string[];
@@ -28,9 +28,9 @@ export interface Upstream {
 }
 
 /** The requests to which a block applies. */
-export type Scope = Pick<Upstream, "names" | "path">;
+export type RequestScope = Pick<Upstream, "names" | "path">;
 
-export const ALL_REQUESTS: Scope = { names: [], path: "" };
+export const ALL_REQUESTS: RequestScope = { names: [], path: "" };
 
 /** Something that defeats an access rule. `what` follows the proxy's name in a message, and contains no secrets. */
 export interface Obstacle {
@@ -148,8 +148,11 @@ export function parseDirectives(file: ProxyFile, syntax: (typeof SYNTAX)["nginx"
       openBlocks.at(-1)!.push(current);
     }
     if (word === "{") {
-      if (openBlocks.length > LIMITS.blockDepth) {
-        throw new Unreadable(current.place, `more than ${LIMITS.blockDepth} blocks are nested`);
+      if (openBlocks.length > READ_LIMITS.blockDepth) {
+        throw new Unreadable(
+          current.place,
+          `more than ${READ_LIMITS.blockDepth} blocks are nested`,
+        );
       }
       current.hasBraces = true;
       openBlocks.push(current.block);
@@ -163,8 +166,8 @@ export function parseDirectives(file: ProxyFile, syntax: (typeof SYNTAX)["nginx"
 
 /** @throws Unreadable if the includes are nested too deeply, as when a file includes itself */
 export function checkIncludeDepth({ place }: Directive, depth: number): void {
-  if (depth < LIMITS.includeDepth) return;
-  throw new Unreadable(place, `more than ${LIMITS.includeDepth} includes are nested`);
+  if (depth < READ_LIMITS.includeDepth) return;
+  throw new Unreadable(place, `more than ${READ_LIMITS.includeDepth} includes are nested`);
 }
 
 export const toLine = ({ place, words }: Directive): ProxyLine => ({

@@ -34,9 +34,9 @@ const READERS: [files: RegExp, read: Reader][] = [
   [HAPROXY_FILES, readHaproxy],
 ];
 
-/** The folders in which proxies have their configuration, but not those for pages, logs and caches. */
+/** The folders in which proxies have their configuration, and their parents, but not those for pages, logs and caches. */
 const CONFIGURATION_FOLDERS =
-  /^(?!\/(usr\/share|var|srv)\/|.*\/(html|htdocs|logs)(\/|$)).*\/(nginx|angie|caddy|haproxy|apache2|httpd)(\/|$)/;
+  /^\/(etc)?$|^(?!\/(usr\/share|var|srv)\/|.*\/(html|htdocs|logs)(\/|$)).*\/(nginx|angie|caddy|haproxy|apache2|httpd)(\/|$)/;
 /** Traefik serves no pages, and its file provider can have any folder. */
 const TRAEFIK_FOLDERS = /^(?!\/var\/(log|run)(\/|$))/;
 /** The folders whose files the images of nginx, Apache and Caddy serve by default. */

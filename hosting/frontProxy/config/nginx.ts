@@ -19,7 +19,7 @@ import {
   type Directive,
   type Finding,
   type Reading,
-  type Scope,
+  type RequestScope,
 } from "./directives";
 
 /** The configuration files, and the folders whose files count without an `include` in the project. */
@@ -119,7 +119,7 @@ interface Context {
   headers: Directive[];
   /** Path or pattern of the enclosing location. */
   location: string;
-  scope: Scope;
+  scope: RequestScope;
 }
 
 function readBlock(block: Directive[], outer: Context): Finding[] {

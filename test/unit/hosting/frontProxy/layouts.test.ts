@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { ComposeModel, Service } from "../../../../hosting/compose/model";
 import { readProxyConfig } from "../../../../hosting/frontProxy/config";
-import { LIMITS } from "../../../../hosting/frontProxy/files";
+import { READ_LIMITS } from "../../../../hosting/frontProxy/files";
 import { findVisitorPaths } from "../../../../hosting/frontProxy/visitorPaths";
 import { deriveSiteSettings } from "../../../../hosting/migration/deriveSettings";
 
@@ -156,6 +156,17 @@ test.each<[string, Layout, string, string]>([
     "web:3000",
     "",
   ],
+  [
+    "nginx with a copied tree",
+    {
+      files: {
+        Dockerfile: "FROM nginx\nCOPY tree /",
+        "tree/etc/nginx/conf.d/default.conf": server(),
+      },
+    },
+    "web:3000",
+    "",
+  ],
   ["nginx's template", template("${HOST}:${PORT}", { HOST: "web", PORT: "3000" }), "web:3000", ""],
   ["nginx's template without a host", template("${HOST}:3000"), "asks", "leads to a variable"],
   ["nginx's template without a port", template("web:${PORT}"), "web:", "an unknown port of web"],
@@ -263,7 +274,11 @@ const numbered = (count: number, toFile: (i: number) => [string, string]) =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => toFile(i)));
 
 test.each<[string, Layout, string]>([
-  ["a large file", nginx(server() + " ".repeat(LIMITS.kilobytes * 1024)), "larger than 256 kB"],
+  [
+    "a large file",
+    nginx(server() + " ".repeat(READ_LIMITS.kilobytes * 1024)),
+    "larger than 256 kB",
+  ],
   ["a file that includes itself", nginx("include conf.d/*.conf;"), "10 includes are nested"],
   [
     "files that import each other",
@@ -278,7 +293,7 @@ test.each<[string, Layout, string]>([
   ["deep blocks", nginx("a {".repeat(50_000)), "20 blocks are nested"],
   [
     "many files",
-    nginx(server(), { files: numbered(LIMITS.entries, (i) => [`conf/${i}.jpg`, ""]) }),
+    nginx(server(), { files: numbered(READ_LIMITS.entries, (i) => [`conf/${i}.jpg`, ""]) }),
     "more than 5000 files",
   ],
 ])("a configuration is unreadable with %s", (_, layout, reason) => {
