@@ -277,4 +277,26 @@ test("if no request through the proxy reaches the balancer, start does not say t
     /it is not confirmed that visitors reach it:\n +no request through proxy has reached the balancer/,
   );
   expect(code).toBe(0);
+
+  write({ services: { web } });
+  expect((await lab.run("start")).output).toContain("The site is up");
+});
+
+test("if the application rejects the host name that a replaced nginx has hidden, both return", async () => {
+  const app = APP.replace(
+    "  http-request",
+    "  http-request deny deny_status 400 if { req.hdr(host) shop.test }\n$&",
+  );
+  const site = "server { server_name shop.test; location / { proxy_pass http://web:3000; } }";
+  const settings = await prepare({
+    ...withNginx(),
+    files: { "conf/default.conf": site, "web/app.cfg": app },
+  });
+  expect(settings.replacedProxy).toBe("proxy");
+
+  const { code, output } = await lab.run("start");
+  expect(output).toContain("returned 200 before the switch, and now returns 400");
+  expect(code).toBe(1);
+  await eventually(async () => expect(await visit()).toMatch(/^200 /));
+  expect([await isRunning("web"), await isRunning("proxy")]).toEqual([true, true]);
 });
