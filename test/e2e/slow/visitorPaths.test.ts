@@ -212,6 +212,7 @@ const PAGE = `frontend page
   bind :${PROXY_PORTS.closed}
   http-request return status 503 content-type text/plain string closed
 `;
+const SCRIPT = "opt/configurator/no-healthy-node.lua";
 /** `-st` stops the previous process at once. */
 const RESTART = `mkdir -p /run/haproxy && cd /var/lib/configurator && touch stats-file certificates &&
   haproxy -D -p /pid -f /users.cfg -f /haproxy.cfg -st $(cat /pid 2>/dev/null) >/dev/null`;
@@ -238,6 +239,7 @@ async function apply({ closed, hasNodes, lines = "", password }: Rules): Promise
       (hasNodes ?? true) ? serversOf(topology) : [],
     ),
     "users.cfg": renderUsers(undefined, sitePassword && (await hashPassword(sitePassword, "key"))),
+    [SCRIPT]: readFileSync(join(__dirname, "../../../images/ha/rootfs", SCRIPT), "utf8"),
     "var/lib/closed/key": closed ? "key secret\n" : "",
     "var/lib/configurator/outage.html": "outage",
     "var/lib/configurator/proofs": "/.well-known/acme-challenge/token proof\n",
