@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { formatDocument, projectFileOf, readDocument } from "../../lib/settings/pulumiFiles";
 import { isPackage, programFolder } from "../setup/paths";
-import { findPrefix, findRoot } from "./git";
+import { findProjectPrefix, findRoot } from "./git";
 
 /** A version in a temporary folder. */
 export interface Copy {
@@ -24,7 +24,7 @@ const PACKAGE = "node_modules/dynamic-scaling-lab";
 
 /** The project's folder and those above it, relative to the repository. A workspace has its packages in one of them. */
 function listFoldersUpwards(): string[] {
-  const folders = [join(findPrefix(), ".")];
+  const folders = [join(findProjectPrefix(), ".")];
   while (folders.at(-1) !== ".") folders.push(dirname(folders.at(-1)!));
   return folders;
 }

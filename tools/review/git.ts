@@ -36,7 +36,7 @@ const withIndexIn = (folder: string) => ({ ...process.env, GIT_INDEX_FILE: join(
 export const findRoot = (): string => git(["rev-parse", "--show-toplevel"]);
 
 /** The project's folder within the repository: empty, or with a slash at its end. */
-export const findPrefix = (): string => git(["rev-parse", "--show-prefix"]);
+export const findProjectPrefix = (): string => git(["rev-parse", "--show-prefix"]);
 
 /**
  * @param name undefined for the working tree

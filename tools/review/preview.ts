@@ -10,7 +10,13 @@ import { capturePulumi } from "../stack/runPulumi";
 import { completeCompose } from "./composeFiles";
 import { listLockFiles, providePackages, usePlugins, type Copy } from "./copy";
 import { readEvents, readPreviewFacts } from "./events";
-import { checkOut, findPrefix, listDifferentFiles, listStackFiles, resolveVersion } from "./git";
+import {
+  checkOut,
+  findProjectPrefix,
+  listDifferentFiles,
+  listStackFiles,
+  resolveVersion,
+} from "./git";
 import type { ChangedFile, GitVersion } from "./git";
 import type { Review, StackReview } from "./result";
 import { takeSettings } from "./settings";
@@ -52,7 +58,7 @@ export async function previewOnBase(
       base: listStackFiles(base),
       head: listStackFiles(head),
       requested: request.stacks,
-      changed: changed.map(({ path }) => relative(findPrefix(), path)),
+      changed: changed.map(({ path }) => relative(findProjectPrefix(), path)),
     });
     const workspace = new Workspace(folder, changed, log);
     const previewed = planned.filter(({ kind }) => kind === "existing" || kind === "new");
@@ -111,7 +117,7 @@ class Workspace {
 
   private async open(version: GitVersion): Promise<Copy> {
     const root = checkOut(version, this.folder);
-    const copy = { root, cwd: join(root, findPrefix(), ".") };
+    const copy = { root, cwd: join(root, findProjectPrefix(), ".") };
     const lockFiles = listLockFiles();
     const haveSamePackages = !this.changed.some(({ path }) => lockFiles.includes(path));
     await providePackages(copy, haveSamePackages);
