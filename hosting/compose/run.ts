@@ -21,7 +21,7 @@ export const withoutProgress = (output: string) => output.replace(PROGRESS, "").
 
 /** The lines that are worth a progress message: a step of a build, and what Compose waits for or has finished. */
 const MILESTONE =
-  /^(#\d+ \[.*\d+\/\d+\] |Step \d+\/)|^(Container +\S+ +(Started|Waiting|Healthy|Exited)|(Image +)?\S+ +Pull(ing|ed))$/;
+  /^(#\d+ \[.*\d+\/\d+\] |Step \d+\/)|^(Container +\S+ +(Stopping|Started|Waiting|Healthy|Exited)|(Image +)?\S+ +Pull(ing|ed))$/;
 
 /** @throws Error with the end of Compose's output, without its progress */
 export async function runCompose(
