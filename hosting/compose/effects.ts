@@ -4,7 +4,7 @@ import { isUnknown } from "../../plugins/resourceType";
 import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../summary/effects";
 import { isServiceChanged, type Replaceable } from "./changes";
 import { mapValues, omit, type ComposeModel, type Service } from "./model";
-import { isConfigMount, isScratch } from "./sharedData";
+import { isScratch, listSharedMounts } from "./sharedData";
 
 /** One of the two parts of a project; see split.ts. */
 export interface ProjectPart extends Replaceable, Pick<ComposeModel, "volumes"> {
@@ -91,17 +91,9 @@ function listDataRisks(last: ProjectPart, { next, onNodes, removed }: PartChange
 
 /** The named volumes and host paths in which a service keeps data. */
 function listDataMounts({ volumes = [] }: Service, part: ProjectPart) {
-  const mounts: { source: string; target: string; isBind: boolean }[] = [];
-  for (const volume of volumes) {
-    const { read_only, source, target, type } = volume;
-    if (!source || read_only || source.endsWith(".sock")) continue;
-    if (isConfigMount(volume) || isScratch(target)) continue;
+  const named = volumes.filter(({ source, target }) => source && !isScratch(target));
+  return listSharedMounts({ volumes: named }).map(({ source, target, type }) => {
     const isBind = type === "bind";
-    mounts.push({
-      source: isBind ? source : (part.volumes?.[source].name ?? source),
-      target,
-      isBind,
-    });
-  }
-  return mounts;
+    return { source: isBind ? source : (part.volumes?.[source].name ?? source), target, isBind };
+  });
 }

@@ -76,3 +76,11 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
   const base = { last: LAST, next: LAST, onNodes, removed: [], jobs: ["migrate"] };
   expect(listServiceEffects({ ...base, ...change })).toEqual({ ...noEffects(), ...expected });
 });
+
+test("a mounted image holds no data", () => {
+  const volumes = [...DB.volumes!, { type: "image", source: "tools:1", target: "/tools" }];
+  const { next: last } = withServices({ db: { ...DB, volumes } });
+  const onNodes = { last: ["web"], next: ["web"] };
+  const effects = listServiceEffects({ last, next: LAST, onNodes, removed: [], jobs: [] });
+  expect(effects).toEqual({ ...noEffects(), ...DB_REPLACED });
+});
