@@ -7,6 +7,7 @@ import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { LAB_LABEL, toLabelMap, type Label } from "../lib/engine/labels";
 import { isReviewDryRun } from "../lib/engine/pretend";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
+import { awaitOutputs } from "../plugins/outputs";
 
 export type Mount = types.input.ContainerMount;
 
@@ -15,16 +16,13 @@ interface Labelled {
   labels?: Label[];
 }
 
-/** Waits for all outputs in a value. A hook gets secret inputs as outputs. */
-const resolve = <T>(value: T) =>
-  new Promise<pulumi.Unwrap<T>>((done) => pulumi.output(value).apply(done));
-
 /** Builds the resource option `hooks`. */
 function beforeCreate<Inputs>(hook: (inputs: Inputs) => Promise<void>) {
   // `review` must not change the engine, and under `setMocks` Pulumi would wait for a hook forever.
   if (isReviewDryRun || isMocked()) return undefined;
+  // A hook gets secret inputs as outputs.
   const run = async ({ newInputs }: pulumi.ResourceHookArgs) =>
-    hook((await resolve(newInputs)) as Inputs);
+    hook((await awaitOutputs(newInputs)) as Inputs);
   return { beforeCreate: [run] };
 }
 
@@ -41,7 +39,7 @@ function belongsToSite(found: Record<string, string> | undefined, { labels = [] 
 export const containerHooks = (mounts: Mount[]) =>
   beforeCreate(async (inputs: Labelled) => {
     const docker = connectDocker();
-    for (const { source, volumeOptions } of await resolve(mounts)) {
+    for (const { source, volumeOptions } of await awaitOutputs(mounts)) {
       if (!volumeOptions) continue;
       await docker.createVolume({ Name: source, Labels: toLabelMap(volumeOptions.labels) });
     }

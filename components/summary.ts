@@ -7,6 +7,7 @@ import { withoutServers } from "../lib/haproxy/configLines";
 import { containersOf } from "../lib/plan/topology";
 import { nameArguments } from "../lib/settings/siteArguments";
 import { LabComponent } from "../plugins/labResource";
+import { awaitOutputs, isKnown } from "../plugins/outputs";
 import { splitIntoGroups } from "../rollout/groups";
 import { listContainerEffects, type Fate, type SiteChange } from "../summary/containers";
 import { mergeEffects, type Effects } from "../summary/effects";
@@ -132,12 +133,8 @@ async function observeSite(args: SummaryArgs): Promise<SiteChange> {
   };
 }
 
-/** The type definitions of Pulumi's SDK lack `isKnown`. */
-const isUnknown = async (output: pulumi.Output<unknown>) =>
-  !(await (output as unknown as { isKnown: Promise<boolean> }).isKnown);
+const isUnknown = async (output: pulumi.Output<unknown>) => !(await isKnown(output));
 
 /** The value of an output; undefined if the preview does not know it. */
-async function peek<T>(output: pulumi.Output<T>): Promise<T | undefined> {
-  if (await isUnknown(output)) return undefined;
-  return new Promise((resolve) => output.apply(resolve));
-}
+const peek = async <T>(output: pulumi.Output<T>) =>
+  (await isKnown(output)) ? awaitOutputs(output) : undefined;

@@ -102,8 +102,7 @@ export interface RolloutTools {
   traffic: TrafficControl;
   containers: Containers;
   originals: Originals;
-  /** Shows a line to the user. */
-  /** Pulumi shows an ephemeral line only as progress, and repeats any other line at the end. */
+  /** Shows a line to the user. Pulumi shows an ephemeral line only as progress, and repeats any other line at the end. */
   logInfo: (line: string, ephemeral?: boolean) => void;
 }
 

@@ -23,6 +23,7 @@ import {
   type LabConfig,
 } from "../lib/settings/labConfig";
 import { validateLabConfig } from "../lib/settings/readConfig";
+import { awaitOutputs, isKnown } from "../plugins/outputs";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArguments } from "../lib/settings/siteArguments";
@@ -169,8 +170,7 @@ const ALLOWED = KEYS.filter((key) => !NOT_FOR_COMPONENTS.some((other) => other =
 async function readSettings(name: string, settings: SiteArgs["settings"] = {}) {
   const { problems } = checkKeys(Object.keys(settings), ALLOWED);
   const read = Object.entries(settings).map(async ([key, value]) => {
-    const output = pulumi.output(value) as pulumi.Output<unknown> & { isKnown: Promise<boolean> };
-    if (await output.isKnown) return [key, await new Promise((resolve) => output.apply(resolve))];
+    if (await isKnown(pulumi.output(value))) return [key, await awaitOutputs(value)];
     problems.push(`${key}: expected a value that a preview knows`);
     return [];
   });

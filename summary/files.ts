@@ -31,7 +31,9 @@ const nameOf = ({ folder, name = folder }: SourceFolder) => name;
 
 export function readFileSources(folders: SourceFolder[]): FileSources {
   const sources: FileSources = {};
-  for (const folder of folders) {
+  // Services often share a build context, which is read only once.
+  const byName = new Map(folders.map((folder) => [nameOf(folder), folder]));
+  for (const [name, folder] of byName) {
     const files = digestEachFile(folder);
     let depth = folder.maxDepth ?? MAX_DEPTH;
     let digests = groupByFolder(files, depth);
@@ -39,7 +41,7 @@ export function readFileSources(folders: SourceFolder[]): FileSources {
       depth -= 1;
       digests = groupByFolder(files, depth);
     }
-    sources[nameOf(folder)] = { depth, digests };
+    sources[name] = { depth, digests };
   }
   return sources;
 }

@@ -4,11 +4,11 @@ import { buildSingleNodeModel } from "../compose/nodeModel";
 import { buildRelayModel, listPorts, type RelayPlan } from "../compose/relay";
 import { matchNodes } from "../frontProxy/visitorPaths";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { listImagePorts } from "../../lib/engine/image";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import type { Backend, Topology } from "../../lib/plan/topology";
 import { LabResource } from "../../plugins/labResource";
 import { canWaitForBalancer, type RelayVersion } from "../relayOrder";
-import { listImagePorts } from "../resources/composeRelay";
 import { buildComposeNodeInputs } from "./nodeInputs";
 
 /** Plans the container of a service's relay, and the values for the relay's haproxy.cfg. */

@@ -15,6 +15,22 @@ export const listChangedVolumes = (
     .map(([, { name }]) => name);
 };
 
+/** Warnings about the volumes that stay as they are, although the compose file has dropped or changed them. */
+export function listVolumeWarnings(
+  olds: ComposeModel["volumes"] = {},
+  news: ComposeModel["volumes"] = {},
+): string[] {
+  const used = Object.values(news).map(({ name }) => name);
+  const dropped = Object.values(olds)
+    .filter(({ name }) => !used.includes(name))
+    .map(({ name }) => `volume ${name} keeps its data; to use it, name it in the compose file`);
+  const changed = listChangedVolumes(olds, news).map((name) => {
+    const hint = `save its data, remove it with \`docker volume rm ${name}\`, and update again`;
+    return `volume ${name} keeps its old settings; to use the new ones, ${hint}`;
+  });
+  return [...dropped, ...changed];
+}
+
 /** How often Compose has replaced each service, by service name. */
 export type Restarts = Record<string, number>;
 

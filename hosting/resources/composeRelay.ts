@@ -1,5 +1,5 @@
 import { renderConfigs, type RelayPlan } from "../compose/relay";
-import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { listImagePorts } from "../../lib/engine/image";
 import { isUnknown, type ResourceType } from "../../plugins/resourceType";
 import { composeNode, type ComposeNode } from "./composeNode";
 import { hasMoved, removeRelay, startRelay } from "./relayAddresses";
@@ -45,11 +45,4 @@ function withOwnConfigNames(relay: ComposeNode): ComposeNode {
     configs: Object.fromEntries(contents),
     service: { ...relay.service, configs: files },
   };
-}
-
-/** @returns undefined if the image has been removed */
-export async function listImagePorts(image: string): Promise<number[] | undefined> {
-  const details = await connectDocker().getImage(image).inspect().catch(ignoreNotFound);
-  const ports = details && Object.keys(details.Config.ExposedPorts ?? {});
-  return ports?.filter((port) => port.endsWith("/tcp")).map((port) => parseInt(port));
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { nodeOf, serviceOf } from "../compose/containers";
-import { countRestarts, listChangedVolumes, type Restarts } from "../compose/changes";
+import { countRestarts, listVolumeWarnings, type Restarts } from "../compose/changes";
 import { listServiceEffects } from "../compose/effects";
 import { limitLogs } from "../compose/logLimit";
 import { runCompose } from "../compose/run";
@@ -129,20 +129,8 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   async apply(news, context, last) {
     if (news.__selected) return upSelected(news, last, context);
     if (last === undefined) return up(news, undefined, context);
-    const used = Object.values(news.volumes ?? {}).map(({ name }) => name);
-    const oldVolumes = startsBeforeNodes(news) ? Object.values(last.volumes ?? {}) : [];
-    for (const { name } of oldVolumes.filter((volume) => !used.includes(volume.name))) {
-      context.log(
-        "warning",
-        `volume ${name} keeps its data; to use it, name it in the compose file`,
-      );
-    }
-    for (const name of startsBeforeNodes(news)
-      ? listChangedVolumes(last.volumes, news.volumes)
-      : []) {
-      const hint = `save its data, remove it with \`docker volume rm ${name}\`, and update again`;
-      context.log("warning", `volume ${name} keeps its old settings; to use the new ones, ${hint}`);
-    }
+    const warnings = startsBeforeNodes(news) ? listVolumeWarnings(last.volumes, news.volumes) : [];
+    for (const message of warnings) context.log("warning", message);
     const removed = listRemoved(last, news);
     const run = { project: news.__project, folder: news.__folder, signal: context.signal };
     if (removed.length > 0) await runCompose(run, "rm", "--stop", "--force", ...removed);

@@ -11,14 +11,14 @@ import { runInContainer } from "../../lib/engine/exec";
 import { readLogs } from "../../lib/engine/logs";
 import { removeContainer } from "../../lib/engine/remove";
 import { sharedProxyNameOf, sharedProxyNetworkOf } from "../../hosting/sharedProxy";
-import { createTestCertificate } from "../support/certificate";
-import { engine, LabCheckout } from "../support/checkout";
+import { engine, type LabCheckout } from "../support/checkout";
 import { addressIn } from "../support/cluster";
 import { longestGap, underLoads, type LoadResult } from "../support/load";
 import { LONG } from "../support/long";
 import { readStateFile } from "../support/balancer";
 import { configOf, configOnDisk, eventually, inContainer, portOf } from "../support/observe";
 import { expectLossesInOneShortOutage } from "../support/release";
+import { createSitesOnSamePorts } from "../support/sharingSites";
 
 const PROJECT = "e2e-sharing-notes";
 /** Responds with its name, and with the request's X-Forwarded-For and Authorization headers. */
@@ -43,18 +43,7 @@ beforeAll(async () => {
   const [{ Gateway, Subnet }] = IPAM.Config;
   // An engine reports the gateway of its default network only after its first restart.
   host = Gateway ?? new Netmask(Subnet).first;
-  shop = await LabCheckout.create("e2e-sharing-shop");
-  blog = await LabCheckout.create("e2e-sharing-blog");
-  const ports = { httpPort: portOf(shop, "httpPort"), httpsPort: portOf(shop, "nodePorts") + 19 };
-  for (const [lab, domain] of [
-    [shop, "shop.test"],
-    [blog, "blog.test"],
-  ] as const) {
-    const settings = { ...ports, domain, publishAddress: host, nodeCount: 1 };
-    for (const [key, value] of Object.entries(settings)) await lab.configure(key, value);
-    Object.assign(lab.config, settings);
-    await lab.configureSecret("tlsCertificate", createTestCertificate(domain));
-  }
+  ({ shop, blog } = await createSitesOnSamePorts("e2e-sharing", host));
   sharedProxy = sharedProxyNameOf(configOf(shop, 1));
   await removeSharedProxy();
   writeBlog("blog");

@@ -2,7 +2,7 @@
 import { readDockerfileOf } from "../../hosting/compose/bases";
 import { imageOf, type ComposeModel } from "../../hosting/compose/model";
 import { isLabelled } from "../../hosting/compose/webService";
-import { connectDocker } from "../../lib/engine/connect";
+import { listImagePorts } from "../../lib/engine/image";
 import { listExposed } from "./files";
 import { promptUser, PROGRAM, UsageError } from "../cli/command";
 import { readDefaultAddress } from "../../hosting/migration/addresses";
@@ -45,13 +45,7 @@ export async function promptForWebService(
 /** The TCP ports that the image of a service exposes. If the engine does not have the image, only a Dockerfile can tell. */
 async function readImagePorts(model: ComposeModel, name: string): Promise<number[]> {
   const service = model.services[name];
-  try {
-    const { Config } = await connectDocker()
-      .getImage(imageOf(model, name, service))
-      .inspect();
-    const ports = Object.keys(Config.ExposedPorts ?? {}).filter((port) => port.endsWith("/tcp"));
-    return ports.map((port) => parseInt(port));
-  } catch {
-    return service.build ? listExposed(readDockerfileOf(service.build)) : [];
-  }
+  // `init` also works without an engine.
+  const ports = await listImagePorts(imageOf(model, name, service)).catch(() => undefined);
+  return ports ?? (service.build ? listExposed(readDockerfileOf(service.build)) : []);
 }

@@ -54,11 +54,12 @@ export async function previewOnBase(
     const base = resolveVersion(request.base, folder);
     const head = resolveVersion(request.head, folder);
     const changed = listDifferentFiles(base, head);
+    const prefix = findProjectPrefix();
     const planned = planStacks({
       base: listStackFiles(base),
       head: listStackFiles(head),
       requested: request.stacks,
-      changed: changed.map(({ path }) => relative(findProjectPrefix(), path)),
+      changed: changed.map(({ path }) => relative(prefix, path)),
     });
     const workspace = new Workspace(folder, changed, log);
     const previewed = planned.filter(({ kind }) => kind === "existing" || kind === "new");
@@ -130,11 +131,12 @@ class Workspace {
   /** Gives a stack the settings of the version in the copy. */
   private async configure(stack: string, copy: Copy, isNew: boolean) {
     const { app, unknown, values } = takeSettings(stack, copy);
-    const compose = completeCompose(app, copy);
+    const { model, supplied } = completeCompose(app, copy);
+    for (const name of supplied) unknown[`${name}, which is not in git`] = "";
     const pulumi = this.connect(stack, copy);
     if (isNew) await pulumi("stack", "init", "--no-select");
     await pulumi("config", "set-all", "--json", JSON.stringify(values));
-    return { ...compose, pulumi, unknown };
+    return { model, pulumi, unknown };
   }
 
   private connect(stack: string, { cwd }: Copy): PulumiRunner {
@@ -153,20 +155,18 @@ class Workspace {
   }
 
   private async deploy(stack: string, copy: Copy): Promise<DeployedBase> {
-    const { pulumi, supplied, unknown } = await this.configure(stack, copy, true);
+    const { pulumi, unknown } = await this.configure(stack, copy, true);
     const events = await simulateDeployment(pulumi, join(this.folder, `${stack}.base`));
-    for (const name of supplied) unknown[`${name}, which is not in git`] = "";
     return { unknown, warnings: readPreviewFacts(events).warnings };
   }
 
   private async preview(stack: PlannedStack, copy: Copy, base?: DeployedBase) {
-    const { model, pulumi, supplied, unknown } = await this.configure(stack.name, copy, !base);
+    const { model, pulumi, unknown } = await this.configure(stack.name, copy, !base);
     const file = join(this.folder, `${stack.name}.head`);
     const text = await pulumi("preview", "--diff", "--suppress-progress", "--event-log", file);
     const facts = readPreviewFacts(readEvents(file));
     const withoutCopy = (line: string) => line.replaceAll(copy.cwd, ".");
 
-    for (const name of supplied) unknown[`${name}, which is not in git`] = "";
     for (const { path, isSubmodule } of this.changed) {
       if (isSubmodule) unknown[`the submodule ${path}`] = "changed";
     }

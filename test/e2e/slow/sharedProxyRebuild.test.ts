@@ -1,9 +1,9 @@
 /** Security updates reach the shared proxy, and nothing else replaces it. */
 import { sharedProxyNameOf } from "../../../hosting/sharedProxy";
-import { createTestCertificate } from "../../support/certificate";
-import { engine, LabCheckout } from "../../support/checkout";
+import { engine, type LabCheckout } from "../../support/checkout";
 import { longestGap, underLoads } from "../../support/load";
 import { configOf, portOf, visit } from "../../support/observe";
+import { createSitesOnSamePorts } from "../../support/sharingSites";
 
 const WARNING = /this update replaces the shared proxy .*: blog\.test, shop\.test/;
 const REBUILD = ["--replace", "**Image::base"];
@@ -12,19 +12,8 @@ let shop: LabCheckout;
 let blog: LabCheckout;
 
 beforeAll(async () => {
-  shop = await LabCheckout.create("e2e-rebuild-shop");
-  blog = await LabCheckout.create("e2e-rebuild-blog");
-  const ports = { httpPort: portOf(shop, "httpPort"), httpsPort: portOf(shop, "nodePorts") + 19 };
-  for (const [lab, domain] of [
-    [shop, "shop.test"],
-    [blog, "blog.test"],
-  ] as const) {
-    const settings = { ...ports, domain, publishAddress: "127.0.0.1", nodeCount: 1 };
-    for (const [key, value] of Object.entries(settings)) await lab.configure(key, value);
-    Object.assign(lab.config, settings);
-    await lab.configure("sharePorts", "true");
-    await lab.configureSecret("tlsCertificate", createTestCertificate(domain));
-  }
+  ({ shop, blog } = await createSitesOnSamePorts("e2e-rebuild", "127.0.0.1"));
+  for (const lab of [shop, blog]) await lab.configure("sharePorts", "true");
   // The proxy begins with the blog's image.
   await blog.up();
   await shop.up();

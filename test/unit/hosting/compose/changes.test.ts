@@ -2,6 +2,7 @@
 import {
   countRestarts,
   listChangedVolumes,
+  listVolumeWarnings,
   type Replaceable,
 } from "../../../../hosting/compose/changes";
 import { listOutdated } from "../../../../hosting/compose/outdated";
@@ -56,6 +57,14 @@ test("Compose keeps a volume whose settings have changed", () => {
   const options = { driver_opts: { type: "nfs" } };
   const news = { a: { name: "a", ...options }, b: olds.b, c: { name: "d", ...options }, e: olds.a };
   expect(listChangedVolumes(olds, news)).toEqual(["a"]);
+});
+
+test("an update warns about volumes that the compose file no longer declares", () => {
+  const declare = (...names: string[]) =>
+    Object.fromEntries(names.map((name) => [name, { name: `shop_${name}` }]));
+  expect(listVolumeWarnings(declare("files", "uploads"), declare("files", "media"))).toEqual([
+    expect.stringContaining("volume shop_uploads "),
+  ]);
 });
 
 test("a service is outdated if its image tag has moved to another image", () => {
