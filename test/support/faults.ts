@@ -103,10 +103,7 @@ async function changeTemplate(lab: LabCheckout, times: number): Promise<void> {
 }
 
 /** Starts `pulumi up`, and kills it with its child processes once `waitForMoment` has resolved or rejected. */
-export async function killUp(
-  lab: LabCheckout,
-  waitForMoment: () => Promise<unknown>,
-): Promise<void> {
+async function killUp(lab: LabCheckout, waitForMoment: () => Promise<unknown>): Promise<void> {
   const up = lab.startUpdate();
   const exited = once(up, "exit");
   try {

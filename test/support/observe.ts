@@ -101,7 +101,7 @@ export function configOf(lab: LabCheckout, nodeCount: number): LabConfig {
  * Parses HAProxy's statistics into one row for each `proxy/server`. HAProxy marks the last result with a star
  * while the next health check runs. The star is removed.
  */
-export function parseStats(csv: string): Map<string, Record<string, string>> {
+function parseStats(csv: string): Map<string, Record<string, string>> {
   const [header, ...rows] = csv.trim().split("\n");
   const columns = header.replace("# ", "").split(",");
   return new Map(

@@ -5,7 +5,7 @@ const { scripts } = JSON.parse(readFileSync("package.json", "utf8")) as {
   scripts: Record<string, string>;
 };
 const withDevTools = Object.keys(scripts).filter((name) =>
-  /\b(eslint|jest|prettier|run-p|tsc)\b/.test(scripts[name]),
+  /\b(eslint|jest|knip|prettier|run-p|tsc)\b/.test(scripts[name]),
 );
 
 /** A script's commands, including those of the scripts that it calls. */
@@ -13,5 +13,5 @@ const expand = (name: string): string =>
   (scripts[name] ?? "").replace(/npm run (\S+)/g, (_, called: string) => expand(called));
 
 test.each(withDevTools)("npm run %s installs the development packages first", (name) => {
-  expect(expand(`pre${name}`)).toContain("node tools/setup/dependencies.cjs");
+  expect(expand(name)).toMatch(/^node tools\/setup\/dependencies\.cjs && /);
 });
