@@ -1,5 +1,5 @@
 /** The files that a compose file needs, but that git does not have. */
-import { copyFileSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { ComposeModel } from "../../hosting/compose/model";
 import { findComposeFile, readCompose } from "../../hosting/compose/read";
@@ -25,10 +25,11 @@ const suppliedVariables = new Set<string>();
  * Supplies the env files that git ignores, from this checkout or empty, and a value for each required variable that is
  * still missing. Only Compose knows which ones a file needs, and it names one at a time.
  */
-export function completeCompose(app: string, { root, cwd }: Copy): CompletedCompose {
+export function completeCompose(app: string, { root, cwd, suppliedFiles }: Copy): CompletedCompose {
+  // All stacks share the copy, and Compose names only the files that are missing.
+  for (const path of suppliedFiles.splice(0)) rmSync(join(root, path));
   const file = app === "" ? undefined : findComposeFile(resolve(cwd, app));
   if (!file) return { supplied: [] };
-  const files: string[] = [];
   const supplyFile = (absolute: string, isRequired: boolean): boolean => {
     const path = relative(root, absolute);
     if (path.startsWith("..") || existsSync(absolute) || !isIgnoredByGit(path)) return false;
@@ -37,12 +38,15 @@ export function completeCompose(app: string, { root, cwd }: Copy): CompletedComp
     mkdirSync(dirname(absolute), { recursive: true });
     if (existsSync(original)) copyFileSync(original, absolute);
     else writeFileSync(absolute, "");
-    files.push(path);
+    suppliedFiles.push(path);
     return true;
   };
 
   supplyFile(join(file.folder, ".env"), false);
-  const listSupplied = () => [...files, ...[...suppliedVariables].map((name) => `$${name}`)];
+  const listSupplied = () => [
+    ...suppliedFiles,
+    ...[...suppliedVariables].map((name) => `$${name}`),
+  ];
   for (;;) {
     try {
       return { model: readCompose(file).model, supplied: listSupplied() };

@@ -12,6 +12,8 @@ export interface Copy {
   root: string;
   /** The project's folder in it. */
   cwd: string;
+  /** The files that git ignores and that the current stack has been given, relative to the root. */
+  suppliedFiles: string[];
 }
 
 /** The command that installs exactly the packages of a lock file. */

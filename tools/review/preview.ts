@@ -118,7 +118,7 @@ class Workspace {
 
   private async open(version: GitVersion): Promise<Copy> {
     const root = checkOut(version, this.folder);
-    const copy = { root, cwd: join(root, findProjectPrefix(), ".") };
+    const copy = { root, cwd: join(root, findProjectPrefix(), "."), suppliedFiles: [] };
     const lockFiles = listLockFiles();
     const haveSamePackages = !this.changed.some(({ path }) => lockFiles.includes(path));
     await providePackages(copy, haveSamePackages);

@@ -16,7 +16,7 @@ function take(settings: Record<string, unknown>) {
   const entries = Object.entries(settings).map(([key, value]) => [`lab:${key}`, value]);
   const config = Object.fromEntries(entries) as object;
   writeFileSync(join(folder, "Pulumi.server.yaml"), stringify({ config, encryptionsalt: "v1:a" }));
-  return takeSettings("server", { root: folder, cwd: folder });
+  return takeSettings("server", { root: folder, cwd: folder, suppliedFiles: [] });
 }
 
 test("settings keep their values, and each secret becomes a digest of its ciphertext", () => {
