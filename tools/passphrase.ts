@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readProjectFile, readStackFile } from "../lib/settings/pulumiFiles";
+import { readProjectFile, readStackFile, type ProjectFile } from "../lib/settings/pulumiFiles";
 import { command } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { keepState, listLocks } from "./launcher/keepState";
@@ -18,9 +18,10 @@ async function createPassphrase(): Promise<void> {
     console.log("There is a passphrase already.");
     return;
   }
-  if (hasUserSetup()) {
+  const projectFile = readProjectFile(project);
+  if (hasUserSetup(projectFile)) {
     // A local state would hide the stacks that the project has elsewhere.
-    if (hasOtherBackend()) {
+    if (hasOtherBackend(projectFile)) {
       throw new Error(
         "Your own Pulumi CLI or login manages this project. To change how a stack encrypts its secrets, run: " +
           "pulumi stack change-secrets-provider passphrase",
@@ -66,8 +67,8 @@ async function createPassphrase(): Promise<void> {
 }
 
 /** Whether the project can have stacks outside its folder. */
-const hasOtherBackend = () =>
-  hasLogin() || Boolean(process.env.PULUMI_BACKEND_URL || readProjectFile(project).backend?.url);
+const hasOtherBackend = ({ backend }: ProjectFile) =>
+  hasLogin() || Boolean(process.env.PULUMI_BACKEND_URL || backend?.url);
 
 /** Encrypts a stack with the passphrase, unless an interrupted run has done this. */
 async function encrypt(stack: string, passphrase: string, backups: string): Promise<void> {

@@ -1,7 +1,7 @@
 /** Defaults that the launcher supplies when a user's project does not declare them. */
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { findPluginPath, readProjectFile } from "../../lib/settings/pulumiFiles";
+import { findPluginPath, type ProjectFile } from "../../lib/settings/pulumiFiles";
 import { programFolder, project } from "../setup/paths";
 
 /**
@@ -9,8 +9,8 @@ import { programFolder, project } from "../setup/paths";
  *
  * @param folders names of folders in plugins/
  */
-export function providePlugins(...folders: string[]): void {
-  if (findPluginPath(readProjectFile(project), "lab")) return;
+export function providePlugins(projectFile: ProjectFile, ...folders: string[]): void {
+  if (findPluginPath(projectFile, "lab")) return;
   const paths = folders.map((folder) => join(programFolder, "plugins", folder));
   process.env.PATH = [process.env.PATH, ...paths].join(delimiter);
 }

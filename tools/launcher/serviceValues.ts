@@ -1,6 +1,6 @@
 import { isMap } from "yaml";
-import { formatDocument, readDocument, readProjectFile } from "../../lib/settings/pulumiFiles";
-import { project, settingsOf } from "../setup/paths";
+import { formatDocument, readDocument } from "../../lib/settings/pulumiFiles";
+import { settingsOf } from "../setup/paths";
 import { replaceUserFile } from "../stack/replaceUserFile";
 
 /**
@@ -9,12 +9,12 @@ import { replaceUserFile } from "../stack/replaceUserFile";
  *
  * @returns the arguments to pass instead of the key
  */
-export function keepServiceValues(key: string, stack: string): string[] {
+export function keepServiceValues(key: string, stack: string, projectName: string): string[] {
   const [, name, service] = /^(appPort|nodeMemory|updateOrder|health\w+)(\W.*)?$/.exec(key) ?? [];
   if (!name) return [key];
   const file = settingsOf(stack);
   const document = readDocument(file);
-  const path = ["config", `${readProjectFile(project).name}:${name}`];
+  const path = ["config", `${projectName}:${name}`];
   const value = document.getIn(path, true);
   if (isMap(value)) return service ? [key] : ["--path", `${key}[""]`];
   if (service && value !== undefined) {

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { findPluginPath, readLogin, readProjectFile } from "../../lib/settings/pulumiFiles";
+import { findPluginPath, readLogin, type ProjectFile } from "../../lib/settings/pulumiFiles";
 import { isPackage, project, STATE } from "../setup/paths";
 
 /** The `pulumi` that would run without this package: from Pulumi's own npm package, or the next one on the PATH. */
@@ -30,10 +30,9 @@ const isLauncher = (file: string) =>
   /\/tools\/pulumi\/(bin\/)?pulumi$/.test(realpathSync(file));
 
 /** Whether the launcher manages the state and the passphrase: in a clone, after `init`, or once it has made a state. */
-function isLauncherProject(): boolean {
+function isLauncherProject(projectFile: ProjectFile): boolean {
   if (!isPackage || existsSync(join(project, STATE))) return true;
-  const file = readProjectFile(project);
-  return /(^|\/)\.scaling-lab$/.test(findPluginPath(file, "lab") ?? "");
+  return /(^|\/)\.scaling-lab$/.test(findPluginPath(projectFile, "lab") ?? "");
 }
 
 /** Whether the user has logged in to a backend. Older CLIs record each project's local state as a login too. */
@@ -41,5 +40,5 @@ export const hasLogin = (): boolean =>
   Boolean(process.env.PULUMI_ACCESS_TOKEN) || !(readLogin() ?? STATE).includes(STATE);
 
 /** Whether the user has set up Pulumi without this package, so that the launcher must leave everything as it is. */
-export const hasUserSetup = (): boolean =>
-  !isLauncherProject() && (hasLogin() || findUserCli() !== undefined);
+export const hasUserSetup = (projectFile: ProjectFile): boolean =>
+  !isLauncherProject(projectFile) && (hasLogin() || findUserCli() !== undefined);
