@@ -4,7 +4,7 @@ import type { Declaration } from "../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../lib/haproxy/render";
 import { hashPassword } from "../lib/haproxy/statsPassword";
 import type { HaproxyConfigInputs } from "../plugins/lab/haproxyConfig";
-import { LabResource } from "../plugins/labResource";
+import { LabResource, type Args } from "../plugins/labResource";
 import type { DeclaredNodes } from "../rollout/resources";
 import type { SiteIdentity } from "./identity";
 import type { LoadBalancer } from "./loadBalancer";
@@ -21,30 +21,30 @@ export interface HaproxyConfigArgs {
   identity: SiteIdentity;
   existing: Pick<Existing, "waiting">;
   /** Further inputs for the balancer, such as a certificate. */
-  extraInputs?: Partial<HaproxyConfigInputs>;
+  extraInputs?: Partial<Args<HaproxyConfigInputs>>;
 }
 
 /**
  * haproxy.cfg in the running balancer, rendered from lib/haproxy/haproxy.cfg.hbs. The diff of this resource is the diff
  * of the file. An update is complete when every declared node has passed a health check.
  */
-export class HaproxyConfig extends LabResource {
+export class HaproxyConfig extends LabResource<HaproxyConfigInputs> {
   /** Resolves when the site serves with this file. */
   declare readonly text: pulumi.Output<string>;
 
   constructor(name: string, args: HaproxyConfigArgs, opts: pulumi.CustomResourceOptions) {
     const { declaration, statsPassword, timeoutSeconds, balancer, nodes, identity } = args;
     const { waiting } = args.existing;
-    const inputs: HaproxyConfigInputs = {
+    const inputs: Args<HaproxyConfigInputs> = {
       container: balancer.containerId,
       text: renderHaproxyConfig(declaration.template, declaration.settings, declaration.nodes),
       backends: nodes.containerIds,
-      ...(statsPassword && { statsPasswordHash: hashForHaproxy(statsPassword, identity) }),
-      ...(Object.keys(waiting).length > 0 && { waiting }),
       __declaration: declaration,
       __steps: pulumi.all(nodes.steps),
       ...args.extraInputs,
     };
+    if (statsPassword) inputs.statsPasswordHash = hashForHaproxy(statsPassword, identity);
+    if (Object.keys(waiting).length > 0) inputs.waiting = waiting;
     const afterNodes = pulumi.mergeOptions({ dependsOn: nodes.rolloutDone }, opts);
     super("HaproxyConfig", name, inputs, { ...afterNodes, timeoutSeconds });
   }

@@ -1,13 +1,14 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { App } from "../lib/plan/app";
 import type { Topology } from "../lib/plan/topology";
-import { LabResource, siteNameOf } from "../plugins/labResource";
+import type { ManualNodesInputs } from "../plugins/lab/manualNodes";
+import { LabResource, siteNameOf, type Args } from "../plugins/labResource";
 import type { ReleaseInputs } from "../rollout/release";
 import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";
 
 export interface RecordReleaseArgs {
-  release: ReleaseInputs;
+  release: Args<ReleaseInputs>;
   /** The resource that is complete when the site serves. */
   serving: pulumi.Resource;
   /** Other resources in the network, if the site has them. */
@@ -23,10 +24,13 @@ export function recordRelease(args: RecordReleaseArgs, opts: pulumi.ResourceOpti
   // `Release` remembers the versions that have served, for `rollback`. Your Pulumi program has its versions in git.
   const last = siteNameOf(opts.parent)
     ? serving
-    : new LabResource("Release", "release", release, { ...opts, dependsOn: serving });
+    : new LabResource<ReleaseInputs>("Release", "release", release, {
+        ...opts,
+        dependsOn: serving,
+      });
 
   // `pulumi destroy` deletes this resource first. That removes manually added nodes, which would keep the network in use.
-  new LabResource(
+  new LabResource<ManualNodesInputs>(
     "HandMadeNodes",
     "handMade",
     { labId: identity.labId, network: network.id },
@@ -37,7 +41,7 @@ export function recordRelease(args: RecordReleaseArgs, opts: pulumi.ResourceOpti
 export function buildReleaseInputs(
   { app, images: names }: Pick<Topology, "app" | "images">,
   { webapp, built }: { webapp: pulumi.Output<string>; built?: pulumi.Output<string>[] },
-): ReleaseInputs {
+): Args<ReleaseInputs> {
   return {
     image: webapp,
     __settings: pickVersionSettings(app),

@@ -28,18 +28,37 @@ export class LabComponent extends pulumi.ComponentResource {
   }
 }
 
+/** Plain data in which each part can come from a resource. */
+export type DeepInput<T> = pulumi.Input<T extends object ? Args<T> : T>;
+
+/** The inputs of a resource as the program writes them. The provider receives the same inputs as plain data. */
+export type Args<Inputs> = { [Key in keyof Inputs]: DeepInput<Inputs[Key]> };
+
 export interface LabResourceOptions extends pulumi.CustomResourceOptions {
+  /** The outputs that the program reads, other than its inputs. Pulumi creates a property for each. */
+  outputs?: string[];
   /** Time limit for the creation of the resource, and for each update. */
   timeoutSeconds?: number;
 }
 
-/** A resource that the `lab` provider manages. */
-export class LabResource extends pulumi.CustomResource {
+/**
+ * A resource that the `lab` provider manages.
+ *
+ * @typeParam Inputs the input type of the provider's `ResourceType`; without it, no inputs compile
+ */
+export class LabResource<Inputs extends object = never> extends pulumi.CustomResource {
   /** @param type one of the types in plugins/lab/main.ts, without `lab:index:` */
-  constructor(type: string, name: string, inputs: object, options: LabResourceOptions) {
-    const { timeoutSeconds, ...opts } = options;
+  constructor(
+    type: string,
+    name: string,
+    args: NoInfer<Args<Inputs>>,
+    options: LabResourceOptions,
+  ) {
+    const { outputs = [], timeoutSeconds, ...opts } = options;
+    const properties: pulumi.Inputs = { ...args };
+    for (const output of outputs) properties[output] = undefined;
     const timeout = `${timeoutSeconds}s`;
-    super(`lab:index:${type}`, resourceName(name, opts.parent), inputs, {
+    super(`lab:index:${type}`, resourceName(name, opts.parent), properties, {
       version: FORMAT_VERSION,
       customTimeouts: timeoutSeconds ? { create: timeout, update: timeout } : undefined,
       ...opts,

@@ -1,4 +1,3 @@
-import type * as pulumi from "@pulumi/pulumi";
 import { connectDocker, isNotFound } from "../lib/engine/connect";
 import { hasImage } from "../lib/engine/image";
 import { imagesOf, listChanged, type Version } from "../lib/settings/version";
@@ -11,15 +10,13 @@ import { diffParts } from "../plugins/diff";
  */
 export interface ReleaseInputs {
   /** Image of the nodes. */
-  image: pulumi.Input<string>;
-  __settings: pulumi.Input<Omit<Version, "image">>;
+  image: string;
+  __settings: Omit<Version, "image">;
   /** Absent on a Swarm, where the registry keeps all versions. On a single engine, each version needs a tag. */
   __imageName?: string;
   /** Ids of the images that the site has built. */
-  __built?: pulumi.Input<string>[];
+  __built?: string[];
 }
-
-type Inputs = pulumi.Unwrap<ReleaseInputs>;
 
 interface History {
   __previous?: Version;
@@ -35,7 +32,7 @@ const TAG_SUFFIXES = ["current", "previous", "previous2", "previous3", "previous
 export const listEarlierVersions = ({ __previous, __older = [] }: History): Version[] =>
   __previous ? [__previous, ...__older] : [];
 
-export const release: ResourceType<Inputs, History> = {
+export const release: ResourceType<ReleaseInputs, History> = {
   diff: (last, news) => diffParts(["image", "__settings", "__built"], last, news),
   bookkeeping: { inputs: ["image"], action: "record the version for a rollback" },
 
@@ -58,7 +55,7 @@ export const release: ResourceType<Inputs, History> = {
   delete: (last) => removeTags(listRecordedTags(last)),
 };
 
-type ReleaseState = Pick<Inputs, "image" | "__settings" | "__imageName"> & History;
+type ReleaseState = Pick<ReleaseInputs, "image" | "__settings" | "__imageName"> & History;
 
 const listRecorded = (last: ReleaseState): Version[] => [
   { ...last.__settings, image: last.image },
@@ -76,7 +73,7 @@ export function orderFrom(current: Version, versions: Version[]): Version[] {
 }
 
 /** The current version, then the earlier ones in rollback order. Each keeps only the services that nodes still run. */
-function listVersions(news: Inputs, last?: Inputs & History): Version[] {
+function listVersions(news: ReleaseInputs, last?: ReleaseInputs & History): Version[] {
   const current = { ...news.__settings, image: news.image };
   const before = last ? listRecorded(last) : [];
   const versions: Version[] = [current];
@@ -120,7 +117,10 @@ async function removeTags(tags: string[]): Promise<void> {
  *
  * @returns the versions that are kept
  */
-async function retainVersions(versions: Version[], { __imageName }: Inputs): Promise<Version[]> {
+async function retainVersions(
+  versions: Version[],
+  { __imageName }: ReleaseInputs,
+): Promise<Version[]> {
   if (!__imageName) return versions.slice(0, TAG_SUFFIXES.length);
   const kept: Version[] = [];
   for (const version of versions) {

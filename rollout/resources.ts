@@ -10,7 +10,13 @@ import { listReplaced } from "../plugins/diff";
 import { LabResource, type LabResourceOptions } from "../plugins/labResource";
 import { planUpdate, type PlannedStep } from "./groups";
 import { buildGuardOptions } from "./guardHooks";
-import type { RollingStepInputs, SpareNodesInputs, TrialInputs, StepInputs } from "./inputs";
+import type {
+  GroupProperties,
+  RollingStepInputs,
+  SpareNodesInputs,
+  TrialInputs,
+  StepInputs,
+} from "./inputs";
 import type { RolloutPlan } from "./planRollout";
 import type { VisitorPath } from "./visitorPath";
 
@@ -113,12 +119,17 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
     ...(factory.visitorPath && { __path: factory.visitorPath }),
     __steps: results,
   };
-  const last = new LabResource("SpareNodes", `spare${suffix}`, inputs, { parent, timeoutSeconds });
+  const last = new LabResource<pulumi.Unwrap<SpareNodesInputs>>(
+    "SpareNodes",
+    `spare${suffix}`,
+    inputs,
+    { parent, timeoutSeconds },
+  );
   return { containerIds, steps: results, rolloutDone: [last] };
 }
 
 /** Prepares the replacement of one group of nodes. */
-class RollingStep extends LabResource {
+class RollingStep extends LabResource<GroupProperties> {
   /** Changes with each update of this resource, after which the balancer needs its complete configuration again. */
   declare readonly done: pulumi.Output<string>;
   declare readonly versions: pulumi.Output<Record<string, string>>;
@@ -126,7 +137,7 @@ class RollingStep extends LabResource {
   readonly hasSeenVersion: pulumi.Output<boolean>;
 
   constructor(name: string, inputs: RollingStepInputs, opts: LabResourceOptions) {
-    super("RollingStep", name, { ...inputs, done: undefined }, opts);
+    super("RollingStep", name, inputs, { ...opts, outputs: ["done"] });
     this.hasSeenVersion = pulumi
       .all([this.versions, inputs.versions])
       .apply(([seen = {}, declared]) => listReplaced(seen, declared).length === 0);

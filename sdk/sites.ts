@@ -10,6 +10,7 @@ import {
 import { declareHosting } from "../hosting";
 import type { ExternalInputs } from "../hosting/components/nodeInputs";
 import { mapValues } from "../hosting/compose/model";
+import type { SiteImageInputs } from "../hosting/resources/siteImage";
 import declareSite from "../index";
 import { readStackState } from "../lib/checks/readStackState";
 import { isInline } from "../lib/checks/isInline";
@@ -27,6 +28,7 @@ import { awaitOutputs, isKnown } from "../plugins/outputs";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArguments } from "../lib/settings/siteArguments";
+import type { RefusalInputs } from "../plugins/lab/refusal";
 import { LabResource, registerSite } from "../plugins/labResource";
 
 export type { LabArgs, LoadBalancedSiteArgs, SiteArgs, SiteSettings } from "./siteArgs";
@@ -129,7 +131,7 @@ async function declareIn(
  * resources that the site has not declared. A resource that its provider refuses stops the update first.
  */
 async function failUpdate(parent: pulumi.Resource, reason: string): Promise<void> {
-  const { urn } = new LabResource("Refusal", "refusal", { reason }, { parent });
+  const { urn } = new LabResource<RefusalInputs>("Refusal", "refusal", { reason }, { parent });
   await (urn as unknown as { promise(): Promise<string> }).promise().catch(() => undefined);
 }
 
@@ -223,11 +225,11 @@ function defineApplication(args: LoadBalancedSiteArgs, parent: pulumi.Resource):
 }
 
 /** Resolves the name of an image to its id, and pulls the image if necessary. */
-class SiteImage extends LabResource {
+class SiteImage extends LabResource<SiteImageInputs> {
   declare readonly imageId: pulumi.Output<string>;
 
   constructor(image: pulumi.Input<string>, parent: pulumi.Resource) {
-    super("SiteImage", "image", { name: image, imageId: undefined }, { parent });
+    super("SiteImage", "image", { name: image }, { parent, outputs: ["imageId"] });
   }
 }
 

@@ -13,7 +13,7 @@ import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
 import { certificateVolume } from "../../lib/settings/certificate";
 import type { LabConfig } from "../../lib/settings/labConfig";
-import { LabResource } from "../../plugins/labResource";
+import { LabResource, type Args } from "../../plugins/labResource";
 import type { DeclaredNodes } from "../../rollout/resources";
 import type { Effects } from "../../summary/effects";
 import type { SharedProxyInputs } from "../resources/sharedProxy";
@@ -40,7 +40,7 @@ interface DeclaredBalancer {
 }
 
 /** The site's entry in a shared proxy. */
-class SharedProxyEntry extends LabResource {
+class SharedProxyEntry extends LabResource<SharedProxyInputs> {
   declare readonly __effects: pulumi.Output<Effects | undefined>;
 }
 
@@ -127,7 +127,7 @@ function declareSharedProxies(
   const { address, containerName, ports, proxy } = topology.balancer;
   return listVisitorPorts(ports, "http").map(({ ip }) => {
     const ipv6 = isIPv4(ip) ? undefined : proxy.ipv6;
-    const inputs: SharedProxyInputs = {
+    const inputs: Args<SharedProxyInputs> = {
       names,
       container: sharedProxyNameOf(topology.config, ip),
       version: SHARED_PROXY_VERSION,
@@ -145,7 +145,7 @@ function declareSharedProxies(
       __image: image,
     };
     const name = isIPv4(ip) ? "entrance" : "entrance-ipv6";
-    const opts = { parent, dependsOn: nodes.rolloutDone };
-    return new SharedProxyEntry("Entrance", name, { ...inputs, __effects: undefined }, opts);
+    const opts = { parent, dependsOn: nodes.rolloutDone, outputs: ["__effects"] };
+    return new SharedProxyEntry("Entrance", name, inputs, opts);
   });
 }

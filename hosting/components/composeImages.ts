@@ -4,12 +4,19 @@ import type { Existing } from "../../lib/checks/planSite";
 import type { ComposeApp } from "../compose/app";
 import { listBasesOf, resolveServiceContexts } from "../compose/bases";
 import { imageOf } from "../compose/model";
-import { LabResource } from "../../plugins/labResource";
+import { LabResource, type Args } from "../../plugins/labResource";
+import type { ComposeImageInputs } from "../resources/composeImage";
 import { hideValues } from "./hideValues";
 
-class ComposeImage extends LabResource {
+class ComposeImage extends LabResource<ComposeImageInputs> {
   /** Id of the image. */
   declare readonly repoDigest: pulumi.Output<string>;
+
+  constructor(name: string, args: Args<ComposeImageInputs>, parent: pulumi.Resource) {
+    // In older states, the Docker provider manages the images.
+    const aliases = [{ type: "docker:index/image:Image" }];
+    super("ComposeImage", name, args, { parent, aliases, outputs: ["repoDigest"] });
+  }
 }
 
 export interface ComposeImagesArgs {
@@ -30,45 +37,43 @@ export function buildImages(
 ): Record<string, pulumi.Output<string>> {
   const { folder, model, service: web } = compose;
   const ids: Record<string, pulumi.Output<string>> = {};
-  const undeclared = new Map(
-    Object.entries(model.services)
-      .filter(([key, { build }]) => build && !isRolledBack(key))
-      .map(([key, service]) => [imageOf(model, key, service), key]),
-  );
-  const build = (imageName: string): pulumi.Output<string> | undefined => {
+  /** The service that builds each image, by image name. */
+  const undeclared = new Map<string, string>();
+  for (const [key, service] of Object.entries(model.services)) {
+    if (service.build && !isRolledBack(key)) undeclared.set(imageOf(model, key, service), key);
+  }
+
+  /** @returns the image's id; undefined if no service builds it */
+  function declareImage(imageName: string): pulumi.Output<string> | undefined {
     const key = undeclared.get(imageName);
-    // The image is already declared, or no service builds it.
-    if (!key || !undeclared.delete(imageName)) return ids[imageName];
+    if (key === undefined) return ids[imageName];
+    undeclared.delete(imageName);
     const service = model.services[key];
-    const named = resolveServiceContexts(service.build!, model);
-    const bases = listBasesOf(named).flatMap((name) => {
-      const short = name.replace(/:latest$/, "");
-      return build(short) ?? build(`${short}:latest`) ?? [];
-    });
-    const { build: hidden } = hideValues({ [key]: { build: named } })[key] as {
-      build: pulumi.Inputs;
+    const build = resolveServiceContexts(service.build!, model);
+
+    const bases: pulumi.Output<string>[] = [];
+    for (const base of listBasesOf(build)) {
+      const untagged = base.replace(/:latest$/, "");
+      const id = declareImage(untagged) ?? declareImage(`${untagged}:latest`);
+      if (id) bases.push(id);
+    }
+
+    const inputs: Args<ComposeImageInputs> = {
+      build: hideValues({ build }).build,
+      imageName,
+      platform: service.platform,
+      __service: key,
+      __project: model.name,
+      __folder: folder,
     };
-    const image = new ComposeImage(
-      "ComposeImage",
-      key === web ? "webapp" : `service-${key}`,
-      {
-        build: hidden,
-        imageName,
-        platform: service.platform,
-        ...(bases.length > 0 && { bases }),
-        ...(service.build!.secrets ? { secrets: pulumi.secret(model.secrets) } : {}),
-        repoDigest: undefined,
-        ...(existing.buildArgs.has(imageName) && { __isRecorded: true }),
-        __service: key,
-        __project: model.name,
-        __folder: folder,
-      },
-      // In older states, the Docker provider manages the images.
-      { parent, aliases: [{ type: "docker:index/image:Image" }] },
-    );
-    ids[imageName] = image.repoDigest;
-    return image.repoDigest;
-  };
-  for (const imageName of [...undeclared.keys()]) build(imageName);
+    if (bases.length > 0) inputs.bases = bases;
+    if (build.secrets) inputs.secrets = pulumi.secret(model.secrets);
+    if (existing.buildArgs.has(imageName)) inputs.__isRecorded = true;
+    const name = key === web ? "webapp" : `service-${key}`;
+    ids[imageName] = new ComposeImage(name, inputs, parent).repoDigest;
+    return ids[imageName];
+  }
+
+  for (const imageName of [...undeclared.keys()]) declareImage(imageName);
   return ids;
 }

@@ -14,7 +14,7 @@ import { mapValues, omit } from "../compose/model";
 import { buildSingleNodeModel, findHooks, type ComposeNodeModel } from "../compose/nodeModel";
 import { isScratch, listSharedMounts } from "../compose/sharedData";
 import { planVisitorPath } from "../migration/planVisitorPath";
-import type { NodeUpdateInputs } from "../resources/composeNode";
+import type { ComposeNodeInputs } from "../resources/composeNode";
 import { buildComposeNodeInputs, type ExternalInputs } from "./nodeInputs";
 import { createRelay, isReplacedWithBalancer, type RelayArgs } from "./relay";
 
@@ -125,13 +125,11 @@ function createFactory(args: ComposeWebAppArgs, parent: pulumi.Resource): NodeFa
 
     create(node, options) {
       const isFirst = startsAlone !== false && !first;
-      const updateInputs: NodeUpdateInputs = {
-        restarts,
-        ...(isFirst && { __first: choose(startsAlone, firstCheck, undefined) }),
-      };
-      const inputs = { ...buildComposeNodeInputs(node, model, args), ...updateInputs };
+      const inputs = buildComposeNodeInputs(node, model, args);
+      inputs.restarts = restarts;
+      if (isFirst) inputs.__first = choose(startsAlone, firstCheck, undefined);
       const before = [...options.dependsOn, ...after];
-      const resource = new LabResource("ComposeNode", node.name, inputs, {
+      const resource = new LabResource<ComposeNodeInputs>("ComposeNode", node.name, inputs, {
         ...options,
         // In older states, the Docker provider manages the nodes.
         aliases: [{ type: "docker:index/container:Container" }],

@@ -1,6 +1,7 @@
 /** Marks the values of a compose file as secrets, which previews hide and the state encrypts. Only the keys listed here are shown. */
 import * as pulumi from "@pulumi/pulumi";
-import { mapValues, type ComposeModel, type NamedPart } from "../compose/model";
+import type { Args } from "../../plugins/labResource";
+import { mapValues, type NamedPart, type Service } from "../compose/model";
 
 /** What a preview shows of an object, by key: `true` for the complete value. `*` stands for all other keys. */
 interface Shown {
@@ -54,12 +55,11 @@ function hide(value: unknown, shown?: true | Shown): unknown {
   );
 }
 
-export const hideValues = (services: ComposeModel["services"]) =>
-  mapValues(services, (service) => {
-    const set = Object.entries(service).filter(([, value]) => (value ?? undefined) !== undefined);
-    return hide(Object.fromEntries(set), SERVICE) as pulumi.Inputs;
-  });
+export function hideValues(service: Service): Args<Service> {
+  const set = Object.entries(service).filter(([, value]) => value !== undefined && value !== null);
+  return hide(Object.fromEntries(set), SERVICE) as Args<Service>;
+}
 
 /** @param parts networks or volumes */
 export const hideOptions = (parts?: Record<string, NamedPart>) =>
-  parts && mapValues(parts, (part) => hide(part, NAMED) as pulumi.Inputs);
+  parts && mapValues(parts, (part) => hide(part, NAMED) as Args<NamedPart>);

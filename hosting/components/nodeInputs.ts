@@ -2,11 +2,13 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
-import { PROJECT_LABEL, ROLE_LABEL } from "../../lib/engine/labels";
+import { PROJECT_LABEL, ROLE_LABEL, type Label } from "../../lib/engine/labels";
 import type { Topology } from "../../lib/plan/topology";
-import { mapValues } from "../compose/model";
+import type { Args } from "../../plugins/labResource";
+import { mapValues, type Service } from "../compose/model";
 import { buildSingleNodeModel, type ComposeNodeModel } from "../compose/nodeModel";
 import { isLabelled } from "../compose/webService";
+import type { ComposeNodeInputs } from "../resources/composeNode";
 import { hideValues } from "./hideValues";
 
 /** What the application gets from other resources of your Pulumi program. */
@@ -22,80 +24,87 @@ export interface ExternalInputs {
   volumes: Record<string, pulumi.Input<string>>;
 }
 
-interface Args {
+interface NodeContext {
   image: pulumi.Input<string>;
   topology: Pick<Topology, "app" | "network">;
   identity: SiteIdentity;
   external?: ExternalInputs;
 }
 
+/** A rollout reads the name and the labels to start a spare node, so these two are not outputs. */
+export interface ComposeNodeArgs extends Args<ComposeNodeInputs> {
+  name: string;
+  labels: Label<pulumi.Input<string>>[];
+}
+
 export function buildComposeNodeInputs(
   container: ContainerPlan,
-  model: ComposeNodeModel,
-  { image, topology, identity, external }: Args,
-) {
+  sharedModel: ComposeNodeModel,
+  { image, topology, identity, external }: NodeContext,
+): ComposeNodeArgs {
   const { compose, isEnvSecret } = topology.app;
-  const {
-    name: project,
-    service,
-    configs,
-    ...parts
-  } = buildSingleNodeModel(model, container, topology.network.name);
+  const model = buildSingleNodeModel(sharedModel, container, topology.network.name);
+
+  // The environment in a compose file can contain passwords.
+  const service: Args<Service> = compose ? hideValues(model.service) : { ...model.service };
+  service.image = image;
+  if (isEnvSecret) {
+    service.environment = mapValues(model.service.environment ?? {}, (value) =>
+      pulumi.secret(value),
+    );
+  }
+
+  const labels = [...identity.labels, { label: ROLE_LABEL, value: container.role }];
+  if (compose) labels.push({ label: PROJECT_LABEL, value: compose.model.name });
   // Traefik has to route to the relay, not to the nodes.
-  const isHiddenFromTraefik =
-    compose?.needsRelay && container.role === "backend" && isLabelled(service);
-  return {
-    ...parts,
-    ...(external && {
-      networks: addNetworks(parts.networks, external.networks, (name) => ({
-        name,
-        external: true,
-      })),
-      volumes: mapValues(parts.volumes ?? {}, ({ name: path }) => ({
-        name: external.volumes[path],
-        external: true,
-      })),
-    }),
+  if (compose?.needsRelay && container.role === "backend" && isLabelled(model.service)) {
+    labels.push({ label: "traefik.enable", value: "false" });
+  }
+
+  const inputs: ComposeNodeArgs = {
+    ...model,
     name: container.containerName,
-    service: {
-      // The environment in a compose file can contain passwords.
-      ...(compose ? hideValues({ service }).service : service),
-      ...(isEnvSecret && { environment: mapValues(service.environment ?? {}, pulumi.secret) }),
-      ...(external && {
-        environment: external.environment.apply((added) => ({ ...service.environment, ...added })),
-        networks: addNetworks(service.networks, external.networks, () => ({})),
-        // The names of the files are not secret.
-        configs: pulumi
-          .unsecret(external.secrets)
-          .apply((files) =>
-            Object.keys(files).map((name) => ({ source: name, target: `/run/secrets/${name}` })),
-          ),
-      }),
-      image,
-    },
-    configs: pulumi.secret<unknown>(
-      external?.secrets.apply((files) => mapValues(files, (content) => ({ content }))) ?? configs,
-    ),
-    labels: [
-      ...identity.labels,
-      { label: ROLE_LABEL, value: container.role },
-      ...(compose ? [{ label: PROJECT_LABEL, value: compose.model.name }] : []),
-      ...(isHiddenFromTraefik ? [{ label: "traefik.enable", value: "false" }] : []),
-    ],
+    service,
+    configs: pulumi.secret(model.configs),
+    labels,
     __service: container.name,
-    __project: project,
+    __project: model.name,
     __folder: compose?.folder ?? "/",
   };
+  if (!external) return inputs;
+
+  const { environment, networks, secrets, volumes } = external;
+  service.environment = environment.apply((added) => ({ ...model.service.environment, ...added }));
+
+  service.networks = addNetworks(model.service.networks, networks, () => ({}));
+  inputs.networks = addNetworks(model.networks, networks, (name) => ({ name, external: true }));
+
+  // The model names each volume after its mount path.
+  inputs.volumes = mapValues(model.volumes ?? {}, ({ name }) => ({
+    name: volumes[name],
+    external: true,
+  }));
+
+  // The names of the files are not secret.
+  const fileNames = pulumi.unsecret(secrets).apply(Object.keys);
+  service.configs = fileNames.apply((names) =>
+    names.map((name) => ({ source: name, target: `/run/secrets/${name}` })),
+  );
+  inputs.configs = pulumi.secret(
+    secrets.apply((files) => mapValues(files, (content) => ({ content }))),
+  );
+  return inputs;
 }
 
 /** @param entryOf the value for an added network */
-function addNetworks(
-  networks: object | undefined,
+function addNetworks<Entry>(
+  networks: Record<string, Entry> | undefined,
   added: pulumi.Output<string[]>,
-  entryOf: (name: string) => object,
-) {
-  return added.apply((names) => ({
-    ...networks,
-    ...Object.fromEntries(names.map((name) => [name, entryOf(name)])),
-  }));
+  entryOf: (name: string) => NoInfer<Entry>,
+): pulumi.Output<Record<string, Entry>> {
+  return added.apply((names) => {
+    const all = { ...networks };
+    for (const name of names) all[name] = entryOf(name);
+    return all;
+  });
 }

@@ -7,8 +7,9 @@ import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { listImagePorts } from "../../lib/engine/image";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import type { Backend, Topology } from "../../lib/plan/topology";
-import { LabResource } from "../../plugins/labResource";
+import { LabResource, type Args } from "../../plugins/labResource";
 import { canWaitForBalancer, type RelayVersion } from "../relayOrder";
+import type { ComposeRelayInputs } from "../resources/composeRelay";
 import { buildComposeNodeInputs } from "./nodeInputs";
 
 /** Plans the container of a service's relay, and the values for the relay's haproxy.cfg. */
@@ -71,10 +72,10 @@ export function isReplacedWithBalancer(args: RelayArgs): false | pulumi.Output<b
 export function createRelay(args: RelayArgs, opts: pulumi.CustomResourceOptions) {
   const { backend, image, balancerImage, topology, identity } = args;
   const { node, plan } = planRelay(topology, backend);
-  const inputs = {
+  const inputs: Args<ComposeRelayInputs> = {
     ...buildComposeNodeInputs(backend.relay!, node, { image: balancerImage, topology, identity }),
     __plan: plan,
     __webImage: image,
   };
-  return new LabResource("ComposeRelay", backend.relay!.name, inputs, opts);
+  return new LabResource<ComposeRelayInputs>("ComposeRelay", backend.relay!.name, inputs, opts);
 }

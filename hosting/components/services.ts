@@ -1,19 +1,21 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { Existing, FoundBackend } from "../../lib/checks/planSite";
 import { readUnattended } from "../../lib/plan/unattended";
-import { LabComponent, LabResource } from "../../plugins/labResource";
+import { LabComponent, LabResource, type Args } from "../../plugins/labResource";
 import type { Effects } from "../../summary/effects";
 import type { ComposeApp } from "../compose/app";
 import type { Restarts } from "../compose/changes";
 import {
   imageOf,
   listExternalVolumes,
+  mapValues,
   pickOtherSections,
-  omit,
   type ComposeModel,
 } from "../compose/model";
 import { splitProject } from "../compose/split";
 import { listCompletedServices } from "../compose/stopped";
+import type { ComposeProjectInputs } from "../resources/composeProject";
+import type { ComposeServicesInputs } from "../resources/composeServices";
 import { buildImages } from "./composeImages";
 import { hideOptions, hideValues } from "./hideValues";
 
@@ -60,22 +62,21 @@ export class ComposeServices extends LabComponent {
     this.builtByName = buildImages({ compose, isRolledBack, existing }, this);
     this.built = Object.values(this.builtByName);
 
+    const project: ComposeProjectInputs = { name: model.name, __web: web };
     const externalVolumes = listExternalVolumes(model);
-    this.project = new LabResource(
-      "ComposeProject",
-      "project",
-      {
-        name: model.name,
-        __web: web,
-        ...(externalVolumes.length > 0 && { externalVolumes }),
-        ...(existing.volumeRecords && { volumeRecords: existing.volumeRecords }),
-      },
+    if (externalVolumes.length > 0) project.externalVolumes = externalVolumes;
+    if (existing.volumeRecords) project.volumeRecords = existing.volumeRecords;
+    this.project = new LabResource<ComposeProjectInputs>("ComposeProject", "project", project, {
+      parent: this,
       // The nodes have to leave the networks of the old project before it is removed.
-      { parent: this, deleteBeforeReplace: false },
-    );
+      deleteBeforeReplace: false,
+    });
 
     const { before, after } = splitProject(model, [web, ...this.routed]);
-    const services = this.declareGroup("services", before, [], buildSharingLimits(backends));
+    const inputs = this.buildInputs(before);
+    const shareable = listShareablePaths(backends);
+    if (Object.keys(shareable).length > 0) inputs.__shareable = shareable;
+    const services = this.declareGroup("services", before, inputs, []);
     this.dependents = after;
     this.changes = services.done;
     this.restarts = services.__restarts;
@@ -94,11 +95,12 @@ export class ComposeServices extends LabComponent {
   /** Starts the services that depend on the nodes, such as a worker or a proxy, once they can call the nodes. */
   startDependents(haproxyConfig: pulumi.CustomResource, relays: pulumi.Resource[]): void {
     const { balancer, compose, existing } = this.args;
-    const dependents =
-      this.dependents &&
-      this.declareGroup("dependents", this.dependents, [haproxyConfig, ...relays], {
-        __balancer: balancer,
-      });
+    let dependents: ServiceGroup | undefined;
+    if (this.dependents) {
+      const inputs = { ...this.buildInputs(this.dependents), __balancer: balancer };
+      const dependsOn = [haproxyConfig, ...relays];
+      dependents = this.declareGroup("dependents", this.dependents, inputs, dependsOn);
+    }
 
     // The state records the services that have completed, so that the next update does not run them again. An unattended
     // update leaves stopped services alone, and these have not completed, whatever their exit code.
@@ -115,72 +117,76 @@ export class ComposeServices extends LabComponent {
     return this.builtByName[imageOf(model, service, model.services[service])];
   }
 
-  /** Declares the services that start before the nodes, or the ones that start after them. */
-  private declareGroup(
-    name: string,
-    group: ComposeModel,
-    dependsOn: pulumi.Resource[],
-    extraInputs: object,
-  ) {
-    const { compose, existing, isRollback } = this.args;
-    const { folder, model, service: web } = compose;
-    const others = pickOtherSections(model);
-    const images = Object.keys(group.services).flatMap((service) => {
+  /** The inputs that come from the compose file. */
+  private buildInputs(group: ComposeModel): Args<ComposeServicesInputs> {
+    const { folder, model, service: web } = this.args.compose;
+    const images: Record<string, pulumi.Output<string>> = {};
+    for (const service of Object.keys(group.services)) {
       const id = this.findBuilt(service);
-      return id ? [[service, id] as const] : [];
-    });
-    const inputs = {
-      services: hideValues(group.services),
+      if (id) images[service] = id;
+    }
+    const inputs: Args<ComposeServicesInputs> = {
+      services: mapValues(group.services, hideValues),
       networks: hideOptions(group.networks),
       volumes: hideOptions(group.volumes),
       secrets: group.secrets && pulumi.secret(group.secrets),
       configs: group.configs && pulumi.secret(group.configs),
-      images: Object.fromEntries(images),
-      ...(Object.keys(others).length > 0 && { others: pulumi.secret(others) }),
+      images,
       __project: model.name,
       __folder: folder,
       __web: web,
-      ...(this.routed.length > 0 && { __others: this.routed }),
       __all: Object.keys(model.services),
-      ...extraInputs,
-      webImage: undefined,
-      otherImages: undefined,
-      done: undefined,
-      __effects: undefined,
-      // The provider counts the restarts. Without a value here, a preview of an older state would show them as unknown.
-      __restarts: {},
     };
+    const others = pickOtherSections(model);
+    if (Object.keys(others).length > 0) inputs.others = pulumi.secret(others);
+    return inputs;
+  }
+
+  /** Declares the services that start before the nodes, or the ones that start after them. */
+  private declareGroup(
+    name: string,
+    group: ComposeModel,
+    fromFile: Args<ComposeServicesInputs>,
+    dependsOn: pulumi.Resource[],
+  ): ServiceGroup {
+    const { existing, isRollback } = this.args;
+    // The provider counts the restarts. Without a value here, a preview of an older state would show them as unknown.
+    const inputs: Args<ComposeServicesInputs> = { ...fromFile, __restarts: {} };
+    if (this.routed.length > 0) inputs.__others = this.routed;
 
     const unattended = readUnattended();
     const inGroup = (services: string[] = []) =>
       services.filter((service) => service in group.services);
-    const stopped = unattended ? [] : inGroup(existing.stopped);
-    const outdated = isRollback ? [] : inGroup(unattended?.outdated ?? existing.outdated);
-    const repairs = {
-      ...(stopped.length > 0 && { stopped }),
-      ...(outdated.length > 0 && { outdated }),
-      ...(unattended && { __selected: inGroup(unattended.selected) }),
-    };
+    const stopped = inGroup(existing.stopped);
+    const outdated = inGroup(unattended?.outdated ?? existing.outdated);
+    if (stopped.length > 0 && !unattended) inputs.stopped = stopped;
+    if (outdated.length > 0 && !isRollback) inputs.outdated = outdated;
+    if (unattended) inputs.__selected = inGroup(unattended.selected);
 
-    // A rollback must neither run migrations again nor change other services. Only the list of routed services may change.
-    const ignoreChanges = isRollback ? Object.keys(omit(inputs, "__others")) : [];
-    const opts = { parent: this, dependsOn: [this.project, ...dependsOn], ignoreChanges };
-    const declared = new ServiceGroup("ComposeServices", name, { ...inputs, ...repairs }, opts);
+    const outputs = ["webImage", "otherImages", "done", "__effects"];
+    const declared = new ServiceGroup("ComposeServices", name, inputs, {
+      parent: this,
+      dependsOn: [this.project, ...dependsOn],
+      outputs,
+      // A rollback must neither run migrations again nor change other services. Only the list of routed services may change.
+      ignoreChanges: isRollback ? [...Object.keys(fromFile), ...outputs, "__restarts"] : [],
+    });
     this.effects.push(declared.__effects);
     return declared;
   }
 }
 
-/** The input with which the provider refuses an image whose `VOLUME` several nodes would share. */
-function buildSharingLimits(backends: FoundBackend[]): object {
-  const limits = backends.flatMap(({ app, shareable }) =>
+/** By service: the paths at which its nodes may share a `VOLUME`. The provider refuses an image with any other. */
+function listShareablePaths(backends: FoundBackend[]): Record<string, string[]> {
+  const paths: Record<string, string[]> = {};
+  for (const { app, shareable } of backends) {
     // The image of a rollback has run on the nodes before, so it needs no check.
-    Array.isArray(shareable) && !app.image ? [[app.compose!.service, shareable] as const] : [],
-  );
-  return limits.length > 0 ? { __shareable: Object.fromEntries(limits) } : {};
+    if (Array.isArray(shareable) && !app.image) paths[app.compose!.service] = shareable;
+  }
+  return paths;
 }
 
-class ServiceGroup extends LabResource {
+class ServiceGroup extends LabResource<ComposeServicesInputs> {
   declare readonly webImage: pulumi.Output<string>;
   /** Undefined without routed services. */
   declare readonly otherImages: pulumi.Output<Record<string, string> | undefined>;

@@ -13,7 +13,7 @@ import type { Context, ResourceType } from "../../plugins/resourceType";
 import { diffParts } from "../../plugins/diff";
 
 /** See hosting/components/composeImages.ts. Pulumi does not show properties that begin with two underscores. */
-interface Inputs extends Pick<Service, "build" | "platform"> {
+export interface ComposeImageInputs extends Pick<Service, "build" | "platform"> {
   imageName: string;
   /** Ids of the images on which this one is based, if Compose builds them too. */
   bases?: string[];
@@ -29,7 +29,7 @@ interface Inputs extends Pick<Service, "build" | "platform"> {
 
 const PARTS = ["build", "imageName", "platform", "bases", "files", "secrets"] as const;
 
-export const composeImage: ResourceType<Inputs, { repoDigest: string }> = {
+export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string }> = {
   check(news) {
     const { context, dockerfile = "Dockerfile", dockerfile_inline, ...build } = news.build!;
     const file = dockerfile_inline === undefined ? resolve(context, dockerfile) : "/dev/null";
@@ -60,7 +60,11 @@ export const composeImage: ResourceType<Inputs, { repoDigest: string }> = {
   // No `delete`: other stacks and containers can use the image.
 };
 
-async function build(inputs: Inputs, { log, signal }: Context, last?: Inputs) {
+async function build(
+  inputs: ComposeImageInputs,
+  { log, signal }: Context,
+  last?: ComposeImageInputs,
+) {
   const { __service: name, __project: project, __folder: folder, secrets } = inputs;
   const { build, imageName: image, platform } = inputs;
   const model = { name: project, services: { [name]: { build, image, platform } }, secrets };

@@ -1,5 +1,4 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type * as pulumi from "@pulumi/pulumi";
 import { omit, type ComposeModel } from "../compose/model";
 import { chooseProject, buildHookFilter } from "../compose/containers";
 import { findHooks, type ComposeNodeModel } from "../compose/nodeModel";
@@ -28,22 +27,19 @@ interface FirstCheck {
   address: string;
   port: number;
   health: HealthCheck;
-  image: pulumi.Input<string>;
+  image: string;
 }
 
-/** Extra inputs that an update needs for a node. Pulumi does not show properties that begin with two underscores. */
-export interface NodeUpdateInputs {
-  /** The health check that has to pass before other nodes start, and the image that runs the check. */
-  __first?: pulumi.Input<FirstCheck | undefined>;
-  /** How often Compose has replaced the dependencies that restart this node. */
-  restarts?: pulumi.Input<Restarts | undefined>;
-}
-
-export interface ComposeNode extends ComposeNodeModel, pulumi.Unwrap<NodeUpdateInputs> {
+/** See hosting/components/nodeInputs.ts. Pulumi does not show properties that begin with two underscores. */
+export interface ComposeNodeInputs extends ComposeNodeModel {
   labels: Label[];
   __service: string;
   __project: string;
   __folder: string;
+  /** The health check that has to pass before other nodes start, and the image that runs the check. */
+  __first?: FirstCheck;
+  /** How often Compose has replaced the dependencies that restart this node. */
+  restarts?: Restarts;
 }
 
 interface Outputs {
@@ -64,7 +60,7 @@ const PARTS = [
 ] as const;
 
 /** A node that Docker Compose starts. The resource's id is the container's id. */
-export const composeNode: ResourceType<ComposeNode, Outputs> = {
+export const composeNode: ResourceType<ComposeNodeInputs, Outputs> = {
   async diff(olds, news, id) {
     // Pulumi diffs with unknown inputs before it deletes a dependency, such as a database whose address the nodes use.
     // If this reported a change, Pulumi would delete all nodes first.
@@ -104,7 +100,7 @@ const BATCH_WINDOW_MS = 30;
 
 /** Nodes that are started with a single run of Compose. */
 interface Batch {
-  nodes: ComposeNode[];
+  nodes: ComposeNodeInputs[];
   signal: AbortSignal;
   finished: Promise<void>;
 }
@@ -133,7 +129,7 @@ function findOrOpenBatch(project: string, signal: AbortSignal): Batch {
  *
  * @returns the container's id
  */
-export async function startNode(node: ComposeNode, context: Context): Promise<string> {
+export async function startNode(node: ComposeNodeInputs, context: Context): Promise<string> {
   const batch = findOrOpenBatch(node.__project, context.signal);
   batch.nodes.push(node);
   const error = await batch.finished.catch((error: Error) => error);
@@ -158,7 +154,8 @@ const HOOK_RETAINED = / \(hook container \w+ retained for inspection\)/g;
 /** Compose has to start new containers itself, because that is when it copies the secrets and configs into them. */
 async function startBatch({ nodes, signal }: Batch): Promise<void> {
   const containers = await connectDocker().listContainers({ all: true });
-  const projectOf = (node: ComposeNode) => chooseProject(node.__project, node.name, containers);
+  const projectOf = (node: ComposeNodeInputs) =>
+    chooseProject(node.__project, node.name, containers);
   const runs = [...new Set(nodes.map(projectOf))].map(async (project) => {
     const members = nodes.filter((node) => projectOf(node) === project);
     const model = await buildBatchModel(project, members);
@@ -178,7 +175,7 @@ async function startBatch({ nodes, signal }: Batch): Promise<void> {
   await Promise.all(runs);
 }
 
-async function buildBatchModel(project: string, nodes: ComposeNode[]): Promise<ComposeModel> {
+async function buildBatchModel(project: string, nodes: ComposeNodeInputs[]): Promise<ComposeModel> {
   const merged: Record<string, object> = {};
   for (const parts of await Promise.all(nodes.map(buildCompleteModel))) {
     for (const [key, part] of Object.entries(parts)) merged[key] = { ...merged[key], ...part };
@@ -189,7 +186,7 @@ async function buildBatchModel(project: string, nodes: ComposeNode[]): Promise<C
 /** Docker's documented default. Without an explicit value, Docker Desktop gives a container only 1 s. */
 const DEFAULT_GRACE_PERIOD = "10s";
 
-async function buildCompleteModel(node: ComposeNode): Promise<Omit<ComposeModel, "name">> {
+async function buildCompleteModel(node: ComposeNodeInputs): Promise<Omit<ComposeModel, "name">> {
   const { labels, service, volumes, networks, secrets, configs, models } = node;
   const siteLabels = toLabelMap(labels);
   const [mounts, addLogLimit] = await Promise.all([nameVolumes(node), createLogLimiter()]);

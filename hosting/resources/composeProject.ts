@@ -8,7 +8,7 @@ import { reconnectMembers } from "./composeNetworks";
 import { diffParts } from "../../plugins/diff";
 
 /** The inputs, which are also the state; see hosting/components/services.ts. */
-export interface ComposeProjectProperties {
+export interface ComposeProjectInputs {
   name: string;
   /** Name of the web service. */
   __web: string;
@@ -22,7 +22,7 @@ export interface ComposeProjectProperties {
  * Represents the Compose project. Pulumi records this resource before the first service starts, so deleting it also
  * removes what an interrupted update has started.
  */
-export const composeProject: ResourceType<ComposeProjectProperties> = {
+export const composeProject: ResourceType<ComposeProjectInputs> = {
   diff: (last, news) => ({
     ...diffParts(["__web", "externalVolumes"], last, news),
     ...(news.volumeRecords && { volumeRecords: "add" }),

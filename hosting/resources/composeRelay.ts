@@ -1,12 +1,12 @@
 import { renderConfigs, type RelayPlan } from "../compose/relay";
 import { listImagePorts } from "../../lib/engine/image";
 import { isUnknown, type ResourceType } from "../../plugins/resourceType";
-import { composeNode, type ComposeNode } from "./composeNode";
+import { composeNode, type ComposeNodeInputs } from "./composeNode";
 import { hasMoved, removeRelay, startRelay } from "./relayAddresses";
 import { reloadProxies } from "./reloadProxies";
 
 /** See hosting/components/relay.ts. Pulumi does not show properties that begin with two underscores. */
-interface ComposeRelay extends ComposeNode {
+export interface ComposeRelayInputs extends ComposeNodeInputs {
   __plan: RelayPlan;
   /** Id of the image of the nodes. */
   __webImage: string;
@@ -15,8 +15,8 @@ interface ComposeRelay extends ComposeNode {
 }
 
 /** The relay of an application from a compose file: a container that is managed like a node, with a haproxy.cfg. */
-export const composeRelay: ResourceType<ComposeRelay> = {
-  ...(composeNode as ResourceType<ComposeRelay>),
+export const composeRelay: ResourceType<ComposeRelayInputs> = {
+  ...(composeNode as ResourceType<ComposeRelayInputs>),
 
   async check(news, olds) {
     const ports = isUnknown(news.__webImage) ? undefined : await listImagePorts(news.__webImage);
@@ -34,7 +34,7 @@ export const composeRelay: ResourceType<ComposeRelay> = {
 };
 
 /** Relays that start together share one Compose model, in which each name of a config has one content. */
-function withOwnConfigNames(relay: ComposeNode): ComposeNode {
+function withOwnConfigNames(relay: ComposeNodeInputs): ComposeNodeInputs {
   const rename = (name: string) => `${relay.__service}-${name}`;
   const contents = Object.entries(relay.configs!).map(
     ([name, config]) => [rename(name), config] as const,

@@ -9,7 +9,7 @@ import { poll } from "../../lib/engine/poll";
 import { stopAndRemoveContainer } from "../../lib/engine/remove";
 import type { Context } from "../../plugins/resourceType";
 import { LAB_NETWORK } from "../compose/nodeModel";
-import { startNode, type ComposeNode } from "./composeNode";
+import { startNode, type ComposeNodeInputs } from "./composeNode";
 
 /** IPv4 addresses by network name. */
 type Addresses = Record<string, string>;
@@ -20,18 +20,18 @@ const oldAddresses = new Map<string, Addresses>();
 const awaited = new Set<string>();
 
 /** The relays that are about to start, and the promise of their order. */
-let openGroup: { relays: ComposeNode[]; sorted: Promise<ComposeNode[]> } | undefined;
+let openGroup: { relays: ComposeNodeInputs[]; sorted: Promise<ComposeNodeInputs[]> } | undefined;
 
 /** The longest wait for the other relays. After an error, Pulumi may never ask for them. */
 const GROUP_WAIT_MS = 5000;
 
-export async function removeRelay(relay: ComposeNode, { id }: Context): Promise<void> {
+export async function removeRelay(relay: ComposeNodeInputs, { id }: Context): Promise<void> {
   awaited.add(relay.__service);
   oldAddresses.set(relay.name, await readAddresses(relay, id));
   await stopAndRemoveContainer(connectDocker().getContainer(id));
 }
 
-async function readAddresses({ networks }: ComposeNode, id: string): Promise<Addresses> {
+async function readAddresses({ networks }: ComposeNodeInputs, id: string): Promise<Addresses> {
   const { NetworkSettings } = await connectDocker().getContainer(id).inspect();
   const addresses: Addresses = {};
   for (const [network, { IPAddress }] of Object.entries(NetworkSettings.Networks)) {
@@ -42,14 +42,14 @@ async function readAddresses({ networks }: ComposeNode, id: string): Promise<Add
 }
 
 /** Whether a new relay lacks an address of its predecessor, as when a lower address was free. */
-export async function hasMoved(relay: ComposeNode, id: string): Promise<boolean> {
+export async function hasMoved(relay: ComposeNodeInputs, id: string): Promise<boolean> {
   const addresses = await readAddresses(relay, id);
   const old = Object.entries(oldAddresses.get(relay.name) ?? {});
   return old.some(([network, address]) => addresses[network] !== address);
 }
 
 /** Starts a relay, in one run of Docker Compose with the others that are being replaced. @returns the container's id */
-export async function startRelay(relay: ComposeNode, context: Context): Promise<string> {
+export async function startRelay(relay: ComposeNodeInputs, context: Context): Promise<string> {
   awaited.delete(relay.__service);
   openGroup ??= openNewGroup();
   openGroup.relays.push(relay);
@@ -72,13 +72,13 @@ export async function startRelay(relay: ComposeNode, context: Context): Promise<
 }
 
 function openNewGroup() {
-  const relays: ComposeNode[] = [];
+  const relays: ComposeNodeInputs[] = [];
   const countAwaited = () => Promise.resolve(awaited.size);
   const close = async () => {
     await poll(countAwaited, (count) => count === 0, { everyMs: 10, withinMs: GROUP_WAIT_MS });
     awaited.clear();
     openGroup = undefined;
-    const addressesOf = ({ name }: ComposeNode) => oldAddresses.get(name) ?? {};
+    const addressesOf = ({ name }: ComposeNodeInputs) => oldAddresses.get(name) ?? {};
     return relays.sort((a, b) => compareAddresses(addressesOf(a), addressesOf(b)));
   };
   return { relays, sorted: close() };

@@ -1,5 +1,4 @@
 /** The container that publishes the ports that several sites share; see hosting/sharedProxy.ts. */
-import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { archiveOf } from "../../lib/engine/archive";
 import { connectDocker, isNotFound, ignoreNotFound } from "../../lib/engine/connect";
@@ -32,15 +31,15 @@ export interface SharedProxyInputs extends Omit<SharedSite, "network"> {
   /** Name of the container. */
   container: string;
   version: number;
-  network: { name: pulumi.Input<string>; address: string };
+  network: { name: string; address: string };
   __ports: PublishedPort[];
   /** Name of the site's balancer, which may still hold these ports. */
   __balancer: string;
   /** Image of the balancer. */
-  __image: pulumi.Input<string>;
+  __image: string;
 }
 
-interface Inputs extends pulumi.Unwrap<SharedProxyInputs> {
+interface Inputs extends SharedProxyInputs {
   /** Set if this update replaces the container, or may do so. Added by the plugin. */
   replacesProxy?: Replacement;
 }

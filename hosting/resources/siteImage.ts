@@ -4,7 +4,7 @@ import { isUnknown, type ResourceType } from "../../plugins/resourceType";
 import { pullMissing } from "../../plugins/containers/remoteImage";
 import { diffParts } from "../../plugins/diff";
 
-interface Inputs {
+export interface SiteImageInputs {
   /** Name or id. */
   name: string;
   /** Added by the plugin, because a name may have moved to another image. Absent if the engine lacks the image. */
@@ -12,7 +12,7 @@ interface Inputs {
 }
 
 /** The application's image, if the user's Pulumi program provides it. */
-export const siteImage: ResourceType<Inputs, { imageId: string }> = {
+export const siteImage: ResourceType<SiteImageInputs, { imageId: string }> = {
   async check({ name }) {
     if (isUnknown(name)) return { name };
     const imageId = await readLocalImageId(name);

@@ -1,7 +1,7 @@
 import { dockerStarter, type NodeStarter } from "../../rollout/starter";
-import { startNode, type ComposeNode } from "./composeNode";
+import { startNode, type ComposeNodeInputs } from "./composeNode";
 
-const isComposeNode = (inputs: object): inputs is ComposeNode => "service" in inputs;
+const isComposeNode = (inputs: object): inputs is ComposeNodeInputs => "service" in inputs;
 
 /** Starts the nodes of a compose file with Docker Compose, and all other nodes as the lab does. */
 export const composeStarter: NodeStarter = {

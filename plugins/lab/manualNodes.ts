@@ -12,7 +12,7 @@ import { isUnknown, toWarnOptions, type ResourceType } from "../resourceType";
 import { diffParts } from "../diff";
 
 /** The inputs, which are also the state. */
-interface ManualNodesProperties {
+export interface ManualNodesInputs {
   /** Value of the lab's label. The oldest states have none. */
   labId?: string;
   /** Id of the lab's network. Some older states have none. */
@@ -26,7 +26,7 @@ interface ManualNodesProperties {
  */
 export const defineManualNodes = (
   beforeRemoval: (containers: Docker.ContainerInfo[]) => Promise<void>,
-): ResourceType<ManualNodesProperties> => ({
+): ResourceType<ManualNodesInputs> => ({
   // Before Pulumi replaces the network, it calls `diff` with an unknown id to learn what must be deleted first. Docker
   // cannot remove a network that is in use.
   diff: (last, news) =>

@@ -1,7 +1,11 @@
 import type { ResourceType } from "../resourceType";
 
+export interface RefusalInputs {
+  reason: string;
+}
+
 /** A resource that is never created: its only purpose is to fail the update. See `failUpdate` in sdk/sites.ts. */
-export const refusalResource: ResourceType<{ reason: string }> = {
+export const refusalResource: ResourceType<RefusalInputs> = {
   check({ reason }) {
     throw new Error(reason);
   },

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { ImageIds } from "../../components/images";
-import { LabResource } from "../../plugins/labResource";
+import { LabResource, type Args } from "../../plugins/labResource";
 import type { SwarmImagesInputs } from "../resources/images";
 import type { SwarmContext } from "./service";
 
@@ -14,13 +14,13 @@ export interface SwarmImagesArgs {
  * Pulls the images on all engines. The services use the outputs of this resource, so they change only after the pull.
  * Swarm itself would stop the old task first and then pull.
  */
-export class SwarmImages extends LabResource implements ImageIds {
+export class SwarmImages extends LabResource<SwarmImagesInputs> implements ImageIds {
   declare readonly base: pulumi.Output<string>;
   declare readonly ha: pulumi.Output<string>;
   declare readonly webapp: pulumi.Output<string>;
 
   constructor(name: string, { pushed, swarm }: SwarmImagesArgs, opts: pulumi.ResourceOptions) {
-    const inputs: SwarmImagesInputs = {
+    const inputs: Args<SwarmImagesInputs> = {
       base: pushed.base,
       ha: pushed.ha,
       webapp: pushed.webapp,

@@ -6,7 +6,7 @@ import { revisionOf } from "../../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
-import { LabResource, LabComponent } from "../../plugins/labResource";
+import { LabResource, LabComponent, type Args } from "../../plugins/labResource";
 import type { ServingInputs } from "../resources/serving";
 import { createSecret, fileAt, secretFile } from "./secret";
 import { createService, type SwarmContext } from "./service";
@@ -72,14 +72,14 @@ export class SwarmLoadBalancer extends LabComponent {
       { ...child, dependsOn: nodes.rolloutDone },
     );
     const { template, settings } = declaration;
-    const inputs: ServingInputs = {
+    const inputs: Args<ServingInputs> = {
       balancer: balancer.containerName,
       balancerRun: service.run,
       runs: nodes.runs,
-      ...(Object.keys(existing.waiting).length > 0 && { waiting: existing.waiting }),
       text: renderHaproxyConfig(template, settings, serversOf(topology)),
       __proxy: { template, settings },
     };
+    if (Object.keys(existing.waiting).length > 0) inputs.waiting = existing.waiting;
     const options = { ...child, timeoutSeconds: readyTimeout };
     const config = new SwarmHaproxyConfig("SwarmHaproxyConfig", "haproxy.cfg", inputs, options);
     this.run = service.run;
@@ -88,6 +88,6 @@ export class SwarmLoadBalancer extends LabComponent {
   }
 }
 
-class SwarmHaproxyConfig extends LabResource {
+class SwarmHaproxyConfig extends LabResource<ServingInputs> {
   declare readonly text: pulumi.Output<string>;
 }

@@ -8,8 +8,8 @@ import type { App } from "../../lib/plan/app";
 import type { ContainerPlan, Role } from "../../lib/engine/containerPlan";
 import { aliasesOf, buildContainerSettings, KEY_FILE } from "../../lib/plan/containerSettings";
 import type { LabConfig } from "../../lib/settings/labConfig";
-import { LabResource } from "../../plugins/labResource";
-import type { DeepInput, SwarmServiceInputs, ServiceSpec } from "../resources/service";
+import { LabResource, type Args, type DeepInput } from "../../plugins/labResource";
+import type { SwarmServiceInputs, ServiceSpec } from "../resources/service";
 import { secretFile } from "./secret";
 
 /** What all services of a site have in common. */
@@ -39,7 +39,7 @@ export interface ServiceArgs {
   configs?: DeepInput<Docker.ConfigReference>[];
 }
 
-export class SwarmService extends LabResource {
+export class SwarmService extends LabResource<SwarmServiceInputs> {
   /** The service's id, a space, and a text that changes when its tasks are replaced. */
   declare readonly run: pulumi.Output<string>;
 }
@@ -109,24 +109,20 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
       LogDriver: { Name: settings.logDriver, Options: settings.logOpts },
     },
   };
-  const inputs: SwarmServiceInputs = {
+  const inputs: Args<SwarmServiceInputs> = {
     name: container.containerName,
     labels: identity.labels,
     spec,
     login: swarm.login,
   };
-  return new SwarmService(
-    "SwarmService",
-    container.name,
-    { ...inputs, run: undefined },
-    {
-      // In older states, the Docker provider manages the services.
-      aliases: [{ type: "docker:index/service:Service" }],
-      // An unchanged service keeps its outputs, which an older state has in plain text. `run` has a digest of the environment.
-      additionalSecretOutputs: isEnvSecret ? ["spec", "run"] : undefined,
-      ...opts,
-    },
-  );
+  return new SwarmService("SwarmService", container.name, inputs, {
+    outputs: ["run"],
+    // In older states, the Docker provider manages the services.
+    aliases: [{ type: "docker:index/service:Service" }],
+    // An unchanged service keeps its outputs, which an older state has in plain text. `run` has a digest of the environment.
+    additionalSecretOutputs: isEnvSecret ? ["spec", "run"] : undefined,
+    ...opts,
+  });
 }
 
 /** The log volume in the form of Docker's API. */

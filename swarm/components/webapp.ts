@@ -51,9 +51,15 @@ export class SwarmWebApp extends LabComponent {
         this.runs[node.name] = service.run;
       }
       const runs = Object.fromEntries(group.map((node) => [node.name, this.runs[node.name]]));
-      const inputs: ServingInputs = { balancer, runs };
       const options = { parent: this, dependsOn: previousGroup, timeoutSeconds };
-      previousGroup = [new LabResource("SwarmNodesReady", `group${i + 1}`, inputs, options)];
+      previousGroup = [
+        new LabResource<ServingInputs>(
+          "SwarmNodesReady",
+          `group${i + 1}`,
+          { balancer, runs },
+          options,
+        ),
+      ];
     }
     this.rolloutDone = running.size > 0 ? previousGroup : [];
     this.registerOutputs({});

@@ -1,6 +1,5 @@
 /** Makes the engines of a Swarm pull the lab's images. */
 import { isDeepStrictEqual } from "node:util";
-import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
@@ -15,11 +14,11 @@ type ImageName = (typeof IMAGES)[number];
 
 /** The images in the registry, and what is needed to pull them. */
 export interface SwarmImagesInputs {
-  base: pulumi.Input<string>;
-  ha: pulumi.Input<string>;
-  webapp: pulumi.Input<string>;
+  base: string;
+  ha: string;
+  webapp: string;
   __login: SwarmServiceInputs["login"];
-  __labId: pulumi.Output<string>;
+  __labId: string;
   /** Name prefix of the temporary services. */
   __prefix: string;
   __platform: string;
@@ -27,9 +26,7 @@ export interface SwarmImagesInputs {
   __constraints: string[];
 }
 
-export type SwarmImagesProperties = pulumi.Unwrap<SwarmImagesInputs>;
-
-export const swarmImages: ResourceType<SwarmImagesProperties> = {
+export const swarmImages: ResourceType<SwarmImagesInputs> = {
   /** A new login alone changes nothing, because the engines have the images already. */
   diff: (last, news) => diffParts([...IMAGES, "__constraints"], last, news),
   bookkeeping: { inputs: IMAGES, action: "pull the new images on all engines" },
@@ -68,7 +65,7 @@ const FIRST_TASK_WITHIN_MS = 10_000;
  */
 async function runJob(
   name: ImageName,
-  inputs: SwarmImagesProperties,
+  inputs: SwarmImagesInputs,
   { signal, log }: Context,
 ): Promise<string[]> {
   const { id } = await connectDocker().createService(inputs.__login, buildJobSpec(name, inputs));
@@ -94,7 +91,7 @@ async function runJob(
   return [];
 }
 
-function buildJobSpec(name: ImageName, inputs: SwarmImagesProperties) {
+function buildJobSpec(name: ImageName, inputs: SwarmImagesInputs) {
   const { __labId, __prefix, __platform, __constraints } = inputs;
   const [OS, Architecture] = __platform.split("/");
   return {

@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type * as pulumi from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
@@ -12,9 +11,6 @@ import { UNKNOWN, type ResourceType } from "../../plugins/resourceType";
 /** Time in which a Swarm removes the container of a task that has exited. */
 const REMOVAL_MS = 10_000;
 
-/** Plain data in which each part can come from a resource. */
-export type DeepInput<T> = pulumi.Input<T extends object ? { [K in keyof T]: DeepInput<T[K]> } : T>;
-
 /** What a service runs, in the terms of Docker's API. */
 export interface ServiceSpec extends Docker.ServiceSpec {
   TaskTemplate: Docker.ContainerTaskSpec & { ContainerSpec: Docker.ContainerSpec };
@@ -23,13 +19,11 @@ export interface ServiceSpec extends Docker.ServiceSpec {
 /** A Swarm service. The `lab` provider manages it, because the Docker provider cannot update its registry login. */
 export interface SwarmServiceInputs {
   name: string;
-  labels: DeepInput<Label[]>;
-  spec: DeepInput<ServiceSpec>;
+  labels: Label[];
+  spec: ServiceSpec;
   /** The registry login. Swarm stores it, because an engine can get a task at any later time. */
-  login: pulumi.Input<Docker.AuthConfig>;
+  login: Docker.AuthConfig;
 }
-
-type Inputs = pulumi.Unwrap<SwarmServiceInputs>;
 
 interface ServiceInfo {
   Version: { Index: number };
@@ -37,7 +31,7 @@ interface ServiceInfo {
   UpdateStatus?: { State: string };
 }
 
-const compared = compareInputs<Inputs>(
+const compared = compareInputs<SwarmServiceInputs>(
   { name: {}, labels: LABELS, spec: {}, login: {} },
   (property, oldValue, newValue) => {
     if (property !== "spec") return property === "name" ? "replace" : "update";
@@ -49,7 +43,7 @@ const compared = compareInputs<Inputs>(
 );
 
 /** A service of a Swarm. Nothing here waits until its tasks run; the balancers report that. */
-export const swarmService: ResourceType<Inputs, { run?: string }> = {
+export const swarmService: ResourceType<SwarmServiceInputs, { run?: string }> = {
   ...compared,
 
   diff(olds, news) {
@@ -97,7 +91,7 @@ export const swarmService: ResourceType<Inputs, { run?: string }> = {
   },
 };
 
-async function create(inputs: Inputs): Promise<string> {
+async function create(inputs: SwarmServiceInputs): Promise<string> {
   const docker = connectDocker();
   try {
     return (await docker.createService(inputs.login, toServiceSpec(inputs))).id;
@@ -114,17 +108,17 @@ async function create(inputs: Inputs): Promise<string> {
   }
 }
 
-function toServiceSpec({ name, labels, spec }: Inputs) {
+function toServiceSpec({ name, labels, spec }: SwarmServiceInputs) {
   return { ...spec, Name: name, Labels: toLabelMap(labels) };
 }
 
 /** The service's id, and a digest that changes whenever Swarm has to replace the tasks. */
-function fingerprintOf(id: string, { spec }: Inputs): string {
+function fingerprintOf(id: string, { spec }: SwarmServiceInputs): string {
   const text = JSON.stringify(spec.TaskTemplate);
   return `${id} ${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
 }
 
-async function updateService(service: Docker.Service, inputs: Inputs): Promise<void> {
+async function updateService(service: Docker.Service, inputs: SwarmServiceInputs): Promise<void> {
   const { Version, Spec } = (await service.inspect()) as ServiceInfo;
   const body = toServiceSpec(inputs);
   // Keep the counter, because any change of it would restart the tasks.

@@ -1,4 +1,3 @@
-import type * as pulumi from "@pulumi/pulumi";
 import { findLocalTaskContainer, readServices } from "../tasks";
 import { callConfigurator } from "../../lib/haproxy/client";
 import { isServing } from "../../lib/haproxy/protocol/control";
@@ -21,9 +20,9 @@ export interface ServingInputs {
   /** Name of the balancers' service. */
   balancer: string;
   /** By node name: the id of its service, a space, and a digest that changes when the node is replaced. */
-  runs: Record<string, pulumi.Input<string>>;
+  runs: Record<string, string>;
   /** A string that changes when the balancers are replaced. The update then waits for the new ones. */
-  balancerRun?: pulumi.Input<string>;
+  balancerRun?: string;
   /** Containers that are in the state but do not serve; absent if there are none. The update waits for them. */
   waiting?: ContainerNames;
   /** The rendered haproxy.cfg with the declared nodes. */
@@ -36,7 +35,7 @@ export interface ServingInputs {
 const REPLACED_WITHIN_S = 40;
 
 /** Waits for replaced nodes of a Swarm, and with `text` also for haproxy.cfg in its balancers. */
-export const swarmServing: ResourceType<pulumi.Unwrap<ServingInputs>> = {
+export const swarmServing: ResourceType<ServingInputs> = {
   diff: (last, news) => ({
     ...diffParts(["text", "balancerRun", "__proxy"], last, news),
     ...diffReplacedNodes("runs", last.runs, news.runs),

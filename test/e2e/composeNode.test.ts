@@ -18,7 +18,7 @@ import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { runInContainer } from "../../lib/engine/exec";
 import { LAB_LABEL, PROJECT_LABEL } from "../../lib/engine/labels";
 import { removeContainer } from "../../lib/engine/remove";
-import { composeNode, type ComposeNode } from "../../hosting/resources/composeNode";
+import { composeNode, type ComposeNodeInputs } from "../../hosting/resources/composeNode";
 import { composeStarter } from "../../hosting/resources/starter";
 import { startStopped } from "../../rollout/health/restart";
 import type { Context } from "../../plugins/resourceType";
@@ -58,7 +58,7 @@ afterEach(async () => {
 afterAll(() => engine.getNetwork(SITE).remove());
 
 /** The inputs of s1. Each of its secrets and configs contains the version. */
-function buildNodeInputs(version: string, keys: Service = {}): ComposeNode {
+function buildNodeInputs(version: string, keys: Service = {}): ComposeNodeInputs {
   const web = { ...IDLE, secrets: [{ source: "token" }], configs: [{ source: "page" }], ...keys };
   const model: ComposeModel = {
     name: SITE,
@@ -74,13 +74,13 @@ function buildNodeInputs(version: string, keys: Service = {}): ComposeNode {
   return { ...node, name: s1.id, labels, __service: "s1", __project: node.name, __folder: folder };
 }
 
-async function create(node: ComposeNode): Promise<string> {
+async function create(node: ComposeNodeInputs): Promise<string> {
   const created = await composeNode.apply!(node, context);
   return created!.id!;
 }
 
 /** Parks s1 and starts the next version in its place, as stop-first does. */
-async function replaceInPlace(container: ComposeNode) {
+async function replaceInPlace(container: ComposeNodeInputs) {
   const nodes = [{ name: "s1", address, hasAgent: false, container }];
   const containers = connectContainers(STEP, context, {
     nodes,

@@ -7,7 +7,7 @@ import type {
 import { formatBalancerView, parseViews } from "../../../images/ha/src/views";
 import type { ServiceTasks, Task } from "../../../swarm/tasks";
 import { readServices } from "../../../swarm/tasks";
-import { swarmImages, type SwarmImagesProperties } from "../../../swarm/resources/images";
+import { swarmImages, type SwarmImagesInputs } from "../../../swarm/resources/images";
 import { swarmService } from "../../../swarm/resources/service";
 import { listWaiting, type SwarmSnapshot } from "../../../swarm/resources/waiting";
 import { UNKNOWN, type Context } from "../../../plugins/resourceType";
@@ -254,7 +254,7 @@ describe("the status that balancers exchange", () => {
 
 describe("after a change of the registry's password", () => {
   const login = { serveraddress: "registry.test", username: "someone", password: "new" };
-  const images: SwarmImagesProperties = {
+  const images: SwarmImagesInputs = {
     base: "base@1",
     ha: "ha@1",
     webapp: "webapp@1",
@@ -318,10 +318,10 @@ describe("after a change of the registry's password", () => {
     };
     return { services, created };
   }
-  const update = (change: Partial<SwarmImagesProperties>) =>
+  const update = (change: Partial<SwarmImagesInputs>) =>
     swarmImages.apply!({ ...images, ...change }, context, images);
 
-  test.each<[string, Partial<SwarmImagesProperties>, string[], [string, string[]][]]>([
+  test.each<[string, Partial<SwarmImagesInputs>, string[], [string, string[]][]]>([
     ["a new login", { __login: { ...login, password: "newer" } }, [], []],
     ["a new balancer", { ha: "ha@2" }, ["ha"], [["ha@2", []]]],
     ["new nodes", { webapp: "webapp@2" }, ["webapp"], [["webapp@2", ["node.role==worker"]]]],

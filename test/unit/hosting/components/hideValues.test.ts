@@ -32,7 +32,7 @@ test("a preview shows images, ports, networks and mounts, and hides all values t
     "x-anything": "pa55",
     restart: null,
   };
-  const shown = await show(hideValues({ web: service }));
+  const shown = await show({ web: hideValues(service) });
   expect(JSON.stringify(shown)).not.toContain("pa55");
   expect(shown).toMatchObject({
     web: {

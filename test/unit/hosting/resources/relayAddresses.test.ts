@@ -1,5 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { startNode, type ComposeNode } from "../../../../hosting/resources/composeNode";
+import { startNode, type ComposeNodeInputs } from "../../../../hosting/resources/composeNode";
 import { composeRelay } from "../../../../hosting/resources/composeRelay";
 import { hasMoved, removeRelay, startRelay } from "../../../../hosting/resources/relayAddresses";
 import type { Context } from "../../../../plugins/resourceType";
@@ -26,7 +26,7 @@ jest.mock("../../../../hosting/resources/composeNode", () => ({ startNode: jest.
 
 jest.mock("../../../../hosting/resources/reloadProxies");
 
-const relayOf = (name: string) => ({ name, __service: name, service: {} }) as ComposeNode;
+const relayOf = (name: string) => ({ name, __service: name, service: {} }) as ComposeNodeInputs;
 const contextOf = (id: string) => ({ id, signal: new AbortController().signal }) as Context;
 
 /** Replaces both relays, and asks for the successor of `api` well before the other. */

@@ -2,7 +2,7 @@ import { DiffResponse } from "@pulumi/pulumi/proto/provider_pb";
 import {
   toRefreshedState,
   haproxyConfig,
-  type HaproxyConfigProperties,
+  type HaproxyConfigInputs,
 } from "../../../../plugins/lab/haproxyConfig";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { toDiffResponse } from "../../../../plugins/protocol";
@@ -11,7 +11,7 @@ import { LAB } from "../../../support/labConfig";
 
 const { DIFF_SOME } = DiffResponse.DiffChanges;
 
-const state: HaproxyConfigProperties = {
+const state: HaproxyConfigInputs = {
   container: "c1",
   text: "global\n",
   backends: { s1: "n1", s2: "n2" },
