@@ -9,9 +9,10 @@ import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
 import type { Context, ProviderFunction } from "../plugins/resourceType";
 import { connectContainers } from "./containers";
 import { GUARD, serviceKeyOf, type GuardRequest } from "./inputs";
-import { findWaitingStage, Session } from "./session";
+import { Session } from "./session";
 import type { ContainerIds } from "./stage";
 import type { NodeStarter } from "./starter";
+import type { WaitingStages } from "./waitingStages";
 
 /** A rollout that the guard has begun. No step expects it, so the guard also finishes it. */
 interface UnplannedRollout {
@@ -22,11 +23,14 @@ interface UnplannedRollout {
   ids: ContainerIds;
 }
 
-export function defineGuard(starter: NodeStarter): Record<string, ProviderFunction<GuardRequest>> {
+export function defineGuard(
+  stages: WaitingStages,
+  starter: NodeStarter,
+): Record<string, ProviderFunction<GuardRequest>> {
   const guards = new Map<string, ServiceGuard>();
   const guardOf = ({ step }: GuardRequest) => {
     const key = serviceKeyOf(step);
-    if (!guards.has(key)) guards.set(key, new ServiceGuard(starter));
+    if (!guards.has(key)) guards.set(key, new ServiceGuard(stages, starter));
     return guards.get(key)!;
   };
   return {
@@ -41,7 +45,10 @@ class ServiceGuard {
   private unplanned?: UnplannedRollout;
   private queue: Promise<unknown> = Promise.resolve();
 
-  constructor(private readonly starter: NodeStarter) {}
+  constructor(
+    private readonly stages: WaitingStages,
+    private readonly starter: NodeStarter,
+  ) {}
 
   /** @throws Error if the node cannot be drained safely; its container then stays */
   async removeOldContainer(request: GuardRequest, context: Context): Promise<void> {
@@ -55,11 +62,11 @@ class ServiceGuard {
     if (!step.__existing.includes(node.name)) return;
     const containers = connectContainers(step, context);
     const isTrial = await this.takeTurn(async () => {
-      const isDrained = findWaitingStage(step)?.leaving.includes(node.name);
+      const isDrained = this.stages.find(step)?.leaving.includes(node.name);
       const old = await containers.inspect(node.name);
       if (old?.isRunning && !isDrained) await this.drain(request, context);
       const current = await containers.inspect(node.name);
-      return current !== undefined && current.id === findWaitingStage(step)?.ids[node.name];
+      return current !== undefined && current.id === this.stages.find(step)?.ids[node.name];
     });
     // After Ctrl-C, Pulumi would not create the next container.
     context.signal.throwIfAborted();
@@ -78,18 +85,18 @@ class ServiceGuard {
       if (rollout.pending.size > 0) return;
       this.unplanned = undefined;
       const lastStep = { ...step, __arrived: rollout.replaced, __containers: rollout.ids };
-      const session = await Session.open(lastStep, context);
+      const session = await Session.open(this.stages, lastStep, context);
       await session.finish();
     });
   }
 
   /** Runs the stage that the node's step has not run. */
   private async drain({ node, step }: GuardRequest, context: Context): Promise<void> {
-    const hasBegun = findWaitingStage(step) !== undefined;
+    const hasBegun = this.stages.find(step) !== undefined;
     const trial = { ...step.__spares!, starter: this.starter };
     // A rollout that has begun already has its spare nodes.
     const needsTrial = !hasBegun || trial.inPlace;
-    const session = await Session.open(step, context, needsTrial ? trial : undefined);
+    const session = await Session.open(this.stages, step, context, needsTrial ? trial : undefined);
     await session.drainGroup([node.name]);
     if (!hasBegun) this.unplanned = { pending: new Set(), replaced: [], ids: {} };
     this.unplanned?.pending.add(node.name);

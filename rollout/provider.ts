@@ -7,12 +7,19 @@ import { isUnknown, type Changes, type Context, type ResourceType } from "../plu
 import { checkImage, listSpares } from "./containers";
 import type { GroupProperties, SpareNodesInputs, TrialInputs } from "./inputs";
 import { listServing } from "./phases";
-import { findWaitingStage, resumeAfterPublish, Session } from "./session";
+import { Session } from "./session";
 import { namesOf, type RolloutTools } from "./stage";
 import type { NodeStarter } from "./starter";
+import type { WaitingStages } from "./waitingStages";
 
-/** The resource for one group of nodes. It prepares their replacement, which Pulumi then carries out. */
+/**
+ * The resource for one group of nodes. It prepares their replacement, which Pulumi then carries out.
+ *
+ * Every node that has a container waits for its step. So if the group gets a new version, the step drains all its
+ * existing nodes, and never has to predict which of them Pulumi will replace.
+ */
 export const defineRollingStep = (
+  stages: WaitingStages,
   starter: NodeStarter,
 ): ResourceType<GroupProperties, { done: string }> => ({
   diff(last, news) {
@@ -28,63 +35,51 @@ export const defineRollingStep = (
   bookkeeping: { inputs: ["versions"], action: "drain a group of nodes for the new version" },
 
   async apply(news, context, last) {
-    const isNew = hasNewVersion(last, news);
-    if (isNew && news.__spares) announceTrial(news.__spares, context);
-    if (isNew || news.surplus) {
-      const trial = news.__spares && { ...news.__spares, starter };
-      if (isNew && trial) await checkImage(trial);
-      const session = await Session.open(news, context, trial);
-      const tools = session.connect(context.signal);
-      const surplus = await restoreParked(Object.keys(news.surplus ?? {}), tools);
-      if (isNew || (await areOnlyServing(surplus, tools))) {
-        const isGroupLeaving = isNew || trial?.inPlace;
-        await session.drainGroup(isGroupLeaving ? [...news.__existing, ...surplus] : surplus, last);
-      } else {
-        await tools.traffic.drain(surplus);
-      }
-      await tools.containers.removeDrained(surplus);
-      if (surplus.length > 0) tools.logInfo(`removed ${surplus.join(", ")}`, true);
+    const isNew = hasNewVersion(last, news, stages);
+    if (!isNew && !news.surplus) return { done: last ? randomUUID() : "" };
+
+    const trial = news.__spares && { ...news.__spares, starter };
+    if (isNew && trial) {
+      announceTrial(trial, context);
+      await checkImage(trial);
     }
+    const session = await Session.open(stages, news, context, trial);
+    const tools = session.connect(context.signal);
+    const surplus = await restoreParked(Object.keys(news.surplus ?? {}), tools);
+    const wholeGroup = [...news.__existing, ...surplus];
+    if (isNew) {
+      await session.drainGroup(wholeGroup, last);
+    } else if (await areOnlyServing(surplus, tools)) {
+      await session.drainGroup(trial?.inPlace ? wholeGroup : surplus, last);
+    } else {
+      await tools.traffic.drain(surplus);
+    }
+    await tools.containers.removeDrained(surplus);
+    if (surplus.length > 0) tools.logInfo(`removed ${surplus.join(", ")}`, true);
     return { done: last || isNew ? randomUUID() : "" };
   },
 });
 
 /** The last resource of a rollout. Once all nodes serve, it removes spare nodes and stops the original containers. */
-export const spareNodes: ResourceType<Unwrap<SpareNodesInputs>> = {
-  diff: (last, news) => ({
-    ...(hasStepRun(last.__steps, news.__steps) ? { __steps: "update" } : {}),
-    ...(news.left.length > 0 ? { left: "update" } : {}),
-    ...(news.former ? { former: "update" } : {}),
-  }),
+export const defineSpareNodes = (
+  stages: WaitingStages,
+): ResourceType<Unwrap<SpareNodesInputs>> => ({
+  diff(last, news) {
+    const changes: Changes = {};
+    if (hasStepRun(last.__steps, news.__steps)) changes.__steps = "update";
+    if (news.left.length > 0) changes.left = "update";
+    if (news.former) changes.former = "update";
+    return changes;
+  },
+
   bookkeeping: { inputs: [], action: "wait until all nodes serve, and remove any spare nodes" },
 
   async apply(news, context) {
-    const isInProgress = findWaitingStage(news) || (await listSpares(news)).length > 0;
+    const isInProgress = stages.find(news) !== undefined || (await listSpares(news)).length > 0;
     if (!isInProgress && !news.former) return;
-    const session = await Session.open(news, context);
+    const session = await Session.open(stages, news, context);
     if (isInProgress) await session.finish();
     if (news.former) await session.migrate(news.former);
-  },
-};
-
-/** Wraps the haproxy.cfg resource, so that its update counts as the phase `publish` of a migration. */
-export const withPublishPhase = <Inputs extends { backends: Record<string, string> }>(
-  haproxyConfig: ResourceType<Inputs>,
-): ResourceType<Inputs> => ({
-  ...haproxyConfig,
-
-  async apply(news, context, last) {
-    const ids = Object.values(news.backends);
-    try {
-      await haproxyConfig.apply!(news, context, last);
-    } catch (error) {
-      return resumeAfterPublish(
-        ids,
-        context.signal.aborted ? "interruption" : "failure",
-        error as Error,
-      );
-    }
-    await resumeAfterPublish(ids, "success", undefined, context.signal);
   },
 });
 
@@ -99,11 +94,13 @@ function announceTrial({ inPlace, nodes, warning }: TrialInputs, { log }: Contex
  * Whether a step has run since the last update. Scaling adds and removes steps, which does not count: a new step has
  * work only if it follows one that has, or if its nodes are missing from the state.
  */
-const hasStepRun = (last: string[] = [], results: string[]): boolean =>
-  isUnknown(results) ||
-  results.some((result, i) =>
-    i < last.length ? result !== last[i] : result && !isUnknown(result),
-  );
+function hasStepRun(last: string[] = [], results: string[]): boolean {
+  if (isUnknown(results)) return true;
+  return results.some((result, i) => {
+    if (i < last.length) return result !== last[i];
+    return Boolean(result) && !isUnknown(result);
+  });
+}
 
 /** Names of the nodes whose version has changed. In a preview, the versions can be unknown. */
 function listChangedVersions(last: GroupProperties, { versions }: GroupProperties): string[] {
@@ -114,11 +111,15 @@ function listChangedVersions(last: GroupProperties, { versions }: GroupPropertie
  * Whether the step prepares its whole group for a new version. Step N always has node N, so scaling and regrouping
  * cannot hide a new version from it. If Pulumi replaces a node although this is false, guard.ts drains the node.
  */
-function hasNewVersion(last: GroupProperties | undefined, news: GroupProperties): boolean {
+function hasNewVersion(
+  last: GroupProperties | undefined,
+  news: GroupProperties,
+  stages: WaitingStages,
+): boolean {
   if (news.unrecorded) return true;
   if (last) return listChangedVersions(last, news).length > 0;
   // A new step has no version to compare with, so it follows the step before it.
-  return findWaitingStage(news) !== undefined && news.__existing.length > 0;
+  return stages.find(news) !== undefined && news.__existing.length > 0;
 }
 
 /**

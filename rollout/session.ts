@@ -1,63 +1,20 @@
-/** Connects the stages of a rollout to the engine, and holds each stage that waits for Pulumi between two calls. */
-import { startBalancer } from "./balancer";
-import { startStopped } from "./health/restart";
+/** Decides which stage a call from Pulumi runs, and connects it to the engine and the balancer. */
 import type { Context } from "../plugins/resourceType";
+import { startBalancer } from "./balancer";
 import { connectContainers, listSpares, type TrialContainers } from "./containers";
-import { containerNameOf, serviceKeyOf, type StepProperties } from "./inputs";
-import type { PhaseOutcome } from "./machine";
+import { startStopped } from "./health/restart";
+import { containerNameOf, type StepProperties } from "./inputs";
+import type { Stage } from "./machine";
 import { connectOriginals } from "./originals";
+import type { Connect } from "./run";
 import { namesOf, type StageState } from "./stage";
-import { runStage, type Connect, type Resume } from "./run";
 import { connectTraffic, NO_TRAFFIC } from "./traffic";
-
-interface WaitingStage {
-  state: StageState;
-  resume: Resume;
-  cancelOnExit: () => void;
-}
-
-/** The stages that wait for Pulumi, at most one for each service. */
-const waiting = new Map<string, WaitingStage>();
-
-/** The stage of a service that has drained its nodes, and waits until Pulumi has replaced them. */
-export const findWaitingStage = (step: StepProperties) => waiting.get(serviceKeyOf(step))?.state;
-
-async function resume(key: string, ...args: Parameters<Resume>): Promise<void> {
-  const stage = waiting.get(key);
-  waiting.delete(key);
-  stage?.cancelOnExit();
-  await stage?.resume(...args);
-}
-
-/**
- * Continues the stages that wait for the configuration of a balancer.
- *
- * @param ids the container ids of the balancer's nodes
- * @throws `cause`, if there is one, extended by the reports of the recoveries
- */
-export async function resumeAfterPublish(
-  ids: string[],
-  outcome: PhaseOutcome,
-  cause?: Error,
-  signal?: AbortSignal,
-) {
-  let failure = cause;
-  const affected = [...waiting].filter(([, { state }]) =>
-    Object.values(state.ids).some((id) => ids.includes(id)),
-  );
-  // The service that visitors open comes first. If it takes back the balancer's ports, the other services must follow.
-  for (const [key] of affected.reverse()) {
-    const result = failure && outcome === "success" ? "failure" : outcome;
-    await resume(key, result, failure, signal).catch((error: Error) => {
-      failure = error;
-    });
-  }
-  if (failure) throw failure;
-}
+import type { WaitingStages } from "./waitingStages";
 
 /** One call from Pulumi for a resource of a rollout. */
 export class Session {
   private constructor(
+    private readonly stages: WaitingStages,
     private readonly step: StepProperties,
     private readonly context: Context,
     private readonly hasBalancer: boolean,
@@ -66,6 +23,7 @@ export class Session {
 
   /** Starts a stopped balancer, because without its checks a broken version would replace all nodes. */
   static async open(
+    stages: WaitingStages,
     step: StepProperties,
     context: Context,
     trial?: TrialContainers,
@@ -73,7 +31,7 @@ export class Session {
     // In a migration, the original containers hold the balancer's ports. A failed start is not an error, because a port
     // conflict can be the very reason why this update replaces the balancer.
     const started = startBalancer(step.balancer, context, !step.__isMigration);
-    return new Session(step, context, await started.catch(() => false), trial);
+    return new Session(stages, step, context, await started.catch(() => false), trial);
   }
 
   readonly connect: Connect = (signal) => {
@@ -98,44 +56,45 @@ export class Session {
    */
   async drainGroup(leaving: string[], previous = this.step): Promise<void> {
     const { hasBalancer, step, trial } = this;
-    const common = { ...(await this.prepare()), leaving, previousHealth: previous.__health };
+    const state = await this.prepare("next group");
+    state.leaving = leaving;
+    state.previousHealth = previous.__health;
     // Without a balancer or running nodes, there are no visitors who could notice a broken version.
-    if (!hasBalancer || !trial || trial.nodes.length === 0) {
-      return this.run({ ...common, stage: "next group" });
-    }
+    if (!hasBalancer || !trial || trial.nodes.length === 0) return this.run(state);
+
     const listTrialNodes = (port: number) =>
       trial.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
-    const arriving = listTrialNodes(step.__appPort);
-    if (!trial.inPlace) return this.run({ ...common, stage: "start-first", arriving, ids: {} });
-
-    // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
-    const { declared, serving } = common.before;
-    const undeclared = listTrialNodes(previous.__appPort).filter(
-      ({ name }) => leaving.includes(name) && !namesOf(declared).includes(name),
-    );
-    return this.run({
-      ...common,
-      stage: "stop-first",
-      arriving,
-      ids: {},
-      before: { declared: [...declared, ...undeclared], serving },
-      isAdopted: trial.isAdopted,
-    });
+    state.stage = trial.inPlace ? "stop-first" : "start-first";
+    state.arriving = listTrialNodes(step.__appPort);
+    state.ids = {};
+    if (trial.inPlace) {
+      state.isAdopted = trial.isAdopted;
+      // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
+      const { declared, serving } = state.before;
+      const undeclared = listTrialNodes(previous.__appPort).filter(
+        ({ name }) => leaving.includes(name) && !namesOf(declared).includes(name),
+      );
+      state.before = { declared: [...declared, ...undeclared], serving };
+    }
+    await this.run(state);
   }
 
   /** Runs the last stage: the replaced nodes take over from the spare nodes. */
   async finish(): Promise<void> {
-    const common = await this.prepare();
-    await this.run({ ...common, stage: "last stage", leaving: common.existingSpares });
+    const state = await this.prepare("last stage");
+    state.leaving = state.existingSpares;
+    await this.run(state);
   }
 
   /** @param originals names of the containers of `docker compose up` */
   async migrate(originals: string[]): Promise<void> {
-    await this.run({ ...(await this.prepare()), stage: "migration", leaving: [], originals });
+    const state = await this.prepare("migration");
+    state.originals = originals;
+    await this.run(state);
   }
 
-  /** Collects the fields that all stages share. Starts the nodes of earlier stages, so that they can be verified. */
-  private async prepare() {
+  /** Starts the nodes of earlier stages, and returns a stage that verifies them and in which no node leaves. */
+  private async prepare(stage: Stage): Promise<StageState> {
     const { context, step } = this;
     const { containers, traffic } = this.connect(context.signal);
     const names = namesOf(step.__arrived);
@@ -145,17 +104,10 @@ export class Session {
     await startStopped(Object.fromEntries(containerNames), context);
     const [before, existingSpares] = await Promise.all([traffic.view(), listSpares(step)]);
     const { __arrived: arriving, __containers: ids, __health: previousHealth } = step;
-    return { arriving, ids, before, existingSpares, previousHealth };
+    return { stage, arriving, ids, leaving: [], before, existingSpares, previousHealth };
   }
 
-  /** Runs a stage. Pulumi's call for this stage also shows that the previous stage has succeeded. */
-  private async run(state: StageState): Promise<void> {
-    const { context, step } = this;
-    const key = serviceKeyOf(step);
-    await resume(key, "success");
-    const next = await runStage(state, this.connect, context.signal);
-    if (!next) return;
-    const cancelOnExit = context.onExit(() => resume(key, "interruption"));
-    waiting.set(key, { state, resume: next, cancelOnExit });
+  private run(state: StageState): Promise<void> {
+    return this.stages.run(this.step, state, this.connect, this.context);
   }
 }

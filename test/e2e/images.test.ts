@@ -23,6 +23,7 @@ import { siteImage } from "../../hosting/resources/siteImage";
 import type { Context } from "../../plugins/resourceType";
 import { composeStarter } from "../../hosting/resources/starter";
 import { defineRollingStep } from "../../rollout/provider";
+import { WaitingStages } from "../../rollout/waitingStages";
 import { LAB } from "../support/labConfig";
 import { Registry } from "../support/registry";
 
@@ -186,7 +187,8 @@ describe("after a manual build has taken over the tag of an image in the state",
       __containers: {},
       __spares: { nodes: [{ name: "s1", container }], ...order },
     };
-    await expect(defineRollingStep(composeStarter).apply!(step as never, context)).rejects.toThrow(
+    const rollingStep = defineRollingStep(new WaitingStages(), composeStarter);
+    await expect(rollingStep.apply!(step as never, context)).rejects.toThrow(
       /was removed during the update.* No node was replaced\. To try again: npx pulumi up$/,
     );
   });

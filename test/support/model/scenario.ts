@@ -1,9 +1,7 @@
 /** A site and its stack in memory, with the starting states and the changes that the model test combines. */
-import { composeStarter } from "../../../hosting/resources/starter";
 import { PREVIOUS } from "../../../lib/engine/labels";
 import { DEFAULTS, type LabConfig } from "../../../lib/settings/labConfig";
 import { splitIntoGroups } from "../../../rollout/groups";
-import { defineGuard } from "../../../rollout/guard";
 import { ModelSite, type Behaviour } from "./site";
 import { refresh, Update, type State, type UpdateOptions } from "./stack";
 
@@ -44,8 +42,7 @@ export class Scenario {
 
   async up(interruption?: Interruption): Promise<Update> {
     const { config, flags, image, site } = this;
-    const functions = defineGuard(composeStarter);
-    const update = new Update(this.state, { config: { ...config }, image, functions, ...flags });
+    const update = new Update(this.state, { config: { ...config }, image, ...flags });
     this.flags = {};
     let changeCount = 0;
     site.onChange = () => {

@@ -7,8 +7,9 @@ import declareSite from "../../../index";
 import { ignoreNotFound } from "../../../lib/engine/connect";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import { container } from "../../../plugins/containers/container";
-import { labProvider } from "../../../plugins/lab/main";
-import type { Context, ProviderFunction, ResourceType } from "../../../plugins/resourceType";
+import { defineLabProvider } from "../../../plugins/lab/main";
+import type { ServerOptions } from "../../../plugins/pluginServer";
+import type { Context, ResourceType } from "../../../plugins/resourceType";
 
 type Values = Record<string, unknown>;
 
@@ -26,7 +27,7 @@ interface Recorded extends Resource {
 /** The types that take part in a rollout. All others only record their inputs. */
 const REAL_TYPES = /:(Container|ComposeNode|HaproxyConfig|Identity|RollingStep|SpareNodes)$/;
 
-function findType(token: string): ResourceType<object> {
+function findType(token: string, labProvider: ServerOptions): ResourceType<object> {
   if (!REAL_TYPES.test(token)) return {};
   return token.startsWith("docker:") ? container : labProvider.resources[token];
 }
@@ -45,8 +46,6 @@ export interface UpdateOptions {
   replace?: string[];
   /** The names for `--target`. */
   target?: string[];
-  /** The functions of a newly started `lab` provider. */
-  functions: Record<string, ProviderFunction>;
 }
 
 /** Pulumi's state, by URN. */
@@ -67,10 +66,13 @@ const buildContext = (resource: Resource & { id?: string }): Context => ({
 
 /** `pulumi refresh`, for the containers. */
 export async function refresh(state: State): Promise<void> {
+  const provider = defineLabProvider();
   for (const [urn, recorded] of state) {
     const { inputs, type } = recorded;
     if (!/:(Container|ComposeNode)$/.test(type)) continue;
-    const read = await findType(type).read!(inputs, buildContext(recorded)).catch(ignoreNotFound);
+    const read = await findType(type, provider).read!(inputs, buildContext(recorded)).catch(
+      ignoreNotFound,
+    );
     if (!read) {
       state.delete(urn);
       continue;
@@ -86,6 +88,7 @@ export class Update {
   readonly errors: string[] = [];
   /** The names of the resources that the update has created, changed or deleted. */
   readonly changed: string[] = [];
+  private readonly provider = defineLabProvider();
   private readonly cancellation = new AbortController();
   private readonly exitHandlers = new Set<() => Promise<unknown>>();
   private readonly resourceOptions = new Map<string, pulumi.CustomResourceOptions>();
@@ -146,7 +149,10 @@ export class Update {
       return { outputs: Object.fromEntries(resources) };
     }
     try {
-      await this.options.functions[token](args as never, this.openContext({ name: "", type: "" }));
+      await this.provider.functions![token](
+        args as never,
+        this.openContext({ name: "", type: "" }),
+      );
       return {};
     } catch (error) {
       // The SDK expects a gRPC error.
@@ -168,7 +174,7 @@ export class Update {
 
   private async reconcile(resource: Resource, declared: Values): Promise<void> {
     const urn = urnOf(resource);
-    const type = findType(resource.type);
+    const type = findType(resource.type, this.provider);
     const old = this.state.get(urn);
     const inputs = toPlain((await type.check?.(declared, old?.inputs, resource.name)) ?? declared);
     if (!old) return this.create(resource, inputs);
@@ -207,7 +213,11 @@ export class Update {
   private async save(resource: Resource, inputs: Values, old?: Recorded): Promise<void> {
     const { name, type } = resource;
     const last = old && { ...old.outputs, ...old.inputs };
-    const applied = await findType(type).apply?.(inputs, this.openContext(old ?? resource), last);
+    const applied = await findType(type, this.provider).apply?.(
+      inputs,
+      this.openContext(old ?? resource),
+      last,
+    );
     const { id = old?.id ?? name, ...outputs } = toPlain({ ...inputs, ...applied });
     if (type.endsWith("Image"))
       outputs.repoDigest = name === "webapp" ? this.options.image : "sha256:ha";
@@ -216,7 +226,9 @@ export class Update {
   }
 
   private async delete(old: Recorded): Promise<void> {
-    await findType(old.type).delete?.(old.outputs, this.openContext(old)).catch(ignoreNotFound);
+    await findType(old.type, this.provider)
+      .delete?.(old.outputs, this.openContext(old))
+      .catch(ignoreNotFound);
     this.changed.push(old.name);
   }
 

@@ -1,8 +1,11 @@
 import { composeStarter } from "../../../hosting/resources/starter";
-import { defineRollingStep, spareNodes } from "../../../rollout/provider";
+import { defineRollingStep, defineSpareNodes } from "../../../rollout/provider";
+import { WaitingStages } from "../../../rollout/waitingStages";
 import { UNKNOWN } from "../../../plugins/resourceType";
 
-const rollingStep = defineRollingStep(composeStarter);
+const stages = new WaitingStages();
+const rollingStep = defineRollingStep(stages, composeStarter);
+const spareNodes = defineSpareNodes(stages);
 const versions = { s1: "a", s2: "b" };
 const old = {
   balancer: "ha",

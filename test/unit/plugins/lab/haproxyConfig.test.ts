@@ -1,15 +1,31 @@
 import { DiffResponse } from "@pulumi/pulumi/proto/provider_pb";
 import {
   toRefreshedState,
-  haproxyConfig,
+  defineHaproxyConfig,
   type HaproxyConfigInputs,
 } from "../../../../plugins/lab/haproxyConfig";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { toDiffResponse } from "../../../../plugins/protocol";
-import { UNKNOWN } from "../../../../plugins/resourceType";
+import { UNKNOWN, type Context } from "../../../../plugins/resourceType";
+import type { StepProperties } from "../../../../rollout/inputs";
+import type { RolloutTools, StageState } from "../../../../rollout/stage";
+import { WaitingStages } from "../../../../rollout/waitingStages";
+import { toNode } from "../../../support/fakeSite";
 import { LAB } from "../../../support/labConfig";
 
+jest.mock("../../../../lib/haproxy/client", () => ({
+  callConfigurator: () => Promise.resolve({ done: true }),
+}));
+jest.mock("../../../../lib/engine/connect", () => ({
+  connectDocker: () => ({
+    getContainer: () => ({ inspect: () => Promise.resolve({ State: { Running: true } }) }),
+    listContainers: () => Promise.resolve([]),
+  }),
+}));
+
 const { DIFF_SOME } = DiffResponse.DiffChanges;
+const stages = new WaitingStages();
+const haproxyConfig = defineHaproxyConfig(stages);
 
 const state: HaproxyConfigInputs = {
   container: "c1",
@@ -85,4 +101,45 @@ test.each([
   expect(toRefreshedState(before, { declared: state.text, expected, live: expected })).toEqual(
     before,
   );
+});
+
+describe("in a migration", () => {
+  const originals = {
+    probe: jest.fn(),
+    visit: jest.fn(),
+    stop: jest.fn(),
+    confirm: jest.fn(),
+    restore: jest.fn(),
+    listRunning: () => Promise.resolve([]),
+  };
+  const traffic = { view: () => Promise.resolve({ declared: [], serving: [] }) };
+  const tools = { originals, traffic, logInfo: jest.fn() } as unknown as RolloutTools;
+  const log = jest.fn();
+  const { signal } = new AbortController();
+  const onExit = () => () => undefined;
+  const context = { log, onExit, signal, timeoutSeconds: 120 } as unknown as Context;
+
+  beforeEach(async () => {
+    jest.clearAllMocks();
+    const migration = {
+      stage: "migration",
+      arriving: [toNode("s1"), toNode("s2")],
+      ids: state.backends,
+      originals: ["shop-web-1"],
+    } as StageState;
+    await stages.run({ balancer: "ha" } as StepProperties, migration, () => tools, context);
+  });
+
+  test("the verdict follows the confirmation", async () => {
+    originals.confirm.mockImplementation(() => void log("confirmed"));
+    await haproxyConfig.apply!(state, context);
+    expect(log.mock.calls).toEqual([["confirmed"], ["info", "Done. All nodes are healthy."]]);
+  });
+
+  test("a revert has no verdict", async () => {
+    originals.confirm.mockRejectedValue(new Error("the proxy returns 502"));
+    await expect(haproxyConfig.apply!(state, context)).rejects.toThrow("the proxy returns 502");
+    expect(originals.restore).toHaveBeenCalledWith(["shop-web-1"]);
+    expect(log).not.toHaveBeenCalled();
+  });
 });
