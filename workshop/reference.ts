@@ -3,7 +3,6 @@ import { readFileSync, writeFileSync } from "node:fs";
 import type { Setting } from "../lib/settings/settingKinds";
 import { SETTINGS } from "../lib/settings/settings";
 import { COMMANDS, loadCommand } from "../tools/cli/commands";
-import { ALL_KINDS, KINDS, listUnsupported, TARGETS, type Scope } from "../tools/cli/scope";
 import { formatMarkdownTable } from "../tools/cli/table";
 
 const settings: [key: string, Setting<unknown>][] = Object.entries(SETTINGS);
@@ -51,12 +50,7 @@ export function regenerateTables(text: string): string {
     ]);
   const keys = [formatKeyTable(false), "Only for a Swarm:", formatKeyTable(true)].join("\n\n");
   const withKeys = replacePart(text, "lib/settings/settings.ts", keys);
-  const commands = [
-    formatCommandTable(false),
-    "Only in a clone:",
-    formatCommandTable(true),
-    formatLegend(),
-  ];
+  const commands = [formatCommandTable(false), "Only in a clone:", formatCommandTable(true)];
   return replacePart(withKeys, "the files of the commands", commands.join("\n\n"));
 }
 
@@ -64,31 +58,8 @@ export function regenerateTables(text: string): string {
 function formatCommandTable(isCloneOnly: boolean): string {
   const rows = Object.entries(COMMANDS)
     .filter(([, file]) => /\/workshop\/\w+\.ts$/.test(file) === isCloneOnly)
-    .map(([name]) => [
-      `\`${name}\``,
-      loadCommand(name).about,
-      ...formatScopeCells(loadCommand(name)),
-    ]);
-  return toTable([["Command", "Effect", "Supports", "May change"], ...rows]);
-}
-
-function formatScopeCells(scope: Scope): string[] {
-  const unsupported = listUnsupported(scope);
-  const supported = ALL_KINDS.filter((kind) => !unsupported.includes(kind));
-  const kinds = unsupported.length === 0 ? "all" : supported.join(", ");
-  return [
-    scope.supports === "independent" ? "needs no site" : kinds,
-    scope.touches.join(", ") || "nothing",
-  ];
-}
-
-/** Explains the words in the columns of {@link formatScopeCells}. */
-function formatLegend(): string {
-  const list = (words: Record<string, string>) =>
-    Object.entries(words)
-      .map(([word, meaning]) => `\`${word}\` (${meaning})`)
-      .join(", ");
-  return `Kinds of project: ${list(KINDS)}.\n\nWhat a command may change: ${list(TARGETS)}.`;
+    .map(([name]) => [`\`${name}\``, loadCommand(name).about]);
+  return toTable([["Command", "Effect"], ...rows]);
 }
 
 /** A URL would make the column too wide, so the setting's description explains such a default instead. */

@@ -292,7 +292,7 @@ test("an upgrade of scaling-lab reaches the server", async () => {
     {},
     folder,
   );
-  await runSection("Update scaling-lab");
+  for (const command of commandsIn(join(checkout, "docs/upgrading.md"))) await runCommand(command);
   expect(await read()).toBe("fifth\na note\nAlice\n");
 });
 
