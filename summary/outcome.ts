@@ -1,4 +1,5 @@
 /** The verdict at the end of an update. */
+import { compareNames } from "../lib/text/compareNames";
 import { formatList } from "../lib/text/formatList";
 import { listReplaced } from "../plugins/diff";
 
@@ -33,7 +34,3 @@ export function formatOutcome(last: Serving | undefined, next: Serving): string 
     .map(([verb, changed]) => `${verb} ${formatList(changed)}`);
   return `Done: ${clauses.join("; ") || "replaced no node"}. ${health}`;
 }
-
-/** Sorts s2 before s10. */
-export const compareNames = (a: string, b: string): number =>
-  a.localeCompare(b, "en", { numeric: true });

@@ -1,8 +1,8 @@
 /** What Pulumi's state records of the last update, for comparing a preview with it. */
 import type { StackState } from "../lib/plan/stackState";
+import { compareNames } from "../lib/text/compareNames";
 import { parseUrn } from "../plugins/protocol";
 import type { FileSources } from "./files";
-import { compareNames } from "./outcome";
 import type { SettingSources } from "./sources";
 
 interface RecordedSources {

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import Handlebars from "handlebars";
 import type { HealthCheck } from "../settings/version";
 import { suffixOf } from "../settings/nodeName";
+import { compareNames } from "../text/compareNames";
 import type { ProxySettings } from "./proxySettings";
 
 /** One server of the backend `nodes`, or of another service's backend such as `nodes.api`. */
@@ -17,15 +18,13 @@ export interface ProxyNode {
 /** Valid names of manually added nodes (RFC 1123 labels). A name is also used as an HAProxy server and in /nodes. */
 export const NODE_NAME = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
-const naturally = new Intl.Collator("en", { numeric: true });
-
 /** Sorts the nodes in natural order: s2 before s10. The nodes of other services, such as api.1, come last. */
 export function sortNodes<T extends { name: string }>(nodes: readonly T[]): T[] {
   return [...nodes].sort(
     ({ name: a }, { name: b }) =>
-      naturally.compare(suffixOf(a), suffixOf(b)) ||
-      naturally.compare(a, b) ||
-      // The collator considers s1 and s01 equal. Their order must not depend on the input.
+      compareNames(suffixOf(a), suffixOf(b)) ||
+      compareNames(a, b) ||
+      // `compareNames` considers s1 and s01 equal. Their order must not depend on the input.
       (a < b ? -1 : 1),
   );
 }
