@@ -2,7 +2,7 @@
 import { serversOf } from "../plan/topology";
 import { connectDocker } from "../engine/connect";
 import { runInContainer } from "../engine/exec";
-import { withoutServers } from "../haproxy/configLines";
+import type { ProxySettings } from "../haproxy/proxySettings";
 import { renderHaproxyConfig, renderUsers } from "../haproxy/render";
 import { locateError, locateLines, readTemplate, TEMPLATE } from "../haproxy/template";
 import type { DeclaredLab, Host } from "./host";
@@ -27,8 +27,8 @@ export async function checkTemplate(
     return [locateError((error as Error).message)];
   }
   if (!host) return [];
-  // HAProxy has accepted the current file, and a change of the server lines alone needs no new check.
-  if (withoutServers(text) === withoutServers(host.recorded.haproxyConfig ?? "")) return [];
+  // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.
+  if (isRenderedFrom(host.recorded.haproxyConfig ?? "", readTemplate(), proxy)) return [];
   const balancer = host.containers.find(
     ({ name, own, state }) => name === containerName && own && state === "running",
   );
@@ -43,6 +43,17 @@ export async function checkTemplate(
   return exitCode === 1
     ? [formatHaproxyErrors(stderr, config.haproxyLines, locateLines(render))]
     : [];
+}
+
+/**
+ * Whether a haproxy.cfg is the result of this template and these settings, for the nodes that it lists. The whole text
+ * is compared, so an edit of a custom `server` line or of the template's counts as a difference.
+ */
+export function isRenderedFrom(text: string, template: string, settings: ProxySettings): boolean {
+  const nodes = [...text.matchAll(/^ +server (\S+) (\S+):(\d+) guid /gm)].map(
+    ([, name, address, port]) => ({ name, address, port: Number(port) }),
+  );
+  return renderHaproxyConfig(template, settings, nodes) === text;
 }
 
 /** Skips the check if the balancer has stopped in the meantime. The configurator validates the file again anyway. */
