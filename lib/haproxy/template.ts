@@ -45,7 +45,7 @@ export function locateLines(render: (template: string) => string): (string | und
   const lines = readLines();
   // Handlebars removes a line that has only a tag such as {{#if}}, so such a line must not get a marker.
   const marked = lines.map(({ text }, index) =>
-    /^\{\{[#/^].*\}\}$|^\{\{else\}\}$/.test(text) ? text : `${text}#@${index}`,
+    /^\{\{([#/^]|else\b).*\}\}$/.test(text) ? text : `${text}#@${index}`,
   );
   const rendered = render(joinLines(marked)).split("\n");
   return rendered.map((line) => lines[Number(/#@(\d+)$/.exec(line)?.[1])]?.location);

@@ -191,7 +191,7 @@ test("refresh shows a manually scaled or removed service, and up --refresh repai
 
 test("a changed template never closes the ports of two engines at the same time", async () => {
   await swarm.startWith(4);
-  const template = "lib/haproxy/parts/process.hbs";
+  const template = "lib/haproxy/parts/defaults.hbs";
   const undo = swarm.lab.edit(template, "timeout queue 5s", "timeout queue 6s");
   expect(await preview("--diff")).toMatch(/^ *\+ +timeout queue 6s$/m);
   const results = await reportLoad(() => swarm.lab.up());

@@ -14,7 +14,7 @@ test("only the servers of the backend are listed, in the order of the file", () 
   ).toEqual([]);
 });
 
-const [s1, s2] = two.trimEnd().split("\n").slice(-2);
+const [s1, s2] = two.split("\n").filter((line) => line.startsWith("  server s"));
 const onSwarm = [2, 3].map((nodeCount) => renderFor({ ...SWARM_LAB, nodeCount }));
 
 test.each<[string, string, string, boolean]>([

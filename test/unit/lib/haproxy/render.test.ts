@@ -12,7 +12,8 @@ import {
   renderUsers,
   sortNodes,
 } from "../../../../lib/haproxy/render";
-import { locateError, locateLines, readTemplate } from "../../../../lib/haproxy/template";
+import { splitCustomSections } from "../../../../lib/haproxy/customSections";
+import { locateError, locateLines, readTemplate, TEMPLATE } from "../../../../lib/haproxy/template";
 import { renderFor } from "../../../support/render";
 import { LAB, SWARM_LAB } from "../../../support/labConfig";
 
@@ -79,6 +80,49 @@ describe("haproxy.cfg", () => {
   });
 });
 
+const SCREEN_LINES = 40;
+
+test.each([
+  ["the template", readFileSync(TEMPLATE, "utf8")],
+  ["haproxy.cfg for two nodes", renderFor({ ...LAB, nodeCount: 2 })],
+  ["haproxy.cfg for three nodes", renderFor({ ...LAB, nodeCount: 3 })],
+])(
+  "%s has the frontend, the algorithm, the health check and the servers on one screen",
+  (_, text) => {
+    const lines = text.split("\n").map((line) => line.trim());
+    const first = lines.findIndex((line) => /^(frontend|backend|listen) /.test(line));
+    const screen = lines.slice(first, first + SCREEN_LINES);
+    const essentials = [
+      "frontend localnodes",
+      "bind :",
+      "default_backend nodes",
+      "backend nodes",
+      "balance ",
+      "option httpchk",
+      "http-check send ",
+      "http-check expect ",
+      "default-server check ",
+    ];
+    expect(essentials.filter((start) => !screen.some((line) => line.startsWith(start)))).toEqual(
+      [],
+    );
+    const isNode = (line: string) => /^server .* guid /.test(line);
+    expect(screen.filter(isNode)).toEqual(lines.filter(isNode));
+    expect(screen.some(isNode)).toBe(true);
+  },
+);
+
+test("custom settings override the backend's settings, and apply to its servers", () => {
+  const ownLines = splitCustomSections("backend\n  retry-on none\n  default-server weight 5");
+  const text = renderHaproxyConfig(readTemplate(), { ...proxy, ownLines }, [node("s1")]);
+  expect(text.match(/(?<=^ {2})(retry-on \S+|default-server weight|server s1)/gm)).toEqual([
+    "retry-on conn-failure",
+    "retry-on none",
+    "default-server weight",
+    "server s1",
+  ]);
+});
+
 test("the order of the nodes does not change the file", () => {
   const nodes = ["s1", "s01", "s2", "s10"].map(node);
   const render = (list: typeof nodes) => renderHaproxyConfig(readTemplate(), proxy, list);
@@ -110,14 +154,14 @@ test("an error of Handlebars or HAProxy is located in the file of the template t
     /^lib\/haproxy\/haproxy.cfg.hbs:\d+: "nothing" not/,
   );
   expect(broken("  timeout queue 5s")).toMatch(
-    /^lib\/haproxy\/parts\/process.hbs:\d+: "nothing" not/,
+    /^lib\/haproxy\/parts\/defaults.hbs:\d+: "nothing" not/,
   );
 
   const render = (text: string) => renderHaproxyConfig(text, proxy, [node("s1"), node("s2")]);
   const locations = locateLines(render);
   const lines = render(template).split("\n");
   expect(locations).toHaveLength(lines.length);
-  const files = { "  timeout queue 5s": "parts/process.hbs", "backend nodes": "haproxy.cfg.hbs" };
+  const files = { "  timeout queue 5s": "parts/defaults.hbs", "backend nodes": "haproxy.cfg.hbs" };
   for (const [line, file] of Object.entries(files)) {
     const [name, number] = locations[lines.indexOf(line)]!.split(":");
     expect(name).toBe(`lib/haproxy/${file}`);
@@ -126,8 +170,17 @@ test("an error of Handlebars or HAProxy is located in the file of the template t
   }
 });
 
+test("lines are located correctly after an `else if` of the template", () => {
+  const settings = { ...proxy, health: { ...proxy.health, intervalMs: 2000 } };
+  const render = (text: string) => renderHaproxyConfig(text, settings, [node("s1")]);
+  expect(locateLines(render)).toHaveLength(render(readTemplate()).split("\n").length);
+});
+
 test("the frontend can use the number of nodes", () => {
-  const text = readTemplate().replace("frontend localnodes\n", "$&  # {{nodes.length}} nodes\n");
+  const text = readTemplate().replace(
+    "  default_backend nodes\n",
+    "$&  # {{nodes.length}} nodes\n",
+  );
   expect(renderHaproxyConfig(text, proxy, [node("s1"), node("s2")])).toContain("  # 2 nodes\n");
 });
 
