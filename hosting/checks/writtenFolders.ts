@@ -3,10 +3,10 @@
  * change in such a folder would count as a new version of the application.
  */
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { listSharedMounts } from "../compose/sharedData";
-import { decodeText } from "../../lib/text/decodeText";
+import { parseDockerfile, readDockerfile } from "../../lib/engine/dockerfile";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
 import { isStray } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../compose/buildContexts";
@@ -22,23 +22,34 @@ export interface WrittenFolder {
 
 /** Skips folders that git tracks, which hold source files, and folders that the Dockerfile copies by name. */
 export function listWrittenFolders(app: Sources): WrittenFolder[] {
-  const mounts = Object.entries(app.compose?.model.services ?? {}).flatMap(
-    ([service, definition]) =>
-      listSharedMounts(definition)
-        .filter(({ type, source }) => type === "bind" && isFolder(source))
-        .map(({ source }) => ({ service, source })),
-  );
-  const folders = listContexts(app).flatMap((files) =>
-    mounts
-      .map(({ service, source }) => ({ service, path: relative(files.folder, source), files }))
-      .filter(({ path }) => path !== "" && !path.startsWith(".."))
-      .filter(({ path }) => !readIgnored(files).has(path))
-      .filter(({ path }) => !isCopied(path, files) && !isTracked(join(files.folder, path))),
-  );
-  const keyOf = ({ path, files }: WrittenFolder) => join(findIgnoreFile(files), path);
-  // Several services can mount the same folder. It is listed once, with the first of them.
-  const unique = new Map(folders.reverse().map((folder) => [keyOf(folder), folder]));
-  return [...unique.values()].reverse();
+  const mounts = listMountedFolders(app);
+  const folders = new Map<string, WrittenFolder>();
+  for (const files of listContexts(app)) {
+    for (const { service, source } of mounts) {
+      const path = relative(files.folder, source);
+      if (path === "" || path.startsWith("..") || readIgnored(files).has(path)) continue;
+      if (isCopied(path, files) || isTracked(join(files.folder, path))) continue;
+      // Several services can mount the same folder. It is listed once, with the first of them.
+      const key = join(findIgnoreFile(files), path);
+      if (!folders.has(key)) folders.set(key, { service, path, files });
+    }
+  }
+  return [...folders.values()];
+}
+
+interface MountedFolder {
+  service: string;
+  source: string;
+}
+
+function listMountedFolders(app: Sources): MountedFolder[] {
+  const mounts: MountedFolder[] = [];
+  for (const [service, definition] of Object.entries(app.compose?.model.services ?? {})) {
+    for (const { type, source } of listSharedMounts(definition)) {
+      if (type === "bind" && isFolder(source)) mounts.push({ service, source });
+    }
+  }
+  return mounts;
 }
 
 /** A missing path counts as a folder, because Docker creates one there. */
@@ -46,9 +57,9 @@ const isFolder = (path: string) => !existsSync(path) || statSync(path).isDirecto
 
 /** Whether a build would fail without a folder, because a line such as `COPY uploads /uploads` names it. */
 function isCopied(path: string, { dockerfile }: BuildFiles): boolean {
-  const text = existsSync(dockerfile) ? decodeText(readFileSync(dockerfile)) : "";
-  const lines = text.replace(/\\\r?\n/g, " ").matchAll(/^[ \t]*(?:COPY|ADD)[ \t]+(.+)$/gim);
-  const names = [...lines].flatMap(([, words]) => words.split(/[\s",[\]]+/));
+  const { instructions } = parseDockerfile(readDockerfile(dockerfile));
+  const copies = instructions.filter(({ name }) => name === "COPY" || name === "ADD");
+  const names = copies.flatMap(({ words }) => words);
   return names.some((name) => `${name.replace(/^\.?\//, "")}/`.startsWith(`${path}/`));
 }
 

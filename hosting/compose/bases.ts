@@ -1,7 +1,7 @@
 /** The base images of the builds in a compose file. */
-import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { listBases } from "../../lib/engine/baseImages";
+import { readDockerfile } from "../../lib/engine/dockerfile";
 import { imageOf, mapValues, type Build, type ComposeModel } from "./model";
 
 /** BuildKit's prefix for an additional context that is an image. */
@@ -13,8 +13,7 @@ export function readDockerfileOf({
   dockerfile = "Dockerfile",
   dockerfile_inline,
 }: Build): string {
-  const path = resolve(context, dockerfile);
-  return dockerfile_inline ?? (existsSync(path) ? readFileSync(path, "utf8") : "");
+  return dockerfile_inline ?? readDockerfile(resolve(context, dockerfile));
 }
 
 /** The names of the images from which a build starts or copies. */

@@ -2,7 +2,7 @@
 import { isLoopback } from "../../lib/engine/address";
 import { listBasesOf } from "./bases";
 import { listServiceDependencies, type ComposeModel, type Port, type Service } from "./model";
-import { listInstructions, startsProxy } from "../frontProxy/dockerfile";
+import { findFinalStage, startsProxy } from "../frontProxy/dockerfile";
 
 /** Builds a pattern for the last part of an image name, without the tag. */
 const matchImageName = (names: string) => new RegExp(`(^|[/-])(${names})$`);
@@ -164,8 +164,7 @@ export function baseOf({ build, image = "" }: Service): string {
 
 /** Like {@link baseOf}, but for a build with several base images, the one of its final stage. */
 export function finalBaseOf(service: Service): string {
-  const from = listInstructions(service).find(({ name }) => name === "FROM")?.args ?? "";
-  return baseOf(service) || withoutTag(from.replace(/--\S+\s+|\s.*/g, ""));
+  return baseOf(service) || withoutTag(findFinalStage(service)?.image ?? "");
 }
 
 const withoutTag = (image: string) => image.replace(/@.*$/, "").replace(/:[^:/]*$/, "");

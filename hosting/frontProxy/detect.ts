@@ -13,14 +13,18 @@ export interface DetectedProxy {
 }
 
 /** The images that the balancer can replace, with the mounts and commands that change nothing but their configuration. */
-const REPLACEABLE: [image: RegExp, options: RegExp][] = [
-  [/(^|\/)nginx(-unprivileged)?$/, /^(\/etc\/nginx(\/.*)?|nginx -g '?daemon off;'?)$/],
-  [
-    /(^|\/)caddy$/,
-    /^(\/etc\/caddy(\/.*)?|\/data|\/config|caddy run|--config \/etc\/caddy\/Caddyfile|--adapter caddyfile)$/,
-  ],
+const REPLACEABLE: { image: RegExp; harmlessOption: RegExp }[] = [
+  {
+    image: /(^|\/)nginx(-unprivileged)?$/,
+    harmlessOption: /^(\/etc\/nginx(\/.*)?|nginx -g '?daemon off;'?)$/,
+  },
+  {
+    image: /(^|\/)caddy$/,
+    harmlessOption:
+      /^(\/etc\/caddy(\/.*)?|\/data|\/config|caddy run|--config \/etc\/caddy\/Caddyfile|--adapter caddyfile)$/,
+  },
   // The reader checks Traefik's flags.
-  [/(^|\/)traefik$/, /^(\/var\/run\/docker\.sock|traefik|--.*)$/],
+  { image: /(^|\/)traefik$/, harmlessOption: /^(\/var\/run\/docker\.sock|traefik|--.*)$/ },
 ];
 
 /** The instructions of a Dockerfile that change nothing in a proxy's image except its configuration. */
@@ -32,20 +36,23 @@ const HARMLESS_INSTRUCTION =
  *
  * @param replaced the proxy that `init` chose to replace; it stays replaced even if the balancer's port changes
  */
-export const findFrontProxies = (
+export function findFrontProxies(
   model: ComposeModel,
   web: string,
   httpPort: number,
   replaced = "",
-) =>
-  Object.fromEntries(
-    Object.entries(model.services).flatMap(([name, service]): [string, string[]][] => {
-      if (name === replaced) return [[name, []]];
-      const hasHttpPort = findPublished(service)?.published === String(httpPort);
-      const proxy = hasHttpPort ? readProxy(model, name) : undefined;
-      return proxy?.service === web ? [[name, proxy.extras]] : [];
-    }),
-  );
+): Record<string, string[]> {
+  const proxies: Record<string, string[]> = {};
+  for (const [name, service] of Object.entries(model.services)) {
+    if (name === replaced) {
+      proxies[name] = [];
+    } else if (findPublished(service)?.published === String(httpPort)) {
+      const proxy = readProxy(model, name);
+      if (proxy?.service === web) proxies[name] = proxy.extras;
+    }
+  }
+  return proxies;
+}
 
 /** The model without the proxies that only forward requests, because the balancer does their job. */
 export function withoutReplacedProxies(
@@ -76,14 +83,15 @@ export function findReplaced(
 /** Returns undefined if the balancer never replaces a service with this image. */
 export function readProxy(model: ComposeModel, name: string): DetectedProxy | undefined {
   const service = model.services[name];
-  const [, harmlessOption] = REPLACEABLE.find(([image]) => image.test(baseOf(service))) ?? [];
+  const base = baseOf(service);
+  const harmlessOption = REPLACEABLE.find(({ image }) => image.test(base))?.harmlessOption;
   if (!harmlessOption) return undefined;
 
   const { obstacles, replacement, upstreams } = readProxyConfig(model, name);
   const [first] = upstreams;
   const instructions = listInstructions(service).map((step) => ({
     place: step.place,
-    text: `${step.name} ${step.args}`,
+    text: [step.name, ...step.flags, step.args].join(" "),
   }));
   const extras: ProxyLine[] = [
     ...instructions.filter(({ text }) => !HARMLESS_INSTRUCTION.test(text)),
@@ -114,14 +122,12 @@ function listComposeOptions(model: ComposeModel, name: string): ProxyLine[] {
       listServiceDependencies(model, key).includes(name) ||
       address.test(JSON.stringify(others[key])),
   );
-  return [
-    ...(command?.join(" ").split(/ (?=--)/) ?? []),
-    ...mounts,
-    ...(entrypoint ? ["entrypoint"] : []),
+  const options = [...(command?.join(" ").split(/ (?=--)/) ?? []), ...mounts];
+  if (entrypoint) options.push("entrypoint");
+  for (const key of Object.keys(networks)) {
     // Other projects can use the proxy too.
-    ...Object.keys(networks).flatMap((key) =>
-      model.networks![key].external ? `networks:${key}` : [],
-    ),
-    ...callers.map((key) => `used-by:${key}`),
-  ].map((text) => ({ place: name, text }));
+    if (model.networks![key].external) options.push(`networks:${key}`);
+  }
+  for (const caller of callers) options.push(`used-by:${caller}`);
+  return options.map((text) => ({ place: name, text }));
 }

@@ -1,33 +1,37 @@
 /** Reads what a Dockerfile reveals about a proxy. */
 import { relative, resolve } from "node:path";
+import {
+  findStage,
+  parseDockerfile,
+  type Instruction,
+  type Stage,
+} from "../../lib/engine/dockerfile";
 import { readDockerfileOf } from "../compose/bases";
 import type { Service } from "../compose/model";
 
-export interface Instruction {
+export interface PlacedInstruction extends Instruction {
+  /** Such as `proxy/Dockerfile:3`. */
   place: string;
-  /** In upper case, such as `COPY`. */
-  name: string;
-  args: string;
+}
+
+/** The stage that becomes a service's image; undefined for a prebuilt image. */
+export function findFinalStage({ build }: Service): Stage | undefined {
+  if (!build) return undefined;
+  const { stages } = parseDockerfile(readDockerfileOf(build));
+  const target = build.target ? findStage(stages, build.target) : undefined;
+  return target ?? stages.at(-1);
 }
 
 /** The instructions that make a service's image: those of its final stage, and of the stages on which that is based. */
-export function listInstructions({ build }: Service): Instruction[] {
+export function listInstructions(service: Service): PlacedInstruction[] {
+  const { build } = service;
   if (!build) return [];
   const file = relative("", resolve(build.context, build.dockerfile ?? "Dockerfile"));
-  const text = readDockerfileOf(build);
-  const stages = new Map<string, Instruction[]>();
-  let stage: Instruction[] = [];
-  for (const match of text.matchAll(/^[ \t]*([a-z]+)[ \t]+((?:\\\r?\n|.)*)/gim)) {
-    const name = match[1].toUpperCase();
-    const args = match[2].replace(/\\\r?\n/g, " ").trim();
-    if (name === "FROM") {
-      const [base, , alias = ""] = args.replace(/--\S+\s+/g, "").split(/\s+/);
-      stage = [...(stages.get(base) ?? [])];
-      stages.set(alias, stage);
-    }
-    stage.push({ place: `${file}:${text.slice(0, match.index).split("\n").length}`, name, args });
-  }
-  return (build.target && stages.get(build.target)) || stage;
+  const instructions = findFinalStage(service)?.instructions ?? [];
+  return instructions.map((instruction) => ({
+    ...instruction,
+    place: `${file}:${instruction.line}`,
+  }));
 }
 
 /** The entrypoint and the command of a service, without quotes. Each is empty if the base image sets it. */

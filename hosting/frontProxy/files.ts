@@ -99,15 +99,14 @@ export class ProxyFiles {
 
   private addCopied(service: Service): void {
     let workdir = "/";
-    for (const { args, name, place } of listInstructions(service)) {
+    for (const { args, copiesFrom, name, place, words } of listInstructions(service)) {
       if (name === "WORKDIR") workdir = posix.resolve(workdir, args);
       if (name !== "COPY" && name !== "ADD") continue;
-      const words = args.split(/[\s",[\]]+/).filter((word) => word && !word.startsWith("--"));
-      const target = words.pop() ?? "";
+      const target = words.at(-1) ?? "";
       const path = posix.resolve(workdir, target);
-      for (const word of words) {
+      for (const word of words.slice(0, -1)) {
         const source = resolve(service.build!.context, `./${word}`);
-        const entry = args.includes("--from=") ? { place } : toEntry(source);
+        const entry = copiesFrom.length > 0 ? { place } : toEntry(source);
         // Docker copies a file into the target if the image has a folder there.
         const isIntoFolder = /(\/|^\.|\.d|\/(nginx|caddy|templates|sites-enabled))$/.test(target);
         const isInside = isIntoFolder && !isFolder(entry);

@@ -1,9 +1,9 @@
 /** Builds images with `docker build`. */
-import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { listBases, pullAgain } from "./baseImages";
 import { connectDocker } from "./connect";
 import { runDocker } from "./dockerCli";
+import { readDockerfile } from "./dockerfile";
 import type { BuildFiles } from "./dockerignore";
 
 export interface BuildOptions {
@@ -49,25 +49,20 @@ export async function buildImage(
   const { name, args = {}, secrets = {}, labels = {}, isFresh, signal, warn } = options;
   const { platform, target, network, addHosts } = options;
   if (isFresh) {
-    const bases = listBases(readFileSync(dockerfile, "utf8"), args);
+    const bases = listBases(readDockerfile(dockerfile), args);
     await pullAgain(bases, { built: options.built, platform, signal, warn });
   }
-  const optionalFlags = Object.entries({ platform, target, network, "add-host": addHosts });
-  const cliArgs = [
-    "build",
-    "--progress=plain",
-    `--tag=${name}`,
-    `--file=${dockerfile}`,
-    ...optionalFlags.flatMap(([flag, values]) =>
-      [values || []].flat().map((value) => `--${flag}=${value}`),
-    ),
-    ...(isFresh ? ["--no-cache"] : []),
-    // Values are passed in the environment where possible, because all users can see the arguments of a process.
-    ...Object.entries(args).map(([name, value]) => formatBuildArg(name, value)),
-    ...Object.keys(secrets).map((id) => `--secret=id=${id},env=${id}`),
-    ...Object.entries(labels).map(([label, value]) => `--label=${label}=${value}`),
-    resolve(folder),
-  ];
+  const cliArgs = ["build", "--progress=plain", `--tag=${name}`, `--file=${dockerfile}`];
+  if (platform) cliArgs.push(`--platform=${platform}`);
+  if (target) cliArgs.push(`--target=${target}`);
+  if (network) cliArgs.push(`--network=${network}`);
+  for (const host of addHosts ?? []) cliArgs.push(`--add-host=${host}`);
+  if (isFresh) cliArgs.push("--no-cache");
+  // Values are passed in the environment where possible, because all users can see the arguments of a process.
+  for (const [arg, value] of Object.entries(args)) cliArgs.push(formatBuildArg(arg, value));
+  for (const id of Object.keys(secrets)) cliArgs.push(`--secret=id=${id},env=${id}`);
+  for (const [label, value] of Object.entries(labels)) cliArgs.push(`--label=${label}=${value}`);
+  cliArgs.push(resolve(folder));
   const env = {
     ...process.env,
     ...Object.fromEntries(Object.entries(args).filter(([arg]) => !CLI_VARIABLES.includes(arg))),

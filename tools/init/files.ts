@@ -2,6 +2,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
+import {
+  evaluateVariables,
+  expandVariables,
+  parseDockerfile,
+  type Instruction,
+} from "../../lib/engine/dockerfile";
 import { PUBLIC_SALT } from "../../lib/settings/passphrase";
 import { STATE } from "../setup/paths";
 import type { DerivedSettings } from "../../hosting/migration/deriveSettings";
@@ -88,23 +94,16 @@ export const wrapForTerminal = (text: string): string =>
  * variable with a default.
  */
 export function listExposed(dockerfile: string): number[] {
-  const settings = [...dockerfile.matchAll(/^[ \t]*(?:ENV|ARG)[ \t]+(.+)$/gim)];
-  const variables = new Map(
-    settings.flatMap(([, text]) =>
-      [...text.matchAll(/(\w+)[= \t]["']?(\d+)\b/g)].map(([, name, value]) => [name, value]),
-    ),
-  );
-  const findPorts = (text: string) =>
-    [...text.matchAll(/^[ \t]*EXPOSE[ \t]+(.+)$/gim)]
-      .flatMap(([, ports]) => ports.trim().split(/\s+/))
-      .map((port) =>
-        port.replace(
-          /\$\{?(\w+)(?::?-(\d+))?\}?/,
-          (match, name: string, fallback?: string) => variables.get(name) ?? fallback ?? match,
-        ),
-      )
+  const { instructions } = parseDockerfile(dockerfile);
+  const values = evaluateVariables(instructions);
+  const findPorts = (searched: Instruction[]) =>
+    searched
+      .filter(({ name }) => name === "EXPOSE")
+      .flatMap(({ words }) => words)
+      .map((port) => expandVariables(port, values))
       .filter((port) => /^\d+(\/tcp)?$/i.test(port))
       .map((port) => parseInt(port));
-  const inLastStage = findPorts(dockerfile.split(/^[ \t]*FROM[ \t]/im).at(-1)!);
-  return [...new Set(inLastStage.length > 0 ? inLastStage : findPorts(dockerfile))];
+  const lastStage = instructions.findLastIndex(({ name }) => name === "FROM");
+  const inLastStage = findPorts(instructions.slice(lastStage + 1));
+  return [...new Set(inLastStage.length > 0 ? inLastStage : findPorts(instructions))];
 }

@@ -118,7 +118,7 @@ function read(model: ComposeModel, name: string): Reading {
 function hasDefaultSite(service: Service, files: ProxyFiles): boolean {
   const [main] = files.list(/^\/etc\/nginx\/nginx\.conf/);
   if (main && !files.read(main).text.includes("conf.d")) return false;
-  const commands = listInstructions(service).map(({ args }) => args);
+  const commands = listInstructions(service).flatMap(({ args }) => args.split(/\r?\n/));
   const replaced = /^\/etc\/nginx(\/conf\.d)?\/?$|conf\.d\/\*$|\/default\.conf(\.template)?$/;
   return ![...files.targets, ...commands, ...files.list(NGINX_FILES)].some((text) =>
     replaced.test(text),

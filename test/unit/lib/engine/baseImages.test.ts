@@ -15,6 +15,18 @@ test.each<[string, string, Record<string, string>, string[]]>([
   ["a default", 'ARG DEBIAN="debian:12"\nFROM ${DEBIAN}', {}, ["debian:12"]],
   ["an argument", "ARG DEBIAN=debian:12\nFROM ${DEBIAN}", { DEBIAN: "own" }, ["own"]],
   ["a tag", "ARG TAG\nFROM node:${TAG:-24}-slim", {}, ["node:24-slim"]],
+  [
+    "a default with a variable",
+    "ARG V=24 OS=slim\nARG I=node:$V-$OS\nFROM $I",
+    {},
+    ["node:24-slim"],
+  ],
+  ["an argument of a stage", "ARG V=24\nFROM a\nARG V=20\nFROM node:$V", {}, ["a", "node:24"]],
+  ["a comment", "FROM node\n# COPY --from=old /a /", {}, ["node"]],
+  ["a heredoc", "FROM python\nRUN python <<EOF\nfrom os import path\nEOF", {}, ["python"]],
+  ["an option of a command", "FROM caddy\nCMD caddy reverse-proxy --from=shop", {}, ["caddy"]],
+  ["a trigger", "FROM scratch\nONBUILD COPY --from=tools /a /", {}, ["tools"]],
+  ["a continued line", "FROM \\\n  node AS build\nFROM build", {}, ["node"]],
 ])("a Dockerfile with %s", (_what, text, args, expected) => {
   expect(listBases(text, args)).toEqual(expected);
 });
