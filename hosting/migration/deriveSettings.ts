@@ -1,7 +1,7 @@
 /** Derives settings from a compose file, so that visitors find the site at the same address after the migration. */
 import { relative } from "node:path";
 import { findDatabaseFolder } from "../compose/app";
-import type { ComposeModel } from "../compose/model";
+import type { ComposeModel, Port } from "../compose/model";
 import { listSharedMounts } from "../compose/sharedData";
 import { countReplicas } from "../compose/stopped";
 import { readProxy } from "../frontProxy/detect";
@@ -44,107 +44,156 @@ export function deriveSiteSettings(
   chosenService?: string,
   defaultAddress = ALL_ADDRESSES,
 ): DerivedSite {
-  if (chosenService)
-    return deriveServiceSettings(
-      model,
-      findProxyOf(model, chosenService) ?? chosenService,
-      chosenService,
-      defaultAddress,
-    );
-  const entry = chooseWebService(model, true);
-  if ("candidates" in entry) {
-    const choices = entry.candidates.map((name) => chooseBehindProxy(model, name));
-    const candidates = choices.flatMap((choice) =>
-      "service" in choice ? choice.service : choice.candidates,
-    );
-    const proxy = entry.candidates.find((_, i) => "candidates" in choices[i]);
-    return {
-      ...proposeChoice(model, [...new Set(candidates)], defaultAddress),
-      ...(proxy && { proxy }),
-    };
+  if (chosenService) {
+    const entry = findProxyOf(model, chosenService) ?? chosenService;
+    return deriveServiceSettings(model, entry, chosenService, defaultAddress);
   }
-  const chosen = chooseBehindProxy(model, entry.service);
-  if ("service" in chosen)
-    return deriveServiceSettings(model, entry.service, chosen.service, defaultAddress);
-  return { settings: {}, notes: [], candidates: chosen.candidates, proxy: entry.service };
+
+  const entry = chooseWebService(model, true);
+  if ("service" in entry) {
+    const chosen = chooseBehindProxy(model, entry.service);
+    if ("service" in chosen) {
+      return deriveServiceSettings(model, entry.service, chosen.service, defaultAddress);
+    }
+    return { settings: {}, notes: [], candidates: chosen.candidates, proxy: entry.service };
+  }
+
+  const candidates = new Set<string>();
+  let proxy: string | undefined;
+  for (const name of entry.candidates) {
+    const choice = chooseBehindProxy(model, name);
+    if ("service" in choice) {
+      candidates.add(choice.service);
+    } else {
+      for (const candidate of choice.candidates) candidates.add(candidate);
+      proxy ??= name;
+    }
+  }
+  const proposal = proposeChoice(model, [...candidates], defaultAddress);
+  if (proxy) proposal.proxy = proxy;
+  return proposal;
 }
 
-/**
- * @param entry the service whose port visitors connect to
- * @param name the service that the nodes run: `entry` itself, or a service behind it
- */
+/** How visitors reach a service under Docker Compose. */
+interface Access {
+  /** The service whose port visitors connect to. */
+  entry: string;
+  /** The service that the nodes run: `entry` itself, or a service behind it. */
+  name: string;
+  /** Whether `entry` is a proxy that only passes requests on, so that the balancer takes its place. */
+  replacesProxy: boolean;
+  /** The HTTP port that the balancer takes over, if there is one. */
+  port?: Port;
+  /** The mappings of that port. A compose file names a port once for each of its addresses. */
+  bindings: Port[];
+  /** The other TCP ports that the service keeps. */
+  otherPorts: Port[];
+  /** The port on which the service listens, if the compose file or the proxy says so. */
+  appPort?: number;
+  /** The path under which the proxy serves each service. */
+  paths: Map<string, string>;
+}
+
+function findAccess(model: ComposeModel, entry: string, name: string): Access {
+  const proxy = readProxy(model, entry);
+  const { targets } = listTargets(model, entry);
+  const behind = targets.find(({ service }) => service === name);
+  const replacesProxy =
+    behind !== undefined && proxy?.extras.length === 0 && proxy.service === name;
+
+  const front = model.services[replacesProxy ? entry : name];
+  const tcpPorts = (front.ports ?? []).filter(isTcp);
+  const published = findPublished(front) ?? tcpPorts.find((mapping) => mapping.published);
+  const port = published && !isTls(published) ? published : undefined;
+  const bindings = tcpPorts.filter(
+    (mapping) => mapping.published === port?.published && mapping.target === port?.target,
+  );
+  const otherPorts = replacesProxy ? [] : listOtherPorts(front);
+  return {
+    entry,
+    name,
+    replacesProxy,
+    port,
+    bindings,
+    otherPorts: otherPorts.filter((mapping) => isTcp(mapping) && !bindings.includes(mapping)),
+    appPort: behind?.port ?? port?.target ?? findLabelledPort(model, name),
+    paths: new Map(targets.map(({ path = "", service }) => [service, path])),
+  };
+}
+
 function deriveServiceSettings(
   model: ComposeModel,
   entry: string,
   name: string,
   defaultAddress: string,
 ): DerivedSite {
-  const proxy = readProxy(model, entry);
-  const { targets } = listTargets(model, entry);
-  const behind = targets.find(({ service }) => service === name);
-  const isReplaced = behind !== undefined && proxy?.extras.length === 0 && proxy.service === name;
-  const paths = new Map(targets.map(({ path = "", service }) => [service, path]));
-  const service = model.services[name];
-  const front = isReplaced ? model.services[entry] : service;
-  const published =
-    findPublished(front) ?? front.ports?.find((port) => isTcp(port) && port.published);
-  const port = published && !isTls(published) ? published : undefined;
-  // A compose file names a port once for each of its addresses.
-  const bindings = (front.ports ?? []).filter(
-    (mapping) =>
-      isTcp(mapping) && mapping.published === port?.published && mapping.target === port?.target,
-  );
-  const otherPorts = isReplaced
-    ? []
-    : listOtherPorts(service).filter((mapping) => !bindings.includes(mapping) && isTcp(mapping));
-  const { notes: addressNotes, publishAddress } = joinAddresses(bindings, defaultAddress);
-  const replicas = deriveNodeCount(model, [name]);
-  const kept = {
-    ...replicas.settings,
-    ...(port && {
-      httpPort: Number(port.published),
-      publishAddress,
-      // Visitors must not be able to bypass the balancer.
-      ...(!isLoopback(publishAddress) && { nodePorts: 0 }),
-    }),
-    ...(otherPorts.length > 0 && { keepPorts: true }),
-  };
-  const keptSettings = Object.entries(kept).map(([key, value]) => `${key} ${value}`);
-  const directPort = isReplaced ? findPublished(service) : undefined;
-  const appPort = behind?.port ?? port?.target ?? findLabelledPort(model, name);
+  const access = findAccess(model, entry, name);
+  const { appPort, replacesProxy, port, paths } = access;
+  const settings: DerivedSettings = { appService: name };
+  if (appPort && appPort !== findWebPort(model.services[name])) settings.appPort = appPort;
+  if (replacesProxy) settings.replacedProxy = entry;
+  if (entry !== name && !port) settings.publishAddress = "127.0.0.1";
+
+  const kept = keepComposeSettings(model, access, defaultAddress);
   return {
-    settings: {
-      appService: name,
-      ...(appPort && findWebPort(service) !== appPort && { appPort }),
-      ...(isReplaced && { replacedProxy: entry }),
-      ...(entry !== name && !port && { publishAddress: "127.0.0.1" }),
-      ...kept,
-    },
+    settings: { ...settings, ...kept.settings },
     notes: [
-      ...(keptSettings.length > 0 ? [`As with Docker Compose: ${keptSettings.join(", ")}`] : []),
-      ...addressNotes,
-      ...replicas.notes,
-      ...(isReplaced
-        ? [
-            `The balancer takes the place of ${entry}, which only passes requests on to ${name}.`,
-            `It neither limits nor buffers uploads. If ${name} runs gunicorn, one slow visitor can block it. To prevent that:
-  npx pulumi config set --path appEnv.GUNICORN_CMD_ARGS -- --threads=8`,
-          ]
-        : []),
-      ...(otherPorts.some(isTls)
-        ? [
-            `${name} keeps handling HTTPS itself. For these visitors, ${name} sees the address of ha-relay.`,
-          ]
-        : []),
-      ...(directPort ? [`The port ${directPort.published} of ${name} closes.`] : []),
-      ...(entry !== name && !isReplaced
-        ? [
-            `${entry} keeps its ports and certificates. Behind it, the balancer serves ${name}: appService ${name}`,
-          ]
-        : []),
+      ...kept.notes,
+      ...explainAccess(model, access),
       ...proposeRoutes(model, [entry, name], paths),
     ],
   };
+}
+
+/** The settings that keep the number of containers and the ports as they are. */
+function keepComposeSettings(
+  model: ComposeModel,
+  { name, port, bindings, otherPorts }: Access,
+  defaultAddress: string,
+): DerivedSite {
+  const addresses = joinAddresses(bindings, defaultAddress);
+  const replicas = deriveNodeCount(model, [name]);
+  const settings = { ...replicas.settings };
+  if (port) {
+    settings.httpPort = Number(port.published);
+    settings.publishAddress = addresses.publishAddress;
+    // Visitors must not be able to bypass the balancer.
+    if (!isLoopback(addresses.publishAddress)) settings.nodePorts = 0;
+  }
+  if (otherPorts.length > 0) settings.keepPorts = true;
+
+  const listed = Object.entries(settings).map(([key, value]) => `${key} ${value}`);
+  const summary = `As with Docker Compose: ${listed.join(", ")}`;
+  return { settings, notes: [summary, ...addresses.notes, ...replicas.notes] };
+}
+
+/** Tells the user what becomes of the proxy and of the service's other ports. */
+function explainAccess(
+  model: ComposeModel,
+  { entry, name, replacesProxy, otherPorts }: Access,
+): string[] {
+  const notes: string[] = [];
+  if (replacesProxy) {
+    notes.push(
+      `The balancer takes the place of ${entry}, which only passes requests on to ${name}.`,
+      `It neither limits nor buffers uploads. If ${name} runs gunicorn, one slow visitor can block it. To prevent that:
+  npx pulumi config set --path appEnv.GUNICORN_CMD_ARGS -- --threads=8`,
+    );
+    const directPort = findPublished(model.services[name]);
+    if (directPort) notes.push(`The port ${directPort.published} of ${name} closes.`);
+    return notes;
+  }
+  if (otherPorts.some(isTls)) {
+    notes.push(
+      `${name} keeps handling HTTPS itself. For these visitors, ${name} sees the address of ha-relay.`,
+    );
+  }
+  if (entry !== name) {
+    notes.push(
+      `${entry} keeps its ports and certificates. Behind it, the balancer serves ${name}: appService ${name}`,
+    );
+  }
+  return notes;
 }
 
 /** The result if the user still has to choose among the candidates. */
