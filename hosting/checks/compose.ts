@@ -5,7 +5,7 @@ import { serviceOf } from "../compose/containers";
 import { listWritable } from "../compose/sharedData";
 import { nameOf } from "../../lib/engine/containerName";
 import { containersOf } from "../../lib/plan/topology";
-import { collides, keyOf, type DeclaredLab, type Host } from "../../lib/checks/host";
+import { collides, keyOf, type DeclaredLab, type Host, type HostPort } from "../../lib/checks/host";
 import { formatWithStack, list } from "../../lib/checks/messages";
 import { findHolder } from "../../lib/checks/checkPorts";
 
@@ -44,12 +44,15 @@ export function withoutProject(
 }
 
 function checkServiceNames({ model }: ComposeApp): string[] {
-  const names = Object.entries(model.services).flatMap(([name, service]) => [
-    name,
-    ...(service.container_name ? [service.container_name] : []),
-    ...Object.values(service.networks ?? {}).flatMap((network) => network?.aliases ?? []),
-  ]);
-  return [...new Set(names)]
+  const names = new Set<string>();
+  for (const [name, service] of Object.entries(model.services)) {
+    names.add(name);
+    if (service.container_name) names.add(service.container_name);
+    for (const network of Object.values(service.networks ?? {})) {
+      for (const alias of network?.aliases ?? []) names.add(alias);
+    }
+  }
+  return [...names]
     .filter((name) => RESERVED_NAME.test(name))
     .map((name) => `app: the site itself uses the name ${name}; give the service another name`);
 }
@@ -74,27 +77,38 @@ function checkData({ config }: DeclaredLab, app: ComposeApp, { containers }: Hos
   const { model, service: web } = app;
   const isActive = (state: string) => ["running", "restarting", "paused"].includes(state);
   const outside = containers.filter(({ own, state }) => !own && isActive(state));
-  return Object.entries(model.services)
-    .filter(([name]) => name !== web)
-    .flatMap(([name, service]) =>
-      listWritable(service, model).flatMap((source) => {
-        const writer = outside.find(({ writableSources = [] }) => writableSources.includes(source));
-        if (writer === undefined) return [];
-        const holder = formatWithStack(writer, config);
-        return [
-          `app: ${name} would write to ${source} while ${holder} does; first run: docker stop ${writer.name}`,
-        ];
-      }),
-    );
+  const problems: string[] = [];
+  for (const [name, service] of Object.entries(model.services)) {
+    if (name === web) continue;
+    for (const source of listWritable(service, model)) {
+      const writer = outside.find(({ writableSources = [] }) => writableSources.includes(source));
+      if (writer === undefined) continue;
+      const holder = formatWithStack(writer, config);
+      problems.push(
+        `app: ${name} would write to ${source} while ${holder} does; first run: docker stop ${writer.name}`,
+      );
+    }
+  }
+  return problems;
+}
+
+/** A host port, and the service that publishes it. */
+interface ServicePort extends HostPort {
+  name: string;
 }
 
 /** The fixed TCP ports that the services publish; for the web service, only the relay's ports. Ranges are skipped. */
-export const listPublished = ({ relayPorts, model, service: web }: ComposeApp) =>
-  Object.entries(model.services).flatMap(([name, { ports = [] }]) =>
-    (name === web ? relayPorts : ports)
-      .filter(({ protocol, published }) => protocol !== "udp" && /^\d+$/.test(published ?? ""))
-      .map(({ host_ip: ip = "0.0.0.0", published }) => ({ name, ip, port: Number(published) })),
-  );
+export function listPublished({ relayPorts, model, service: web }: ComposeApp): ServicePort[] {
+  const fixed: ServicePort[] = [];
+  for (const [name, service] of Object.entries(model.services)) {
+    const ports = name === web ? relayPorts : (service.ports ?? []);
+    for (const { host_ip: ip = "0.0.0.0", protocol, published = "" } of ports) {
+      if (protocol === "udp" || !/^\d+$/.test(published)) continue;
+      fixed.push({ name, ip, port: Number(published) });
+    }
+  }
+  return fixed;
+}
 
 function checkPublished({ config, topology }: DeclaredLab, app: ComposeApp, host: Host): string[] {
   const sitePorts = containersOf(topology).flatMap(({ name, ports }) =>

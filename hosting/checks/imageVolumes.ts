@@ -29,9 +29,8 @@ export function listShareable(
   const { app, nodes, service: route } = backend;
   if (!app.compose || nodes.length === 1) return undefined;
   const isSameService = route !== "" || recorded.services?.web === app.compose.service;
-  const [isDeployed, hasSeveral] = nodes.map(
-    ({ name }) => isSameService && recorded.addresses.has(name),
-  );
+  const isDeployed = isSameService && recorded.addresses.has(nodes[0].name);
+  const hasSeveral = isSameService && recorded.addresses.has(nodes[1].name);
   if (isCountChosen(backend)) return isDeployed ? Object.keys(volumes) : "all";
   // Older sites may already share a volume between nodes, and have to keep working.
   return hasSeveral ? Object.keys(volumes) : [];

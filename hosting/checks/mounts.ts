@@ -5,17 +5,28 @@ import { nodeOf } from "../compose/containers";
 import { findLostMount } from "../../lib/engine/mounts";
 import type { Sources } from "../compose/buildContexts";
 
+interface MountedPath {
+  /** Name of the service. */
+  name: string;
+  path: string;
+}
+
 /** The files and folders of this computer that the services of a compose file mount. */
-export const listMounts = ({ compose }: Sources) => {
+export function listMounts({ compose }: Sources): MountedPath[] {
   const { services = {}, secrets = {}, configs = {} } = compose?.model ?? {};
-  return Object.entries(services).flatMap(([name, service]) =>
-    [
-      ...(service.volumes ?? []).map(({ type, source }) => (type === "bind" ? source : undefined)),
-      ...(service.secrets ?? []).map(({ source }) => secrets[source]?.file),
-      ...(service.configs ?? []).map(({ source }) => configs[source]?.file),
-    ].flatMap((path) => (path && existsSync(path) ? [{ name, path }] : [])),
-  );
-};
+  const mounts: MountedPath[] = [];
+  for (const [name, service] of Object.entries(services)) {
+    const add = (path?: string) => {
+      if (path && existsSync(path)) mounts.push({ name, path });
+    };
+    for (const { type, source } of service.volumes ?? []) {
+      if (type === "bind") add(source);
+    }
+    for (const { source } of service.secrets ?? []) add(secrets[source]?.file);
+    for (const { source } of service.configs ?? []) add(configs[source]?.file);
+  }
+  return mounts;
+}
 
 /** Refuses mounts of files that exist only on this computer. Docker would create empty folders on the server. */
 export const checkMounts: Check = ({ topology }, { engine, missing = [] }) =>

@@ -60,7 +60,7 @@ async function checkProxyContainer(
 }
 
 /** The host for `checkPorts`: an available shared proxy counts as the site's own, so its ports are no conflict. */
-export function releasePorts(_: DeclaredLab, host: Host, { available }: SharedProxyFindings): Host {
+export function releasePorts(host: Host, { available }: SharedProxyFindings): Host {
   const release = (container: Host["containers"][number]) =>
     available.includes(container.name) ? { ...container, own: true } : container;
   return { ...host, containers: host.containers.map(release) };

@@ -174,10 +174,9 @@ test.each([
   // The compose file's network comes first in the alphabet, and the nodes use it as before.
   ["x-", "and then stops"],
 ])("with the prefix %s, the first update ends its warning with: %s", (namePrefix, end) => {
-  const [api, web] = listMigrationWarnings(plan({ namePrefix, routes: { api: "/api" } }), [
-    { originalContainers: ["shop-api-1"] },
-    { originalContainers: ["shop-web-1"] },
-  ]);
+  const topology = plan({ namePrefix, routes: { api: "/api" } });
+  const [api] = listMigrationWarnings(topology, topology.routed[0], ["shop-api-1"]);
+  const [web] = listMigrationWarnings(topology, topology, ["shop-web-1"]);
   expect(web).toMatch(new RegExp(`^app: shop-web-1 .*${end}$`));
   expect(api.includes(end)).toBe(true);
 });
