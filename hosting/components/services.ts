@@ -15,7 +15,7 @@ import {
 import { splitProject } from "../compose/split";
 import { listCompletedServices } from "../compose/stopped";
 import type { ComposeProjectInputs } from "../resources/composeProject";
-import type { ComposeServicesInputs } from "../resources/composeServices";
+import type { ComposeServicesInputs } from "../resources/servicesInputs";
 import { buildImages } from "./composeImages";
 import { hideOptions, hideValues } from "./hideValues";
 

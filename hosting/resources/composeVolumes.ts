@@ -1,4 +1,4 @@
-/** The handling of anonymous volumes for composeServices.ts. */
+/** The handling of anonymous volumes for the resource `ComposeServices`. */
 import { imageOf, type ComposeModel } from "../compose/model";
 import { isScratch } from "../compose/sharedData";
 import { listContainers } from "../compose/stopped";

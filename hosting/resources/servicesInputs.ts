@@ -1,0 +1,40 @@
+/** The inputs of `ComposeServices`, which runs one part of a project: the services before the nodes, or those after them. */
+import type { Restarts } from "../compose/changes";
+import type { ComposeModel } from "../compose/model";
+import type { VolumeInputs } from "./composeVolumes";
+
+/** See hosting/components/services.ts. Pulumi does not show properties that begin with two underscores. */
+export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, VolumeInputs {
+  /** Services that have to be restarted; absent if there are none. */
+  stopped?: string[];
+  /** Services for which the engine has a newer image; absent if there are none. */
+  outdated?: string[];
+  /** In an unattended update, the only services that Compose may start or recreate; see lib/plan/unattended.ts. */
+  __selected?: string[];
+  /** Other parts of the file that the services use, such as `models`; absent if there are none. */
+  others?: object;
+  /** Id of the web service's image, if Compose will not pull another one. Added by the plugin. */
+  __webImage?: string;
+  /** See hosting/compose/changes.ts. Older states do not have this field. */
+  __restarts?: Restarts;
+  __folder: string;
+  /** Like `__web`, for the other services that nodes run; absent if there are none. */
+  __others?: string[];
+  /** Names of all services in the file, including the project's other part. Older states do not have this field. */
+  __all?: string[];
+  /** Like `__webImage`, by service. */
+  __otherImages?: Record<string, string | undefined>;
+  /** The balancer's container, if these services start after it. The nodes have to serve after each change. */
+  __balancer?: string;
+}
+
+/** The services of this part that nodes run. */
+export const listNodeServices = ({ __others = [], __web, services }: ComposeServicesInputs) =>
+  [__web, ...__others].filter((name) => name in services);
+
+/** Whether this is the part of the project that starts before the nodes. That part replaces the networks for both. */
+export const startsBeforeNodes = ({ services, __web: web }: ComposeServicesInputs) =>
+  web in services;
+
+export const isPrebuilt = ({ services }: ComposeServicesInputs, name: string) =>
+  services[name] !== undefined && services[name].build === undefined;
