@@ -20,14 +20,17 @@ import type {
 import type { RolloutPlan } from "./planRollout";
 import type { VisitorPath } from "./visitorPath";
 
-interface NodeOptions extends pulumi.CustomResourceOptions {
+export interface NodeOptions extends pulumi.CustomResourceOptions {
   dependsOn: pulumi.Resource[];
 }
 
 /** Creates the nodes: as `docker.Container` in the lab, or with Docker Compose. */
 export interface NodeFactory {
-  /** @param options make the node wait for the rollout; they replace other options with the same names */
-  create(node: ContainerPlan, options: NodeOptions): pulumi.CustomResource;
+  /**
+   * @param options make the node wait for the rollout; they replace other options with the same names
+   * @param first the resource of the first node; undefined for that node itself
+   */
+  create(node: ContainerPlan, options: NodeOptions, first?: pulumi.Resource): pulumi.CustomResource;
   /** The inputs of a node or a spare node. A step starts a container from them before Pulumi does. */
   buildInputs(node: ContainerPlan, isSpare: boolean): { name: string; labels: Label<unknown>[] };
   /** Changes with the image, and with anything else that replaces all nodes. */
@@ -80,6 +83,7 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
   const { existing, spares, suffix, timeoutSeconds } = rollout;
   const containerIds: DeclaredNodes["containerIds"] = {};
   const steps: RollingStep[] = [];
+  const created: pulumi.Resource[] = [];
 
   for (const group of planUpdate(nodes, rollout.rollingSteps)) {
     const inputs = buildGroupInputs(group, containerIds, args);
@@ -99,10 +103,13 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
       // A node with a container waits until its step has drained it. Any other node only needs a checked version.
       const awaited = existing.has(node.name) ? step : firstStep;
       const options = buildGuardOptions(buildGuardInputs, timeoutSeconds);
-      containerIds[node.name] = factory.create(node, {
-        ...options,
-        dependsOn: [network, awaited],
-      }).id;
+      const resource = factory.create(
+        node,
+        { ...options, dependsOn: [network, awaited] },
+        created[0],
+      );
+      created.push(resource);
+      containerIds[node.name] = resource.id;
     }
   }
 

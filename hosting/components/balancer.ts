@@ -6,6 +6,7 @@ import type { SiteIdentity } from "../../components/identity";
 import { LoadBalancer } from "../../components/loadBalancer";
 import type { LabNetwork } from "../../components/network";
 import type { Existing } from "../../lib/checks/planSite";
+import type { PublishedPort } from "../../lib/engine/containerPlan";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { listVisitorPorts } from "../../lib/haproxy/ipv6";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
@@ -13,6 +14,7 @@ import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
 import { certificateVolume } from "../../lib/settings/certificate";
 import type { LabConfig } from "../../lib/settings/labConfig";
+import type { HaproxyConfigInputs } from "../../plugins/lab/haproxyConfig";
 import { LabResource, type Args } from "../../plugins/labResource";
 import type { DeclaredNodes } from "../../rollout/resources";
 import type { Effects } from "../../summary/effects";
@@ -78,7 +80,16 @@ export function declareBalancer(
   const sharedProxies = config.sharePorts ? declareSharedProxies(proxy.names, args, balancer) : [];
 
   const { alertUrl, domain, sitePassword, stack, statsPassword, tlsCertificate } = config;
-  const alerts = { url: alertUrl, site: domain.split(",")[0] || stack };
+  const extraInputs: Partial<Args<HaproxyConfigInputs>> = {
+    __steps: pulumi
+      .all([pulumi.all(nodes.steps), serviceChanges])
+      .apply(([steps, changes]) => (changes ? [...steps, changes] : steps)),
+  };
+  if (sitePassword) extraInputs.sitePasswordHash = hashForHaproxy(sitePassword, identity);
+  if (tlsCertificate) extraInputs.tlsCertificate = pulumi.secret(tlsCertificate);
+  if (alertUrl) {
+    extraInputs.alerts = pulumi.secret({ url: alertUrl, site: domain.split(",")[0] || stack });
+  }
   const haproxyConfig = new HaproxyConfig(
     "haproxy.cfg",
     {
@@ -89,14 +100,7 @@ export function declareBalancer(
       nodes,
       identity,
       existing,
-      extraInputs: {
-        ...(sitePassword && { sitePasswordHash: hashForHaproxy(sitePassword, identity) }),
-        ...(tlsCertificate && { tlsCertificate: pulumi.secret(tlsCertificate) }),
-        ...(alertUrl && { alerts: pulumi.secret(alerts) }),
-        __steps: pulumi
-          .all([pulumi.all(nodes.steps), serviceChanges])
-          .apply(([steps, changes]) => (changes ? [...steps, changes] : steps)),
-      },
+      extraInputs,
     },
     { parent: balancer, dependsOn: sharedProxies },
   );
@@ -135,12 +139,7 @@ function declareSharedProxies(
       address,
       gateway: ipv6?.client || proxy.gateway,
       network: { name: network.name, address: ipv6?.entrance ?? proxy.entrance },
-      // Inside its container, the shared proxy listens on the usual ports for both families.
-      __ports: (["http", "https"] as const).flatMap((scheme) =>
-        listVisitorPorts(ports, scheme)
-          .filter((port) => port.ip === ip)
-          .map((port) => ({ ...port, internal: PROXY_PORTS[scheme] })),
-      ),
+      __ports: listSharedPorts(ports, ip),
       __balancer: containerName,
       __image: image,
     };
@@ -148,4 +147,15 @@ function declareSharedProxies(
     const opts = { parent, dependsOn: nodes.rolloutDone, outputs: ["__effects"] };
     return new SharedProxyEntry("Entrance", name, inputs, opts);
   });
+}
+
+/** The visitors' ports on one address. Inside its container, the shared proxy listens on the usual ports for both families. */
+function listSharedPorts(ports: PublishedPort[], ip: string): PublishedPort[] {
+  const shared: PublishedPort[] = [];
+  for (const scheme of ["http", "https"] as const) {
+    for (const port of listVisitorPorts(ports, scheme)) {
+      if (port.ip === ip) shared.push({ ...port, internal: PROXY_PORTS[scheme] });
+    }
+  }
+  return shared;
 }

@@ -47,11 +47,11 @@ export interface RelayArgs {
 }
 
 /** Whether this update replaces the relay together with the balancer. That depends on the results of the builds. */
-export function isReplacedWithBalancer(args: RelayArgs): false | pulumi.Output<boolean> {
+export function isReplacedWithBalancer(args: RelayArgs): pulumi.Output<boolean> {
   const { backend, image, balancerImage, topology, recordedRelays } = args;
   const { containerName } = backend.relay!;
   const recorded = recordedRelays.get(containerName);
-  if (!recorded) return false;
+  if (!recorded) return pulumi.output(false);
   const { node, plan } = planRelay(topology, backend);
   const { networks, service } = buildSingleNodeModel(node, backend.relay!, topology.network.name);
   return pulumi.all([balancerImage, image]).apply(async ([relayImage, nodesImage]) => {
