@@ -7,11 +7,12 @@ import {
   type LoadBalancedSiteArgs,
   type SiteArgs,
 } from "./siteArgs";
-import { declareHosting } from "../hosting";
+import type { DeclaredSite } from "../components/outputs";
+import { declareHosting, needsHosting } from "../hosting";
 import type { ExternalInputs } from "../hosting/components/nodeInputs";
 import { mapValues } from "../hosting/compose/model";
 import type { SiteImageInputs } from "../hosting/resources/siteImage";
-import declareSite from "../index";
+import main from "../index";
 import { readStackState } from "../lib/checks/readStackState";
 import { isInline } from "../lib/checks/isInline";
 import { isMocked } from "../lib/checks/isMocked";
@@ -53,28 +54,18 @@ abstract class SiteComponent extends pulumi.ComponentResource {
     define: (parent: pulumi.Resource) => SiteDefinition,
     opts?: pulumi.ComponentResourceOptions,
   ) {
-    const children = new Map<string, pulumi.Resource>();
-    const collect: pulumi.ResourceTransformation = (child) => {
-      children.set(child.type, child.resource);
-      return undefined;
-    };
-    super(
-      `lab:index:${type}`,
-      name,
-      hideSecrets(args),
-      pulumi.mergeOptions(opts, { transformations: [collect] }),
-    );
-
+    super(`lab:index:${type}`, name, hideSecrets(args), opts);
     registerSite(this, name);
     const declared = declareIn(this, name, args, define(this));
     // The commands find the outputs in the state. Pulumi also waits for them before it considers the program complete.
-    this.registerOutputs(declared);
-    const idOf = (childType: string) => (children.get(childType) as pulumi.CustomResource).id;
-    const outputs = pulumi.output(declared);
-    this.url = outputs.apply(({ url }) => idOf("lab:index:HaproxyConfig").apply(() => url));
-    this.networkName = outputs.apply(() =>
-      idOf("docker:index/network:Network").apply(() => `${name}-heig`),
+    this.registerOutputs(declared.then(({ outputs }) => outputs));
+
+    const site = pulumi.output(declared);
+    const serving = site.apply(({ haproxyConfig, outputs }) =>
+      haproxyConfig.id.apply(() => outputs),
     );
+    this.url = serving.url;
+    this.networkName = site.apply(({ network }) => network.id.apply(() => network.plannedName));
   }
 }
 
@@ -91,13 +82,13 @@ function hideSecrets(args: SiteArgs & Pick<LoadBalancedSiteArgs, "secrets">): pu
   };
 }
 
-/** Checks the arguments and the machine, and then declares the resources of a site. @returns its outputs */
+/** Checks the arguments and the machine, and then declares the resources of a site. */
 async function declareIn(
   parent: pulumi.Resource,
   name: string,
   { httpPort = DEFAULTS.httpPort, subnet = chooseSubnet(name), ...args }: SiteArgs,
   { external, settings }: SiteDefinition,
-) {
+): Promise<DeclaredSite> {
   try {
     const config = validateLabConfig({
       ...DEFAULTS,
@@ -115,8 +106,11 @@ async function declareIn(
     });
     // The connection to Pulumi identifies this run of the program.
     refuseTaken(config, pulumi.runtime.getMonitor()!);
-    if (!external) return await declareSite(config, parent);
-    return await declareHosting(config, await readStackState(name), { parent }, external);
+    const state = await readStackState(name);
+    if (external || needsHosting(config, state)) {
+      return await declareHosting(config, state, { parent }, external);
+    }
+    return await main.declareLab(config, state, { parent });
   } catch (error) {
     // Other resources of the program may have changed, so the message speaks only of this site.
     const message = nameArguments((error as Error).message);
@@ -249,4 +243,4 @@ export class Lab extends SiteComponent {
 }
 
 /** The program that the stack's settings describe. The index file that `npx scaling-lab init` writes calls it. */
-export const program = (): Promise<object> => declareSite();
+export const program = (): Promise<object> => main();

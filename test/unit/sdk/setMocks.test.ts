@@ -27,12 +27,27 @@ const COMPONENTS = {
     }),
 };
 
+const valueOf = <T>(output: pulumi.Output<T>) => new Promise<T>((resolve) => output.apply(resolve));
+
 describe.each(Object.entries(COMPONENTS))("%s", (_name, declare) => {
   test.each([undefined, "acme"])("has a URL with the organization %s", async (organization) => {
     await pulumi.runtime.setMocks(MOCKS, undefined, undefined, false, organization);
-    const { url } = declare();
-    const resolved = (url as unknown as { promise(): Promise<string> }).promise();
-    expect(await resolved).toBe("http://127.0.0.1:8080");
+    expect(await valueOf(declare().url)).toBe("http://127.0.0.1:8080");
+    await pulumi.runtime.disconnect();
+  });
+
+  test("the outputs depend on the children that make them usable", async () => {
+    await pulumi.runtime.setMocks(MOCKS);
+    const { networkName, url } = declare();
+    expect(await valueOf(networkName)).toMatch(/^(course|shop)-heig$/);
+    expect(await listDependencies(networkName)).toEqual([expect.stringContaining(":Network::")]);
+    expect(await listDependencies(url)).toEqual([expect.stringContaining(":HaproxyConfig::")]);
     await pulumi.runtime.disconnect();
   });
 });
+
+/** The URNs of the resources for which a user of the output waits. */
+async function listDependencies(output: pulumi.Output<unknown>): Promise<string[]> {
+  const internal = output as unknown as { allResources(): Promise<Set<pulumi.Resource>> };
+  return Promise.all([...(await internal.allResources())].map(({ urn }) => valueOf(urn)));
+}
