@@ -10,6 +10,8 @@ export interface ComposeRun extends Pick<DockerCommand, "hidden" | "onLine" | "s
   folder: string;
   /** Passed on standard input, so that secrets appear neither in a file nor in the process list. */
   model?: ComposeModel;
+  /** Called with the lines that are worth a progress message. `onLine` gets all lines. */
+  onProgress?: (line: string) => void;
 }
 
 /** Progress lines, such as ` Container shop-db-1  Started` and ` db Pulling`. */
@@ -19,13 +21,13 @@ const PROGRESS =
 /** Removes the progress lines from Compose's output, so that an error shows only its cause. */
 export const withoutProgress = (output: string) => output.replace(PROGRESS, "").trim() || output;
 
-/** The lines that are worth a progress message: a step of a build, and what Compose waits for or has finished. */
+/** A step of a build, and what Compose waits for or has finished. */
 const MILESTONE =
   /^(#\d+ \[.*\d+\/\d+\] |Step \d+\/)|^(Container +\S+ +(Stopping|Started|Waiting|Healthy|Exited)|(Image +)?\S+ +Pull(ing|ed))$/;
 
 /** @throws Error with the end of Compose's output, without its progress */
 export async function runCompose(
-  { project, folder, model, onLine, ...options }: ComposeRun,
+  { project, folder, model, onLine, onProgress, ...options }: ComposeRun,
   ...command: string[]
 ): Promise<void> {
   const input = model ? ["--file", "-", "--project-directory", folder] : [];
@@ -44,7 +46,8 @@ export async function runCompose(
     },
     input: model && printModel(model),
     onLine(line) {
-      if (MILESTONE.test(line)) onLine?.(line);
+      onLine?.(line);
+      if (MILESTONE.test(line)) onProgress?.(line);
     },
     ...options,
   }).catch((error: Error) => {

@@ -68,7 +68,7 @@ async function build(
   const { __service: name, __project: project, __folder: folder, secrets } = inputs;
   const { build, imageName: image, platform } = inputs;
   const model = { name: project, services: { [name]: { build, image, platform } }, secrets };
-  const onLine = (line: string) => log("info", line, true);
+  const onProgress = (line: string) => log("info", line, true);
   // The names of the build steps contain the values of the build arguments, which can be secret.
   const args = Object.entries(build!.args ?? {});
   const hidden = Object.fromEntries(args.map(([name, value]) => [name, value ?? ""]));
@@ -78,7 +78,7 @@ async function build(
     await pullAgain(listBasesOf(build!), { built: inputs.bases, platform, signal, warn });
   }
   const options = isRebuild ? ["--no-cache"] : [];
-  const run = { project, folder, hidden, signal, model, onLine };
+  const run = { project, folder, hidden, signal, model, onProgress };
   await keepImageIfUnchanged(image, () => runCompose(run, "build", ...options, name));
   const { Id } = await connectDocker().getImage(image).inspect();
   return { repoDigest: Id };

@@ -101,7 +101,8 @@ const createNetworks = (run: Run, ...options: string[]) =>
 async function findDiverged(run: Run): Promise<string[]> {
   if (Object.keys(listOwnNetworks(run.model)).length === 0) return [];
   const lines: string[] = [];
-  await createNetworks({ ...run, onLine: (line) => lines.push(line) }, "--dry-run");
+  const dryRun = { ...run, onLine: (line: string) => lines.push(line), onProgress: undefined };
+  await createNetworks(dryRun, "--dry-run");
   return lines.flatMap((line) => /Network (\S+) +Removed/.exec(line)?.[1] ?? []);
 }
 

@@ -54,7 +54,8 @@ export async function startServices(
   const { __project: project, __folder: folder, services } = inputs;
   const { log, signal } = context;
   const model = await buildModel(inputs, last);
-  const run = { project, folder, model, signal, onLine: (line: string) => log("info", line, true) };
+  const onProgress = (line: string) => log("info", line, true);
+  const run = { project, folder, model, signal, onProgress };
 
   // A service that has left `routes` returns from the nodes to Compose.
   for (const name of last?.__others ?? []) {

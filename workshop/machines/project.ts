@@ -179,7 +179,7 @@ function readOrCreatePassword(): string {
 /** Removes everything that belongs to the machines. @param say receives Compose's progress, line by line */
 export const removeMachines = (say: (line: string) => void) =>
   runCompose(
-    { project: PROJECT, folder: "/", onLine: say },
+    { project: PROJECT, folder: "/", onProgress: say },
     "down",
     "--volumes",
     "--rmi",
