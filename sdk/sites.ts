@@ -43,6 +43,8 @@ interface SiteDefinition {
 abstract class SiteComponent extends pulumi.ComponentResource {
   /** Address of the site. It resolves when every node has passed a health check. */
   readonly url: pulumi.Output<string>;
+  /** Address of the site with HTTPS; undefined if it has none. It resolves with `url`. */
+  readonly httpsUrl: pulumi.Output<string | undefined>;
   /** Name of the site's Docker network, in which containers reach the site as `ha`. It resolves when the network exists. */
   readonly networkName: pulumi.Output<string>;
 
@@ -65,6 +67,7 @@ abstract class SiteComponent extends pulumi.ComponentResource {
       haproxyConfig.id.apply(() => outputs),
     );
     this.url = serving.url;
+    this.httpsUrl = serving.apply(({ httpsUrl }) => httpsUrl);
     this.networkName = site.apply(({ network }) => network.id.apply(() => network.plannedName));
   }
 }

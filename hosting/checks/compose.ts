@@ -93,7 +93,7 @@ function checkData({ config }: DeclaredLab, app: ComposeApp, { containers }: Hos
 }
 
 /** A host port, and the service that publishes it. */
-interface ServicePort extends HostPort {
+export interface ServicePort extends HostPort {
   name: string;
 }
 

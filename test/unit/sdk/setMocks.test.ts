@@ -46,6 +46,21 @@ describe.each(Object.entries(COMPONENTS))("%s", (_name, declare) => {
   });
 });
 
+test.each([
+  [[], undefined],
+  [["shop.example"], "https://shop.example"],
+])("with the domains %j, httpsUrl is %s", async (domains, expected) => {
+  await pulumi.runtime.setMocks(MOCKS);
+  const { httpsUrl } = new LoadBalancedSite("shop", {
+    image: "shop:1",
+    domains,
+    settings: buildSettings(),
+  });
+  expect(await valueOf(httpsUrl)).toBe(expected);
+  expect(await listDependencies(httpsUrl)).toEqual([expect.stringContaining(":HaproxyConfig::")]);
+  await pulumi.runtime.disconnect();
+});
+
 /** The URNs of the resources for which a user of the output waits. */
 async function listDependencies(output: pulumi.Output<unknown>): Promise<string[]> {
   const internal = output as unknown as { allResources(): Promise<Set<pulumi.Resource>> };
