@@ -30,7 +30,7 @@ const FRONT_PROXY = matchImageName(
   `${PROXIES}|nginx-proxy(-manager)?|nginx-certbot|caddy-docker-proxy|angie`,
 );
 const PROXY_LABEL = /^(traefik\.|caddy$|VIRTUAL_HOST$)/;
-export const API_NAME = /(^|[-_.])(api|backend|worker)$/;
+export const API_NAME = /(^|[-_.])(api|backend|worker)([-_.\d]|$)/;
 const WEB_NAME = /(^|[-_.])(web|frontend|front|client|ui|www|site|nginx|proxy)$/;
 
 /** Ports of databases, directories, queues, mail servers, shells, debuggers and test reports. */

@@ -73,6 +73,7 @@ test.each<[string, Record<string, Service>, string]>([
   ["an unknown tool, by its name", { view: image("example/view"), web: shop }, "web"],
   ["an unknown tool", { "queue-ui": image("example/view"), shop }, "queue-ui or shop"],
   ["an API", { api: built(), shop }, "api or shop"],
+  ["a copy of an API", { backend: built(), "backend-2": built() }, "backend or backend-2"],
   ["another application", { blog: built(), shop: built(), db: image("adminer") }, "blog or shop"],
   ["nothing, if it is a tool itself", { view: image("grafana/grafana") }, "view"],
 ])("the application behind Traefik, beside %s", (_, services, expected) => {
