@@ -1,19 +1,15 @@
 /** Checks that the Docker provider that Pulumi runs matches the state and the engine. */
 import { existsSync, realpathSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
-import { chooseEndpoint, type Endpoint } from "../engine/endpoint";
+import { chooseEndpoint, DEFAULT_ENGINE, type Endpoint } from "../engine/endpoint";
 import {
   IDENTIFY_FALLBACK,
+  readProviderVersion,
   SWITCH_TO_OFFICIAL,
   type DockerProvider,
   type FallbackIdentity,
 } from "../plan/dockerProvider";
 import { findPluginPath, readProjectFile } from "../settings/pulumiFiles";
-
-// eslint-disable-next-line @typescript-eslint/no-require-imports
-const { version } = require("@pulumi/docker/package.json") as { version: string };
-
-const DEFAULT_ENGINE = "unix:///var/run/docker.sock";
 
 /** The sockets that the official provider tries if the default socket does not respond. */
 const DOCKER_DESKTOP = /\/\.docker\/(run|desktop)\/docker\.sock$/;
@@ -58,7 +54,7 @@ export async function checkDockerProvider(
  */
 async function identifyFallback(parent?: pulumi.Resource): Promise<FallbackIdentity | undefined> {
   try {
-    const options = { parent, version };
+    const options = { parent, version: readProviderVersion() };
     const identity: unknown = await pulumi.runtime.invoke(IDENTIFY_FALLBACK, {}, options);
     return identity ?? {};
   } catch (error) {

@@ -4,6 +4,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
+export const DEFAULT_ENGINE = "unix:///var/run/docker.sock";
+
 /** The address of an engine, and the setting that it comes from. */
 export interface Endpoint {
   /** Such as `unix:///var/run/docker.sock`, `tcp://10.0.0.5:2376`, `ssh://user@host`. */
@@ -31,7 +33,7 @@ export function chooseEndpoint(env: NodeJS.ProcessEnv): Endpoint {
     existsSync(config) && readFileSync(config, "utf8").includes('"currentContext"');
   // Most users have no context, and Docker's CLI is slow to start.
   if (!env.DOCKER_CONTEXT && !hasCurrentContext) {
-    return { address: "unix:///var/run/docker.sock", source: "the default" };
+    return { address: DEFAULT_ENGINE, source: "the default" };
   }
   const inspect = ["context", "inspect", "--format", "{{.Name}}\n{{.Endpoints.docker.Host}}"];
   const { error, status, stdout, stderr } = spawnSync("docker", inspect, { env, encoding: "utf8" });

@@ -1,6 +1,12 @@
-/** Two providers can manage the `docker:` resources: Pulumi's official one, and the fallback in plugins/docker. */
+/** Two providers can manage the `docker:` resources: Pulumi's official one, and the fallback in tools/offline. */
 
 export type DockerProvider = "official" | "fallback";
+
+/** The version of the official provider that belongs to the installed SDK. */
+export function readProviderVersion(): string {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports
+  return (require("@pulumi/docker/package.json") as { version: string }).version;
+}
 
 /** A provider function that only the fallback implements. The result is a {@link FallbackIdentity}. */
 export const IDENTIFY_FALLBACK = "docker:index/identifyFallback:identifyFallback";

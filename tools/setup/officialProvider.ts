@@ -6,10 +6,10 @@ import { cache } from "../../lib/engine/cache";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
 import { Interruption, spawnAsync } from "../../lib/engine/spawnAsync";
+import { readProviderVersion } from "../../lib/plan/dockerProvider";
 import { pulumiHome } from "../../lib/settings/pulumiFiles";
 
-// eslint-disable-next-line @typescript-eslint/no-require-imports
-const { version } = require("@pulumi/docker/package.json") as { version: string };
+const version = readProviderVersion();
 
 const PROGRAM = "pulumi-resource-docker";
 

@@ -3,7 +3,11 @@
  * provider's types and properties, with the same inputs and outputs, and refuses the rest.
  */
 import { chooseEndpoint } from "../../../lib/engine/endpoint";
-import { FALLBACK_REASON, IDENTIFY_FALLBACK } from "../../../lib/plan/dockerProvider";
+import {
+  FALLBACK_REASON,
+  IDENTIFY_FALLBACK,
+  readProviderVersion,
+} from "../../../lib/plan/dockerProvider";
 import { runPlugin, type ServerOptions } from "../../../plugins/pluginServer";
 import { unsupported } from "../../../plugins/resourceType";
 import { swarmService } from "../../../swarm/resources/service";
@@ -12,9 +16,6 @@ import { image } from "./image";
 import { remoteImage } from "../../../plugins/containers/remoteImage";
 import { network, swarmSecret, serviceConfig, volume } from "./immutable";
 import { tag } from "./tag";
-
-// eslint-disable-next-line @typescript-eslint/no-require-imports
-const { version } = require("@pulumi/docker/package.json") as { version: string };
 
 /** Refuses provider settings, because the fallback always uses the engine and the logins of Docker's CLI. */
 function refuse(_version: string | undefined, _stack: string, settings: { host?: string }) {
@@ -27,7 +28,7 @@ function refuse(_version: string | undefined, _stack: string, settings: { host?:
 }
 
 export const fallbackProvider: ServerOptions = {
-  version,
+  version: readProviderVersion(),
   refuse,
   functions: { [IDENTIFY_FALLBACK]: () => ({ reason: process.env[FALLBACK_REASON] }) },
   resources: {

@@ -10,6 +10,7 @@ import { findStateWriter, type DockerProvider } from "../../../../lib/plan/docke
 const DEFAULT = { address: "unix:///var/run/docker.sock", source: "the default" };
 let mockEndpoint: Endpoint;
 jest.mock("../../../../lib/engine/endpoint", () => ({
+  ...jest.requireActual<object>("../../../../lib/engine/endpoint"),
   chooseEndpoint: ({ DOCKER_HOST, PATH }: NodeJS.ProcessEnv) =>
     PATH ? mockEndpoint : { address: DOCKER_HOST },
 }));
