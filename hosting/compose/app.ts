@@ -170,25 +170,26 @@ export function checkServiceKeys(
   { network_mode, mac_address, networks, read_only }: Service,
   { appSecrets, nodeCount }: Pick<LabConfig, "appSecrets" | "nodeCount">,
 ): string[] {
-  const networkModeProblem =
-    "network_mode: the balancer reaches the nodes through the site's network";
-  const fixedAddresses = Object.entries(networks ?? {}).flatMap(([name, network]) =>
-    Object.keys(network ?? {})
-      .filter((key) => key.endsWith("_address"))
-      .map((key) => `networks.${name}.${key}`),
-  );
-  const uniqueKeys =
-    nodeCount > 1 ? [...(mac_address ? ["mac_address"] : []), ...fixedAddresses] : [];
+  const problems: string[] = [];
+  if (network_mode) {
+    problems.push("network_mode: the balancer reaches the nodes through the site's network");
+  }
+  if (read_only && Object.keys(appSecrets).length > 0) {
+    problems.push(
+      "read_only: Docker cannot add appSecrets to such a container; " +
+        "write them into files, and name these in `secrets` of the compose file",
+    );
+  }
+  if (nodeCount <= 1) return problems;
+
   const reason = "several containers of this service run, and each needs its own";
-  const readOnlyProblem =
-    "read_only: Docker cannot add appSecrets to such a container; " +
-    "write them into files, and name these in `secrets` of the compose file";
-  const blocksSecrets = read_only && Object.keys(appSecrets).length > 0;
-  return [
-    ...(network_mode ? [networkModeProblem] : []),
-    ...(blocksSecrets ? [readOnlyProblem] : []),
-    ...uniqueKeys.map((key) => `${key}: ${reason}`),
-  ];
+  if (mac_address) problems.push(`mac_address: ${reason}`);
+  for (const [name, network] of Object.entries(networks ?? {})) {
+    for (const key of Object.keys(network ?? {})) {
+      if (key.endsWith("_address")) problems.push(`networks.${name}.${key}: ${reason}`);
+    }
+  }
+  return problems;
 }
 
 /** Compose runs `pre_start` once per service, but each node is a separate service to Compose. */
@@ -220,16 +221,19 @@ function readSecretVariables(
   { secrets = [], configs = [] }: Service,
 ) {
   const used = [
-    ...secrets.map(({ source }) => [source, model.secrets![source]] as const),
-    ...configs.map(({ source }) => [source, model.configs![source]] as const),
+    ...secrets.map(({ source }) => ({ ...model.secrets![source], source })),
+    ...configs.map(({ source }) => ({ ...model.configs![source], source })),
   ];
-  const variables = used.flatMap(([, { environment }]) => environment ?? []);
+  const variables = used.map(({ environment }) => environment).filter((name) => name !== undefined);
   const secretValues = variables.length > 0 ? readVariables(file, variables) : {};
-  const missing = used.flatMap(([source, { environment, external }]) => {
-    if (external) return [`${source}: it is external, and only a Swarm has such files`];
-    const isMissing = environment && !(environment in secretValues);
-    return isMissing ? [`${source}: variable ${environment} is not set`] : [];
-  });
+  const missing: string[] = [];
+  for (const { source, environment, external } of used) {
+    if (external) {
+      missing.push(`${source}: it is external, and only a Swarm has such files`);
+    } else if (environment && !(environment in secretValues)) {
+      missing.push(`${source}: variable ${environment} is not set`);
+    }
+  }
   return { secretValues, missing };
 }
 

@@ -23,11 +23,10 @@ export function isolateCopy(model: ComposeModel, kindOf: (path: string) => PathK
   const { name } = model;
   const addedVolumes: string[] = [];
   // The copy builds under different image names, so that it does not overwrite the original's images.
-  const images = new Map(
-    Object.entries(model.services).flatMap(([key, { build, image }]) =>
-      build && image ? [[image, `${name}-${key}`]] : [],
-    ),
-  );
+  const images = new Map<string, string>();
+  for (const [key, { build, image }] of Object.entries(model.services)) {
+    if (build && image) images.set(image, `${name}-${key}`);
+  }
   const separateVolume = (volume: Volume, service: string): Volume => {
     const { type, source, target, read_only } = volume;
     if (type !== "bind" || read_only) return volume;
@@ -40,19 +39,18 @@ export function isolateCopy(model: ComposeModel, kindOf: (path: string) => PathK
     return { type: "volume", source: key, target };
   };
   const separateService = (service: Service, key: string): Service => {
-    const alias = service.container_name;
-    const networks = mapValues(service.networks ?? {}, (settings) => {
-      const aliases = [...(settings?.aliases ?? []), ...(alias ? [alias] : [])];
-      return aliases.length > 0 ? { aliases } : null;
-    });
-    return {
-      ...(omit(service, "container_name", "ports") as Service),
-      ...(service.image && { image: images.get(service.image) ?? service.image }),
-      ...(service.networks && { networks }),
-      ...(service.volumes && {
-        volumes: service.volumes.map((volume) => separateVolume(volume, key)),
-      }),
-    };
+    const { container_name: alias, image, networks, volumes } = service;
+    const copy = omit(service, "container_name", "ports") as Service;
+    if (image) copy.image = images.get(image) ?? image;
+    if (networks) {
+      copy.networks = mapValues(networks, (settings) => {
+        const aliases = [...(settings?.aliases ?? [])];
+        if (alias) aliases.push(alias);
+        return aliases.length > 0 ? { aliases } : null;
+      });
+    }
+    if (volumes) copy.volumes = volumes.map((volume) => separateVolume(volume, key));
+    return copy;
   };
   const rename = (parts: ComposeModel["volumes"] = {}, ...keys: string[]) =>
     mapValues(parts, (part, key) => ({

@@ -34,6 +34,12 @@ export interface ComposeNodeModel extends Omit<ComposeModel, "services"> {
   __volumes?: Record<string, string>;
 }
 
+/** A config whose content is part of the model. */
+interface InlineConfig {
+  reference: FileReference;
+  content: string;
+}
+
 /** Keys of the web service that do not apply to a single container. */
 const SERVICE_LEVEL_KEYS = [
   "attach",
@@ -67,22 +73,23 @@ export function buildSharedNodeModel(
     secretValues[model.secrets![source].environment ?? ""];
   const files = secrets.filter((secret) => textOf(secret) === undefined);
   // Compose accepts inline content for configs but not for secrets, so such secrets become configs.
-  const added = [
-    ...secrets
-      .filter((secret) => !files.includes(secret))
-      .map((secret) => [toConfig(secret), textOf(secret)] as const),
-    ...Object.entries(appSecrets).map(
-      ([source, text]) => [toConfig({ source: `app-${source}`, target: source }), text] as const,
-    ),
-  ];
+  const added: InlineConfig[] = [];
+  for (const secret of secrets) {
+    const content = textOf(secret);
+    if (content !== undefined) added.push({ reference: toConfig(secret), content });
+  }
+  for (const [name, content] of Object.entries(appSecrets)) {
+    added.push({ reference: toConfig({ source: `app-${name}`, target: name }), content });
+  }
   // Since Docker 25, a container's host name is also a DNS name. The names of the web service belong to the relay.
   const names = listNames(model, web);
-  const isServiceName = names.includes(service.hostname as string);
+  const omitted = [...SERVICE_LEVEL_KEYS];
+  if (names.includes(service.hostname as string)) omitted.push("hostname");
   const hasRelay = hasCallers(model, web);
   const common: ComposeNodeModel = {
     name: nodesProjectOf(model.name),
     service: {
-      ...omit(service, ...SERVICE_LEVEL_KEYS, ...(isServiceName ? ["hostname"] : [])),
+      ...omit(service, ...omitted),
       ...withoutEmpty({
         ...resolveServiceReferences(model, web),
         ...buildMemoryAndRestart(service, nodeMemory),
@@ -92,7 +99,7 @@ export function buildSharedNodeModel(
           return hasRelay ? others : { ...others, aliases: [...names, ...(aliases ?? [])] };
         }),
         secrets: files,
-        configs: [...configs, ...added.map(([config]) => config)],
+        configs: [...configs, ...added.map(({ reference }) => reference)],
       }),
     },
     networks: pickParts(model.networks, Object.keys(networks), toExternal),
@@ -107,7 +114,7 @@ export function buildSharedNodeModel(
       ...pickParts(model.configs, listSources(configs), (config) =>
         config.environment ? { content: secretValues[config.environment] } : config,
       ),
-      ...Object.fromEntries(added.map(([{ source }, content]) => [source, { content }])),
+      ...Object.fromEntries(added.map(({ reference, content }) => [reference.source, { content }])),
     },
   };
   return withoutEmpty(common);
@@ -119,26 +126,23 @@ export function buildSingleNodeModel(
   { address, containerName, name, ports, role }: ContainerPlan,
   network: string,
 ): ComposeNodeModel {
-  const endpoint = {
-    ...(address && { ipv4_address: address }),
-    ...(role === "backend" && { aliases: [aliasOfNodes(name)] }),
+  const endpoint: { ipv4_address?: string; aliases?: string[] } = {};
+  if (address) endpoint.ipv4_address = address;
+  if (role === "backend") endpoint.aliases = [aliasOfNodes(name)];
+  const node: Service = {
+    // A service name can contain underscores, but a host name cannot.
+    hostname: name.replace(/_/g, "-"),
+    ...service,
+    container_name: containerName,
+    networks: { ...service.networks, [LAB_NETWORK]: endpoint },
   };
-  return {
-    ...model,
-    service: {
-      // A service name can contain underscores, but a host name cannot.
-      hostname: name.replace(/_/g, "-"),
-      ...service,
-      container_name: containerName,
-      networks: { ...service.networks, [LAB_NETWORK]: endpoint },
-      ...(ports.length > 0 && {
-        ports: ports.map(({ internal, external, ip }) => {
-          return { target: internal, published: String(external), host_ip: ip, protocol: "tcp" };
-        }),
-      }),
-    },
-    networks: { ...model.networks, [LAB_NETWORK]: { name: network, external: true } },
-  };
+  if (ports.length > 0) {
+    node.ports = ports.map(({ internal, external, ip }) => {
+      return { target: internal, published: String(external), host_ip: ip, protocol: "tcp" };
+    });
+  }
+  const networks = { ...model.networks, [LAB_NETWORK]: { name: network, external: true } };
+  return { ...model, service: node, networks };
 }
 
 /** The hooks that run in the containers of a service; undefined if it has none. */
@@ -178,16 +182,16 @@ function resolveServiceReferences(
     const [name, alias = name] = link.split(":");
     return `${containerOf(name)}:${alias}`;
   });
-  return {
-    ...(linked.length > 0 && { external_links: [...external_links, ...linked] }),
-    ...(ipc && { ipc: replace(ipc) }),
-    ...(pid && { pid: replace(pid) }),
-    ...(volumes_from && {
-      volumes_from: volumes_from.map((source) =>
-        replace(source.startsWith("container:") ? source : `service:${source}`),
-      ),
-    }),
-  };
+  const resolved: Partial<Service> = {};
+  if (linked.length > 0) resolved.external_links = [...external_links, ...linked];
+  if (ipc) resolved.ipc = replace(ipc);
+  if (pid) resolved.pid = replace(pid);
+  if (volumes_from) {
+    resolved.volumes_from = volumes_from.map((source) =>
+      replace(source.startsWith("container:") ? source : `service:${source}`),
+    );
+  }
+  return resolved;
 }
 
 /** Applies the memory limit from the settings, and makes sure that the node has a restart policy. */
@@ -197,18 +201,19 @@ function buildMemoryAndRestart(
 ): Partial<Service> {
   const { resources, restart_policy: policy } = deploy;
   const hasRestartPolicy = restart !== "no" || !/^(no|none)?$/.test(policy?.condition ?? "");
-  const memoryLimit = memory && `${memory}m`;
+  // A node restarts after a crash even if the compose file has no restart policy.
+  const nodeRestart = hasRestartPolicy ? restart : "unless-stopped";
+  const nodeDeploy = omit(deploy, "replicas");
+  if (!memory) return { restart: nodeRestart, deploy: nodeDeploy };
+
+  const limit = `${memory}m`;
+  // Compose refuses two different limits.
+  const limits = { ...resources?.limits, memory: limit };
   return {
-    // A node restarts after a crash even if the compose file has no restart policy.
-    restart: hasRestartPolicy ? restart : "unless-stopped",
-    ...(memoryLimit && { mem_limit: memoryLimit, memswap_limit: memoryLimit }),
-    deploy: {
-      ...omit(deploy, "replicas"),
-      // Compose refuses two different limits.
-      ...(memoryLimit && {
-        resources: { ...resources, limits: { ...resources?.limits, memory: memoryLimit } },
-      }),
-    },
+    restart: nodeRestart,
+    mem_limit: limit,
+    memswap_limit: limit,
+    deploy: { ...nodeDeploy, resources: { ...resources, limits } },
   };
 }
 

@@ -59,34 +59,33 @@ export function buildRelayModel(
   const { labels = {}, networks = {} } = model.services[web];
   const names = listNames(model, web);
   const [network, ...otherNetworks] = Object.keys(networks).map((key) => model.networks![key].name);
+  const service: Service = {
+    entrypoint: ["haproxy", "-f", CONFIG.target],
+    // The user `nobody`. Docker Compose 2.40.1 copies a config into a container only if the user is numeric.
+    user: "65534",
+    restart: "unless-stopped",
+    cap_drop: ["ALL"],
+    security_opt: ["no-new-privileges"],
+    mem_limit: "256m",
+    // On this signal, HAProxy finishes its open requests before it exits.
+    stop_signal: "SIGUSR1",
+    logging: LOGGING,
+    networks: mapValues(networks, (settings) => {
+      return { aliases: [...names, ...(settings?.aliases ?? [])] };
+    }),
+    configs: hasVisitors ? [CONFIG, SCRIPT] : [CONFIG],
+  };
+  if (published.length > 0) service.ports = published;
+  if (isLabelled(model.services[web])) {
+    // Without these keys, Traefik could pick the wrong port, or the relay's address in the site's network.
+    service.expose = [String(port)];
+    service.labels = { ...labels };
+    // The compose file can name the network without the project's prefix, which Traefik does not recognize.
+    if (otherNetworks.length === 0) service.labels["traefik.docker.network"] = network;
+  }
   return {
     name: nodesProjectOf(model.name),
-    service: {
-      entrypoint: ["haproxy", "-f", CONFIG.target],
-      // The user `nobody`. Docker Compose 2.40.1 copies a config into a container only if the user is numeric.
-      user: "65534",
-      restart: "unless-stopped",
-      cap_drop: ["ALL"],
-      security_opt: ["no-new-privileges"],
-      mem_limit: "256m",
-      // On this signal, HAProxy finishes its open requests before it exits.
-      stop_signal: "SIGUSR1",
-      logging: LOGGING,
-      networks: mapValues(networks, (settings) => {
-        return { aliases: [...names, ...(settings?.aliases ?? [])] };
-      }),
-      configs: hasVisitors ? [CONFIG, SCRIPT] : [CONFIG],
-      ...(published.length > 0 && { ports: published }),
-      ...(isLabelled(model.services[web]) && {
-        // Without these keys, Traefik could pick the wrong port, or the relay's address in the site's network.
-        expose: [String(port)],
-        labels: {
-          ...labels,
-          // The compose file can name the network without the project's prefix, which Traefik does not recognize.
-          ...(otherNetworks.length === 0 && { "traefik.docker.network": network }),
-        },
-      }),
-    },
+    service,
     networks: mapValues(networks, (_, key) => toExternal(model.networks![key])),
   };
 }
@@ -105,12 +104,13 @@ function parsePortRange(text: string): number[] {
 }
 
 /** The files of the relay, as the `configs` of a compose file. */
-export const renderConfigs = (plan: RelayPlan, exposed: number[]) => ({
-  [CONFIG.source]: { content: renderRelay(plan, exposed) },
-  ...(plan.visitors && {
-    [SCRIPT.source]: { content: readFileSync(join(__dirname, SCRIPT.source), "utf8") },
-  }),
-});
+export function renderConfigs(plan: RelayPlan, exposed: number[]) {
+  const configs = { [CONFIG.source]: { content: renderRelay(plan, exposed) } };
+  if (plan.visitors) {
+    configs[SCRIPT.source] = { content: readFileSync(join(__dirname, SCRIPT.source), "utf8") };
+  }
+  return configs;
+}
 
 const FOR_SERVICES = `  # gRPC and other protocols without HTTP/1 go to the nodes directly, because the balancer does not know them.
   acl http2 req.payload(0,4) -m str "PRI "

@@ -13,25 +13,17 @@ export function splitProject(model: ComposeModel, nodeServices: string[]): Split
   const needsNodes = (name: string) =>
     !nodeServices.includes(name) &&
     listServiceDependencies(model, name).some((needed) => nodeServices.includes(needed));
-  const selectServices = (isChosen: (name: string) => boolean): ComposeModel => ({
-    ...model,
-    services: Object.fromEntries(
-      Object.entries(model.services)
-        .filter(([name]) => isChosen(name))
-        .map(([name, service]) => [
-          name,
-          filterDependencies(
-            service,
-            (needed) => isChosen(needed) && !nodeServices.includes(needed),
-          ),
-        ]),
-    ),
-  });
-  const after = selectServices(needsNodes);
-  return {
-    before: selectServices((name) => !needsNodes(name)),
-    ...(Object.keys(after.services).length > 0 && { after }),
+  const selectServices = (isChosen: (name: string) => boolean): ComposeModel => {
+    const isKept = (needed: string) => isChosen(needed) && !nodeServices.includes(needed);
+    const services: ComposeModel["services"] = {};
+    for (const [name, service] of Object.entries(model.services)) {
+      if (isChosen(name)) services[name] = filterDependencies(service, isKept);
+    }
+    return { ...model, services };
   };
+  const before = selectServices((name) => !needsNodes(name));
+  const after = selectServices(needsNodes);
+  return Object.keys(after.services).length > 0 ? { before, after } : { before };
 }
 
 /** A model with which `docker compose start` starts the named services in order, without their other dependencies. */
@@ -51,11 +43,10 @@ export function selectForStart(model: ComposeModel, names: string[]): ComposeMod
 function filterDependencies(service: Service, isKept: (name: string) => boolean): Service {
   const needs = Object.entries(service.depends_on ?? {}).filter(([name]) => isKept(name));
   const links = service.links?.filter((link) => isKept(link.split(":", 1)[0])) ?? [];
-  return {
-    ...omit(service, "profiles", "depends_on", "links"),
-    ...(needs.length > 0 && { depends_on: Object.fromEntries(needs) }),
-    ...(links.length > 0 && { links }),
-  };
+  const filtered: Service = omit(service, "profiles", "depends_on", "links");
+  if (needs.length > 0) filtered.depends_on = Object.fromEntries(needs);
+  if (links.length > 0) filtered.links = links;
+  return filtered;
 }
 
 /**
@@ -64,6 +55,8 @@ function filterDependencies(service: Service, isKept: (name: string) => boolean)
  */
 export const withoutContainers = (service: Service): Service => {
   const { image, build, networks, volumes, depends_on, platform, pull_policy } = service;
-  const pull = { ...(platform && { platform }), ...(pull_policy && { pull_policy }) };
-  return { image, build, networks, volumes, depends_on, ...(!build && pull), scale: 0 };
+  const kept: Service = { image, build, networks, volumes, depends_on };
+  if (!build && platform) kept.platform = platform;
+  if (!build && pull_policy) kept.pull_policy = pull_policy;
+  return { ...kept, scale: 0 };
 };

@@ -27,11 +27,11 @@ export interface ProxyConfig extends Pick<Reading, "replacement"> {
 
 type Reader = (files: ProxyFiles, environment: Record<string, string | null>) => Reading;
 
-const READERS: [files: RegExp, read: Reader][] = [
-  [NGINX_FILES, readNginx],
-  [CADDY_FILES, readCaddy],
-  [APACHE_FILES, readApache],
-  [HAPROXY_FILES, readHaproxy],
+const READERS: { paths: RegExp; read: Reader }[] = [
+  { paths: NGINX_FILES, read: readNginx },
+  { paths: CADDY_FILES, read: readCaddy },
+  { paths: APACHE_FILES, read: readApache },
+  { paths: HAPROXY_FILES, read: readHaproxy },
 ];
 
 /** The folders in which proxies have their configuration, and their parents, but not those for pages, logs and caches. */
@@ -93,8 +93,9 @@ function read(model: ComposeModel, name: string): Reading {
 
   const isTraefik = image.endsWith("traefik");
   const files = new ProxyFiles(model, name, isTraefik ? TRAEFIK_FOLDERS : CONFIGURATION_FOLDERS);
-  const [, reader] =
-    READERS.find(([pattern]) => !isTraefik && files.list(pattern).length > 0) ?? [];
+  const reader = isTraefik
+    ? undefined
+    : READERS.find(({ paths }) => files.list(paths).length > 0)?.read;
   const reading = isTraefik
     ? readTraefik(files, model, name)
     : (reader?.(files, service.environment ?? {}) ?? { findings: [] });

@@ -125,14 +125,19 @@ interface Context {
 function readBlock(block: Directive[], outer: Context): Finding[] {
   const ownHeaders = filterDirectives(block, "proxy_set_header");
   const context = { ...outer, headers: ownHeaders.length > 0 ? ownHeaders : outer.headers };
-  return block.flatMap((directive): Finding[] => {
+  const findings: Finding[] = [];
+  for (const directive of block) {
     const { block: inner, place, words } = directive;
-    if (words[0] === "proxy_pass") return readProxyPass(directive, context);
-    if (words[0] === "return" && /^2\d\d$/.test(words[1]) && words[1] !== "204")
-      return EXEMPT_PATH.test(context.location) ? [] : [{ place, ...OBSTACLES.response }];
-    const files = servesFiles(directive) ? [{ place, ...OBSTACLES.files }] : [];
-    return [...files, ...readBlock(inner, enter(directive, context))];
-  });
+    if (words[0] === "proxy_pass") {
+      findings.push(...readProxyPass(directive, context));
+    } else if (words[0] === "return" && /^2\d\d$/.test(words[1]) && words[1] !== "204") {
+      if (!EXEMPT_PATH.test(context.location)) findings.push({ place, ...OBSTACLES.response });
+    } else {
+      if (servesFiles(directive)) findings.push({ place, ...OBSTACLES.files });
+      findings.push(...readBlock(inner, enter(directive, context)));
+    }
+  }
+  return findings;
 }
 
 /** The context inside the block of a directive. */
@@ -175,15 +180,13 @@ function readProxyPass({ place, words }: Directive, context: Context): Finding[]
       return name.toLowerCase() === header && value.test(text);
     });
   const [, uri = ""] = /^\w+:\/\/[^/]*(\/.*)/.exec(address) ?? [];
-  const obstacles = [
-    !sends("x-forwarded-for", /^\$(proxy_add_x_forwarded_for|remote_addr)$/) && OBSTACLES.address,
-    !sends("host", /^\$(http_)?host\b/) && OBSTACLES.host,
-    uri !== "" && uri !== location && OBSTACLES.path,
-  ];
-  return [
-    ...(group ? servers : [upstream]),
-    ...obstacles.flatMap((obstacle) => (obstacle ? { place, ...obstacle } : [])),
-  ];
+  const findings: Finding[] = group ? servers : [upstream];
+  if (!sends("x-forwarded-for", /^\$(proxy_add_x_forwarded_for|remote_addr)$/)) {
+    findings.push({ place, ...OBSTACLES.address });
+  }
+  if (!sends("host", /^\$(http_)?host\b/)) findings.push({ place, ...OBSTACLES.host });
+  if (uri !== "" && uri !== location) findings.push({ place, ...OBSTACLES.path });
+  return findings;
 }
 
 /** Directives whose values make no difference to visitors. */
