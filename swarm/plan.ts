@@ -11,16 +11,19 @@ export const listConstraints = ({ placement }: LabConfig) =>
 
 /** A Swarm task cannot have a fixed address, so containers are addressed by name. */
 export function planSwarm(config: LabConfig): Topology {
-  const lab = planContainers(config, readApp(config));
+  const topology = planContainers(config, readApp(config));
   const { httpPort, httpsPort, statsPort, registry, registryUser, registryPassword } = config;
   const { http, https, stats } = PROXY_PORTS;
-  const { balancer, images } = lab;
+  const { balancer, images } = topology;
   // A Swarm publishes ports on all addresses. The admin CLI has no password, so it is not published there.
   const publish = (internal: number, external: number) => ({ internal, external, ip: "0.0.0.0" });
+  const ports = [publish(http, httpPort)];
+  if (statsPort !== 0) ports.push(publish(stats, statsPort));
+  if (balancer.proxy.tls) ports.push(publish(https, httpsPort));
   const inRegistry = (name: string) => `${registry}/${name}`;
   return {
-    ...lab,
-    network: { ...lab.network, driver: "overlay", attachable: true },
+    ...topology,
+    network: { ...topology.network, driver: "overlay", attachable: true },
     // The login is for the registry's host. A path after the host is only a part of the image names.
     registry: {
       server: registry.split("/")[0],
@@ -34,17 +37,13 @@ export function planSwarm(config: LabConfig): Topology {
     },
     balancer: {
       ...balancer,
-      ports: [
-        publish(http, httpPort),
-        ...(statsPort === 0 ? [] : [publish(stats, statsPort)]),
-        ...(balancer.proxy.tls ? [publish(https, httpsPort)] : []),
-      ],
+      ports,
       proxy: { ...balancer.proxy, byName: true },
     },
     // The stop signal arrives before the balancers know that the node is leaving, so allow time for the drain too.
-    nodes: lab.nodes.map((node) => ({
+    nodes: topology.nodes.map((node) => ({
       ...node,
-      stopSeconds: lab.drainTimeout + node.stopSeconds,
+      stopSeconds: topology.drainTimeout + node.stopSeconds,
     })),
   };
 }

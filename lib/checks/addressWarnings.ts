@@ -21,22 +21,24 @@ export const listAddressWarnings: Check = (
   const isOnLoopback = listVisitorPorts(ports, "http").every(({ ip }) => isLoopback(ip));
   const leavesDefaultPort =
     httpPort !== DEFAULTS.httpPort && currentPorts.some(({ port }) => port === DEFAULTS.httpPort);
-  const warnings: [applies: boolean, text: string][] = [
-    [
-      isOnLoopback && (server !== undefined || (domain !== "" && !wasOnLoopback)),
-      `publishAddress: ${server ? `only ${server.host} itself` : "after this update, only this machine"} can open ` +
-        `the site at ${publishAddress}; to open it to everybody: ` +
+  const warnings: string[] = [];
+  if (isOnLoopback && (server !== undefined || (domain !== "" && !wasOnLoopback))) {
+    const who = server ? `only ${server.host} itself` : "after this update, only this machine";
+    warnings.push(
+      `publishAddress: ${who} can open the site at ${publishAddress}; to open it to everybody: ` +
         `npx pulumi config set publishAddress ${ALL_ADDRESSES} --stack ${stack}`,
-    ],
-    [
-      domain !== "" && leavesDefaultPort,
+    );
+  }
+  if (domain !== "" && leavesDefaultPort) {
+    warnings.push(
       `httpPort: after this update, the site is on port ${httpPort} instead of 80, which visitors and the certificate ` +
         `authority use; to keep port 80: npx pulumi config rm httpPort --stack ${stack}`,
-    ],
-    [
-      networks.some(({ own, subnets }) => own && !subnets.includes(config.subnet)),
+    );
+  }
+  if (networks.some(({ own, subnets }) => own && !subnets.includes(config.subnet))) {
+    warnings.push(
       "subnet: this update interrupts the site until its nodes serve in the new network",
-    ],
-  ];
-  return warnings.flatMap(([applies, text]) => (applies ? text : []));
+    );
+  }
+  return warnings;
 };

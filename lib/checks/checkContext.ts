@@ -32,17 +32,18 @@ export function checkContext(contexts: BuildFiles[], stack: string) {
       contents: "the settings, so each change of them would replace all nodes",
     },
   ].filter(({ exists }) => exists);
-  const problems = contexts.flatMap((files) =>
-    forbidden.flatMap(({ file, pattern, contents }) => {
+  const problems = new Set<string>();
+  for (const files of contexts) {
+    for (const { file, pattern, contents } of forbidden) {
       const path = relative(files.folder, file).split(sep).join("/");
-      if (path.startsWith("../") || readIgnored(files).has(path)) return [];
+      if (path.startsWith("../") || readIgnored(files).has(path)) continue;
       const line = posix.join(dirname(path), pattern);
-      return [
+      problems.add(
         `app: the image would contain ${contents}; add this line to ${findIgnoreFile(files)}: ${line}`,
-      ];
-    }),
-  );
-  return [...new Set(problems)];
+      );
+    }
+  }
+  return [...problems];
 }
 
 /** Warns about files in a build that change although the application does not. */

@@ -15,10 +15,8 @@ export type Generations = Record<string, number>;
 
 export const GENERATION_ARGUMENT = "GENERATION";
 
-const toEntry = (name: string, recorded: string | undefined, isMissing: boolean) => {
-  const generation = Number(recorded ?? 0) + (isMissing ? 1 : 0);
-  return generation > 0 ? [[name, generation] as const] : [];
-};
+const nextGeneration = (recorded: string | undefined, isMissing: boolean) =>
+  Number(recorded ?? 0) + (isMissing ? 1 : 0);
 
 const readGeneration = (labels?: Label[]) =>
   labels?.find(({ label }) => label === GENERATION_LABEL)?.value;
@@ -28,13 +26,15 @@ export function planContainerGenerations(
   { containers, recorded }: Pick<Host, "containers" | "recorded">,
 ): Generations {
   const existing = new Set(containers.map(({ name }) => name));
-  const entries = containersOf(topology).flatMap(({ containerName: name }) => {
+  const generations: Generations = {};
+  for (const { containerName: name } of containersOf(topology)) {
     const labels = recorded.labels.get(name);
     // An interrupted update can have parked the container under another name.
     const isMissing = labels !== undefined && !existing.has(name) && !existing.has(name + PREVIOUS);
-    return toEntry(name, readGeneration(labels), isMissing);
-  });
-  return Object.fromEntries(entries);
+    const generation = nextGeneration(readGeneration(labels), isMissing);
+    if (generation > 0) generations[name] = generation;
+  }
+  return generations;
 }
 
 /** Whether the plan has raised a container's generation, because the container is missing. */
@@ -53,11 +53,13 @@ export async function planImageGenerations(
   // `docker image prune --all` removes a base image that no container runs. Only the log collector and the build of
   // another image need it back.
   const needsBase = collector !== undefined || missing.some((name) => name !== images.base);
-  const entries = built.flatMap((name) => {
+  const generations: Generations = {};
+  for (const name of built) {
     const isMissing = missing.includes(name) && (name !== images.base || needsBase);
-    return toEntry(name, buildArgs.get(name)![GENERATION_ARGUMENT], isMissing);
-  });
-  return Object.fromEntries(entries);
+    const generation = nextGeneration(buildArgs.get(name)![GENERATION_ARGUMENT], isMissing);
+    if (generation > 0) generations[name] = generation;
+  }
+  return generations;
 }
 
 /** Checks the id too: with the containerd image store, a build deletes the image whose tag it takes. */

@@ -18,25 +18,33 @@ export function parseRouteTable(text: string): HostRoute[] {
     .map((line) => {
       const [name, destination, gateway, , , , , mask] = line.trim().split(/\s+/);
       const prefix = parseInt(mask, 16).toString(2).replaceAll("0", "").length;
-      return {
-        network: `${addressOf(destination)}/${prefix}`,
-        interface: name,
-        ...(parseInt(gateway, 16) && { gateway: addressOf(gateway) }),
-      };
+      const route: HostRoute = { network: `${addressOf(destination)}/${prefix}`, interface: name };
+      if (parseInt(gateway, 16) > 0) route.gateway = addressOf(gateway);
+      return route;
     });
 }
 
+interface UsedNetwork {
+  network: string;
+  /** Name of the interface. */
+  name: string;
+  /** Such as `the gateway 10.0.0.1`. */
+  what: string;
+}
+
 /** The addresses, gateways and networks that the host uses, except the default route and Docker's networks. */
-function listUsed({ networks, routes = [] }: Host) {
+function listUsed({ networks, routes = [] }: Host): UsedNetwork[] {
   const dockerSubnets = networks.flatMap(({ subnets }) => subnets).map(parseCidr);
-  return routes.flatMap(({ network, gateway, interface: name }) => {
+  const used: UsedNetwork[] = [];
+  for (const { network, gateway, interface: name } of routes) {
     const isDefault = network === "0.0.0.0/0";
-    if (!isDefault && dockerSubnets.some((subnet) => subnet?.contains(network))) return [];
+    if (!isDefault && dockerSubnets.some((subnet) => subnet?.contains(network))) continue;
+    if (gateway) used.push({ network: `${gateway}/32`, name, what: `the gateway ${gateway}` });
+    if (isDefault) continue;
     const kind = network.endsWith("/32") ? "the address" : "a route to";
-    const destination = { network, name, what: `${kind} ${network.replace("/32", "")}` };
-    const nextHop = { network: `${gateway}/32`, name, what: `the gateway ${gateway}` };
-    return [...(gateway ? [nextHop] : []), ...(isDefault ? [] : [destination])];
-  });
+    used.push({ network, name, what: `${kind} ${network.replace("/32", "")}` });
+  }
+  return used;
 }
 
 /** Refuses a subnet with an address, a gateway or a whole network that the host uses. */

@@ -90,20 +90,19 @@ export function parseMachineFacts(output: string, ports: HostPort[]): MachineFac
     );
     return isUsedOnIpv6 ? IN_USE_ON_IPV6 : "";
   };
+  const refused: Host["refused"] = {};
+  for (const port of ports) {
+    const code = predictBindError(port);
+    if (code) refused[keyOf(port)] = code;
+  }
+  const addressRoutes = localAddresses.map((address) => {
+    const direct = routes.find((route) => !route.gateway && isInNetwork(address, route.network));
+    return { network: `${address}/32`, interface: direct?.interface ?? "lo" };
+  });
   return {
-    refused: Object.fromEntries(
-      ports.map((port) => [keyOf(port), predictBindError(port)]).filter(([, reason]) => reason),
-    ) as Host["refused"],
+    refused,
     missing: missing.split("\n").filter(Boolean),
-    routes: [
-      ...localAddresses.map((address) => {
-        const direct = routes.find(
-          (route) => !route.gateway && isInNetwork(address, route.network),
-        );
-        return { network: `${address}/32`, interface: direct?.interface ?? "lo" };
-      }),
-      ...routes,
-    ],
+    routes: [...addressRoutes, ...routes],
     neighbours: Number(neighbours) || undefined,
   };
 }

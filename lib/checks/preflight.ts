@@ -44,35 +44,35 @@ const CHECKS: Check[] = [
  * @throws pulumi.RunError with all problems, each with the key, the value and what is allowed
  */
 export async function preflight(
-  lab: DeclaredLab,
+  site: DeclaredLab,
   recorded: StackState,
   planner: SitePlanner,
   parent?: pulumi.Resource,
 ): Promise<Omit<EngineFindings, "problems">> {
   const problems: string[] = [];
-  const warnings = listConfigWarnings(lab.config);
+  const warnings = listConfigWarnings(site.config);
   let findings = NO_FINDINGS;
   try {
-    const { proxy } = lab.topology.balancer;
-    const access = checkAccess(lab.config, proxy);
+    const { proxy } = site.topology.balancer;
+    const access = checkAccess(site.config, proxy);
     problems.push(...access.problems);
     warnings.push(...access.warnings);
-    const files = planner.checkFiles?.(lab);
+    const files = planner.checkFiles?.(site);
     problems.push(...(files?.problems ?? []));
     warnings.push(...(files?.warnings ?? []));
     if (isReviewDryRun || isMocked()) {
-      problems.push(...(await checkTemplate(lab)));
-      findings = planner.assume?.(lab, recorded) ?? NO_FINDINGS;
+      problems.push(...(await checkTemplate(site)));
+      findings = planner.assume?.(site, recorded) ?? NO_FINDINGS;
     } else {
       // The provider starts in parallel. If the engine does not respond, that error is the more useful one.
       const providerProblems = checkDockerProvider(recorded.dockerProvider, parent).catch(
         ({ message }: Error) => [message],
       );
-      const host = await inspectHost(lab, recorded, planner.listRequirements?.(lab.topology));
+      const host = await inspectHost(site, recorded, planner.listRequirements?.(site.topology));
       const [inspected, templateProblems, imageGenerations] = await Promise.all([
-        planner.inspect(lab, host),
-        checkTemplate(lab, host),
-        planImageGenerations(lab.topology, recorded),
+        planner.inspect(site, host),
+        checkTemplate(site, host),
+        planImageGenerations(site.topology, recorded),
       ]);
       const generations = { ...inspected.generations, ...imageGenerations };
       const { isOpenToLocalNetwork } = host.engine;
@@ -83,14 +83,14 @@ export async function preflight(
         lacksIpv6: lacksIpv6(host.refused),
       };
       warnings.push(...(findings.warnings ?? []));
-      warnings.push(...listHiddenRoutes(lab.config.subnet, host));
-      warnings.push(...listAddressWarnings(lab, host), ...listIpv6Warnings(lab, host));
+      warnings.push(...listHiddenRoutes(site.config.subnet, host));
+      warnings.push(...listAddressWarnings(site, host), ...listIpv6Warnings(site, host));
       warnings.push(...(await listLostImages(recorded)));
       const hint = "To remove the build cache, which all projects share: docker builder prune";
       const diskWarning = (await host.cluster)?.disk;
       if (diskWarning) warnings.push(`${diskWarning} ${hint}`);
       if ((await host.cluster)?.closedSince) problems.push(...checkClosed(proxy, recorded));
-      problems.push(...findProblems(lab, host), ...findings.problems);
+      problems.push(...findProblems(site, host), ...findings.problems);
       problems.push(...templateProblems, ...(await providerProblems));
     }
   } catch (error) {
@@ -99,12 +99,12 @@ export async function preflight(
     problems.push((error as Error).message);
   }
   refuseIfAny(problems);
-  const { site } = lab.config;
+  const { site: name } = site.config;
   for (const warning of warnings) {
-    void pulumi.log.warn(site ? `${site}: ${nameArguments(warning)}` : warning);
+    void pulumi.log.warn(name ? `${name}: ${nameArguments(warning)}` : warning);
   }
   return findings;
 }
 
 /** Runs the common checks, and returns a message for each problem. */
-export const findProblems: Check = (lab, host) => CHECKS.flatMap((check) => check(lab, host));
+export const findProblems: Check = (site, host) => CHECKS.flatMap((check) => check(site, host));
