@@ -1,6 +1,6 @@
 import { readLogs } from "../../lib/engine/logs";
 import { MANUAL_NODE_LABEL, LAB_LABEL, ROLE_LABEL } from "../../lib/engine/labels";
-import { LabCheckout, engine } from "../support/checkout";
+import { LabCheckout, engine, listImagesNamed } from "../support/checkout";
 import { startManualTestNode, expectAgreement } from "../support/cluster";
 import {
   eventually,
@@ -115,9 +115,9 @@ test("a manually added node leaves when it stops, rejoins when it starts, and ca
 test("clean removes the lab and all manually added nodes, even if they never started", async () => {
   expect(await lab.run("node", "add", "s9")).toMatchObject({ code: 0 });
   await createContainer("s10", { [ROLE_LABEL]: "backend", [MANUAL_NODE_LABEL]: "s10" });
+  const images = `${lab.config.namePrefix}lab-*`;
+  expect(await listImagesNamed(engine, images)).not.toEqual([]);
   expect(await lab.run("clean", "--yes")).toMatchObject({ code: 0 });
   expect(await lab.leftovers()).toEqual([]);
-  const { namePrefix } = lab.config;
-  const tags = (await engine.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);
-  expect(tags.filter((tag) => tag.startsWith(`${namePrefix}lab-`))).toEqual([]);
+  expect(await listImagesNamed(engine, images)).toEqual([]);
 });

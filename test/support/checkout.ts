@@ -262,8 +262,17 @@ export async function removeObjects(engine: Docker, stack: string): Promise<void
     await engine.getImage(Id).remove({ force: true });
   }
   // The image of a user's application has no label. Other stacks can use it too, so only the tag is removed.
-  const tags = (await engine.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);
-  for (const tag of tags.filter((tag) => tag.startsWith(`${stack}-`))) {
-    await engine.getImage(tag).remove();
+  for (const image of await listImagesNamed(engine, `${stack}-*`)) {
+    for (const tag of image.RepoTags ?? []) {
+      if (tag.startsWith(`${stack}-`)) await engine.getImage(tag).remove();
+    }
   }
+}
+
+/**
+ * Lists the images with a name that matches a glob. With the containerd store, a list of all images fails if another
+ * test removes one meanwhile.
+ */
+export function listImagesNamed(engine: Docker, glob: string): Promise<Docker.ImageInfo[]> {
+  return engine.listImages({ filters: { reference: [glob] } });
 }
