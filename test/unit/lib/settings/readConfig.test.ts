@@ -77,6 +77,7 @@ test.each(["", "a", "lab-", "lab.", "my_lab__", "a--b", "1"])(
 );
 
 test("keys that the stack does not set get their defaults", () => {
+  const warn = jest.spyOn(pulumi.log, "warn").mockResolvedValue();
   setKeys({ nodeCount: 3, appEnv: { DEBUG: true, LIMIT: 5, NAME: "x" }, centralLogs: "true" });
   expect(readConfig()).toEqual({
     ...DEFAULTS,
@@ -88,6 +89,8 @@ test("keys that the stack does not set get their defaults", () => {
     set: new Set(),
     encrypted: new Set(),
   });
+  expect(warn.mock.calls).toEqual([[expect.stringMatching(/^appEnv\.LIMIT: .* stored a number/)]]);
+  warn.mockRestore();
 });
 
 describe("a key counts as set", () => {
