@@ -74,16 +74,6 @@ function inspectWithManifests({ modem }: Docker, name: string): Promise<Docker.I
   });
 }
 
-/** The ids of the images that the engine has, by name. */
-export async function readLocalImageIds(
-  images: string[],
-): Promise<Record<string, string | undefined>> {
-  const ids = [...new Set(images)].map(
-    async (name) => [name, await readLocalImageId(name)] as const,
-  );
-  return Object.fromEntries(await Promise.all(ids));
-}
-
 /** @returns undefined if the engine does not have the image */
 export async function readLocalImageId(image: string): Promise<string | undefined> {
   if (isReviewDryRun) return image;

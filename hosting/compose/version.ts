@@ -6,7 +6,7 @@ import { composeEnv } from "./read";
 const MIN_VERSION = "2.23.1";
 
 /** Stands for the version of a plugin that was built without a version number, as on conda-forge. */
-export const UNKNOWN_VERSION = "of unknown version";
+const UNKNOWN_VERSION = "of unknown version";
 
 /** @returns the number in the output of a plugin's `version` command, without suffixes such as Debian's `-4` */
 export function parseVersion(output: string): string {

@@ -18,7 +18,7 @@ export function parseListeners(tables: string): Listener[] {
 }
 
 /** @param hex a little-endian 32-bit number; an IPv6 address consists of four such numbers */
-export function readAddress(hex: string): string {
+function readAddress(hex: string): string {
   const bytes = Buffer.from(hex, "hex").swap32();
   if (bytes.length === 4) return long2ip(bytes.readUInt32BE());
   // An IPv6 socket can have an IPv4 address, such as ::ffff:127.0.0.1.

@@ -88,7 +88,7 @@ function compile(template: string): Handlebars.TemplateDelegate {
 }
 
 /** User name for the statistics, if they have a password. */
-export const STATS_USER = "admin";
+const STATS_USER = "admin";
 
 /**
  * Renders users.cfg, which HAProxy reads in addition to haproxy.cfg. Therefore previews, diffs and logs of haproxy.cfg
