@@ -1,11 +1,7 @@
 /** How the lab's resources send requests to the configurator in the balancer, and how long they wait for it. */
-import {
-  formatCheckResult,
-  isServing,
-  pathOf,
-  type ControlRequest,
-} from "../lib/haproxy/protocol/control";
+import { NodeFailure, pathOf, type ControlRequest } from "../lib/haproxy/protocol/control";
 import { callConfigurator, type ControlOutcome } from "../lib/haproxy/client";
+import { formatCheckResult, isServing } from "../lib/haproxy/serverStatus";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { poll } from "../lib/engine/poll";
 import type { Context } from "../plugins/resourceType";
@@ -91,7 +87,9 @@ export async function retryUntilDone(
     const timedOut = `not serving after ${seconds} s`;
     const reason = "refused" in outcome ? outcome.refused : `${timedOut}: ${outcome.unavailable}`;
     const cause = watch.explain();
-    throw new Error(cause ? `${cause}\n${reason}` : reason);
+    if (cause) throw new NodeFailure(`${cause}\n${reason}`);
+    if ("refused" in outcome && outcome.code === "node-failed") throw new NodeFailure(reason);
+    throw new Error(reason);
   } finally {
     finished.abort();
   }

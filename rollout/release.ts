@@ -1,5 +1,6 @@
-import { connectDocker, isNotFound } from "../lib/engine/connect";
+import { connectDocker } from "../lib/engine/connect";
 import { hasImage } from "../lib/engine/image";
+import { removeIfUntagged, removeImage } from "../lib/engine/removeImage";
 import { imagesOf, listChanged, type Version } from "../lib/settings/version";
 import type { ResourceType } from "../plugins/resourceType";
 import { diffParts } from "../plugins/diff";
@@ -47,7 +48,7 @@ export const release: ResourceType<ReleaseInputs, History> = {
     const built = new Set([...(last?.__images ?? []), ...(news.__built ?? [])]);
     const needed = new Set([...kept.flatMap(listImages), ...(news.__built ?? [])]);
     for (const id of built) {
-      if (!needed.has(id) && (await removeIfUntagged(id))) built.delete(id);
+      if (!needed.has(id) && (await removeIfUntagged(id)) !== "in use") built.delete(id);
     }
     return { __previous, __older, __images: [...built] };
   },
@@ -109,7 +110,7 @@ export const listRecordedTags = (last?: ReleaseState): string[] =>
   last?.__imageName ? listTags(last.__imageName, listRecorded(last)) : [];
 
 async function removeTags(tags: string[]): Promise<void> {
-  for (const tag of tags) await connectDocker().getImage(tag).remove().catch(ignoreGoneOrInUse);
+  for (const tag of tags) await removeImage(tag);
 }
 
 /**
@@ -136,24 +137,4 @@ async function retainVersions(
     kept.push(version);
   }
   return kept;
-}
-
-/** Removes an image, unless the user has tagged it or a container uses it. @returns whether the image is gone */
-async function removeIfUntagged(id: string): Promise<boolean> {
-  const image = connectDocker().getImage(id);
-  try {
-    const { RepoTags: names } = await image.inspect();
-    if (names.length > 0) return false;
-    await image.remove();
-  } catch (error) {
-    ignoreGoneOrInUse(error as Error);
-    return isNotFound(error);
-  }
-  return true;
-}
-
-/** Rethrows an error, unless it says that the image is gone or in use. */
-function ignoreGoneOrInUse(error: Error): undefined {
-  const isInUse = (error as { statusCode?: number }).statusCode === 409;
-  if (!isNotFound(error) && !isInUse) throw error;
 }

@@ -13,11 +13,13 @@ import {
 } from "./machine";
 import { explainReturnToCompose, listServing, PHASES } from "./phases";
 import { CanaryFailure, namesOf, type StageState, type RolloutTools } from "./stage";
+import { CodedError } from "../plugins/failureCode";
+import { NodeFailure } from "../lib/haproxy/protocol/control";
 
 /** Returns tools whose waits end when the signal aborts. */
 export type Connect = (signal: AbortSignal) => RolloutTools;
 
-/** Continues a stage after the phase that Pulumi does. @throws Error as {@link runStage} does */
+/** Continues a stage after the phase that Pulumi does. @throws CodedError as {@link runStage} does */
 export type Resume = (
   outcome: PhaseOutcome,
   cause?: Error,
@@ -30,8 +32,10 @@ interface Failure {
   isInterruption: boolean;
 }
 
-/** Start of the line in an error message that says which version serves where. */
-export const ROLLOUT_STOPPED = "The rollout stopped in the phase";
+/** The errors of the engine and of the hooks for a container that cannot start with its image. */
+const CANNOT_START = /exec: "|exec format error|unable to find (user|group)|(pre|post)_start\b/;
+
+const PREVIOUS_VERSION = "previous version";
 
 const TO_CONTINUE = "To continue: npx pulumi up";
 
@@ -41,7 +45,7 @@ const UNCANCELLABLE = new AbortController().signal;
  * Runs a stage until it ends, or until it is Pulumi's turn.
  *
  * @returns in the second case, the function that continues the stage
- * @throws Error with the cause of a failure, and with the versions that serve after the recovery
+ * @throws CodedError with the cause of a failure, and with the versions that serve after the recovery
  */
 export const runStage = (rollout: StageState, connect: Connect, signal: AbortSignal) =>
   runPhases(rollout, connect, signal, listPhases(rollout.stage)[0]);
@@ -70,13 +74,34 @@ async function runPhases(
     phase = nextPhase(rollout.stage, phase, outcome);
   }
   if (!failure) return undefined;
+  const versions = await reportVersions(rollout, connect(UNCANCELLABLE));
   const lines = [
     failure.error.message,
     ...problems,
-    await reportVersions(rollout, failure, connect(UNCANCELLABLE)),
+    `The rollout stopped in the phase "${failure.phase}". ${versions.text}`,
     ...listHints(rollout, failure),
   ];
-  throw new Error(lines.join("\n"), { cause: failure.error });
+  // If the previous version does not serve either, the cause may be elsewhere, such as in a database.
+  const isVersionToBlame = versions.isPreviousServing && isFaultOfNodes(failure);
+  const code = isVersionToBlame ? "version-failed" : "rollout-stopped";
+  throw new CodedError(code, lines.join("\n"), { cause: failure.error });
+}
+
+/** Whether a phase has failed because of the nodes with the new version. */
+function isFaultOfNodes({ error, phase }: Failure): boolean {
+  switch (phase) {
+    case "surge":
+      // A busy engine or a full disk fails here too.
+      return CANNOT_START.test(error.message);
+    case "canary":
+    case "verify":
+      return true;
+    case "drain":
+      // In this phase, the spare nodes receive all requests.
+      return error instanceof NodeFailure;
+    default:
+      return false;
+  }
 }
 
 const resumeAfter =
@@ -91,20 +116,19 @@ const resumeAfter =
 /** Says which version serves where. Queries the balancer and the engine, because a recovery can fail too. */
 async function reportVersions(
   rollout: StageState,
-  { phase }: Failure,
   tools: RolloutTools,
-): Promise<string> {
-  const stopped = `${ROLLOUT_STOPPED} "${phase}".`;
+): Promise<{ text: string; isPreviousServing: boolean }> {
   try {
     const nodes = await groupByVersion(rollout, tools);
     const originals = await tools.originals.listRunning(rollout.originals ?? []);
     const groups = Object.entries({ "started by Docker Compose": originals, ...nodes })
       .filter(([, names]) => names.length > 0)
       .map(([version, names]) => `${names.join(", ")} (${version})`);
-    const serving = groups.length > 0 ? `Serving now: ${groups.join("; ")}.` : "No node serves.";
-    return `${stopped} ${serving}`;
+    const text = groups.length > 0 ? `Serving now: ${groups.join("; ")}.` : "No node serves.";
+    return { text, isPreviousServing: PREVIOUS_VERSION in nodes };
   } catch (error) {
-    return `${stopped} It is not known which nodes serve: ${(error as Error).message}`;
+    const text = `It is not known which nodes serve: ${(error as Error).message}`;
+    return { text, isPreviousServing: false };
   }
 }
 
@@ -112,7 +136,7 @@ async function reportVersions(
 async function groupByVersion({ ids, existingSpares, stage }: StageState, tools: RolloutTools) {
   const groups: Record<string, string[]> = {};
   for (const { id, name } of await listServing(tools)) {
-    let version = id === ids[name] ? "new version" : "previous version";
+    let version = id === ids[name] ? "new version" : PREVIOUS_VERSION;
     if (existingSpares.includes(name)) {
       version = isFirstStage(stage) ? "version of an interrupted update" : "new version";
     }

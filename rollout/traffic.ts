@@ -3,12 +3,13 @@
  * An older balancer ignores the newer fields: it runs a simpler canary check or none, and drains streams like requests.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { isLastResort, type RollRequest } from "../lib/haproxy/protocol/control";
+import { NodeFailure, type RollRequest } from "../lib/haproxy/protocol/control";
 import { suffixOf } from "../lib/settings/nodeName";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";
 import type { Context } from "../plugins/resourceType";
 import type { StepProperties } from "./inputs";
 import { CanaryFailure, type ContainerIds, type TrafficControl, type BalancerNodes } from "./stage";
+import { isDraining, isInRotation, isLastResort } from "../lib/haproxy/serverStatus";
 
 const POLL_INTERVAL_MS = 500;
 /** A drain fails after this long without a serving successor. HAProxy holds requests for 6 s, which leaves 4 s for `restore`. */
@@ -75,7 +76,8 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
         // A node in a canary check has the status DRAIN.
         const used = (servers ?? []).filter(
           (server, _i, all) =>
-            /^(UP|DRAIN|no check)/.test(server.status) ||
+            isInRotation(server) ||
+            isDraining(server) ||
             (!mustBeHealthy && isLastResort(server, all)),
         );
         const serving = declared.filter(({ name }) => used.some((server) => server.name === name));
@@ -90,7 +92,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
   /**
    * Waits for the end of a drain, and meanwhile watches the nodes that take over, such as the spare nodes.
    *
-   * @throws Error if the balancer has these nodes, but none of them is healthy
+   * @throws NodeFailure if the balancer has these nodes, but none of them is healthy
    */
   async function requireSuccessor(
     watchedNodes: string[],
@@ -115,7 +117,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       }
       unservedSince ??= Date.now();
       if (Date.now() - unservedSince >= UNSERVED_FOR_MS) {
-        throw new Error(`${watchedNodes.join(", ")} stopped passing the health check`);
+        throw new NodeFailure(`${watchedNodes.join(", ")} stopped passing the health check`);
       }
     }
   }

@@ -6,7 +6,7 @@ import { runCompose } from "../hosting/compose/run";
 import { listContainers } from "../hosting/compose/stopped";
 import { listProjectVolumes, returnVolumes } from "../hosting/compose/anonymousVolumes";
 import { connectDocker } from "../lib/engine/connect";
-import { stopAndRemoveMatching } from "../lib/engine/remove";
+import { removeUnlessInUse, stopAndRemoveMatching, type Removal } from "../lib/engine/remove";
 import { certificateVolume } from "../lib/settings/certificate";
 import {
   SHARED_PROXY_LABEL,
@@ -15,6 +15,7 @@ import {
   STACK_LABEL,
   toLabelMap,
 } from "../lib/engine/labels";
+import { removeImage } from "../lib/engine/removeImage";
 import type { HostingState } from "../hosting/state";
 import { imageNames } from "../lib/plan/topology";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
@@ -84,8 +85,9 @@ export async function clean(
   for (const tag of [...versions, ...images]) {
     // The balancer of another checkout runs from these images. That checkout also needs the base image, which is last.
     if (isShared && tag.endsWith(base)) continue;
-    const isRemoved = await remove(docker.getImage(tag), `image ${tag}`, print);
-    isShared ||= !isRemoved && tag.endsWith(ha);
+    const removal = await removeImage(tag);
+    reportRemoval(removal, `image ${tag}`, print);
+    if (removal === "in use" && tag.endsWith(ha)) isShared = true;
   }
   const volumesByContents = {
     // Removed only on request: certificate authorities have weekly rate limits, and the volume holds the ACME accounts.
@@ -95,7 +97,8 @@ export async function clean(
   };
   for (const [contents, names] of Object.entries(volumesByContents)) {
     for (const name of names) {
-      await remove(docker.getVolume(name), `${contents} in volume ${name}`, print);
+      const removal = await removeUnlessInUse(docker.getVolume(name));
+      reportRemoval(removal, `${contents} in volume ${name}`, print);
     }
   }
   if (removesData && !project) await warnAboutKeptData(stack);
@@ -172,22 +175,9 @@ async function removeUnrecorded(
   for (const { Id } of networks) if (!ids.has(Id)) await docker.getNetwork(Id).remove();
 }
 
-/** @returns false if a container uses the image or volume */
-async function remove(
-  target: Docker.Image | Docker.Volume,
-  description: string,
-  print: Print,
-): Promise<boolean> {
-  try {
-    await target.remove();
-    print(`Removed ${description}.`);
-  } catch (error) {
-    const { statusCode } = error as { statusCode?: number };
-    if (statusCode === 409) print(`Kept ${description}, because a container uses it.`);
-    else if (statusCode !== 404) throw error;
-    return statusCode !== 409;
-  }
-  return true;
+function reportRemoval(removal: Removal, description: string, print: Print): void {
+  if (removal === "removed") print(`Removed ${description}.`);
+  if (removal === "in use") print(`Kept ${description}, because a container uses it.`);
 }
 
 export default command({

@@ -7,6 +7,7 @@ import { runInContainer } from "../lib/engine/exec";
 import { readTimedLines } from "../lib/engine/logs";
 import { isMap, type YAMLMap } from "yaml";
 import { suffixOf } from "../lib/settings/nodeName";
+import { formatSet } from "../lib/settings/hints";
 import { command, STACK, UsageError, type Values } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import type { SiteInventory, LabContainer } from "./site/inventory";
@@ -114,7 +115,7 @@ async function readCentralLines(
   if (collector === undefined) {
     throw new Error(
       "the site has no log collector; create it with: " +
-        `npx pulumi config set centralLogs true --stack ${stack} && npx pulumi up --stack ${stack}`,
+        formatSet("stack", "centralLogs", true, { stack, deploys: true }),
     );
   }
   const { id, containerName, engine, isElsewhere, state } = collector;

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { imagesOf, listChanged, type ImagesByService, type Version } from "../lib/settings/version";
+import { formatUnset } from "../lib/settings/hints";
 import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { toShortId } from "./site/inventory";
@@ -121,7 +122,7 @@ export default command({
   details:
     "Lets you choose in a terminal; with --yes, it takes the previous one. Shows a preview and asks first. Environment " +
     "variables and secrets stay as they are configured now. The site keeps this version until you run: " +
-    "npx pulumi config rm rollback && npx pulumi up",
+    formatUnset("stack", "rollback", { deploys: true }),
   supports: {
     ...EVERY_KIND,
     program: { instead: "Set the earlier image in the program, then run: npx pulumi up" },

@@ -4,10 +4,10 @@ import { EVERY_KIND } from "./cli/scope";
 import { readCluster } from "../lib/checks/readCluster";
 import { findLab, requireBalancer } from "./site/lab";
 import { chooseStack } from "./stack/stack";
-import { isServing } from "../lib/haproxy/protocol/control";
 import { withSharedLogin } from "../lib/engine/dockerCli";
 import { suffixOf } from "../lib/settings/nodeName";
 import type { SiteInventory } from "./site/inventory";
+import { isServing } from "../lib/haproxy/serverStatus";
 
 /**
  * The suffix of the names of a service's nodes.

@@ -16,13 +16,14 @@ import { capturePulumi, runPulumi } from "./stack/runPulumi";
 import { readAddresses } from "./stack/state";
 import { setUp } from "./setup";
 import { suffixOf } from "../lib/settings/nodeName";
-import { ROLLOUT_STOPPED } from "../rollout/run";
+import { formatSet } from "../lib/settings/hints";
 import { FIRST_STACK, project } from "./setup/paths";
 import { command, PROGRAM, STACK, type Values } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { update } from "./stack/update";
 import { chooseFrom, createStack, listStacks } from "./stack/stack";
 import { readStackConfig } from "./stack/stackConfig";
+import { CodedError } from "../plugins/failureCode";
 
 /**
  * Formats the summary that `start` prints at the end.
@@ -43,7 +44,7 @@ export function formatStartSummary(
   const declared = nodes.filter(
     ({ details, name }) => details.declared !== "by hand" && !suffixOf(name),
   ).length;
-  const scale = `npx pulumi config set nodeCount ${declared + 1}${option}`;
+  const scale = formatSet("stack", "nodeCount", declared + 1);
   const headline =
     unconfirmed.length === 0
       ? `The site is up: ${styleText("green", url)}`
@@ -61,7 +62,7 @@ export function formatStartSummary(
     "Show the state of all nodes:",
     `  ${PROGRAM} status${option}`,
     "Add a node:",
-    `  ${scale} && npx pulumi up${option}`,
+    `  ${scale}${option} && npx pulumi up${option}`,
   ].join("\n");
 }
 
@@ -110,7 +111,7 @@ const explainFailure = (stack: string) => async (error: Error) => {
   const hint = isInterrupted ? "To continue, run" : "Fix the error, then run";
   const state = names ? `These nodes still serve: ${names}.` : "No node serves.";
   // The error of a failed rollout already says what serves, which can also be an original Compose container.
-  const stateNote = error.message.includes(ROLLOUT_STOPPED) ? "" : `${state} `;
+  const stateNote = error instanceof CodedError ? "" : `${state} `;
   throw new Error(`${summary}\n\n${stateNote}${hint}: ${PROGRAM} start`, { cause: error });
 };
 

@@ -8,6 +8,7 @@ import { SHARED_PROXY_LABEL, LAB_LABEL, STACK_LABEL } from "../../lib/engine/lab
 import { poll } from "../../lib/engine/poll";
 import { isReviewDryRun } from "../../lib/engine/pretend";
 import { removeContainer } from "../../lib/engine/remove";
+import { forceRemoveTag } from "../../lib/engine/removeImage";
 import {
   LIST_SITES,
   sharedProxyNetworkOf,
@@ -131,7 +132,7 @@ async function removeSite(site: Inputs, signal: AbortSignal): Promise<void> {
     await removeContainer(container);
   }
   // If the balancer still runs on the image, only the tag is removed.
-  await docker.getImage(site.container).remove({ force: true }).catch(ignoreNotFound);
+  await forceRemoveTag(site.container);
   await docker.getVolume(site.container).remove().catch(ignoreNotFound);
   await docker.getNetwork(sharedProxyNetworkOf(site.container)).remove().catch(ignoreNotFound);
 }

@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "./connect";
+import { forceRemoveTag } from "./removeImage";
 
 /** Keeps an image tagged during a build, because the store deletes an image that loses its last tag. */
 const HOLDING_REPOSITORY = "dynamic-scaling-lab-held";
@@ -34,7 +35,7 @@ export async function keepImageIfUnchanged(name: string, build: () => Promise<vo
       await docker.getImage(held).tag({ repo: name });
     }
   } finally {
-    await docker.getImage(held).remove({ force: true });
+    await forceRemoveTag(held);
   }
 }
 

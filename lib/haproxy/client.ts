@@ -1,5 +1,5 @@
 /** Sends requests to the configurator in `ha`, for the provider and the tools. */
-import type { ControlReply, ControlRequest, RollRequest } from "./protocol/control";
+import type { ControlReply, ControlRequest, RefusalCode, RollRequest } from "./protocol/control";
 import type { WatchReply } from "./protocol/watch";
 import { connectDocker } from "../engine/connect";
 import { runInContainer } from "../engine/exec";
@@ -13,7 +13,7 @@ const PRINT_DRAIN_TIMEOUT = "require('/var/lib/configurator/declaration.json').d
 export type ControlOutcome =
   | Extract<ControlReply, { done: true }>
   /** The configurator has refused the request, for this reason. */
-  | { refused: string }
+  | { refused: string; code?: RefusalCode }
   /** There was no response, because the container or the configurator is not running or has stopped. */
   | { unavailable: string };
 
@@ -38,7 +38,8 @@ export async function callConfigurator(
   let outcome: ControlOutcome | undefined;
   const onReply = (reply: ControlReply) => {
     if ("progress" in reply) onProgress?.(reply.progress, reply.waitingFor);
-    else outcome = "error" in reply ? { refused: reply.error } : reply;
+    else if ("error" in reply) outcome = { refused: reply.error, code: readRefusalCode(reply) };
+    else outcome = reply;
   };
   try {
     const sent = request.do === "roll" ? await adjustDeadline(balancer, request, signal) : request;
@@ -49,6 +50,12 @@ export async function callConfigurator(
     const { State } = await connectDocker().getContainer(balancer).inspect();
     return { unavailable: `${(error as Error).message} (the container is ${State.Status})` };
   }
+}
+
+/** An older balancer sends no code, so its text has to do. */
+function readRefusalCode({ code, error }: Extract<ControlReply, { error: string }>) {
+  if (code) return code;
+  return error.endsWith(" stopped passing the health check") ? "node-failed" : undefined;
 }
 
 /**

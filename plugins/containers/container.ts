@@ -5,16 +5,10 @@ import { connectDocker } from "../../lib/engine/connect";
 import { readLastLoggedError } from "../../lib/engine/logs";
 import { poll } from "../../lib/engine/poll";
 import { removeContainer } from "../../lib/engine/remove";
+import { MEBIBYTE } from "../../lib/engine/units";
 import type { ResourceType } from "../resourceType";
 import { toContainerOutputs } from "./outputs";
-import {
-  containerCheckAndDiff,
-  ENDPOINT,
-  LIMITS,
-  MEBIBYTE,
-  PROPERTIES,
-  type Inputs,
-} from "./properties";
+import { containerCheckAndDiff, ENDPOINT, LIMITS, PROPERTIES, type Inputs } from "./properties";
 import { pullMissing } from "./remoteImage";
 import { toApi } from "./inputs";
 

@@ -2,7 +2,7 @@
 import type { Container, Network, Volume } from "@pulumi/docker";
 import type { Output, Unwrap } from "@pulumi/pulumi";
 import type Docker from "dockerode";
-import { MEBIBYTE } from "./properties";
+import { MEBIBYTE } from "../../lib/engine/units";
 
 /** The outputs that the SDK's types promise to be defined, except those that every resource has. */
 type RequiredOutputs<Resource> = {

@@ -3,10 +3,9 @@ import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { readDuration } from "../../lib/text/duration";
 import { compareInputs, LABELS, buildPropertyTable, type PropertyTable } from "./inputs";
+import { MEBIBYTE } from "../../lib/engine/units";
 
 export type Inputs = Unwrap<ContainerArgs>;
-
-export const MEBIBYTE = 1024 * 1024;
 
 /** A size in MiB. For Docker, -1 means no limit. */
 const size = (to: string) => ({

@@ -3,6 +3,7 @@ import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { runDocker } from "../../lib/engine/dockerCli";
 import { IMAGE_LABEL } from "../../lib/engine/labels";
 import { isReviewDryRun } from "../../lib/engine/pretend";
+import { removeImage } from "../../lib/engine/removeImage";
 import { KEY_SECRET } from "../../lib/plan/containerSettings";
 import type { ResourceType } from "../resourceType";
 import { diffParts } from "../diff";
@@ -51,7 +52,7 @@ export const gossipImage: ResourceType<GossipImageInputs, { repoDigest: string }
       },
     );
     await runDocker(["tag", temporaryName, name]);
-    await runDocker(["rmi", temporaryName]);
+    await removeImage(temporaryName);
     return { repoDigest };
   },
 

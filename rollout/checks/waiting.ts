@@ -4,6 +4,7 @@ import { PREVIOUS } from "../../lib/engine/labels";
 import { backendsOf, containersOf } from "../../lib/plan/topology";
 import type { ContainerNames, DeclaredLab, EngineFindings, Host } from "../../lib/checks/host";
 import { isNodeOf } from "./nodes";
+import { isUp } from "../../lib/haproxy/serverStatus";
 
 type Repairs = Pick<EngineFindings, "waiting" | "surplus" | "unrecorded">;
 
@@ -17,8 +18,8 @@ export function findWaiting(
     ({ own, manualNodeName }) => own && manualNodeName === undefined,
   );
   const names = declared.map(({ containerName }) => containerName);
-  const isUp = (name: string) =>
-    cluster?.servers?.some((server) => server.name === name && server.status.startsWith("UP"));
+  const isNodeUp = (name: string) =>
+    cluster?.servers?.some((server) => server.name === name && isUp(server));
   const waiting = declared.filter(({ name, containerName, role }) => {
     const state = managed.find((container) => container.name === containerName)?.state;
     // This update creates the container.
@@ -26,7 +27,7 @@ export function findWaiting(
     if (state !== "running") return true;
     if (role === "balancer") return cluster?.servers === undefined;
     // An interrupted update can have drained a node, which the balancer then no longer knows.
-    return role === "backend" && isUp(name) === false;
+    return role === "backend" && isNodeUp(name) === false;
   });
   const isNode = (name: string) => backendsOf(topology).some((backend) => isNodeOf(backend, name));
   // With another prefix, all containers are replaced.
@@ -41,7 +42,9 @@ export function findWaiting(
     .map((name) => ({ name, containerName: namePrefix + name }))
     .filter(({ containerName }) => !names.includes(containerName));
   const unrecorded = declared
-    .filter(({ name, containerName }) => unrecordedObjects.includes(containerName) && isUp(name))
+    .filter(
+      ({ name, containerName }) => unrecordedObjects.includes(containerName) && isNodeUp(name),
+    )
     .map(({ name }) => name);
   return { waiting: toNames(waiting), surplus: toNames([...surplus, ...parked]), unrecorded };
 }

@@ -4,7 +4,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { restartContainer, startAgain } from "../../lib/engine/lifecycle";
 import { callConfigurator } from "../../lib/haproxy/client";
-import { isManuallyDisabled, mayBeBusy } from "../../lib/haproxy/protocol/control";
+import { isManuallyDisabled, isUp, mayBeBusy } from "../../lib/haproxy/serverStatus";
 import { toWarnOptions, type Context } from "../../plugins/resourceType";
 
 const POLL_INTERVAL_MS = 1000;
@@ -55,7 +55,6 @@ export async function restartFailing(
     const outcome = await callConfigurator(balancer, { do: "cluster" }, { signal });
     const cluster = "done" in outcome ? outcome.cluster : undefined;
     const servers = cluster?.servers ?? [];
-    const isUp = ({ status }: (typeof servers)[number]) => status.startsWith("UP");
     const hasRecovered = servers.some((server) => server.name === restarted.name && isUp(server));
     if (!hasRecovered && Date.now() < restarted.until) continue;
     const failing = servers.filter(

@@ -7,10 +7,12 @@ import { nameOf } from "../../lib/engine/containerName";
 import { formatStoppedHint, STOPPED_STATES } from "../../lib/engine/containerState";
 import { runInContainer } from "../../lib/engine/exec";
 import { PROCESSES, readLastLines, type Process } from "../../lib/engine/logs";
+import { MEBIBYTE } from "../../lib/engine/units";
 import { commandToSet } from "../../lib/settings/nodeName";
 import { parseUrn } from "../../plugins/protocol";
 import type { Context } from "../../plugins/resourceType";
 import { explainPort, readListeners } from "./listeners";
+import { NodeFailure } from "../../lib/haproxy/protocol/control";
 
 const POLL_INTERVAL_MS = 500;
 /** Longer than Docker needs to restart a container. */
@@ -19,7 +21,6 @@ const STOPPED_FOR_MS = 2000;
 const REPORT_AFTER_RESTARTS = 2;
 /** Number of crashes, about one per second, after which the rollout gives up on a new version. */
 const GIVE_UP_AFTER_CRASHES = 6;
-const MEBIBYTE = 2 ** 20;
 
 /** Prints one line per recent exit of a process: the time, `exitcode 1` or `signal SIGKILL`, and the process name. */
 const LIST_EXITS = 'for it in app serf; do s6-svdt /etc/s6/$it | sed "s/$/ $it/"; done | sort';
@@ -64,7 +65,7 @@ export class StartupWatcher {
   /**
    * Polls the containers until the signal aborts, and reports what it finds as progress.
    *
-   * @throws Error if waiting cannot help, with the command that fixes the problem
+   * @throws NodeFailure if waiting cannot help, with the command that fixes the problem
    */
   async follow(signal: AbortSignal): Promise<never> {
     for (let turn = 0; ; turn++) {
@@ -109,9 +110,9 @@ export class StartupWatcher {
     if (STOPPED_STATES.includes(State)) {
       if (Date.now() - this.stoppedAt.get(Id)! < STOPPED_FOR_MS) return;
       // The rollout removes this container, so no command would help.
-      if (this.targets.isTrial) throw new Error(`${name} has stopped: ${info.Status}`);
+      if (this.targets.isTrial) throw new NodeFailure(`${name} has stopped: ${info.Status}`);
       const { stack } = parseUrn(this.context.urn);
-      throw new Error(`${name} ${formatStoppedHint(nameOf(info), State, stack)}`);
+      throw new NodeFailure(`${name} ${formatStoppedHint(nameOf(info), State, stack)}`);
     }
     const { RestartCount, State: current } = await connectDocker().getContainer(Id).inspect();
     // The container may be up again by now. Docker also sets `Running` between restarts, so check `Restarting`.
@@ -121,10 +122,10 @@ export class StartupWatcher {
     this.failIfCrashLooping(name, RestartCount);
   }
 
-  /** @throws Error if waiting cannot help */
+  /** @throws NodeFailure if waiting cannot help */
   private failIfCrashLooping(name: string, crashCount: number): void {
     if (this.targets.isTrial && crashCount >= GIVE_UP_AFTER_CRASHES)
-      throw new Error(this.crashes.get(name));
+      throw new NodeFailure(this.crashes.get(name));
   }
 
   private async checkProcesses(info: Docker.ContainerInfo, signal: AbortSignal): Promise<void> {
@@ -158,7 +159,7 @@ export class StartupWatcher {
     const subject = process ? `${name}'s ${PROCESSES[process]}` : name;
     const lines = await readLastLines(container, process);
     if (lines.some((line) => line.includes("exec format error"))) {
-      throw new Error(`${subject} cannot start; its image is for another CPU architecture`);
+      throw new NodeFailure(`${subject} cannot start; its image is for another CPU architecture`);
     }
     // The rollout removes a trial container, and its logs with it.
     const logHint = this.targets.isTrial ? "" : `; see: docker logs ${nameOf(info)}`;

@@ -6,6 +6,7 @@ import { buildLogMount } from "../../components/logCollector";
 import type { LabNetwork } from "../../components/network";
 import type { App } from "../../lib/plan/app";
 import type { ContainerPlan, Role } from "../../lib/engine/containerPlan";
+import { MEBIBYTE } from "../../lib/engine/units";
 import { aliasesOf, buildContainerSettings, KEY_FILE } from "../../lib/plan/containerSettings";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { LabResource, type Args, type DeepInput } from "../../plugins/labResource";
@@ -44,7 +45,6 @@ export class SwarmService extends LabResource<SwarmServiceInputs> {
   declare readonly run: pulumi.Output<string>;
 }
 
-const MEBIBYTE = 1024 * 1024;
 /** Docker's API has durations in ns. */
 const SECOND = 1e9;
 

@@ -1,6 +1,6 @@
 import { findLocalTaskContainer, readServices } from "../tasks";
 import { callConfigurator } from "../../lib/haproxy/client";
-import { isServing } from "../../lib/haproxy/protocol/control";
+import { isServing } from "../../lib/haproxy/serverStatus";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import type { ContainerNames } from "../../lib/checks/host";
 import type { ProxySettings } from "../../lib/haproxy/proxySettings";

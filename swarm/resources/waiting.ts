@@ -1,11 +1,7 @@
 /** Pure functions that list what an update on a Swarm still waits for. */
 import type { ServiceTasks, Task } from "../tasks";
-import {
-  formatCheckResult,
-  isServing,
-  type BalancerView,
-  type ControlReply,
-} from "../../lib/haproxy/protocol/control";
+import type { BalancerView, ControlReply } from "../../lib/haproxy/protocol/control";
+import { formatCheckResult, isServing } from "../../lib/haproxy/serverStatus";
 
 /** State of the Swarm and its balancers at one moment. */
 export interface SwarmSnapshot {

@@ -1,5 +1,6 @@
 /** The options of `npx scaling-lab autoscale`. */
 import { expectSubnet, planAddresses } from "../../lib/settings/addressPlan";
+import { formatSet } from "../../lib/settings/hints";
 import { UsageError } from "../cli/command";
 import { parseIntOption } from "../cli/parseIntOption";
 import type { ScalingRule } from "./decide";
@@ -25,7 +26,7 @@ export function parseScalingRule(
   if (config.nodeCapacity === 0) {
     throw new UsageError(
       "nodeCapacity: got 0, expected the number of requests that one node handles at the same time; " +
-        "set it with: npx pulumi config set nodeCapacity 50 && npx pulumi up",
+        formatSet("stack", "nodeCapacity", 50, { lead: "set it with", deploys: true }),
     );
   }
   const windowMs = 1000 * parseIntOption("window", values.window ?? "60", 1, 86_400);

@@ -1,11 +1,11 @@
 /** Records what the balancer reports, and adds traffic and events to the model of the site. */
 import { hueOf } from "../../images/webapp/src/page";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
-import type { LabEventDetails, Sample, Views, WatchReply } from "../../lib/haproxy/protocol/watch";
-import { isServing } from "../../lib/haproxy/protocol/control";
+import type { ApplyEvent, Sample, Views, WatchReply } from "../../lib/haproxy/protocol/watch";
 import { formatNodeState, type LabModel, type LabNode } from "../site/siteModel";
 import { tracePropagation, type PropagationStop } from "./propagation";
 import { compareSamples, diffTrafficCounters, type TrafficStats } from "./traffic";
+import { isServing } from "../../lib/haproxy/serverStatus";
 
 /** Rates are measured over this time. HAProxy may also be silent for this long, so that a reload is not an outage. */
 const RATE_OVER_MS = 1500;
@@ -39,14 +39,14 @@ export interface LiveSnapshot extends LabModel {
 }
 
 /** Whether an update caused a change of haproxy.cfg, as opposed to a gossip member or a periodic check. */
-const isUpdate = ({ reason }: { reason: string }) => !/^("|a regular check)/.test(reason);
+function isUpdate({ cause, reason }: ApplyEvent): boolean {
+  if (cause) return cause !== "members";
+  // An older balancer sends only the words of its log, in which a member's name is quoted.
+  return !reason.startsWith('"') && reason !== "a regular check";
+}
 
 /** One sentence about a change of haproxy.cfg. */
-function formatApply({
-  change,
-  way: method,
-  ms,
-}: Extract<LabEventDetails, { what: "apply" }>): string {
+function formatApply({ change, way: method, ms }: ApplyEvent): string {
   const list = (sign: string) =>
     change
       .split(" ")

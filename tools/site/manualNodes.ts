@@ -3,16 +3,18 @@ import { planAddresses } from "../../lib/settings/addressPlan";
 import { aliasesOf, buildContainerSettings, KEY_FILE } from "../../lib/plan/containerSettings";
 import { addressAt, parseCidr } from "../../lib/settings/subnet";
 import { labLabels } from "../../lib/engine/labels";
+import { MEBIBYTE } from "../../lib/engine/units";
 import { BALANCER_NAME, COLLECTOR_NAME, STOP_SECONDS } from "../../lib/plan/topology";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { NODE_NAME } from "../../lib/haproxy/render";
-import { MEBIBYTE, type Inputs } from "../../plugins/containers/properties";
+import type { Inputs } from "../../plugins/containers/properties";
 import type { SiteInventory, LabContainer, DeclaredNodeSpec } from "./inventory";
 import { UsageError } from "../cli/command";
 import { suffixOf } from "../../lib/settings/nodeName";
+import { formatSet } from "../../lib/settings/hints";
 
 const commandToScale = (nodes: number, stack: string) =>
-  `npx pulumi config set nodeCount ${nodes} --stack ${stack} && npx pulumi up --stack ${stack}`;
+  formatSet("stack", "nodeCount", nodes, { stack, deploys: true });
 
 /**
  * @throws UsageError if the name is invalid

@@ -1,13 +1,14 @@
 /** Determines the state of one web node or balancer of the running site. Pure functions. */
 import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState";
+import { pathOf, type ClusterView } from "../../lib/haproxy/protocol/control";
+import type { LabContainer } from "./inventory";
 import {
   formatCheckResult,
-  pathOf,
+  isDown,
   isLastResort,
-  type ClusterView,
+  isUp,
   type ServerStatus,
-} from "../../lib/haproxy/protocol/control";
-import type { LabContainer } from "./inventory";
+} from "../../lib/haproxy/serverStatus";
 
 export type NodeServingState =
   /** The node receives requests. */
@@ -40,6 +41,9 @@ export interface NodeAssessment {
   isLastResort?: boolean;
 }
 
+/** An assessment, with the container whose log shows the cause if nothing else explains the problem. */
+type Diagnosis = NodeAssessment & { logOf?: LabContainer };
+
 export const receivesRequests = ({ state, isLastResort = false }: NodeAssessment) =>
   state === "serving" || isLastResort;
 
@@ -59,22 +63,24 @@ export interface NodeFacts {
 
 export const commandToRepair = (stack: string) => `npx pulumi up --refresh --stack ${stack}`;
 
-const commandToExplain = ({ containerName, engine }: LabContainer) =>
-  `docker ${engine ? "service " : ""}logs ${containerName}`;
+const referToLog = (container: LabContainer) => ({
+  command: `docker ${container.engine ? "service " : ""}logs ${container.containerName}`,
+  logOf: container,
+});
 
 export function assessBalancer(
   container: LabContainer,
   stack: string,
   cluster?: ClusterView,
-): NodeAssessment {
+): Diagnosis {
   if (container.state !== "running") return judgeStopped(container, stack);
   if (container.isElsewhere || cluster?.servers) return { state: "serving" };
   const reason = cluster ? "HAProxy does not run" : "it does not respond";
-  return { state: "failing", reason, command: commandToExplain(container) };
+  return { state: "failing", reason, ...referToLog(container) };
 }
 
 /** @param container a container that is not running */
-function judgeStopped(container: LabContainer, stack: string): NodeAssessment {
+function judgeStopped(container: LabContainer, stack: string): Diagnosis {
   const { containerName, state } = container;
   if (STOPPED_STATES.includes(state)) {
     const command = commandToStart(containerName, state, stack);
@@ -82,28 +88,27 @@ function judgeStopped(container: LabContainer, stack: string): NodeAssessment {
   }
   const reason = `its container is ${state}`;
   const isFailing = ["restarting", "failed", "rejected"].includes(state);
-  if (isFailing) return { state: "failing", reason, command: commandToExplain(container) };
+  if (isFailing) return { state: "failing", reason, ...referToLog(container) };
   // A Swarm task passes through other states before `running`.
   return { state: "starting", reason };
 }
 
-export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterView): NodeAssessment {
+export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterView): Diagnosis {
   const { container, server, isInConfig, isDeclared, isManuallyAdded, gossip } = facts;
   const repair = commandToRepair(stack);
   if (container === undefined && isDeclared) {
     return { state: "missing", reason: "its container was removed", command: repair };
   }
   if (container && container.state !== "running") {
-    const { command, ...judged } = judgeStopped(container, stack);
-    return isDeclared ? { ...judged, command } : judged;
+    const judged = judgeStopped(container, stack);
+    return isDeclared ? judged : { state: judged.state, reason: judged.reason };
   }
   if (!cluster?.servers) return { state: "unknown", reason: "HAProxy does not respond" };
-  const status = server?.status.split(" ")[0];
-  if (status === "UP") return { state: "serving" };
+  if (server && isUp(server)) return { state: "serving" };
   const reason = server
     ? formatCheckResult(server, pathOf(cluster, server.name))
     : "it is not in haproxy.cfg";
-  if (server && status !== "DOWN") {
+  if (server && !isDown(server)) {
     return isInConfig
       ? { state: "maintenance", reason, command: repair }
       : { state: "leaving", reason: "it finishes its open requests" };
@@ -125,7 +130,7 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
     return {
       state: server.check === "L7TOUT" ? "busy" : "failing",
       reason: `${reason}; it still gets requests, because no other node is healthy`,
-      command: commandToExplain(container),
+      ...referToLog(container),
       isLastResort: true,
     };
   }
@@ -137,5 +142,5 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
       : "it was started without the site's gossip key";
     return { state: "failing", reason, command };
   }
-  return { state: "failing", reason, command: commandToExplain(container) };
+  return { state: "failing", reason, ...referToLog(container) };
 }

@@ -8,8 +8,8 @@ import { readCluster } from "../../lib/checks/readCluster";
 import { findLab, requireBalancer } from "./lab";
 import { followTimes } from "../live/containerTimes";
 import { HISTORY_MS, Recorder, type LiveSnapshot } from "../live/recorder";
-import { buildSiteModel, type LabModel } from "./siteModel";
-import type { SiteInventory, LabContainer } from "./inventory";
+import { buildSiteModel, listUnexplained, type LabModel } from "./siteModel";
+import type { SiteInventory } from "./inventory";
 
 const POLL_EVERY_MS = 250;
 const RECONNECT_AFTER_MS = 500;
@@ -67,15 +67,12 @@ export async function followLab(
 
 /** Builds the model, and adds the last logged error of each failing node for which no other reason is known. */
 async function buildModelWithLogs(lab: SiteInventory, cluster?: ClusterView): Promise<LabModel> {
-  const { nodes } = buildSiteModel(lab, cluster);
-  const logErrors = nodes.map(async ({ command, details, name }) => {
-    const isInLogsCommand = ({ containerName, isElsewhere }: LabContainer) =>
-      !isElsewhere && command?.endsWith(`logs ${containerName}`);
-    const container = lab.containers.find(isInLogsCommand);
+  const local = listUnexplained(lab, cluster).filter(({ container }) => !container.isElsewhere);
+  const logErrors = local.map(async ({ container, node }) => {
     // If a node with a gossip agent is not in haproxy.cfg, the agent is the reason.
-    const process = details.cfg === "-" ? "serf" : "app";
-    const log = container && connectDocker().getContainer(container.id);
-    return [name, log && (await readLastLoggedError(log, process))] as const;
+    const process = node.details.cfg === "-" ? "serf" : "app";
+    const log = connectDocker().getContainer(container.id);
+    return [node.name, await readLastLoggedError(log, process)] as const;
   });
   return buildSiteModel(lab, cluster, Object.fromEntries(await Promise.all(logErrors)));
 }

@@ -3,7 +3,8 @@
  * the application logs each as an error or runs out of its rate limit.
  */
 import { pathOf, type ClusterView } from "../../lib/haproxy/protocol/control";
-import { commandToSet, suffixOf } from "../../lib/settings/nodeName";
+import { suffixOf } from "../../lib/settings/nodeName";
+import { formatSet } from "../../lib/settings/hints";
 import { GUIDE } from "../setup/paths";
 
 /** The likely cause of each HTTP status, and the setting that helps. */
@@ -36,10 +37,9 @@ export function listRejectedChecks(cluster: ClusterView, stack: string) {
     return [...new Set(rejecting.map(suffixOf))].map((suffix) => {
       const names = rejecting.filter((name) => suffixOf(name) === suffix);
       const request = `GET ${pathOf(cluster, names[0])}`;
-      const set = `${commandToSet(key, names[0])} ${placeholder} --stack ${stack}`;
       return {
         text: `The health check ${request} returns ${status} on ${names.join(", ")}. ${advice}`,
-        command: `${set} && npx pulumi up --stack ${stack}`,
+        command: formatSet("stack", key + suffix, placeholder, { stack, deploys: true }),
       };
     });
   });

@@ -3,11 +3,12 @@ import { styleText } from "node:util";
 import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState";
 import { sortNodes } from "../../lib/haproxy/render";
 import { RELAY_NAME, STOP_SECONDS } from "../../lib/plan/topology";
-import type { ClusterView } from "../../lib/haproxy/protocol/control";
+import { DISABLED_DRIFT, type ClusterView } from "../../lib/haproxy/protocol/control";
 import { commandToRepair, assessBalancer, assessNode, type NodeAssessment } from "./nodeState";
 import { commandToRetry, formatRefused } from "./imageMarks";
 import { listRejectedChecks } from "./rejectedChecks";
 import type { SiteInventory, LabContainer } from "./inventory";
+import { formatSet } from "../../lib/settings/hints";
 
 /** A web node or a balancer. */
 export interface LabNode extends NodeAssessment {
@@ -52,26 +53,17 @@ export function buildSiteModel(
   cluster?: ClusterView,
   lastErrors: Record<string, string | undefined> = {},
 ): LabModel {
-  // Before Docker 25, a container started without `--name` cannot find out its name, so the node joins under its id.
-  const containers = inventory.containers.map((container) => {
-    const id = container.id.slice(0, 12);
-    return cluster?.members?.some(({ name }) => name === id)
-      ? { ...container, name: id }
-      : container;
-  });
-  const lab = { ...inventory, containers };
-  const { stack, services = [] } = lab;
+  const lab = nameAsMembers(inventory, cluster);
+  const { containers, stack, services = [] } = lab;
   const balancers = containers
     .filter(({ role }) => role === "balancer")
-    .map((container) => ({
-      name: container.name,
-      address: container.address,
-      details: {},
-      version: container.image || "-",
-      ...assessBalancer(container, stack, cluster),
-    }));
+    .map((container) => {
+      const { name, address, image } = container;
+      const { state, reason, command } = assessBalancer(container, stack, cluster);
+      return { name, address, details: {}, version: image || "-", state, reason, command };
+    });
   const nodes = listNames(containers, cluster).map((name) => {
-    const node = buildNode(name, lab, cluster);
+    const { node } = buildNode(name, lab, cluster);
     const logError = lastErrors[name];
     return logError ? { ...node, reason: `${node.reason}; its log says: ${logError}` } : node;
   });
@@ -87,6 +79,28 @@ export function buildSiteModel(
     problems: listProblems(lab, [...balancers, ...nodes], cluster),
     ...(cluster?.closedSince && { closedSince: cluster.closedSince }),
   };
+}
+
+/** The nodes whose problem only their log explains, each with its container. */
+export function listUnexplained(inventory: SiteInventory, cluster?: ClusterView) {
+  const lab = nameAsMembers(inventory, cluster);
+  const unexplained: { node: LabNode; container: LabContainer }[] = [];
+  for (const name of listNames(lab.containers, cluster)) {
+    const { node, logOf } = buildNode(name, lab, cluster);
+    if (logOf) unexplained.push({ node, container: logOf });
+  }
+  return unexplained;
+}
+
+/** Before Docker 25, a container started without `--name` cannot find out its name, so the node joins under its id. */
+function nameAsMembers(inventory: SiteInventory, cluster?: ClusterView): SiteInventory {
+  const containers = inventory.containers.map((container) => {
+    const id = container.id.slice(0, 12);
+    return cluster?.members?.some(({ name }) => name === id)
+      ? { ...container, name: id }
+      : container;
+  });
+  return { ...inventory, containers };
 }
 
 /** @param shown balancers and nodes */
@@ -109,11 +123,13 @@ function listProblems(
     problems.push(...listRejectedChecks(cluster, stack));
     for (const line of cluster.runtime ?? []) {
       // A node in maintenance is reported above.
-      if (!/got (MAINT|DRAIN)/.test(line)) report(`HAProxy was changed manually: ${line}.`);
+      if (Object.values(DISABLED_DRIFT).some((text) => line.endsWith(text))) continue;
+      report(`HAProxy was changed manually: ${line}.`);
     }
     for (const text of cluster.certificates ?? []) report(`${text}.`);
     if (cluster.alerts) {
-      report(cluster.alerts, "npx pulumi config set --secret alertUrl && npx pulumi up");
+      const hint = formatSet("stack", "alertUrl", "", { isSecret: true, deploys: true });
+      report(cluster.alerts, hint);
     }
     if (cluster.disk) {
       report(cluster.disk, "docker builder prune # all projects share the build cache");
@@ -198,7 +214,7 @@ function buildNode(
   name: string,
   { stack, containers }: SiteInventory,
   cluster?: ClusterView,
-): LabNode {
+): { node: LabNode; logOf?: LabContainer } {
   const find = <T extends { name: string }>(list?: T[]) => list?.find((item) => item.name === name);
   const container = find(containers.filter(({ role }) => role !== "balancer"));
   const declared = find(cluster?.declared);
@@ -216,8 +232,9 @@ function buildNode(
     ["leaving", "left"].includes(gossip!) &&
     Date.now() < (cluster?.changed?.[name]?.gossip ?? 0) + 1000 * STOP_SECONDS;
   const facts = { container, server, isInConfig, isDeclared, isManuallyAdded, gossip, hasJustLeft };
-  return {
-    ...assessNode(facts, stack, cluster),
+  const { logOf, ...assessment } = assessNode(facts, stack, cluster);
+  const node = {
+    ...assessment,
     name: toPlainName(name),
     version: container?.image || "-",
     address: (declared ?? container ?? member ?? entry ?? line ?? server)!.address,
@@ -232,6 +249,7 @@ function buildNode(
       ...(container?.engine && { engine: container.engine }),
     },
   };
+  return { node, logOf };
 }
 
 /** Members of the gossip cluster choose their names themselves, so control characters must not reach the terminal. */

@@ -2,6 +2,7 @@
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { Interruption } from "../../lib/engine/spawnAsync";
 import { capturePulumi } from "./runPulumi";
+import { CodedError, parseFailureCode, type FailureCode } from "../../plugins/failureCode";
 
 /**
  * Runs `pulumi up` without confirmation.
@@ -33,7 +34,7 @@ export const destroy = (stack: string, print: (line: string) => void) =>
  * Runs a command of the CLI, and passes on its events.
  *
  * @param variables additional environment variables
- * @throws with the errors of all resources
+ * @throws with the errors of all resources; CodedError if one of them has a code
  */
 export async function streamPulumiEvents(
   command: string[],
@@ -42,11 +43,13 @@ export async function streamPulumiEvents(
   variables: Record<string, string> = {},
 ): Promise<void> {
   const errors = new Set<string>();
+  let code: FailureCode | undefined;
   const onOutputLine = (line: string) => {
     // Skips other output, such as what the Pulumi program prints.
     if (!line.startsWith("{")) return;
     const event = JSON.parse(line) as EngineEvent;
     onEvent(event);
+    code ??= parseFailureCode(event);
     const { severity, message = "" } = event.diagnosticEvent ?? {};
     if (severity === "error" && !NOISE.test(message)) errors.add(toPlainText(message));
   };
@@ -56,8 +59,10 @@ export async function streamPulumiEvents(
     await capturePulumi([...command, "--json"], { env, onOutputLine, signal });
   } catch (error) {
     if (error instanceof Interruption) throw error;
-    const message = (error as Error).message.replace(/^\{.*\n?/gm, "");
-    throw new Error([...errors].join("\n") || message, { cause: error });
+    const output = (error as Error).message.replace(/^\{.*\n?/gm, "");
+    const message = [...errors].join("\n") || output;
+    if (code) throw new CodedError(code, message, { cause: error });
+    throw new Error(message, { cause: error });
   }
 }
 

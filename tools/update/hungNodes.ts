@@ -4,13 +4,14 @@ import { listServiceDependencies } from "../../hosting/compose/model";
 import type { RecordedServices } from "../../hosting/compose/stopped";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { poll } from "../../lib/engine/poll";
-import { mayBeBusy, type ClusterView } from "../../lib/haproxy/protocol/control";
+import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { DEFAULTS } from "../../lib/settings/labConfig";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { restartFailing } from "../../rollout/health/restart";
 import type { SiteInventory, LabContainer } from "../site/inventory";
 import { requireBalancer } from "../site/lab";
 import { readStackConfig } from "../stack/stackConfig";
+import { isDown, isUp, mayBeBusy } from "../../lib/haproxy/serverStatus";
 
 const POLL_EVERY_MS = 1000;
 
@@ -27,9 +28,7 @@ export function listHung(
   services?: Services,
 ): LabContainer[] {
   const { declared, servers = [] } = cluster;
-  const failing = servers.filter(
-    (server) => server.status.startsWith("DOWN") && !mayBeBusy(server, cluster),
-  );
+  const failing = servers.filter((server) => isDown(server) && !mayBeBusy(server, cluster));
   const needsStopped = (node: string) => {
     if (!services) return false;
     const { site, stopped } = services;
@@ -68,8 +67,7 @@ export async function restartHung(
   const listFailing = async () => {
     const { servers = [] } = await readCluster(balancer);
     return hung.filter(
-      ({ name }) =>
-        !servers.some((server) => server.name === name && server.status.startsWith("UP")),
+      ({ name }) => !servers.some((server) => server.name === name && isUp(server)),
     );
   };
   const options = { everyMs: POLL_EVERY_MS, withinMs: seconds * 1000, signal };

@@ -6,6 +6,7 @@ import { listContainers, type RecordedServices } from "../../hosting/compose/sto
 import { pullAgain } from "../../lib/engine/baseImages";
 import { connectDocker } from "../../lib/engine/connect";
 import { LAB_LABEL } from "../../lib/engine/labels";
+import { removeImage } from "../../lib/engine/removeImage";
 import type { HostingState } from "../../hosting/state";
 import { imagesOf } from "../../lib/settings/version";
 import { listEarlierVersions } from "../../rollout/release";
@@ -22,7 +23,7 @@ import { applyLimited, previewLimited, UndeployedChanges } from "../stack/limite
 import { isLocked, isLockError } from "../stack/lock";
 import { readState } from "../stack/state";
 import { createStepReporter } from "../stack/update";
-import { removeImage, removeOldRefusal, removeUntagged, tagImage } from "./engineImages";
+import { removeOldRefusal, removeUntagged, tagImage } from "./engineImages";
 import { chooseWatched, planImageUpdate, selectServices, type ImageUpdatePlan } from "./plan";
 import { isImageStep } from "./steps";
 import { findFailedService } from "./verdict";
@@ -55,7 +56,7 @@ export class ImageUpdate {
     this.prebuilt = listPrebuiltImages({ name: this.site.project, services: this.site.services });
   }
 
-  /** @throws Busy; Error that lists all failures, after the remaining work is done */
+  /** @throws StackBusy; Error that lists all failures, after the remaining work is done */
   async run(): Promise<void> {
     const { images, notes } = chooseWatched(this.site, this.stopped);
     for (const note of notes) console.log(note);

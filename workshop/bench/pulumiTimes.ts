@@ -4,8 +4,9 @@ import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { stringify } from "yaml";
 import { contextOf } from "../../images/buildContexts";
-import { connectDocker, ignoreNotFound, readPlatform } from "../../lib/engine/connect";
+import { readPlatform } from "../../lib/engine/connect";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
+import { removeImage } from "../../lib/engine/removeImage";
 import { PUBLIC_SALT } from "../../lib/settings/passphrase";
 import { findCli } from "../../tools/launcher/findCli";
 import { buildEngineEnv, findOfficialProvider } from "../../tools/setup/officialProvider";
@@ -66,12 +67,7 @@ export async function timePulumi(stack: string): Promise<Record<"site" | "plain"
       [cli, "destroy", "--yes", "--skip-preview", "--remove", "--stack", stack],
       plain,
     );
-    for (const image of ["ha", "webapp", "base"]) {
-      await connectDocker()
-        .getImage(PREFIX + image)
-        .remove()
-        .catch(ignoreNotFound);
-    }
+    for (const image of ["ha", "webapp", "base"]) await removeImage(PREFIX + image);
     rmSync(folder, { recursive: true });
   }
 }

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import { formatOutputTail, type Cluster, type ClusterContainer } from "./cluster";
+import { isSteady } from "../../lib/haproxy/serverStatus";
 
 export const STUDENT_CONFIG = "/etc/haproxy/haproxy.cfg";
 export const STUDENT_TEMPLATE = "/lab/haproxy.cfg.hbs";
@@ -67,7 +68,7 @@ export async function findStatsProblem(cluster: Cluster, nodes: ClusterContainer
   if (servers.length !== nodes.length) {
     return `the running HAProxy has servers for ${formatNames(servers)}; expected: ${formatNames(nodes)}`;
   }
-  const unhealthy = servers.find(({ status }) => status !== "UP" && status !== "no check");
+  const unhealthy = servers.find((server) => !isSteady(server));
   if (unhealthy) return `HAProxy's server ${unhealthy.name} is ${unhealthy.status}`;
 }
 

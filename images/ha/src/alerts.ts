@@ -7,7 +7,8 @@ import {
   formatCheckResult,
   isLastResort,
   isManuallyDisabled,
-} from "../../../lib/haproxy/protocol/control";
+  isUp,
+} from "../../../lib/haproxy/serverStatus";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { healthOf } from "../../../lib/haproxy/render";
 import { suffixOf } from "../../../lib/settings/nodeName";
@@ -113,7 +114,7 @@ export class Alerts {
     const last = this.lastCheck;
     this.lastCheck = { at: now, worker: worker?.id ?? "" };
     const servers = (worker?.servers ?? []).filter((server) => !isManuallyDisabled(server));
-    const down = servers.filter(({ status }) => !status.startsWith("UP"));
+    const down = servers.filter((server) => !isUp(server));
     const problems: Problems = {};
 
     const downServices = new Set(["", ...settings.others.map(({ suffix }) => suffix)]);

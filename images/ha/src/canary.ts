@@ -16,6 +16,7 @@ import {
 import type { NodeWaitOptions } from "./readiness";
 import { sendCommands, setState } from "./servers";
 import { PAGE_LOAD_MS, pairNodes, type Move, type Routing, type Successors } from "./successors";
+import { isDown, isUp } from "../../../lib/haproxy/serverStatus";
 
 const POLL_EVERY_MS = 250;
 /** If the last request is older than this, the site is idle and there is nothing to compare. */
@@ -113,8 +114,7 @@ async function compare(
   // The load balancing skips a draining server, so the version of each request is known when the request begins.
   const setCanaries = (state: "drain" | "ready") =>
     sendCommands(canaries.map((name) => setState(name, state)));
-  const hasControlGroup = (worker: Worker) =>
-    serversOf(worker, current).some(({ status }) => status.startsWith("UP"));
+  const hasControlGroup = (worker: Worker) => serversOf(worker, current).some(isUp);
   let isWide = false;
   let downPolls = 0;
   try {
@@ -145,9 +145,8 @@ async function compare(
       const pages = tallyPages(table, { backend, before, canaries, rounds });
       pages.push(tallyTruncated(check, pages, start, worker));
 
-      const isDown = (names: string[]) =>
-        serversOf(worker, names).some(({ status }) => status.startsWith("DOWN"));
-      if (hasControl && isDown(canaries) && !isDown(current)) downPolls++;
+      const isAnyDown = (names: string[]) => serversOf(worker, names).some(isDown);
+      if (hasControl && isAnyDown(canaries) && !isAnyDown(current)) downPolls++;
       if (downPolls > MAX_DOWN_POLLS) return reportDown();
       const verdict = judgeCanary(pages, before, roundEnds.size);
       if (verdict === "fail") return reportHigherErrorRate(pages);

@@ -1,6 +1,6 @@
 import { createConnection } from "node:net";
-import { formatCheckResult } from "../../../lib/haproxy/protocol/control";
 import type { ProxyNode } from "../../../lib/haproxy/render";
+import { formatCheckResult } from "../../../lib/haproxy/serverStatus";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { sendCheck } from "./sendCheck";
 

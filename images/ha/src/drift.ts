@@ -1,5 +1,6 @@
 import type { ProxyNode } from "../../../lib/haproxy/render";
 import { sendToWorker, isNodeBackend, parseTable } from "./haproxyProcess";
+import { DISABLED_DRIFT } from "../../../lib/haproxy/protocol/control";
 
 /** Bits of srv_admin_state and srv_check_state; management.txt, "show servers state". */
 const ADMIN = { maintenance: 0x01, drain: 0x08 };
@@ -35,8 +36,8 @@ export function listDrift(stat: string, states: string, nodes: readonly ProxyNod
       const weight = cell("srv_uweight");
       const weightInFile = cell("srv_iweight");
       const differences: string[] = [];
-      if (admin & ADMIN.maintenance) differences.push("got MAINT, expected ready");
-      if (admin & ADMIN.drain) differences.push("got DRAIN, expected ready");
+      if (admin & ADMIN.maintenance) differences.push(DISABLED_DRIFT.maintenance);
+      if (admin & ADMIN.drain) differences.push(DISABLED_DRIFT.drain);
       if (check & CHECK.configured && !(check & CHECK.enabled)) {
         differences.push("got health checks off, expected on");
       }

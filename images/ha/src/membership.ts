@@ -1,6 +1,7 @@
 import { isInNetwork } from "../../../lib/settings/subnet";
 import { NODE_NAME, type ProxyNode } from "../../../lib/haproxy/render";
-import { UNRESOLVED, type Member, type ServerStatus } from "../../../lib/haproxy/protocol/control";
+import { isDown, isUnresolved, type ServerStatus } from "../../../lib/haproxy/serverStatus";
+import type { Member } from "../../../lib/haproxy/protocol/control";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 
 /**
@@ -25,9 +26,8 @@ export interface MembershipState {
 
 /** Names of the servers that have been DOWN, or without an address, for at least 3 s. */
 export function listDown(servers: readonly ServerStatus[]): Set<string> {
-  const isDown = (status: string) => status.startsWith("DOWN") || status === UNRESOLVED;
   const down = servers.filter(
-    ({ status, unchangedFor }) => isDown(status) && unchangedFor >= DOWN_FOR_S,
+    (server) => (isDown(server) || isUnresolved(server)) && server.unchangedFor >= DOWN_FOR_S,
   );
   return new Set(down.map(({ name }) => name));
 }

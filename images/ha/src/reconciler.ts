@@ -5,6 +5,7 @@ import {
   sortNodes,
   type ProxyNode,
 } from "../../../lib/haproxy/render";
+import { isUp } from "../../../lib/haproxy/serverStatus";
 import { RunningConfig } from "./apply";
 import { buildCertificateLists } from "./certificates";
 import { ChangeTimes, listDifferent } from "./changeTimes";
@@ -17,6 +18,7 @@ import { decideNodes, listDown } from "./membership";
 import { readNodes, writeNodes } from "./nodesFolder";
 import { paths } from "./paths";
 import type { Member } from "../../../lib/haproxy/protocol/control";
+import type { ApplyCause } from "../../../lib/haproxy/protocol/watch";
 import { readPushed, type Pushed } from "./pushed";
 import { followSerf, readMembers } from "./serf";
 import { Removals } from "./removals";
@@ -33,12 +35,6 @@ const DRAIN_EVERY_MS = 200;
 const RECONCILE_EVERY_MS = 1000;
 /** Interval while nothing happens. A file or HAProxy can be changed manually at any time. */
 const RECONCILE_QUIET_EVERY_MS = 10_000;
-
-/**
- * Why the configurator reconciles. After a `roll` or a `push`, all declared nodes start out in the configuration. Only
- * a `push` undoes manual changes to haproxy.cfg or through HAProxy's admin CLI.
- */
-export type Cause = "members" | "roll" | "push";
 
 /**
  * The only writer of /nodes and haproxy.cfg. Each run compares the complete desired state with the actual state, so a
@@ -106,12 +102,12 @@ export class Reconciler {
    * @param reason for the log
    * @throws Error with HAProxy's message if it refuses the configuration
    */
-  async reconcile(reason: string, cause: Cause = "members"): Promise<void> {
+  async reconcile(reason: string, cause: ApplyCause = "certificate"): Promise<void> {
     // Wake the loop, so that it tracks the connections of removed servers.
     await this.takeTurn(reason, cause).finally(() => this.wake());
   }
 
-  private takeTurn(reason: string, cause: Cause): Promise<void> {
+  private takeTurn(reason: string, cause: ApplyCause): Promise<void> {
     const next = this.finish().then(() => this.reconcileNow(reason, cause));
     this.queue = next;
     return next;
@@ -122,7 +118,7 @@ export class Reconciler {
     await this.queue.catch(() => undefined);
   }
 
-  private async reconcileNow(reason: string, cause: Cause): Promise<void> {
+  private async reconcileNow(reason: string, cause: ApplyCause): Promise<void> {
     this.pauseMs = RECONCILE_EVERY_MS;
     const pushed = await readPushed();
     if (pushed === undefined) return;
@@ -132,7 +128,7 @@ export class Reconciler {
       decideNodes({
         declaration: pushed,
         members: this.members ?? [],
-        current: cause === "members" ? current : [...current, ...pushed.nodes],
+        current: cause === "roll" || cause === "push" ? [...current, ...pushed.nodes] : current,
         down: listDown(servers),
       }),
     );
@@ -140,7 +136,7 @@ export class Reconciler {
     if (nodes.length === 0 && worker === undefined) return;
     await writeNodes(paths.nodes, nodes);
     this.changes.note("/nodes", listDifferent(current, nodes));
-    await this.apply(pushed, nodes, worker, reason, cause === "push");
+    await this.apply(pushed, nodes, worker, reason, cause);
   }
 
   private async apply(
@@ -148,8 +144,9 @@ export class Reconciler {
     nodes: ProxyNode[],
     worker: Worker | undefined,
     reason: string,
-    isRepair: boolean,
+    cause: ApplyCause,
   ): Promise<void> {
+    const isRepair = cause === "push";
     const { template, settings, sitePasswordHash, statsPasswordHash, tlsCertificate } = pushed;
     // haproxy.cfg refers to these files.
     const files = {
@@ -176,7 +173,7 @@ export class Reconciler {
       const change = formatChange(previous, nodes);
       console.log(`haproxy.cfg applied (${method}, ${ms} ms): ${change}; cause: ${reason}`);
       const diff = before === "" ? [] : listDifferences(before, text);
-      this.broadcast.publish({ what: "apply", way: method, ms, reason, change, diff });
+      this.broadcast.publish({ what: "apply", way: method, ms, reason, cause, change, diff });
     }
     const currentWorker = applied ? await readWorker() : worker;
     if (currentWorker)
@@ -189,8 +186,7 @@ export class Reconciler {
       await writeChanged(paths.serving, view);
     }
     const isSettled =
-      currentWorker?.servers.length === nodes.length &&
-      currentWorker.servers.every(({ status }) => status.startsWith("UP"));
+      currentWorker?.servers.length === nodes.length && currentWorker.servers.every(isUp);
     if (this.removals.isBusy) this.pauseMs = DRAIN_EVERY_MS;
     else if (isSettled && !settings.byName) this.pauseMs = RECONCILE_QUIET_EVERY_MS;
   }

@@ -8,6 +8,7 @@ import {
   type Worker,
 } from "./haproxyProcess";
 import { setState } from "./servers";
+import { isInMaintenance } from "../../../lib/haproxy/serverStatus";
 
 /** A number of connections for each node, by the node's name. */
 export type Connections = Map<string, number>;
@@ -140,8 +141,8 @@ function alignWithCurrent(
 ): string[] {
   const isUsed = (name: string) =>
     wanted.has(name) &&
-    current.servers.some((server) => server.name === name && !server.status.startsWith("MAINT"));
+    current.servers.some((server) => server.name === name && !isInMaintenance(server));
   return servers
-    .filter(({ name, status }) => status.startsWith("MAINT") === isUsed(name))
+    .filter((server) => isInMaintenance(server) === isUsed(server.name))
     .map(({ name }) => `${prefix} ${setState(name, isUsed(name) ? "ready" : "maint")}`);
 }

@@ -2,7 +2,11 @@ import type { Socket } from "node:net";
 import { createInterface } from "node:readline";
 import { closeSite, reopenSite } from "./closed";
 import type { Configurator } from "./configurator";
-import type { ControlReply, ControlRequest } from "../../../lib/haproxy/protocol/control";
+import {
+  NodeFailure,
+  type ControlReply,
+  type ControlRequest,
+} from "../../../lib/haproxy/protocol/control";
 import type { WatchReply } from "../../../lib/haproxy/protocol/watch";
 
 /** A watcher that reads too slowly is disconnected when this many bytes are buffered for it. */
@@ -21,7 +25,8 @@ export async function serveRequest(socket: Socket, configurator: Configurator): 
     await dispatch(request, configurator, send, socket);
   } catch (error) {
     configurator.broadcast.reportProblem((error as Error).message);
-    send({ error: (error as Error).message });
+    const code = error instanceof NodeFailure ? "node-failed" : undefined;
+    send({ error: (error as Error).message, code });
   }
   socket.end();
 }

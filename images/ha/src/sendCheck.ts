@@ -1,7 +1,7 @@
 /** The request of a health check, as HAProxy sends it. */
 import { get } from "node:http";
-import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
 import type { ProxyNode } from "../../../lib/haproxy/render";
+import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 import type { HealthCheck } from "../../../lib/settings/version";
 
 /** `timeout connect` in haproxy.cfg. */

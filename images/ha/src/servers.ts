@@ -2,8 +2,12 @@
 import { isIPv4 } from "node:net";
 import { isSectionHeader, parseConfigLines } from "../../../lib/haproxy/configLines";
 import type { ProxyNode } from "../../../lib/haproxy/render";
+import {
+  isInMaintenance,
+  isSetToMaintenance,
+  type ServerStatus,
+} from "../../../lib/haproxy/serverStatus";
 import { sendToWorker, backendOf, isNodeBackend, serverOf } from "./haproxyProcess";
-import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
 
 /** HAProxy reads one line of at most 16 kB at a time. */
 const COMMANDS_AT_ONCE = 40;
@@ -66,9 +70,7 @@ export function differInServersOnly(before: string, after: string): boolean {
  */
 export function hasServers(actual: readonly ServerStatus[], wanted: readonly ProxyNode[]): boolean {
   const names = new Map(wanted.map((node) => [node.name, node]));
-  const active = actual.filter(
-    ({ name, status }) => names.has(name) || !status.startsWith("MAINT"),
-  );
+  const active = actual.filter((server) => names.has(server.name) || !isInMaintenance(server));
   return (
     active.length === wanted.length &&
     active.every(({ name, address, port }) => {
@@ -98,8 +100,8 @@ export async function changeServers(
   const applied = splitServers(before).servers;
   const actual = new Map(servers.map((server) => [server.name, server]));
   const commands: string[] = [];
-  for (const { name, status } of actual.values()) {
-    if (!wanted.has(name) && status !== "MAINT") commands.push(setState(name, "maint"));
+  for (const [name, server] of actual) {
+    if (!wanted.has(name) && !isSetToMaintenance(server)) commands.push(setState(name, "maint"));
   }
   for (const [name, args] of wanted) {
     const server = actual.get(name);
@@ -108,7 +110,7 @@ export async function changeServers(
       commands.push(`add server ${serverOf(name)} ${settings}`);
     }
     // A server that was already configured and is in maintenance was disabled manually, and stays disabled.
-    if (server === undefined || (server.status === "MAINT" && !applied.has(name))) {
+    if (server === undefined || (isSetToMaintenance(server) && !applied.has(name))) {
       commands.push(`enable health ${serverOf(name)}`);
       // No requests before the first health check, because the node may only just be starting. A server that
       // leaves maintenance counts as healthy and takes waiting requests at once, unless it is draining.

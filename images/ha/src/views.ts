@@ -1,10 +1,7 @@
 /** The state that the balancers of a Swarm send each other. It has to fit into the small response of a Serf query. */
 import { createHash } from "node:crypto";
-import {
-  type BalancerView,
-  type ClusterView,
-  isServing,
-} from "../../../lib/haproxy/protocol/control";
+import type { BalancerView, ClusterView } from "../../../lib/haproxy/protocol/control";
+import { isServing } from "../../../lib/haproxy/serverStatus";
 
 /** Serf limits a response to 1024 bytes, including Serf's own data. */
 const MAX_CHARACTERS = 700;

@@ -1,7 +1,15 @@
 import type { Declaration, DeclaredNode } from "./declaration";
 import type { ProxyNode } from "../render";
+import type { ServerStatus } from "../serverStatus";
 import { suffixOf } from "../../settings/nodeName";
 import type { HealthCheck } from "../../settings/version";
+
+export {
+  formatCheckResult,
+  isManuallyDisabled,
+  isServing,
+  type ServerStatus,
+} from "../serverStatus";
 
 /**
  * Requests from the lab provider and the tools to the configurator in `ha`, over the standard input and output of
@@ -94,7 +102,14 @@ export type ControlReply =
       /** With this key, the owner can open a closed site. */
       key?: string;
     }
-  | { error: string };
+  /** Older balancers send no `code`. */
+  | { error: string; code?: RefusalCode };
+
+/** `node-failed`: the configurator has thrown a {@link NodeFailure}. */
+export type RefusalCode = "node-failed";
+
+/** Work has failed because of the nodes that it waits for, and not because of the balancer or the engine. */
+export class NodeFailure extends Error {}
 
 /** The balancer's actual and desired configuration. */
 export interface ConfigStatus {
@@ -107,6 +122,12 @@ export interface ConfigStatus {
   /** A line for each difference between the running HAProxy and haproxy.cfg. */
   runtime?: string[];
 }
+
+/** The ends of the lines in `runtime` for a server that was manually taken out of rotation. All balancers send these texts. */
+export const DISABLED_DRIFT = {
+  maintenance: "got MAINT, expected ready",
+  drain: "got DRAIN, expected ready",
+};
 
 /** The same nodes as each part of the balancer sees them. */
 export interface ClusterView {
@@ -167,88 +188,6 @@ export interface Member {
   origin: string;
   /** False for a node of a Swarm without a Serf agent. Docker's DNS then says whether it is alive. */
   hasAgent?: boolean;
-}
-
-/** One server of the backend as the running worker sees it. */
-export interface ServerStatus extends ProxyNode {
-  /** Status that HAProxy reports: UP, DOWN, `UP 1/2`, MAINT, … */
-  status: string;
-  /** Time since the status changed, s. */
-  unchangedFor: number;
-  /** Result of the last health check, L7OK when it passed; INI or empty before the first. */
-  check: string;
-  /** HTTP status of the last health check; empty or absent if there was no response. */
-  checkStatus?: string;
-  /** Message of HAProxy or the system about the last health check, such as `Connection refused`. */
-  checkDetail?: string;
-  /** Whether another check is under way. */
-  checking: boolean;
-}
-
-/** Whether HAProxy's last check has passed and the server gets requests. */
-export function isServing(server: ServerStatus | undefined): boolean {
-  return server?.check === "L7OK" && server.status === "UP";
-}
-
-/** Whether an unhealthy server can get requests, because its service has no healthy one; see parts/noHealthyNode.hbs. */
-export function isLastResort(
-  { check, name, status }: ServerStatus,
-  servers: readonly ServerStatus[],
-): boolean {
-  const isHealthyPeer = (other: ServerStatus) =>
-    suffixOf(other.name) === suffixOf(name) && /^(UP|no check)/.test(other.status);
-  return (
-    status.startsWith("DOWN") && ["L7TOUT", "L7STS"].includes(check) && !servers.some(isHealthyPeer)
-  );
-}
-
-/**
- * Whether a server whose health checks time out may only be busy. It counts as hung once it has no open requests, and
- * has failed its checks for longer than any request may take.
- */
-export function mayBeBusy(
-  server: ServerStatus & { sessions?: number },
-  { serverTimeoutMs = Infinity }: Pick<ClusterView, "serverTimeoutMs">,
-): boolean {
-  const { check, sessions = 0, unchangedFor } = server;
-  return check.endsWith("TOUT") && (sessions > 0 || 1000 * unchangedFor < serverTimeoutMs);
-}
-
-/** Status of a server whose host name has no address. */
-export const UNRESOLVED = "MAINT (resolution)";
-
-/** Whether the server was manually taken out of rotation. */
-export const isManuallyDisabled = ({ status }: Pick<ServerStatus, "status">) =>
-  /^(MAINT|DRAIN)$/.test(status);
-
-/**
- * Explains why a server does not serve: the result of its last health check, with HAProxy's code in brackets.
- *
- * @param path the path that the health check requests
- */
-export function formatCheckResult(
-  { address, check, checkDetail, checkStatus, port, status }: ServerStatus,
-  path: string,
-): string {
-  if (isManuallyDisabled({ status })) return `HAProxy's admin CLI set it to ${status}`;
-  if (status === UNRESOLVED) return "Docker's DNS does not know its name";
-  const get = `GET ${path}`;
-  const endpoint = `${address}:${port}`;
-  const isRefused = checkDetail?.startsWith("Connection refused");
-  // HAProxy reports the status 0 while the next check is under way.
-  const returned = Number(checkStatus) > 0 ? `${get} returned ${checkStatus}` : undefined;
-  const reasons: Record<string, string> = {
-    SOCKERR: `${endpoint} closed the connection before it responded to ${get}`,
-    L4CON: isRefused ? `${endpoint} refused the connection` : `no connection to ${endpoint}`,
-    L4TOUT: `no connection to ${endpoint} in time`,
-    L7OK: returned ?? `${get} succeeded`,
-    L7RSP: `${get} got no valid HTTP response`,
-    L7STS: returned ?? `${get} returned an unexpected status`,
-    L7TOUT: `${get} timed out`,
-  };
-  if (["", "INI", "UNK"].includes(check)) return "not checked yet";
-  // Custom rules in haproxy.cfg can cause other codes.
-  return `${reasons[check] ?? (checkDetail || "last check")} [${check}]`;
 }
 
 /** @param since when the site was closed, as a timestamp in ms */

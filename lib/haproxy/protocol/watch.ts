@@ -1,4 +1,5 @@
-import type { ClusterView, ServerStatus } from "./control";
+import type { ClusterView } from "./control";
+import type { ServerStatus } from "../serverStatus";
 
 /** One line of the stream that a `watch` request starts. */
 export type WatchReply = { views: Views } | { event: LabEvent } | { sample: Sample };
@@ -35,10 +36,30 @@ export type Count = Pick<Counters, "requests" | "failed">;
 /** How a new haproxy.cfg became the running configuration. */
 export type ApplyMethod = "Runtime API" | "reload" | "start";
 
+/**
+ * Why the configurator reconciles; `members` includes the periodic runs. After a `roll` or a `push`, all declared nodes
+ * start out in the configuration. Only a `push` undoes manual changes to haproxy.cfg or through HAProxy's admin CLI.
+ */
+export type ApplyCause = "members" | "certificate" | "roll" | "push";
+
+/** A new haproxy.cfg has become the running configuration. */
+export interface ApplyEvent {
+  what: "apply";
+  way: ApplyMethod;
+  ms: number;
+  /** The cause, in the words of the log. */
+  reason: string;
+  /** Absent in the events of older balancers. */
+  cause?: ApplyCause;
+  /** The added and removed servers, such as `+s3 -s1`. */
+  change: string;
+  diff: string[];
+}
+
 /** An event in the balancer, with a unique id. */
 export type LabEvent = { id: string; at: number } & LabEventDetails;
 
 export type LabEventDetails =
-  | { what: "apply"; way: ApplyMethod; ms: number; reason: string; change: string; diff: string[] }
+  | ApplyEvent
   /** A human-readable problem report. */
   | { what: "note"; text: string };

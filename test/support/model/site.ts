@@ -1,11 +1,8 @@
 /** A Docker engine and a balancer in memory. They record each violation of the rule for nodes as it happens. */
 import type Docker from "dockerode";
 import type { ControlOutcome } from "../../../lib/haproxy/client";
-import type {
-  ControlRequest,
-  RollRequest,
-  ServerStatus,
-} from "../../../lib/haproxy/protocol/control";
+import type { ControlRequest, RollRequest } from "../../../lib/haproxy/protocol/control";
+import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 import type { DeclaredNode } from "../../../lib/haproxy/protocol/declaration";
 
 /** A version is named after its behaviour. A version that returns errors passes the health check, but not the canary check. */

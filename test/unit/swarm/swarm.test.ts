@@ -1,9 +1,6 @@
 /** A lab on a Swarm: how an update waits for it, and how its state is read. */
-import type {
-  BalancerView,
-  ClusterView,
-  ServerStatus,
-} from "../../../lib/haproxy/protocol/control";
+import type { BalancerView, ClusterView } from "../../../lib/haproxy/protocol/control";
+import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 import { formatBalancerView, parseViews } from "../../../images/ha/src/views";
 import type { ServiceTasks, Task } from "../../../swarm/tasks";
 import { readServices } from "../../../swarm/tasks";

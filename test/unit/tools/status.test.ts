@@ -2,8 +2,8 @@ import { stripVTControlCharacters } from "node:util";
 import status from "../../../tools/status";
 import { readModel } from "../../../tools/site/observe";
 import { buildSiteModel } from "../../../tools/site/siteModel";
-import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
 import type { SiteInventory } from "../../../tools/site/inventory";
+import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 
 jest.mock("../../../tools/site/observe", () => ({ readModel: jest.fn() }));
 jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));

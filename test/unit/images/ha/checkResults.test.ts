@@ -1,5 +1,5 @@
 import { splitRow } from "../../../../images/ha/src/haproxyProcess";
-import { formatCheckResult } from "../../../../lib/haproxy/protocol/control";
+import { formatCheckResult } from "../../../../lib/haproxy/serverStatus";
 
 test.each([
   ["", "", "", "not checked yet"],

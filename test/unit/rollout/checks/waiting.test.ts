@@ -1,9 +1,10 @@
-import type { ClusterView, ServerStatus } from "../../../../lib/haproxy/protocol/control";
+import type { ClusterView } from "../../../../lib/haproxy/protocol/control";
 import { findWaiting } from "../../../../rollout/checks/waiting";
 import { findFailing } from "../../../../swarm/checks";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import type { Host } from "../../../../lib/checks/host";
 import { LAB } from "../../../support/labConfig";
+import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
 
 const config = { ...LAB, namePrefix: "x-", nodeCount: 2 };
 const lab = { config, topology: planTopology(config) };

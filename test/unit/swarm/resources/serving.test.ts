@@ -1,9 +1,9 @@
 /** What the steps of an update on a Swarm wait for, and how long. */
 import type { Context } from "../../../../plugins/resourceType";
 import { swarmServing } from "../../../../swarm/resources/serving";
-import type { ServerStatus } from "../../../../lib/haproxy/protocol/control";
 import type { SwarmSnapshot } from "../../../../swarm/resources/waiting";
 import type { WatchTargets } from "../../../../rollout/health/watch";
+import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
 
 const mockPoll = jest.fn();
 jest.mock("../../../../lib/engine/poll", () => ({

@@ -194,7 +194,16 @@ test("the last ten minutes are drawn in steps of 5 s, with a gap while HAProxy d
   expect(steps.map(({ at }) => (at - NOON) / 1000).slice(-4)).toEqual([585, 590, 610, 615]);
 });
 
-test("the history marks each update once, and no other change of haproxy.cfg", () => {
+test("the history marks a change of haproxy.cfg by its cause, whatever the log says", () => {
+  const recorder = new Recorder();
+  const apply = { what: "apply", way: "reload", ms: 5, change: "+s2", reason: "any text" } as const;
+  for (const [i, cause] of (["push", "members", "roll"] as const).entries()) {
+    recorder.recordReply({ event: { id: String(i), at: NOON + i, cause, diff: [], ...apply } });
+  }
+  expect(recorder.buildSnapshot(model()).history.updates).toEqual([NOON + 2, NOON]);
+});
+
+test("with an older balancer, the history marks each update once, and no other change of haproxy.cfg", () => {
   const recorder = new Recorder();
   const reasons = [
     "push 1a2b",

@@ -1,8 +1,4 @@
-import {
-  isServing,
-  type ClusterView,
-  type ServerStatus,
-} from "../../../../lib/haproxy/protocol/control";
+import type { ClusterView } from "../../../../lib/haproxy/protocol/control";
 import type { SiteInventory, LabContainer } from "../../../../tools/site/inventory";
 import {
   checkNewNodeName,
@@ -99,27 +95,6 @@ test("a manually added node has the settings of a declared node, but its own nam
     labels: expect.arrayContaining([{ label: "dynamic-scaling-lab.hand", value: "s11" }]) as object,
     networksAdvanced: [{ ipv4Address: "10.20.30.254" }],
   });
-});
-
-const up: ServerStatus = {
-  name: "s11",
-  address: "10.20.30.252",
-  port: 3000,
-  status: "UP",
-  check: "L7OK",
-  checking: false,
-  unchangedFor: 0,
-};
-
-test.each<[string, ServerStatus | undefined, boolean]>([
-  ["UP and checked", { ...up, checking: true }, true],
-  ["failing its checks", { ...up, status: "UP 1/2" }, false],
-  ["not checked yet", { ...up, check: "INI" }, false],
-  ["DOWN", { ...up, status: "DOWN" }, false],
-  ["in maintenance", { ...up, status: "MAINT" }, false],
-  ["not in HAProxy", undefined, false],
-])("whether a node serves: %s", (_, server, expected) => {
-  expect(isServing(server)).toBe(expected);
 });
 
 test("only manually added nodes can be removed; for others, the error message says why", () => {

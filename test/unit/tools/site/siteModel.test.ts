@@ -1,6 +1,7 @@
 import type { ProxyNode } from "../../../../lib/haproxy/render";
-import type { ClusterView, Member, ServerStatus } from "../../../../lib/haproxy/protocol/control";
-import { buildSiteModel, type LabModel } from "../../../../tools/site/siteModel";
+import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
+import type { ClusterView, Member } from "../../../../lib/haproxy/protocol/control";
+import { buildSiteModel, listUnexplained, type LabModel } from "../../../../tools/site/siteModel";
 import type { SiteInventory, LabContainer } from "../../../../tools/site/inventory";
 
 const addresses: Record<string, string> = { ha: "10.0.0.42", s1: "10.0.0.1", s9: "10.0.0.254" };
@@ -294,4 +295,14 @@ test("a node from docker run is a problem if it gets no requests, with the reaso
 test("a webhook that refuses alerts is a problem", () => {
   const alerts = "Alerts do not reach alertUrl: the webhook returned 404.";
   expect(buildModel(containers, { ...cluster, alerts }).problems).toMatchObject([{ text: alerts }]);
+});
+
+test("the log explains a node that fails its health check, but not one that is stopped", () => {
+  const view = { ...cluster, servers: names.map((name) => server(name, down)) };
+  const siteContainers = [container("ha"), container("s1"), container("s9", { state: "exited" })];
+  const inventory = { stack: "dev", containers: siteContainers } as SiteInventory;
+  expect(listUnexplained(inventory, view)).toMatchObject([
+    { node: { name: "s1" }, container: siteContainers[1] },
+  ]);
+  expect(JSON.stringify(buildModel(siteContainers, view))).not.toContain("logOf");
 });

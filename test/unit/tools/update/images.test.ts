@@ -1,7 +1,6 @@
 /** The decisions of `update`. test/e2e/slow/unattended.test.ts runs it with a registry. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import type { RecordedServices } from "../../../../hosting/compose/stopped";
-import type { ServerStatus } from "../../../../lib/haproxy/protocol/control";
 import type { ForwardPhase, Stage } from "../../../../rollout/machine";
 import { PHASES } from "../../../../rollout/phases";
 import type { StageState } from "../../../../rollout/stage";
@@ -18,6 +17,13 @@ import {
 import type { ImageUpdateFacts } from "../../../../tools/update/plan";
 import { findFailedService } from "../../../../tools/update/verdict";
 import { FakeSite, toNode } from "../../../support/fakeSite";
+import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
+import {
+  formatFailureCode,
+  type CodedError,
+  type FailureCode,
+} from "../../../../plugins/failureCode";
+import { NodeFailure } from "../../../../lib/haproxy/protocol/control";
 
 jest.mock("../../../../lib/engine/poll", () => ({ poll: (read: () => unknown) => read() }));
 afterEach(() => jest.restoreAllMocks());
@@ -154,13 +160,14 @@ test("each image name has a distinct mark, which is a valid tag", () => {
 });
 
 describe("an image is refused", () => {
-  const toEvent = (message: string, step = "group1") =>
-    ({
-      diagnosticEvent: { severity: "error", message, urn: `lab:index:RollingStep::${step}` },
-    }) as EngineEvent;
+  const toEvent = (code: FailureCode, step = "group1") => {
+    const message = formatFailureCode(code);
+    const diagnosticEvent = { severity: "debug", message, urn: `lab:index:RollingStep::${step}` };
+    return { diagnosticEvent } as EngineEvent;
+  };
 
-  /** The message of a real rollout in which one phase fails. */
-  async function fail(stage: Stage, phase: ForwardPhase, cause: string, isOldBroken = false) {
+  /** The code of a real rollout in which one phase fails. */
+  async function fail(stage: Stage, phase: ForwardPhase, cause: Error, isOldBroken = false) {
     const trial = stage === "start-first" ? ["spare1"] : ["s1"];
     const site = new FakeSite(trial);
     site.add("s1", "previous");
@@ -174,38 +181,43 @@ describe("an image is refused", () => {
       before: { declared: [toNode("s1")], serving: site.serving },
       previousHealth: { path: "/", status: "200" },
     };
-    jest.spyOn(PHASES, phase).mockRejectedValue(new Error(cause));
+    jest.spyOn(PHASES, phase).mockRejectedValue(cause);
     const run = runStage(rollout, site.connect, new AbortController().signal);
-    return ((await run.catch((error: Error) => error)) as Error).message;
+    return ((await run.catch((error: Error) => error)) as CodedError).code;
   }
 
-  test.each<[Stage, ForwardPhase, string, boolean]>([
-    ["start-first", "surge", 'exec: "perl": executable file not found in $PATH', true],
-    ["start-first", "surge", "the post_start hook of spare1 failed: exit code 1", true],
-    ["start-first", "surge", "no space left on device", false],
-    ["start-first", "surge", "context deadline exceeded", false],
-    ["start-first", "canary", "the canary check failed: 50 % of the requests", true],
-    ["start-first", "drain", "spare1 stopped passing the health check", true],
-    ["start-first", "drain", "ha was removed", false],
-    ["stop-first", "drain", "ha was removed", false],
-    ["stop-first", "park", "the engine is busy", false],
-    ["stop-first", "canary", "s1 keeps crashing: exitcode 1", true],
-    ["stop-first", "verify", "not serving after 60 s", true],
+  test.each<[Stage, ForwardPhase, Error, boolean]>([
+    ["start-first", "surge", new Error('exec: "perl": executable file not found in $PATH'), true],
+    ["start-first", "surge", new Error("the post_start hook of spare1 failed: exit code 1"), true],
+    ["start-first", "surge", new Error("no space left on device"), false],
+    ["start-first", "surge", new Error("context deadline exceeded"), false],
+    ["start-first", "canary", new Error("the canary check failed: 50 % of the requests"), true],
+    ["start-first", "drain", new NodeFailure("spare1 stopped passing the health check"), true],
+    ["start-first", "drain", new Error("ha was removed"), false],
+    ["stop-first", "drain", new Error("ha was removed"), false],
+    ["stop-first", "park", new Error("the engine is busy"), false],
+    ["stop-first", "canary", new NodeFailure("s1 keeps crashing: exitcode 1"), true],
+    ["stop-first", "verify", new Error("not serving after 60 s"), true],
   ])("%s, %s, %s: %s", async (stage, phase, cause, isRefused) => {
     const event = toEvent(await fail(stage, phase, cause));
     expect(findFailedService(event, "web")).toBe(isRefused ? "web" : undefined);
   });
 
   test("only for the service whose first group has failed", async () => {
-    const message = await fail("start-first", "canary", "not serving");
-    expect(findFailedService(toEvent(message, "group1.api"), "web")).toBe("api");
-    expect(findFailedService(toEvent(message, "group2"), "web")).toBeUndefined();
-    expect(findFailedService(toEvent("nodeCount: got 0"), "web")).toBeUndefined();
+    const code = await fail("start-first", "canary", new Error("not serving"));
+    expect(findFailedService(toEvent(code, "group1.api"), "web")).toBe("api");
+    expect(findFailedService(toEvent(code, "group2"), "web")).toBeUndefined();
+  });
+
+  test("not because of the text of an error", () => {
+    const event = toEvent("version-failed");
+    event.diagnosticEvent!.severity = "error";
+    expect(findFailedService(event, "web")).toBeUndefined();
   });
 
   test("only if the previous version serves", async () => {
-    const message = await fail("start-first", "canary", "not serving", true);
-    expect(findFailedService(toEvent(message), "web")).toBeUndefined();
+    const code = await fail("start-first", "canary", new Error("not serving"), true);
+    expect(findFailedService(toEvent(code), "web")).toBeUndefined();
   });
 });
 
