@@ -1,7 +1,9 @@
 /** The inputs of the two resource types of a rollout. A preview hides inputs that begin with two underscores. */
 import type * as pulumi from "@pulumi/pulumi";
 import type { ContainerNames } from "../lib/checks/host";
+import { prefixOf } from "../lib/engine/containerName";
 import type { Hooks } from "../lib/engine/lifecycle";
+import { BALANCER_NAME } from "../lib/plan/topology";
 import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../lib/settings/version";
 import type { VisitorPath } from "./visitorPath";
@@ -94,4 +96,4 @@ export const serviceKeyOf = ({ balancer, __suffix: suffix = "" }: StepProperties
 
 /** Name of a node's container, or of another container of the site. */
 export const containerNameOf = ({ balancer }: Pick<StepProperties, "balancer">, node: string) =>
-  balancer.replace(/ha$/, "") + node;
+  prefixOf(balancer, BALANCER_NAME) + node;

@@ -1,7 +1,7 @@
 /** The resource types of a rollout. They run the stages of machine.ts when Pulumi creates or updates them. */
 import { randomUUID } from "node:crypto";
 import type { Unwrap } from "@pulumi/pulumi";
-import { PREVIOUS } from "../lib/engine/labels";
+import { findNameBeforeParking } from "../lib/engine/containerName";
 import { listReplaced } from "../plugins/diff";
 import { isUnknown, type Changes, type Context, type ResourceType } from "../plugins/resourceType";
 import { checkImage, listSpares } from "./containers";
@@ -129,11 +129,16 @@ function hasNewVersion(
  * @returns the surplus nodes
  */
 async function restoreParked(undeclared: string[], { containers, traffic }: RolloutTools) {
-  const parked = undeclared.filter((name) => name.endsWith(PREVIOUS));
-  const nodes = parked.map((name) => name.slice(0, -PREVIOUS.length));
-  await traffic.drain(nodes);
-  await containers.unpark(nodes);
-  return undeclared.filter((name) => !parked.includes(name));
+  const parked: string[] = [];
+  const surplus: string[] = [];
+  for (const name of undeclared) {
+    const node = findNameBeforeParking(name);
+    if (node) parked.push(node);
+    else surplus.push(name);
+  }
+  await traffic.drain(parked);
+  await containers.unpark(parked);
+  return surplus;
 }
 
 /** Whether the site would be down without these nodes, so that other containers have to be tried first. */

@@ -85,9 +85,9 @@ function refuseForbidden(config: LabConfig, key: keyof LabConfig, port: Publishe
 /** Finds the balancer of another site, or the shared proxy, that publishes a port. */
 const findOwner = ({ ip, external: port }: PublishedPort, { containers }: Host) =>
   containers.find(
-    ({ sharedProxyVersion, name, own, ports, stack }) =>
+    ({ isBalancer, sharedProxyVersion, own, ports, stack }) =>
       !own &&
-      (sharedProxyVersion || (stack && name.endsWith("ha"))) &&
+      (sharedProxyVersion || (stack && isBalancer)) &&
       ports.some((published) => collides(published, { ip, port })),
   );
 

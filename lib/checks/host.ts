@@ -62,6 +62,8 @@ export interface HostContainer {
   manualNodeName?: string;
   /** Whether the container is a spare node, which only runs during an update. */
   spare?: boolean;
+  /** Whether the container is the balancer of a site on one engine. */
+  isBalancer?: boolean;
   /** For the shared proxy: its version. */
   sharedProxyVersion?: number;
   /** The volume names and host paths to which the container can write. */

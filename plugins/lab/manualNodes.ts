@@ -1,6 +1,7 @@
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
+import { NETWORK_NAME } from "../../lib/plan/topology";
 import { hasProcesses } from "../../lib/engine/containerState";
 import { isManuallyAdded } from "../../lib/engine/manualNodes";
 import { stopAndRemoveContainer, removeContainer } from "../../lib/engine/remove";
@@ -75,7 +76,7 @@ export const defineManualNodes = (
         stopAndRemoveContainer(docker.getContainer(Id), toWarnOptions({ log })),
       ),
     );
-    const certificates = network && certificateVolume(prefixOf(network));
+    const certificates = network && certificateVolume(prefixOf(network, NETWORK_NAME));
     const { Volumes } = await docker.listVolumes();
     for (const { Name, Labels } of Volumes) {
       const isLog = labId && (Labels as typeof Labels | null)?.[LAB_LABEL] === labId;

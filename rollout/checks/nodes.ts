@@ -1,5 +1,6 @@
 /** Finds the containers that the nodes of a service have before an update. */
 import type { Host } from "../../lib/checks/host";
+import { findNameBeforeParking } from "../../lib/engine/containerName";
 import { PREVIOUS } from "../../lib/engine/labels";
 import type { Backend } from "../../lib/plan/topology";
 import { suffixOf } from "../../lib/settings/nodeName";
@@ -34,8 +35,9 @@ export function hasNodeThatCanServe(backend: Backend, { containers }: Engine): b
   const { namePrefix } = backend.config;
   return containers.some(({ name, own, state }) => {
     if (!own || !name.startsWith(namePrefix)) return false;
-    const isParked = name.endsWith(PREVIOUS);
-    const node = name.slice(namePrefix.length, isParked ? -PREVIOUS.length : undefined);
-    return isNodeOf(backend, node) && (isParked || state === "running");
+    const node = name.slice(namePrefix.length);
+    const parked = findNameBeforeParking(node);
+    if (parked) return isNodeOf(backend, parked);
+    return state === "running" && isNodeOf(backend, node);
   });
 }

@@ -10,7 +10,7 @@ import { readServices, type ServiceTasks } from "../../swarm/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
 import type { Origin } from "../../lib/plan/containerSettings";
 import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engine/labels";
-import { COLLECTOR_NAME } from "../../lib/plan/topology";
+import { COLLECTOR_NAME, NETWORK_NAME } from "../../lib/plan/topology";
 import type { Role } from "../../lib/engine/containerPlan";
 import type { HostingState } from "../../hosting/state";
 import { listRefused, type RefusedImage } from "./imageMarks";
@@ -107,7 +107,7 @@ export async function inspectLab(
     if (proxy) others.push({ ...summarizeContainer(proxy), name });
     if (proxy?.State !== "running") stopped.push(name);
   }
-  const namePrefix = prefixOf(network.Name);
+  const namePrefix = prefixOf(network.Name, NETWORK_NAME);
   const lab = {
     ...toSiteInventory({ id, stack }, network, containers),
     web: recorded?.web,
@@ -163,7 +163,7 @@ export function toSiteInventory(
   network: Docker.NetworkInspectInfo,
   containers: Docker.ContainerInfo[],
 ): SiteInventory {
-  const namePrefix = prefixOf(network.Name);
+  const namePrefix = prefixOf(network.Name, NETWORK_NAME);
   const attached = containers.flatMap((container) => {
     const attachment = container.NetworkSettings.Networks[network.Name];
     return attachment ? [{ container, address: addressOn(attachment) }] : [];
