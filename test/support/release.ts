@@ -1,7 +1,16 @@
 /** Labs that a released version of this program deploys, for the tests of updates. */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join, resolve } from "node:path";
+import { cache } from "../../lib/engine/cache";
 import type { LabCheckout } from "./checkout";
 import { longestGap, underLoad, findOutageWindow, type LoadOptions, type LoadResult } from "./load";
 import { LONG } from "./long";
@@ -11,14 +20,17 @@ import { previewUpdate } from "./shopPreview";
 const original = resolve(__dirname, "../..");
 
 /** The releases whose labs every later version must be able to update, newest last. Add each new release here. */
-export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d", "4566c3a6"];
+export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d", "4566c3a6", "4a6a03d8"];
+
+/** The launchers of these releases cannot start the current offline CLI. */
+const NEED_CURRENT_LAUNCHER = ["0d1d77e", "4f30ce2"];
 
 /** Longest allowed interruption if an update replaces the balancer. */
 const MAX_OUTAGE_MS = 3000;
 
 /**
- * Returns the same lab, operated by a released version. Both versions share the configuration and the state, as before
- * and after `git pull`. The released version runs with the packages and the loader of this checkout.
+ * Returns the same lab, operated by a released version with the packages of its own lock file. Both versions share the
+ * configuration and the state, as before and after `git pull`.
  *
  * @param version a commit
  * @throws if the clone lacks that commit, with the command that fetches it
@@ -28,6 +40,20 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
   const released = Object.create(lab, { folder: { value: folder } }) as LabCheckout;
   if (existsSync(folder)) return released;
   mkdirSync(folder, { recursive: true });
+  extractRelease(version, folder);
+  symlinkSync(installPackages(version), join(folder, "node_modules"));
+  for (const name of [".pulumi-state", `Pulumi.${lab.stack}.yaml`]) {
+    symlinkSync(join(lab.folder, name), join(folder, name));
+  }
+  if (NEED_CURRENT_LAUNCHER.includes(version)) {
+    const launcher = join(lab.folder, "tools/pulumi/pulumi");
+    writeFileSync(join(folder, "tools/pulumi/pulumi"), `#!/bin/sh\nexec "${launcher}" "$@"\n`);
+  }
+  return released;
+}
+
+/** Writes the files of a release into a folder, without its empty state folder. */
+function extractRelease(version: string, folder: string): void {
   const archive = join(folder, "files.tar");
   try {
     execFileSync("git", ["archive", "--output", archive, version], {
@@ -40,31 +66,35 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
       cause: error,
     });
   }
-  // The archive has an empty state folder. A link to the shared state takes its place.
   const excludeState = "--exclude=.pulumi-state";
   execFileSync("tar", ["--extract", "--file", archive, "--directory", folder, excludeState]);
-  const shared = ["node_modules", ".pulumi-state"];
-  for (const name of [...shared, `Pulumi.${lab.stack}.yaml`]) {
-    symlinkSync(join(lab.folder, name), join(folder, name));
+  rmSync(archive);
+}
+
+/**
+ * Installs the packages of a release in the cache, once. The folder gets its name only when it is complete, so an
+ * interrupted installation is never used.
+ *
+ * @returns the path of its node_modules
+ */
+function installPackages(version: string): string {
+  const releases = join(cache, "releases");
+  const installed = join(releases, version);
+  const packages = join(installed, "node_modules");
+  if (existsSync(packages)) return packages;
+  mkdirSync(releases, { recursive: true });
+  const unfinished = mkdtempSync(`${installed}-unfinished-`);
+  try {
+    // The lock file links to packages in the release's own folders.
+    extractRelease(version, unfinished);
+    const options = ["--omit=dev", "--ignore-scripts", "--no-audit", "--no-fund"];
+    execFileSync("npm", ["ci", ...options], { cwd: unfinished, stdio: "pipe" });
+    // A test that runs in parallel may have finished first.
+    if (!existsSync(packages)) renameSync(unfinished, installed);
+  } finally {
+    rmSync(unfinished, { recursive: true, force: true });
   }
-  const edit = (file: string, from: string, to: string) => {
-    const path = join(folder, file);
-    writeFileSync(path, readFileSync(path, "utf8").replaceAll(from, to));
-  };
-  // Use the current launcher, because the released one does not find a CLI compiled without cloud backends.
-  const launcher = join(lab.folder, "tools/pulumi/pulumi");
-  writeFileSync(join(folder, "tools/pulumi/pulumi"), `#!/bin/sh\nexec "${launcher}" "$@"\n`);
-  // The first release relies on the language host to tell it which settings are encrypted.
-  const secrets = ["registryPassword", "statsPassword"].map((key) => `dynamic-scaling-lab:${key}`);
-  process.env.PULUMI_CONFIG_SECRET_KEYS = JSON.stringify(secrets);
-  const loader = JSON.stringify(join(original, "typescript.cjs"));
-  writeFileSync(join(folder, "typescript.cjs"), `require(${loader});\n`);
-  edit("package.json", "ts-node/register", "./typescript.cjs");
-  const [runtime] = /^runtime:\n( .*\n)+/m.exec(
-    readFileSync(join(original, "Pulumi.yaml"), "utf8"),
-  )!;
-  edit("Pulumi.yaml", "runtime: nodejs\n", runtime);
-  return released;
+  return packages;
 }
 
 /**
