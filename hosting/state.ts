@@ -2,7 +2,7 @@
 import type { Host } from "../lib/checks/host";
 import type { StackState, RecordedResource } from "../lib/plan/stackState";
 import type { ImagesByService } from "../lib/settings/version";
-import { imageOf, listExternalVolumes, type ComposeModel, type Service } from "./compose/model";
+import { imageOf, type Service } from "./compose/model";
 import { LAB_NETWORK } from "./compose/nodeModel";
 import { readRecordedServices, type RecordedServices } from "./compose/stopped";
 import type { RelayVersion } from "./relayOrder";
@@ -35,7 +35,6 @@ export type HostingResource = RecordedResource & {
     webImage?: string;
     otherImages?: ImagesByService;
     externalVolumes?: string[];
-    volumes?: ComposeModel["volumes"];
   };
 };
 
@@ -62,13 +61,7 @@ export function readHostingState(recorded: StackState): HostingState {
     deployed: readDeployed(resources, services),
     composeProject: project?.name,
     services,
-    externalVolumes: [
-      ...(project?.externalVolumes ?? []),
-      // Older states record external volumes only with the services.
-      ...outputsOf("lab:index:ComposeServices").flatMap((outputs) =>
-        listExternalVolumes(outputs ?? {}),
-      ),
-    ],
+    externalVolumes: project?.externalVolumes ?? [],
   };
 }
 

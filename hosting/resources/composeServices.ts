@@ -210,8 +210,8 @@ function predictEffects(next: ComposeServicesInputs, last?: ComposeServicesInput
 }
 
 /** The services that are no longer in the file, from both parts: the other part cannot remove its own last service. */
-const listRemoved = ({ __all, services }: ComposeServicesInputs, news: ComposeServicesInputs) =>
-  (__all ?? Object.keys(services)).filter((name) => !news.__all!.includes(name));
+const listRemoved = (last: ComposeServicesInputs, news: ComposeServicesInputs) =>
+  last.__all.filter((name) => !news.__all.includes(name));
 
 /** Warns about the services that a changed network restarts, because the diff shows only the network. */
 function listNetworkWarnings(last: ComposeServicesInputs, news: ComposeServicesInputs): string[] {

@@ -20,8 +20,8 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   __folder: string;
   /** Like `__web`, for the other services that nodes run; absent if there are none. */
   __others?: string[];
-  /** Names of all services in the file, including the project's other part. Older states do not have this field. */
-  __all?: string[];
+  /** Names of all services in the file, including the project's other part. */
+  __all: string[];
   /** Like `__webImage`, by service. */
   __otherImages?: Record<string, string | undefined>;
   /** The balancer's container, if these services start after it. The nodes have to serve after each change. */
