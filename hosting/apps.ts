@@ -12,6 +12,7 @@ import type { Backend } from "../lib/plan/topology";
 import { formatInvalidSetting, type LabConfig } from "../lib/settings/labConfig";
 import { configOf } from "../lib/settings/serviceSettings";
 import { refuse } from "../lib/settings/refuseIfAny";
+import { formatUnset } from "../lib/settings/hints";
 
 /** A service that runs on nodes, with the settings that apply to it. */
 export type AppService = Pick<Backend, "config" | "app">;
@@ -51,7 +52,7 @@ export function readApps(config: LabConfig): [main: AppService, ...others: AppSe
       .map(
         (name) =>
           `appEnv.${name}: ${name} has no route, so ${service} gets a variable with this name; ` +
-          `to remove it: npx pulumi config rm --path appEnv.${name}`,
+          `to remove it: ${formatUnset(`appEnv.${name}`)}`,
       ),
   );
   const model = withoutReplacedProxies(opened.model, frontProxies);

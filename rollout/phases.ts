@@ -1,6 +1,7 @@
 /** The work of each phase in machine.ts. */
 import { poll } from "../lib/engine/poll";
 import { suffixOf } from "../lib/settings/nodeName";
+import { formatUnset } from "../lib/settings/hints";
 import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
 import { namesOf, type StageState, type RolloutTools, type BalancerNodes } from "./stage";
 
@@ -149,7 +150,7 @@ const succeeds = (work: Promise<unknown>) =>
 export function explainReturnToCompose(node: string): string {
   const suffix = suffixOf(node);
   const commands = suffix
-    ? `npx pulumi config rm --path routes${suffix} && npx pulumi up`
+    ? formatUnset(`routes${suffix}`, { deploys: true })
     : "npx scaling-lab clean && docker compose up -d";
   return `to return to Docker Compose: ${commands}`;
 }

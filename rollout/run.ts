@@ -1,5 +1,6 @@
 /** Follows the table of machine.ts, and tells the user what a failure has left behind. */
-import { commandToSet } from "../lib/settings/nodeName";
+import { suffixOf } from "../lib/settings/nodeName";
+import { formatSet } from "../lib/settings/hints";
 import {
   isFirstStage,
   isForPulumi,
@@ -153,7 +154,7 @@ function listHints(rollout: StageState, failure: Failure): string[] {
     const nodesKept = `The nodes stay for the next attempt; ${explainReturnToCompose(arriving[0].name)}`;
     const command = `docker stop ${originals.join(" ")} && npx pulumi up`;
     if (phase === "confirm" && !isInterruption) {
-      const port = `${commandToSet("appPort", arriving[0].name)} PORT`;
+      const port = formatSet(`appPort${suffixOf(arriving[0].name)}`, "PORT");
       return [
         nodesKept,
         `If the proxy forwards to another port than ${arriving[0].port}: ${port}`,
@@ -174,12 +175,10 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   if (phase === "commit" || phase === "replace") return [TO_CONTINUE];
   const untouched = "No node was replaced.";
   if (error instanceof CanaryFailure) {
-    return [
-      `${untouched} To update without a canary check: npx pulumi config set compareSeconds 0`,
-    ];
+    return [`${untouched} To update without a canary check: ${formatSet("compareSeconds", 0)}`];
   }
   if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
   // A lock or a connection limit can break a program that would work if it ran alone.
-  const command = `${commandToSet("updateOrder", arriving[0].name)} stop-first`;
+  const command = formatSet(`updateOrder${suffixOf(arriving[0].name)}`, "stop-first");
   return [`${untouched} If the new version only fails while the current one runs: ${command}`];
 }

@@ -115,7 +115,7 @@ async function readCentralLines(
   if (collector === undefined) {
     throw new Error(
       "the site has no log collector; create it with: " +
-        formatSet("stack", "centralLogs", true, { stack, deploys: true }),
+        formatSet("centralLogs", true, { stack, deploys: true }),
     );
   }
   const { id, containerName, engine, isElsewhere, state } = collector;

@@ -122,7 +122,7 @@ export default command({
   details:
     "Lets you choose in a terminal; with --yes, it takes the previous one. Shows a preview and asks first. Environment " +
     "variables and secrets stay as they are configured now. The site keeps this version until you run: " +
-    formatUnset("stack", "rollback", { deploys: true }),
+    formatUnset("rollback", { deploys: true }),
   supports: {
     ...EVERY_KIND,
     program: { instead: "Set the earlier image in the program, then run: npx pulumi up" },

@@ -44,7 +44,7 @@ export function formatStartSummary(
   const declared = nodes.filter(
     ({ details, name }) => details.declared !== "by hand" && !suffixOf(name),
   ).length;
-  const scale = formatSet("stack", "nodeCount", declared + 1);
+  const scale = formatSet("nodeCount", declared + 1);
   const headline =
     unconfirmed.length === 0
       ? `The site is up: ${styleText("green", url)}`

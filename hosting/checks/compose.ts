@@ -8,6 +8,7 @@ import { containersOf } from "../../lib/plan/topology";
 import { collides, keyOf, type DeclaredLab, type Host, type HostPort } from "../../lib/checks/host";
 import { formatWithStack, list } from "../../lib/checks/messages";
 import { findHolder } from "../../lib/checks/checkPorts";
+import { formatSet } from "../../lib/settings/hints";
 
 /** Host names of the site's own containers in the site's network. */
 const RESERVED_NAME = /^(ha|logs|members|s\d+)$/;
@@ -68,7 +69,7 @@ function checkOwner(
   if (other === undefined) return [];
   return [
     `appProject: ${formatWithStack(other, config)} already uses the services of ${model.name}; ` +
-      "for a copy with its own data, run: npx pulumi config set appProject NAME",
+      `for a copy with its own data, run: ${formatSet("appProject", "NAME")}`,
   ];
 }
 
@@ -119,7 +120,7 @@ function checkPublished({ config, topology }: DeclaredLab, app: ComposeApp, host
     const extras = app.frontProxies?.[name];
     const hint = extras
       ? `it does not replace ${list(extras)}; remove ${name} from the compose file, or let the nodes run it: ` +
-        `npx pulumi config set appService ${name}`
+        formatSet("appService", name)
       : "remove this port from the compose file, or set httpPort, statsPort, adminPort or nodePorts to another one";
     const holder = conflict
       ? `the site's ${conflict.name} does too; ${hint}`

@@ -9,6 +9,7 @@ import { toMountPath } from "../compose/anonymousVolumes";
 import type { VolumeNames } from "../compose/volumeRecord";
 import type { Backend } from "../../lib/plan/topology";
 import { isSet } from "../../lib/settings/labConfig";
+import { formatSet } from "../../lib/settings/hints";
 
 /** Whether the user has chosen the number of nodes explicitly. The default of `nodeCount` does not count. */
 function isCountChosen({ app, config }: Backend): boolean {
@@ -49,6 +50,6 @@ export function listSharedVolumeWarnings(
   const { nodeCount } = backend.config;
   return [
     `nodeCount: ${nodeCount} nodes write to VOLUME ${paths.join(", ")} of their image, and could damage the data; ` +
-      `for one node, run: npx pulumi config set nodeCount 1; to accept it, set nodeCount to ${nodeCount}`,
+      `for one node, run: ${formatSet("nodeCount", 1)}; to accept it, set nodeCount to ${nodeCount}`,
   ];
 }

@@ -2,8 +2,8 @@
 import { statSync } from "node:fs";
 import { listReadOnlyFileWarnings, isolateCopy } from "./copy";
 import { isSet, type LabConfig } from "../../lib/settings/labConfig";
-import { commandToSet } from "../../lib/settings/nodeName";
 import { refuse, refuseIfAny } from "../../lib/settings/refuseIfAny";
+import { formatSet } from "../../lib/settings/hints";
 import type { ComposeModel, Port, Service } from "./model";
 import { buildSharedNodeModel, hasCallers, type ComposeNodeModel } from "./nodeModel";
 import {
@@ -95,7 +95,7 @@ export function buildComposeApp(
     appPort ??
     findWebPort(withoutProxies.services[name]) ??
     refuse(
-      `appPort: expected the port on which ${name} listens; ${commandToSet("appPort", isRouted ? `${name}.` : "")} PORT`,
+      `appPort: expected the port on which ${name} listens; ${formatSet(isRouted ? `appPort.${name}` : "appPort", "PORT")}`,
     );
 
   const isHttpPort = ({ published }: Port) => published === String(config.httpPort);
@@ -152,7 +152,7 @@ function findService(model: ComposeModel, wanted: string): string {
   const refuseChoice = (text: string, candidates: string[]) =>
     refuse(
       `appService: ${text}, expected one of ${candidates.map(formatCandidate).join(", ")}; ` +
-        "npx pulumi config set appService NAME",
+        formatSet("appService", "NAME"),
     );
   if (wanted) return names.includes(wanted) ? wanted : refuseChoice(`got ${wanted}`, names);
   const choice = chooseWebService(model);

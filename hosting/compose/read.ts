@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { omit, parseModel } from "./model";
+import { formatSet } from "../../lib/settings/hints";
 
 /** The file names that `docker compose` looks for, in order of precedence. */
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
@@ -50,7 +51,7 @@ export function listUnusedComposeFileWarnings(app: string): string[] {
   if (app === "" || !name || !existsSync(join(app, "Dockerfile"))) return [];
   return [
     `app: ${app} also has ${name}, which is not used; ` +
-      `to run all its services: npx pulumi config set app ${join(app, name)}`,
+      `to run all its services: ${formatSet("app", join(app, name))}`,
   ];
 }
 

@@ -9,6 +9,7 @@ import type { Gap } from "../../lib/haproxy/accessGaps";
 import type { Callers } from "../../lib/haproxy/proxySettings";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { listAddresses } from "../../lib/settings/publishAddress";
+import { formatSet } from "../../lib/settings/hints";
 import type { ComposeApp } from "../compose/app";
 import { readProxyConfig } from "./config";
 import type { Upstream } from "./config/directives";
@@ -164,7 +165,7 @@ function checkUpstream(
   if (target === undefined)
     return { kind: "bypass", what: `leads to ${host || "a variable"}, which is no service` };
   if (!app) {
-    const hint = `; to let the balancer serve it: npx pulumi config set --path routes.${target} PATH`;
+    const hint = `; to let the balancer serve it: ${formatSet(`routes.${target}`, "PATH")}`;
     return { kind: "bypass", what: `leads to ${target}`, hint };
   }
   if (!app.needsRelay) return { kind: "bypass", what: `reaches ${target} without a relay` };

@@ -12,6 +12,7 @@ import {
 } from "../compose/anonymousVolumes";
 import { firstNodeOf, readVolumes, writeRecord } from "../compose/volumeRecord";
 import { isUnknown } from "../../plugins/resourceType";
+import { formatSet } from "../../lib/settings/hints";
 
 /** The inputs of `ComposeServices` that matter here. */
 export interface VolumeInputs extends Pick<ComposeModel, "services" | "volumes"> {
@@ -37,9 +38,7 @@ export async function checkImageVolumes(inputs: VolumeInputs): Promise<void> {
     if (refused.length === 0) continue;
     const isWeb = name === web;
     const key = isWeb ? "nodeCount" : `app: ${name}: deploy.replicas`;
-    const hint = isWeb
-      ? "run: npx pulumi config set nodeCount 1"
-      : "set it to 1 in the compose file";
+    const hint = isWeb ? `run: ${formatSet("nodeCount", 1)}` : "set it to 1 in the compose file";
     throw new Error(
       `${key}: expected 1, because the image of ${name} has VOLUME ${refused.join(", ")}, and several nodes could damage ` +
         `the data there; for one node, ${hint}; if several containers may write there at the same time, add this to the ` +

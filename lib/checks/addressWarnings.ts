@@ -2,6 +2,7 @@ import { DEFAULTS } from "../settings/labConfig";
 import { isLoopback } from "../engine/address";
 import { listVisitorPorts } from "../haproxy/ipv6";
 import { ALL_ADDRESSES } from "../settings/publishAddress";
+import { formatSet, formatUnset } from "../settings/hints";
 import type { Check } from "./host";
 
 /**
@@ -26,13 +27,13 @@ export const listAddressWarnings: Check = (
     const who = server ? `only ${server.host} itself` : "after this update, only this machine";
     warnings.push(
       `publishAddress: ${who} can open the site at ${publishAddress}; to open it to everybody: ` +
-        `npx pulumi config set publishAddress ${ALL_ADDRESSES} --stack ${stack}`,
+        formatSet("publishAddress", ALL_ADDRESSES, { stack }),
     );
   }
   if (domain !== "" && leavesDefaultPort) {
     warnings.push(
       `httpPort: after this update, the site is on port ${httpPort} instead of 80, which visitors and the certificate ` +
-        `authority use; to keep port 80: npx pulumi config rm httpPort --stack ${stack}`,
+        `authority use; to keep port 80: ${formatUnset("httpPort", { stack })}`,
     );
   }
   if (networks.some(({ own, subnets }) => own && !subnets.includes(config.subnet))) {

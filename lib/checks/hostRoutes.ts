@@ -5,6 +5,7 @@
 import { long2ip } from "netmask";
 import { isPrivate } from "../settings/addressPlan";
 import { overlaps, parseCidr } from "../settings/subnet";
+import { formatSet } from "../settings/hints";
 import type { Check, Host, HostRoute } from "./host";
 import { listConflictErrors } from "./messages";
 
@@ -62,7 +63,7 @@ export const checkRoutes: Check = ({ config }, host) => {
     `10.213.${i}.0/24`,
   ]);
   const free = candidates.flat().find((cidr) => !taken.some((other) => overlaps(cidr, other)));
-  const help = `; to use a free one: npx pulumi config set subnet ${free ?? "in 172.16.0.0/12"}`;
+  const help = `; to use a free one: ${formatSet("subnet", free ?? "in 172.16.0.0/12")}`;
   return listConflictErrors(
     config,
     "subnet",

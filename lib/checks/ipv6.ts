@@ -5,6 +5,7 @@ import { isLoopback } from "../engine/address";
 import type { Topology } from "../plan/topology";
 import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 import { ALL_IPV6, parsePublishAddress } from "../settings/publishAddress";
+import { formatSet } from "../settings/hints";
 import { keyOf, type Check, type Host } from "./host";
 
 /** Whether the kernel cannot open IPv6 sockets at all. */
@@ -25,7 +26,7 @@ export function checkIpv6(config: LabConfig, refused: Host["refused"]): string[]
   const code = refused[keyOf({ ip: ipv6, port: config.httpPort })];
   if (code !== "EADDRNOTAVAIL" && code !== "EAFNOSUPPORT") return [];
   const lacking = code === "EAFNOSUPPORT" ? "IPv6" : `address ${ipv6}`;
-  const command = `npx pulumi config set publishAddress ${ipv4 ?? "127.0.0.1"} --stack ${config.stack}`;
+  const command = formatSet("publishAddress", ipv4 ?? "127.0.0.1", { stack: config.stack });
   const help = config.site ? "" : `; to use only IPv4: ${command}`;
   return [
     formatInvalidSetting(
@@ -59,6 +60,6 @@ export const listIpv6Warnings: Check = ({ config, topology }, { containers, refu
   if (closing === undefined || (isLoopback(ipv4!) && !isLoopback(closing.ip))) return [];
   return [
     `publishAddress: after this update, nobody can open the site at ${keyOf(closing)}; to keep IPv6: ` +
-      `npx pulumi config set publishAddress ${ipv4},${closing.ip} --stack ${config.stack}`,
+      formatSet("publishAddress", `${ipv4},${closing.ip}`, { stack: config.stack }),
   ];
 };

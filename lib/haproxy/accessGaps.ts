@@ -2,6 +2,7 @@
 import { isLoopback } from "../engine/address";
 import type { LabConfig } from "../settings/labConfig";
 import { parsePublishAddress } from "../settings/publishAddress";
+import { formatSet } from "../settings/hints";
 import { planIpv6 } from "./ipv6";
 
 /**
@@ -29,17 +30,17 @@ export function listGaps(config: LabConfig): Gap[] {
     [
       !isSwarm && nodePorts !== 0 && domain === "" && !isLoopback(ipv4),
       "bypass",
-      `the nodes have ports of their own on ${ipv4}, from ${nodePorts} on; to close them: npx pulumi config set nodePorts 0`,
+      `the nodes have ports of their own on ${ipv4}, from ${nodePorts} on; to close them: ${formatSet("nodePorts", 0)}`,
     ],
     [
       Boolean(planIpv6(config).ipv6?.client),
       "address",
-      `Docker hides the addresses of IPv6 visitors; to accept only IPv4: npx pulumi config set publishAddress ${ipv4}`,
+      `Docker hides the addresses of IPv6 visitors; to accept only IPv4: ${formatSet("publishAddress", ipv4)}`,
     ],
     [
       isSwarm && publishMode === "ingress",
       "address",
-      "Docker's routing mesh hides the addresses of visitors; to avoid it: npx pulumi config set publishMode host",
+      `Docker's routing mesh hides the addresses of visitors; to avoid it: ${formatSet("publishMode", "host")}`,
     ],
     [
       sharePorts,

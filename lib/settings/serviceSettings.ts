@@ -2,6 +2,7 @@
 import { DEFAULTS, type Key, type LabConfig } from "./labConfig";
 import { readObject } from "./settingKinds";
 import { SETTINGS } from "./settings";
+import { formatSet, formatUnset } from "./hints";
 
 /** The keys that describe what a node runs. Without a service name, they apply to the web service. */
 export const PER_SERVICE_KEYS = [
@@ -49,7 +50,7 @@ export function extractServiceValues(passed: Map<string, string>): ValuesByServi
 export const explainNames = (key: Key, text: unknown): string =>
   typeof text === "string" && text.startsWith("{")
     ? `; only the services in appService and routes can have their own: ` +
-      `npx pulumi config set appService NAME, or npx pulumi config rm --path ${key}.NAME`
+      `${formatSet("appService", "NAME")}, or ${formatUnset(`${key}.NAME`)}`
     : "";
 
 const stringify = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value));

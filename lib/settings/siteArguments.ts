@@ -13,11 +13,7 @@ const ARGUMENTS: Record<string, string> = {
   namePrefix: "name",
 };
 
-/** @param path a key, or a part of its value, such as `appEnv.NAME` */
-export function nameArgument(path: string): string {
-  const [key, ...parts] = path.split(".");
-  return [ARGUMENTS[key] ?? `settings.${key}`, ...parts].join(".");
-}
+export const nameArgument = (key: string): string => ARGUMENTS[key] ?? `settings.${key}`;
 
 const CONFIG_COMMAND =
   /(?:(?:run|set|set it with): )?npx pulumi config (set|rm) (?:--(?:path|secret|type \w+) )*(\w+)((?:\.[\w.]+)?)(?: ([^\s;,)]+))?(?: --stack \S+)?(?: && npx pulumi up(?: --stack \S+)?)?/g;

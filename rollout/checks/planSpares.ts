@@ -4,8 +4,9 @@
  */
 import { splitIntoGroups } from "../groups";
 import { containersOf, type Backend, type Topology } from "../../lib/plan/topology";
-import { commandToSet } from "../../lib/settings/nodeName";
+import { suffixOf } from "../../lib/settings/nodeName";
 import { planAddresses } from "../../lib/settings/addressPlan";
+import { formatSet } from "../../lib/settings/hints";
 import type { Host, SparePlan } from "../../lib/checks/host";
 import { maxNodesForNeighbours, explainNeighbours } from "../../lib/checks/neighbours";
 import { hasNodeThatCanServe } from "./nodes";
@@ -77,6 +78,6 @@ function findStopFirstReason(backend: Backend, host: Pick<Host, "containers">): 
   if (!rollout || others.length > 0) return undefined;
   const current = host.containers.find((container) => container.name === containerName);
   const written = rollout.writableMounts[0] ?? current?.writableSources?.[0];
-  const help = `if two containers may do this at once, run: ${commandToSet("updateOrder", name)} start-first`;
+  const help = `if two containers may do this at once, run: ${formatSet(`updateOrder${suffixOf(name)}`, "start-first")}`;
   return written && `because ${name} writes to ${written}; ${help}`;
 }

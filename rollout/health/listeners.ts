@@ -1,7 +1,8 @@
 /** The ports on which the application in a container listens. */
 import type Docker from "dockerode";
 import { runInContainer } from "../../lib/engine/exec";
-import { commandToSet } from "../../lib/settings/nodeName";
+import { suffixOf } from "../../lib/settings/nodeName";
+import { formatSet } from "../../lib/settings/hints";
 import { parseListeners, type Listener } from "../../lib/engine/listeners";
 
 const LIST_SOCKETS = ["cat", "/proc/net/tcp", "/proc/net/tcp6"];
@@ -40,7 +41,7 @@ export function explainPort(
     candidates[0];
   const { port } = closest;
   const loopbackOnly = `listens on port ${port} only for its own container; make it listen on 0.0.0.0`;
-  const hint = `if this is its only port, run: ${commandToSet("appPort", node)} ${port}`;
+  const hint = `if this is its only port, run: ${formatSet(`appPort${suffixOf(node ?? "")}`, port)}`;
   if (port === appPort) return loopbackOnly;
   return isLocal(closest)
     ? `${loopbackOnly}, and appPort is ${appPort}; ${hint}`

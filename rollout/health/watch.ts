@@ -8,7 +8,8 @@ import { formatStoppedHint, STOPPED_STATES } from "../../lib/engine/containerSta
 import { runInContainer } from "../../lib/engine/exec";
 import { PROCESSES, readLastLines, type Process } from "../../lib/engine/logs";
 import { MEBIBYTE } from "../../lib/engine/units";
-import { commandToSet } from "../../lib/settings/nodeName";
+import { suffixOf } from "../../lib/settings/nodeName";
+import { formatSet } from "../../lib/settings/hints";
 import { parseUrn } from "../../plugins/protocol";
 import type { Context } from "../../plugins/resourceType";
 import { explainPort, readListeners } from "./listeners";
@@ -167,7 +168,7 @@ export class StartupWatcher {
     if (/SIGKILL|exitcode 137/.test(exit)) {
       const { HostConfig } = await container.inspect();
       const limit = Math.round((HostConfig.Memory ?? 0) / MEBIBYTE);
-      const command = `${commandToSet("nodeMemory", name)} ${2 * limit}`;
+      const command = formatSet(`nodeMemory${suffixOf(name)}`, 2 * limit);
       reason = limit
         ? `was killed, probably because it needs more than ${limit} MiB of memory; to allow more: ${command}`
         : "was killed";

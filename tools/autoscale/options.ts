@@ -26,7 +26,7 @@ export function parseScalingRule(
   if (config.nodeCapacity === 0) {
     throw new UsageError(
       "nodeCapacity: got 0, expected the number of requests that one node handles at the same time; " +
-        formatSet("stack", "nodeCapacity", 50, { lead: "set it with", deploys: true }),
+        `set it with: ${formatSet("nodeCapacity", 50, { deploys: true })}`,
     );
   }
   const windowMs = 1000 * parseIntOption("window", values.window ?? "60", 1, 86_400);

@@ -14,7 +14,7 @@ import { suffixOf } from "../../lib/settings/nodeName";
 import { formatSet } from "../../lib/settings/hints";
 
 const commandToScale = (nodes: number, stack: string) =>
-  formatSet("stack", "nodeCount", nodes, { stack, deploys: true });
+  formatSet("nodeCount", nodes, { stack, deploys: true });
 
 /**
  * @throws UsageError if the name is invalid

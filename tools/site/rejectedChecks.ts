@@ -39,7 +39,7 @@ export function listRejectedChecks(cluster: ClusterView, stack: string) {
       const request = `GET ${pathOf(cluster, names[0])}`;
       return {
         text: `The health check ${request} returns ${status} on ${names.join(", ")}. ${advice}`,
-        command: formatSet("stack", key + suffix, placeholder, { stack, deploys: true }),
+        command: formatSet(key + suffix, placeholder, { stack, deploys: true }),
       };
     });
   });

@@ -128,7 +128,7 @@ function listProblems(
     }
     for (const text of cluster.certificates ?? []) report(`${text}.`);
     if (cluster.alerts) {
-      const hint = formatSet("stack", "alertUrl", "", { isSecret: true, deploys: true });
+      const hint = formatSet("alertUrl", "", { isSecret: true, deploys: true });
       report(cluster.alerts, hint);
     }
     if (cluster.disk) {

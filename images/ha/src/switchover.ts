@@ -5,6 +5,7 @@
 import { poll } from "../../../lib/engine/poll";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import { suffixOf } from "../../../lib/settings/nodeName";
+import { formatSet } from "../../../lib/settings/hints";
 import {
   backendOf,
   readOldWorkers,
@@ -89,7 +90,7 @@ export async function waitForLastRequests(
   if (open.size === 0) return [];
   return [
     `slow requests such as long polls are still open at the stop signal, and may be cut: ${listConnections(open)}; ` +
-      "to wait longer for a moment without them: npx pulumi config set drainTimeout SECONDS",
+      `to wait longer for a moment without them: ${formatSet("drainTimeout", "SECONDS")}`,
   ];
 }
 
@@ -129,7 +130,7 @@ export class Switches {
     return [
       `the balancer refused ${refused} ${refused === 1 ? "request" : "requests"} with 503 while no node served; ` +
         "a request waits for 30 s, in which the old version has to stop and the new one has to start; " +
-        "if both may run at the same time: npx pulumi config set updateOrder start-first",
+        `if both may run at the same time: ${formatSet("updateOrder", "start-first")}`,
     ];
   }
 }
