@@ -16,7 +16,7 @@ const ARGUMENTS: Record<string, string> = {
 export const nameArgument = (key: string): string => ARGUMENTS[key] ?? `settings.${key}`;
 
 const CONFIG_COMMAND =
-  /(?:(?:run|set|set it with): )?npx pulumi config (set|rm) (?:--(?:path|secret|type \w+) )*(\w+)((?:\.[\w.]+)?)(?: ([^\s;,)]+))?(?: --stack \S+)?(?: && npx pulumi up(?: --stack \S+)?)?/g;
+  /(?:(?:run|set|set it with): )?npx pulumi config (set|rm) (?:--(?:path|secret|type \w+) )*(\w+)((?:\.[\w.]+)?)(?: (?!--stack |&& )([^\s;,)]+))?(?: --stack \S+)?(?: && npx pulumi up(?: --stack \S+)?)?/g;
 
 /** Rewrites the `pulumi config` commands in a message as instructions to change the component's arguments. */
 export const nameArguments = (message: string): string =>
