@@ -92,7 +92,7 @@ async function printTask(exercise: Exercise, stack: string, predictsAgain: boole
 
 /** @returns whether the exercise is solved */
 async function checkAndPrint(exercise: Exercise, stack: string): Promise<boolean> {
-  if (exercise.kind === "step") console.log("  Testing your cluster. This takes up to a minute.");
+  if (exercise.kind === "step") console.log("  Testing your cluster. This can take two minutes.");
   const result = await check(exercise, stack);
   printResult(result);
   return result.isSolved;
@@ -132,9 +132,11 @@ async function checkAll(stack: string): Promise<boolean> {
     if (kind === "step" && unsolved.length > 0) continue;
     // The measurement and the repairs start only when the student names them.
     if (kind === "measurement" || (kind === "repair" && !isBegun)) continue;
+    // The check of a step prints its actions, which belong below the goal.
+    if (kind === "step") printGoal(exercise);
     const result = await check(exercise, stack);
     if (isOptional && !isBegun && !result.isSolved) continue;
-    printGoal(exercise);
+    if (kind !== "step") printGoal(exercise);
     printResult(result);
     if (!result.isSolved) unsolved.push(exercise);
   }

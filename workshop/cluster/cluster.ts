@@ -23,6 +23,9 @@ const TIMEOUT_MS = 30_000;
 /** How many lines of a program's output a message quotes. */
 const SHOWN_LINES = 6;
 
+/** Prints what a check does next, which shows its progress and what it tests. */
+export const printAction = (action: string): void => console.log(`    ${action}`);
+
 /** A container of the cluster. */
 export class ClusterContainer {
   /** Empty until the container has started. */
@@ -38,6 +41,7 @@ export class ClusterContainer {
   ) {}
 
   async start(): Promise<void> {
+    printAction(`Starting ${this.name}`);
     await this.container.start();
     const { NetworkSettings } = await this.container.inspect();
     this.address = addressOn(Object.values(NetworkSettings.Networks)[0]);
@@ -45,13 +49,20 @@ export class ClusterContainer {
   }
 
   async stop(): Promise<void> {
+    printAction(`Stopping ${this.name}`);
     this.shouldRun = false;
     await this.container.stop();
   }
 
   async kill(): Promise<void> {
+    printAction(`Killing ${this.name}`);
     this.shouldRun = false;
     await this.container.kill();
+  }
+
+  async killProcess(program: string): Promise<void> {
+    printAction(`Killing the process \`${program}\` in ${this.name}`);
+    await this.run(`pkill -KILL -x ${program}`);
   }
 
   /** @throws NotYet with the last lines of the log, if the container has exited */
@@ -113,6 +124,7 @@ export class Cluster {
    * @throws NotYet if Compose fails, or if compose.yaml lacks a container that the checks need
    */
   static async recreate(extraCount: number): Promise<Cluster> {
+    printAction("Building your images, and replacing the containers");
     prepareBuildContexts();
     const options = ["--build", "--force-recreate", "--remove-orphans", "--timeout", "1"];
     await compose("up", "--no-start", ...options, "--scale", `${EXTRA}=${extraCount}`).catch(
@@ -172,6 +184,7 @@ export class Cluster {
 
   /** Undoes what a check has done to the containers, and leaves the cluster as `docker compose up` does. */
   async restore(): Promise<void> {
+    printAction("Restoring your cluster");
     await compose("up", "--detach", "--no-build", "--force-recreate", "--timeout", "1");
   }
 }

@@ -72,6 +72,12 @@ export async function findStatsProblem(cluster: Cluster, nodes: ClusterContainer
   if (unhealthy) return `HAProxy's server ${unhealthy.name} is ${unhealthy.status}`;
 }
 
+/** Quotes the end of a container's log, where s6 says why a service does not start. */
+async function quoteLog(member: ClusterContainer): Promise<string> {
+  const tail = formatOutputTail(await member.readLog());
+  return tail === "" ? "" : `. The log of ${member.name} ends with${tail}`;
+}
+
 /** Checks that a program runs under `s6-supervise`, in a container whose PID 1 is s6. */
 export async function findSupervisionProblem(member: ClusterContainer, program: string): Problem {
   const table = await member.read("ps -e -o pid= -o ppid= -o comm=");
@@ -84,14 +90,17 @@ export async function findSupervisionProblem(member: ClusterContainer, program: 
     return entry !== undefined && (entry.name === "s6-supervise" || isSupervised(entry.parent));
   };
   const pids = [...processes].filter(([, { name }]) => name === program).map(([pid]) => pid);
-  if (pids.length === 0) return `${program} does not run in ${member.name}`;
+  const subject = `the process \`${program}\``;
+  if (pids.length === 0) {
+    return `${subject} does not run in ${member.name}${await quoteLog(member)}`;
+  }
   if (pids.every(isSupervised)) return undefined;
-  return `${program} runs in ${member.name}, but in the background, where s6 does not supervise it`;
+  return `${subject} runs in ${member.name}, but in the background, where s6 does not supervise it`;
 }
 
 export async function findAgentProblem(member: ClusterContainer): Problem {
   const { exitCode } = await member.run("serf info");
-  if (exitCode !== 0) return `no Serf agent runs in ${member.name}`;
+  if (exitCode !== 0) return `no Serf agent runs in ${member.name}${await quoteLog(member)}`;
 }
 
 interface SerfMember {

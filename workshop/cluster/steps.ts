@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { NotYet } from "../exercises/notYet";
-import { Cluster, type ClusterContainer } from "./cluster";
+import { Cluster, printAction, type ClusterContainer } from "./cluster";
 import { Evidence, type StepName } from "./evidence";
 import {
   STUDENT_CONFIG,
@@ -56,8 +56,8 @@ const checkSupervisor: Check = async (cluster, evidence) => {
   for (const [member, program] of services) {
     await cluster.expect(() => findSupervisionProblem(member, program));
     await cluster.expect(() => findTrafficProblem(cluster, nodes));
-    await member.run(`pkill -KILL -x ${program}`);
-    const killed = `${program} was killed in ${member.name}`;
+    await member.killProcess(program);
+    const killed = `the process \`${program}\` was killed in ${member.name}`;
     await cluster.expect(after(killed, () => findTrafficProblem(cluster, nodes)));
   }
   await cluster.expect(() => findStatsProblem(cluster, nodes));
@@ -137,7 +137,7 @@ const checkTemplate: Check = async (cluster, evidence) => {
   await evidence.take("ha alone", "config");
   for (const node of nodes.slice(0, 2)) {
     await join(node);
-    await evidence.take(`${node.name} has joined`, "config");
+    await evidence.take(`${node.name} has joined`, "config", "ps", "inspect");
   }
   // Only Handlebars turns this line into a comment with the word "rendered".
   await ha.run(`printf '\\n# {{#if true}}rendered{{/if}}\\n' >>${STUDENT_TEMPLATE}`);
@@ -204,6 +204,7 @@ const checkReload: Check = async (cluster, evidence) => {
   await cluster.start(ha, ...nodes);
   await expectNodes("the start", nodes);
   await evidence.take("the start", "stats", "ps");
+  printAction("Opening a request that has to survive the next reload");
   const hasSurvived = await keepRequestOpen(await cluster.findUrl(), async () => {
     await cluster.start(...extras);
     await expectNodes(`docker start ${formatNames(extras)}`, [...nodes, ...extras]);
@@ -215,7 +216,7 @@ const checkReload: Check = async (cluster, evidence) => {
   await stopped.stop();
   await expectNodes(`docker stop ${stopped.name}`, remaining);
   await evidence.take(`${stopped.name} was stopped`, "stats", "ps");
-  await ha.run("pkill -KILL -x haproxy");
+  await ha.killProcess("haproxy");
   await expectNodes("haproxy was killed", remaining);
   return "HAProxy follows the members, and an open request survives the reload";
 };
