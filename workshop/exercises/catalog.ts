@@ -48,8 +48,8 @@ export const EXERCISES: Exercise[] = [
   ...STEPS.map(({ id }) => readExercise(id, "step")),
   readExercise("measure", "measurement"),
   readExercise("0", "change"),
-  readExercise("9", "repair"),
   readExercise("6", "change"),
+  readExercise("9", "repair"),
   ...["1", "2", "3", "4", "5"].map((id) => readExercise(id, "change", true)),
   ...["7", "8"].map((id) => readExercise(id, "repair", true)),
 ];

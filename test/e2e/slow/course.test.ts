@@ -2,6 +2,7 @@
 import { execFile } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
@@ -9,6 +10,7 @@ import { openBrowser } from "../../../workshop/browser";
 import type { Measurement } from "../../../workshop/cluster/measurement";
 import { STEPS } from "../../../workshop/cluster/steps";
 import { LabCheckout, type Outcome } from "../../support/checkout";
+import { commandsIn } from "../../support/commandsIn";
 import { solveStep } from "../../support/course";
 import { eventually, get } from "../../support/observe";
 
@@ -34,7 +36,7 @@ const MISTAKES: Record<string, Mistake> = {
     file: "node/services/app/run",
     from: /exec (.*)/,
     to: "$1 &",
-    complaint: /node runs in s1, but in the background/,
+    complaint: /the process `node` runs in s1, but in the background/,
   },
   agent: {
     file: "node/services/serf/run",
@@ -72,6 +74,14 @@ const MISTAKES: Record<string, Mistake> = {
     to: "s6-svc -r",
     complaint: /it has lost an open request/,
   },
+};
+
+/** A second mistake in the step `supervisor`. The check prints its actions, and quotes the reason from the log. */
+const NO_INTERPRETER: Mistake = {
+  file: "node/services/app/run",
+  from: "#!/bin/sh\n",
+  to: "",
+  complaint: /Starting s1\n[^]*the process `node` does not run in s1.*:\n[^]*Exec format error/,
 };
 
 /** The two failures that the original lab demonstrates: what the previous step's solution gets wrong in these steps. */
@@ -122,11 +132,38 @@ function expectOutcome({ code, output }: Outcome, expectedCode: number, says: Re
   });
 }
 
-test("the starter project balances requests, and a killed node causes errors", async () => {
+/** Finds the command of docs/lab.md that contains a text, and gives it the names and ports of this test. */
+function findCommand(text: string): string {
+  const { httpPort, namePrefix } = lab.config;
+  return commandsIn("docs/lab.md")
+    .find((command) => command.includes(text))!
+    .replace("127.0.0.1:8080/", `127.0.0.1:${port}/`)
+    .replace("127.0.0.1/", `127.0.0.1:${httpPort}/`)
+    .replace(/docker (kill|exec) /, `$&${namePrefix}`);
+}
+
+test("the starter project sends requests to its nodes in turn", async () => {
   await compose("up --detach --wait");
-  expect(await listResponders()).toEqual(["s1", "s2"]);
-  await compose("kill s1");
-  expect(await listResponders()).toEqual(["503", "s2"]);
+  const tags: string[] = [];
+  // These requests span several health checks of the container ha.
+  for (let i = 0; i < 10; i++) {
+    tags.push((JSON.parse((await get(port)).body) as { tag: string }).tag);
+    await delay(400);
+  }
+  expect(tags.join(" ")).toMatch(/^(s1 s2 ?){5}$|^(s2 s1 ?){5}$/);
+});
+
+test("a killed node causes errors in the starter project, but not in the finished lab", async () => {
+  const runWithLoad = (text: string) =>
+    lab.shell(`cd ${FOLDER}; ${findCommand("load()")}; ${findCommand(text)}`);
+  expectOutcome(await runWithLoad("& docker compose kill"), 0, /^ +\d+ 503$/m);
+  expectOutcome(await runWithLoad("& docker kill"), 0, /^ +100 200$/m);
+  await lab.up();
+});
+
+test("the course's excerpt of the finished haproxy.cfg goes from the frontend to the servers", async () => {
+  const says = /^frontend [^]*balance roundrobin[^]*option httpchk[^]*server s2 .*\n\n.*\n$/m;
+  expectOutcome(await lab.shell(findCommand("=== Load balancing")), 0, says);
 });
 
 test("a report before the first step has all questions, and says how to get the evidence", async () => {
@@ -150,9 +187,12 @@ test("a broken Dockerfile and a container that exits are shown with their output
 test.each(STEPS.map(({ id }) => id))("step %s", async (id) => {
   expectOutcome(await lab.run("exercise", id), 1, FAILURES[id] ?? /Not yet: /);
   solveStep(lab.folder, id);
-  const { file, from, to, complaint } = MISTAKES[id];
-  const undo = lab.edit(`${FOLDER}/${file}`, from, to);
-  expectOutcome(await lab.run("exercise", id).finally(undo), 1, complaint);
+  const mistakes = [MISTAKES[id]];
+  if (id === "supervisor") mistakes.push(NO_INTERPRETER);
+  for (const { file, from, to, complaint } of mistakes) {
+    const undo = lab.edit(`${FOLDER}/${file}`, from, to);
+    expectOutcome(await lab.run("exercise", id).finally(undo), 1, complaint);
+  }
   expectOutcome(await lab.run("exercise", id), 0, /Solved: /);
 });
 
@@ -199,7 +239,7 @@ test("another correct solution passes all steps, and a second student's cluster 
   await compose("up --detach --wait", neighbour);
   const containers = await compose("ps --quiet", neighbour);
   const { output } = await lab.run("exercise");
-  expect(output.match(/^Exercise \w+(?=:.*\n {2}Solved)/gm)).toEqual(
+  expect(output.match(/^Exercise \w+(?=:.*\n(?: {4}.*\n)+ {2}Solved)/gm)).toEqual(
     STEPS.map(({ id }) => `Exercise ${id}`),
   );
   expect(output).toMatch(/\n9 of 12 solved\. Next: npx scaling-lab exercise 0\n$/);
@@ -213,7 +253,7 @@ const DELIVERABLES: Record<string, number>[] = [
   { "stats.png": 1 },
   { "ha.log": 1, "s1.log": 1, "s2.log": 1 },
   { "ha.log": 2, "s1.log": 1, "s2.log": 1, "serf.log": 1 },
-  { "haproxy.cfg": 3 },
+  { "haproxy.cfg": 3, "docker-ps.txt": 2, "inspect-ha.json": 2, "inspect-s2.json": 1 },
   { "haproxy.cfg": 3, "nodes.txt": 3, "docker-ps.txt": 2, "inspect-ha.json": 1 },
   { "stats.png": 3, "docker-ps.txt": 3 },
 ];
@@ -235,7 +275,11 @@ test("a second report keeps the answers, and has the student's evidence with bot
   expect(read("logs/task 2/agent-1-the-nodes-started-first.members.txt")).toMatch(/^ha .*\n$/);
   const overwritten = read("logs/task 4/template-3-s2-has-joined.haproxy.cfg");
   expect(overwritten.match(/(?<=^ {2}server )\S+/gm)).toEqual(["s2"]);
-  await expectGoodPage(lab.folder, ["I replaced <s3> for $& minutes.", "Measurement 2"]);
+  await expectGoodPage(lab.folder, [
+    "I replaced <s3> for $& minutes.",
+    "Measurement 2",
+    "Introduction",
+  ]);
 });
 
 test("--out and --task write one task's evidence into another folder", async () => {

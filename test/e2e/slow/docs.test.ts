@@ -17,6 +17,8 @@ const SKIPPED = [
   "npx scaling-lab blackfriday",
   "npx scaling-lab machines",
   "npx scaling-lab report",
+  // test/e2e/slow/course.test.ts
+  "load",
   // test/e2e/plainPulumi.test.ts
   "export PULUMI",
   "pulumi ",
@@ -29,9 +31,6 @@ const SKIPPED = [
   "npx dynamic-scaling-lab",
   "npx scaling-lab init",
 ];
-
-/** The student's first cluster returns errors after this command, which is what the document demonstrates. */
-const CAUSES_ERRORS = "docker compose kill";
 
 /** Dockerfile of the user's application in the examples. */
 const SHOP = `ARG BASE
@@ -73,7 +72,7 @@ function adapt(line: string): string {
   const prefixNames = (text: string) =>
     text.replace(/(?<![-\w])(ha|heig|s\d+|(?<!docker )logs)(?![-\w])/g, `${namePrefix}$1`);
   // Without these options, curl exits with 0 for any status.
-  const curl = line.includes(CAUSES_ERRORS) ? "curl " : "curl --fail --fail-early ";
+  const curl = "curl --fail --fail-early ";
   return line
     .replaceAll("curl ", curl)
     .replaceAll(/npx pulumi (up|destroy)/g, "npx pulumi $1 --yes --skip-preview")

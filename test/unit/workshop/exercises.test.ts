@@ -11,6 +11,7 @@ import { fetchText } from "../../../workshop/cluster/problems";
 import { STEPS } from "../../../workshop/cluster/steps";
 import { EXERCISES, findExercise } from "../../../workshop/exercises/catalog";
 import { parsePrediction } from "../../../workshop/exercises/prediction";
+import { commandsIn } from "../../support/commandsIn";
 import { solveStep } from "../../support/course";
 
 test.each(EXERCISES)(
@@ -37,12 +38,27 @@ test("the released numbers are still exercises", () => {
   expect([..."0123456789"].filter((id) => findExercise(id) === undefined)).toEqual([]);
 });
 
+test("the required exercises with a number come in ascending order", () => {
+  const required = EXERCISES.filter(({ id, isOptional }) => !isOptional && /\d/.test(id));
+  expect(required.map(({ id }) => id)).toEqual(["0", "6", "9"]);
+});
+
 test("the course has a command for each required exercise, and for no other", () => {
   const commands = readFileSync("docs/lab.md", "utf8").matchAll(
     /^npx scaling-lab exercise (\w+)/gm,
   );
   const required = EXERCISES.filter(({ isOptional }) => !isOptional);
   expect([...commands].map(([, id]) => id)).toEqual(required.map(({ id }) => id));
+});
+
+test.each(["`syslog` logging driver", "`.dockerignore`", "`server-template`"])(
+  "the course explains %s",
+  (topic) => expect(readFileSync("docs/lab.md", "utf8")).toContain(topic),
+);
+
+test("the first preview of the course is the short one", () => {
+  const first = commandsIn("docs/lab.md").find((command) => command.includes("pulumi preview"));
+  expect(first).toBe("npx pulumi preview");
 });
 
 test("the stored solutions apply to workshop/start, one after the other", () => {
