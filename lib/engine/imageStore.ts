@@ -22,9 +22,10 @@ export async function hasContainerdStore(): Promise<boolean> {
 export async function keepImageIfUnchanged(name: string, build: () => Promise<void>) {
   const docker = connectDocker();
   const previous = await docker.getImage(name).inspect().catch(ignoreNotFound);
+  if (!previous || !(await hasContainerdStore())) return build();
   const containers = await docker.listContainers({ all: true });
-  const isInUse = containers.some(({ ImageID }) => ImageID === previous?.Id);
-  if (!previous || !isInUse || !(await hasContainerdStore())) return build();
+  const isInUse = containers.some(({ ImageID }) => ImageID === previous.Id);
+  if (!isInUse) return build();
 
   const held = `${HOLDING_REPOSITORY}:${randomUUID()}`;
   await docker.getImage(name).tag({ repo: held });
