@@ -8,9 +8,3 @@ export function suffixOf(node: string): string {
   const service = node.slice(0, Math.max(node.lastIndexOf("."), 0));
   return service && `.${service}`;
 }
-
-/** The command that changes a setting of a node's service, without the value. */
-export function commandToSet(key: string, node = ""): string {
-  const suffix = suffixOf(node);
-  return `npx pulumi config set ${suffix ? "--path " : ""}${key}${suffix}`;
-}

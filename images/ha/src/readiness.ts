@@ -1,5 +1,6 @@
 import { healthOf, type ProxyNode } from "../../../lib/haproxy/render";
-import { commandToSet } from "../../../lib/settings/nodeName";
+import { formatSet } from "../../../lib/settings/hints";
+import { suffixOf } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { poll } from "../../../lib/engine/poll";
 import { paceChecks, speaksOnlyHttp2, type Failure } from "./checkHealth";
@@ -9,7 +10,7 @@ import {
   isManuallyDisabled,
   isServing,
   type ServerStatus,
-} from "../../../lib/haproxy/protocol/control";
+} from "../../../lib/haproxy/serverStatus";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import { readConfigured } from "./reconciler";
 import type { Connections, Removals } from "./removals";
@@ -176,18 +177,18 @@ async function waitForNodes(
 
 /** Suggests the setting to change after a failed health check. */
 function findHint({ name, check, status = 0 }: Waiting): string | undefined {
-  const set = (key: string) => commandToSet(key, name);
+  const set = (key: string, value: string) => formatSet(key + suffixOf(name), value);
   if (check === "L7TOUT") {
-    return `if the page is slow: ${set("healthTimeout")} SECONDS, or check a faster one: ${set("healthPath")} PATH; if the node hangs, restart its container`;
+    return `if the page is slow: ${set("healthTimeout", "SECONDS")}, or check a faster one: ${set("healthPath", "PATH")}; if the node hangs, restart its container`;
   }
   if ([400, 403, 421].includes(status)) {
-    return `if the application accepts only its own host name: ${set("healthHost")} NAME`;
+    return `if the application accepts only its own host name: ${set("healthHost", "NAME")}`;
   }
   if (status >= 300 && status < 400) {
-    return `if the application redirects to HTTPS: ${set("healthProtocol")} https; otherwise: ${set("healthPath")} PATH`;
+    return `if the application redirects to HTTPS: ${set("healthProtocol", "https")}; otherwise: ${set("healthPath", "PATH")}`;
   }
   return status >= 400 && status < 500
-    ? `set the path of a page that exists: ${set("healthPath")} PATH`
+    ? `set the path of a page that exists: ${set("healthPath", "PATH")}`
     : undefined;
 }
 
@@ -230,13 +231,13 @@ export function reportDrains(
   if (cutRequests.size > 0) {
     report.warnings.push(
       `cut requests that were still open after ${drainTimeout} s: ${listConnections(cutRequests)}; ` +
-        "to wait longer: npx pulumi config set drainTimeout SECONDS",
+        `to wait longer: ${formatSet("drainTimeout", "SECONDS")}`,
     );
   }
   if (endedStreams.size > 0) {
     report.notes.push(
       `ended WebSockets and event streams: ${listConnections(endedStreams)}; ` +
-        "to let them run longer: npx pulumi config set stopAfter SECONDS",
+        `to let them run longer: ${formatSet("stopAfter", "SECONDS")}`,
     );
   }
   return report;

@@ -2,7 +2,7 @@
  * A server that returns from maintenance is DOWN until its next health check. If its last check has passed, HAProxy
  * sends the next one only after a whole interval, so the configurator checks the node instead.
  */
-import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
+import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { healthOf } from "../../../lib/haproxy/render";
 import { checkHealth } from "./checkHealth";
