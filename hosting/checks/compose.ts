@@ -6,7 +6,8 @@ import { listWritable } from "../compose/sharedData";
 import { nameOf } from "../../lib/engine/containerName";
 import { containersOf } from "../../lib/plan/topology";
 import { collides, keyOf, type DeclaredLab, type Host, type HostPort } from "../../lib/checks/host";
-import { formatWithStack, list } from "../../lib/checks/messages";
+import { formatWithStack } from "../../lib/checks/messages";
+import { formatShortList } from "../../lib/text/formatList";
 import { findHolder } from "../../lib/checks/checkPorts";
 import { formatSet } from "../../lib/settings/hints";
 
@@ -119,7 +120,7 @@ function checkPublished({ config, topology }: DeclaredLab, app: ComposeApp, host
     const conflict = sitePorts.find((port) => collides(port, wanted));
     const extras = app.frontProxies?.[name];
     const hint = extras
-      ? `it does not replace ${list(extras)}; remove ${name} from the compose file, or let the nodes run it: ` +
+      ? `it does not replace ${formatShortList(extras)}; remove ${name} from the compose file, or let the nodes run it: ` +
         formatSet("appService", name)
       : "remove this port from the compose file, or set httpPort, statsPort, adminPort or nodePorts to another one";
     const holder = conflict

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { basename } from "node:path";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
 import type { HostingHost } from "../state";
-import { list } from "../../lib/checks/messages";
+import { formatShortList } from "../../lib/text/formatList";
 import { isScratch } from "../compose/sharedData";
 import { listProjectVolumes } from "../compose/anonymousVolumes";
 import { isGeneratedName } from "../compose/volumeRecord";
@@ -35,7 +35,7 @@ export function listImageVolumeWarnings({ topology }: DeclaredLab, { containers 
   );
   if (withVolumes.length === 0) return [];
   return [
-    `app: ${list(withVolumes.map(({ name }) => name))} can have data in a VOLUME of the image, and a new version begins with an ` +
+    `app: ${formatShortList(withVolumes.map(({ name }) => name))} can have data in a VOLUME of the image, and a new version begins with an ` +
       "empty one; to keep the data, describe the application in a compose file with a named volume",
   ];
 }

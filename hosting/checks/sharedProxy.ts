@@ -5,7 +5,7 @@ import { sharedProxyNameOf, LIST_SITES, parseSites } from "../sharedProxy";
 import { listAddresses } from "../../lib/settings/publishAddress";
 import { formatInvalidSetting } from "../../lib/settings/labConfig";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
-import { list } from "../../lib/checks/messages";
+import { formatShortList } from "../../lib/text/formatList";
 
 interface SharedProxyFindings {
   /** The shared proxies whose ports this site may use, because it shares them or is the only site left there. */
@@ -52,7 +52,7 @@ async function checkProxyContainer(
   const taken = otherSites.flatMap(({ names, title }) =>
     names.filter((name) => hostNames.includes(name)).map((name) => `${name} leads to ${title}`),
   );
-  const allowed = `names that lead to no other site on this server (${list(taken)})`;
+  const allowed = `names that lead to no other site on this server (${formatShortList(taken)})`;
   return {
     available: [name],
     problems: taken.length > 0 ? [formatInvalidSetting(config, "domain", allowed)] : [],

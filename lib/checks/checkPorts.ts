@@ -12,7 +12,9 @@ import {
   type HostContainer,
   type HostPort,
 } from "./host";
-import { formatWithStack, list } from "./messages";
+import { formatWithStack } from "./messages";
+import { formatSet } from "../settings/hints";
+import { formatShortList } from "../text/formatList";
 
 const PROGRAM = "another program on this host";
 
@@ -45,14 +47,18 @@ export const checkPorts: Check = ({ config, topology }, host) => {
       const owner = ports.map((port) => findOwner(port, host)).find(Boolean);
       if (owner) {
         const hint = explainSharing(owner, config);
-        return [formatInvalidSetting(config, key, `${allowed} (${list(holders)}); ${hint}`)];
+        return [
+          formatInvalidSetting(config, key, `${allowed} (${formatShortList(holders)}); ${hint}`),
+        ];
       }
     }
     const help = holders.some((holder) => holder.startsWith(PROGRAM))
       ? `; to see it: ${formatListCommand(host)}`
       : "";
-    const hint = config.site ? "" : `; to choose another: npx pulumi config set ${key} PORT`;
-    return [formatInvalidSetting(config, key, `${allowed} (${list(holders)}${help})${hint}`)];
+    const hint = config.site ? "" : `; to choose another: ${formatSet(key, "PORT")}`;
+    return [
+      formatInvalidSetting(config, key, `${allowed} (${formatShortList(holders)}${help})${hint}`),
+    ];
   });
 };
 
@@ -72,9 +78,7 @@ function refuseForbidden(config: LabConfig, key: keyof LabConfig, port: Publishe
   const { ip, external } = port;
   // By convention, 8080 stands in for 80, and 8443 for 443.
   const suggestedPort = external < FIRST_UNPRIVILEGED ? 8000 + external : "PORT";
-  const hint = config.site
-    ? ""
-    : `; to choose another: npx pulumi config set ${key} ${suggestedPort}`;
+  const hint = config.site ? "" : `; to choose another: ${formatSet(key, suggestedPort)}`;
   return formatInvalidSetting(
     config,
     key,
@@ -96,7 +100,7 @@ function explainSharing(
   { sharedProxyVersion, stack }: HostContainer,
   { sharePorts }: LabConfig,
 ): string {
-  const enableSharing = "npx pulumi config set sharePorts true";
+  const enableSharing = formatSet("sharePorts", true);
   if (sharedProxyVersion && sharePorts) {
     return "other sites share it; to use it too, set httpPort, httpsPort and publishAddress as they do";
   }

@@ -1,5 +1,6 @@
 /** Shared parts of the checks' messages. */
 import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
+import { formatShortList } from "../text/formatList";
 
 /** Names a container or network that does not belong to this lab, with its stack. */
 export function formatWithStack(
@@ -8,14 +9,6 @@ export function formatWithStack(
 ): string {
   if (!stack) return name;
   return `${name} of ${stack === config.stack ? "another checkout's " : ""}stack ${stack}`;
-}
-
-/** Largest number of items that a message lists. */
-const MAX_LISTED = 3;
-
-export function list(items: string[]): string {
-  const omitted = items.length - MAX_LISTED;
-  return [...items.slice(0, MAX_LISTED), ...(omitted > 0 ? [`${omitted} more`] : [])].join(", ");
 }
 
 /** What is allowed for `namePrefix` if one of the site's names is taken. */
@@ -35,5 +28,5 @@ export const listConflictErrors = (
   help = "",
 ) =>
   holders.length > 0
-    ? [formatInvalidSetting(config, key, `${allowed} (${list(holders)})${help}`)]
+    ? [formatInvalidSetting(config, key, `${allowed} (${formatShortList(holders)})${help}`)]
     : [];

@@ -3,7 +3,8 @@ import { formatInvalidSetting } from "../../lib/settings/labConfig";
 import { containersOf } from "../../lib/plan/topology";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
 import { createOwnershipTest } from "../../lib/checks/inspectHost";
-import { FREE_PREFIX, list, listConflictErrors } from "../../lib/checks/messages";
+import { FREE_PREFIX, listConflictErrors } from "../../lib/checks/messages";
+import { formatShortList } from "../../lib/text/formatList";
 
 /** The facts about the Swarm that can conflict with the lab. */
 export interface Swarm {
@@ -60,7 +61,9 @@ export function checkSwarm(
   const where = `the Docker engine at ${engine.address} (${engine.source})`;
   if (error !== undefined) {
     const help =
-      managers.length > 0 ? `Managers: ${list(managers)}` : "Or set orchestrator to docker";
+      managers.length > 0
+        ? `Managers: ${formatShortList(managers)}`
+        : "Or set orchestrator to docker";
     return [`orchestrator is swarm, but ${where} says: ${error} ${help}`];
   }
   const problems: string[] = [];
