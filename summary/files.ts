@@ -1,6 +1,6 @@
 /** Digests of the files from which a site's images are built. A Docker provider records only one for a whole build. */
 import { existsSync, readlinkSync } from "node:fs";
-import { join, sep } from "node:path";
+import { join, relative, sep } from "node:path";
 import { digestFile, listEntries, type Entry } from "../lib/engine/buildFiles";
 import type { BuildFiles, Ignored } from "../lib/engine/dockerignore";
 import { digestValue, listDifferentKeys } from "./sources";
@@ -27,15 +27,21 @@ export type FileSources = Record<string, FolderDigests>;
 const MAX_DIGESTS = 500;
 const MAX_DEPTH = 8;
 
-const nameOf = ({ folder, name = folder }: SourceFolder) => name;
+/** By name. Services often share a build context, each with its own Dockerfile and ignore file. */
+function groupByName(folders: SourceFolder[]): Map<string, SourceFolder[]> {
+  const groups = new Map<string, SourceFolder[]>();
+  for (const folder of folders) {
+    const name = folder.name ?? folder.folder;
+    groups.set(name, [...(groups.get(name) ?? []), folder]);
+  }
+  return groups;
+}
 
 export function readFileSources(folders: SourceFolder[]): FileSources {
   const sources: FileSources = {};
-  // Services often share a build context, which is read only once.
-  const byName = new Map(folders.map((folder) => [nameOf(folder), folder]));
-  for (const [name, folder] of byName) {
-    const files = digestEachFile(folder);
-    let depth = folder.maxDepth ?? MAX_DEPTH;
+  for (const [name, builds] of groupByName(folders)) {
+    const files = digestEachFile(builds);
+    let depth = builds[0].maxDepth ?? MAX_DEPTH;
     let digests = groupByFolder(files, depth);
     while (Object.keys(digests).length > MAX_DIGESTS) {
       depth -= 1;
@@ -49,29 +55,29 @@ export function readFileSources(folders: SourceFolder[]): FileSources {
 /** Paths of the files that were edited, added or removed. A folder that `last` lacks has none. */
 export function listChangedFiles(last: FileSources, folders: SourceFolder[]): string[] {
   const paths: string[] = [];
-  for (const folder of folders) {
-    const name = nameOf(folder);
+  for (const [name, builds] of groupByName(folders)) {
     if (!Object.hasOwn(last, name)) continue;
     const { depth, digests } = last[name];
-    const current = groupByFolder(digestEachFile(folder), depth);
+    const current = groupByFolder(digestEachFile(builds), depth);
     for (const path of listDifferentKeys(digests, current)) paths.push(join(name, path));
   }
   return [...new Set(paths)];
 }
 
-function digestEachFile(folder: SourceFolder): Map<string, string> {
+/** The files that any of the builds of one context uses. Each is read once. */
+function digestEachFile(builds: SourceFolder[]): Map<string, string> {
   const files = new Map<string, string>();
   try {
-    for (const entry of listEntries(folder, "", folder.ignored)) {
-      files.set(entry.path, digestEntry(entry));
+    for (const build of builds) {
+      for (const entry of listEntries(build, "", build.ignored)) {
+        if (!files.has(entry.path)) files.set(entry.path, digestEntry(entry));
+      }
     }
     // Docker reads a Dockerfile even if it is ignored, or outside of the folder.
-    const { dockerfile } = folder;
-    const isListed = [...files.keys()].some(
-      (path) => join(folder.folder, path) === join(dockerfile),
-    );
-    if (!isListed && existsSync(dockerfile)) {
-      files.set("Dockerfile", digestFile(dockerfile).toString("hex"));
+    for (const { folder, dockerfile } of builds) {
+      const path = relative(folder, dockerfile);
+      if (files.has(path) || !existsSync(dockerfile)) continue;
+      files.set(path, digestFile(dockerfile).toString("hex"));
     }
   } catch (error) {
     // The provider reports a file that a build cannot read. Without a build, as in a rollback, it must stop nothing.

@@ -66,6 +66,26 @@ describe("files", () => {
     ]);
   });
 
+  test("services that share a context with different ignore files have only their edits named", () => {
+    write("api.Dockerfile.dockerignore", "pages\n");
+    write("Dockerfile.dockerignore", "api.py\n");
+    for (const path of ["Dockerfile", "api.Dockerfile", "api.py", "pages/index.html"]) write(path);
+    const services = [...folders(), { ...folders()[0], dockerfile: join(root, "api.Dockerfile") }];
+    const recorded = readFileSources(services);
+    expect(listChangedFiles(recorded, services)).toEqual([]);
+    write("pages/index.html", "edited");
+    expect(listChangedFiles(recorded, services)).toEqual(["web/pages/index.html"]);
+  });
+
+  test("an ignored Dockerfile is named by its own path", () => {
+    write(".dockerignore", "*Dockerfile\n");
+    for (const path of ["Dockerfile", "api.Dockerfile"]) write(path, path);
+    const services = [...folders(), { ...folders()[0], dockerfile: join(root, "api.Dockerfile") }];
+    const recorded = readFileSources(services);
+    write("api.Dockerfile", "edited");
+    expect(listChangedFiles(recorded, services)).toEqual(["web/api.Dockerfile"]);
+  });
+
   test("a large build context keeps the state small, and is named by its folders", () => {
     for (let i = 0; i < 1000; i++) write(`src/part${i % 10}/file${i}`);
     const recorded = readFileSources(folders());
