@@ -1,6 +1,6 @@
 /** Finds what an update must repair although no setting has changed: containers that do not serve or are undeclared. */
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
-import { PREVIOUS } from "../../lib/engine/labels";
+import { findNameBeforeParking } from "../../lib/engine/containerName";
 import { backendsOf, containersOf } from "../../lib/plan/topology";
 import type { ContainerNames, DeclaredLab, EngineFindings, Host } from "../../lib/checks/host";
 import { isNodeOf } from "./nodes";
@@ -37,8 +37,8 @@ export function findWaiting(
     .filter(({ name, containerName }) => isNode(name) || unrecordedObjects.includes(containerName));
   // A parked node that is no longer declared is restored first, and then removed like the others.
   const parked = surplus
-    .filter(({ name }) => name.endsWith(PREVIOUS))
-    .map(({ name }) => name.slice(0, -PREVIOUS.length))
+    .map(({ name }) => findNameBeforeParking(name))
+    .filter((name) => name !== undefined)
     .map((name) => ({ name, containerName: namePrefix + name }))
     .filter(({ containerName }) => !names.includes(containerName));
   const unrecorded = declared
