@@ -241,7 +241,6 @@ function parseCounters(cell: Cell, requests: "req_tot" | "stot"): Counters {
     requests: Number(cell(requests)),
     errors: Number(cell("hrsp_5xx")) + Number(cell("econ")),
     failed: Number(cell("hrsp_5xx")) + Math.max(Number(cell("wredis")), lost),
-    answerMs: Number(cell("rtime")),
   };
 }
 

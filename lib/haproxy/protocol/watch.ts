@@ -27,8 +27,6 @@ export interface Counters {
   errors: number;
   /** Responses with a status of 500 or more, and requests to which a server did not respond, even if retried. */
   failed: number;
-  /** Average time to the first byte of the servers' latest responses. */
-  answerMs?: number;
 }
 
 export type Count = Pick<Counters, "requests" | "failed">;
