@@ -11,6 +11,7 @@ import { reportDown, type CanaryResult } from "./canaryReport";
 import { listFailing } from "./checkHealth";
 import { backendOf, readWorker } from "./haproxyProcess";
 import { countErrors, type Tally } from "./judgeCanary";
+import { listOperations, type Admit, type Canary, type Drain, type Operation } from "./operations";
 import { writePushed, type Pushed } from "./pushed";
 import {
   reportDrains,
@@ -26,13 +27,16 @@ import { disableChecks, markHealthy, sendCommands, setState } from "./servers";
 import { PAGE_LOAD_MS, pairNodes, Successors } from "./successors";
 import { waitForLastRequests, waitForQuietMoment, type Switches } from "./switchover";
 
-/** A request in progress. */
+/** What the operations of one request share. */
 interface Roll {
-  request: RollRequest;
   /** Any node of the service. */
   node: string;
   /** The declaration that includes the arrived nodes. */
   pushed: Pushed;
+  /** Health check of the new version. */
+  health: HealthCheck;
+  /** Timeout of the whole request, ms. */
+  deadlineMs: number;
   wait: NodeWaitOptions;
 }
 
@@ -65,14 +69,14 @@ export class Rolls {
     private readonly switches: Switches,
   ) {}
 
+  /** Runs the operations of the request, until a canary check fails. */
   async run(
     request: RollRequest,
     previous: Pushed,
     options: Omit<NodeWaitOptions, "deadline">,
   ): Promise<CanaryResult> {
-    const { arrived, leaving, deadlineMs, compareSeconds } = request;
+    const { arrived, leaving, deadlineMs, health } = request;
     const names = namesOf(arrived);
-    const { replaces = leaving, successors = names } = request;
     const node = [...names, ...leaving][0] ?? "";
     // Visitors do not reach this service yet.
     if (!hasBackend(previous.settings, node)) return NOTHING;
@@ -80,58 +84,79 @@ export class Rolls {
     const others = previous.nodes.filter(({ name }) => !names.includes(name));
     const pushed = { ...previous, drainTimeout, stopAfter, nodes: [...others, ...arrived] };
     const deadline = Date.now() + deadlineMs - previous.drainTimeout * 1000;
-    const roll = { request, node, pushed, wait: { ...options, deadline } };
+    const roll = { node, pushed, health, deadlineMs, wait: { ...options, deadline } };
 
-    const backend = backendOf(node);
-    const before = compareSeconds === undefined ? undefined : await readPagesBefore(backend);
-    if (arrived.length > 0) await this.admit(roll);
-    const refusals = await this.switches.end(arrived);
-    const result: CanaryResult = before ? await this.compare(roll, before, replaces) : NOTHING;
-    if (before && !result.worse) {
-      const start = (await readWorker())?.services[backend];
-      const release = { at: Date.now(), start, before: countErrors([...before.values()]) };
-      pushed.versions = { ...pushed.versions, [backend]: release };
+    const total: CanaryResult = { notes: [], warnings: [] };
+    for (const operation of listOperations(request)) {
+      const { notes, warnings, worse } = await this.runOperation(operation, roll);
+      total.notes.push(...notes);
+      total.warnings.push(...warnings);
+      if (worse) return { ...total, worse };
     }
-
-    const drains = result.worse
-      ? await this.drain(roll, names, replaces)
-      : await this.letVisitorsFinish(roll, () => this.drain(roll, leaving, successors));
-    await requireHealthy(roll);
-    return {
-      ...result,
-      notes: [...result.notes, ...drains.notes],
-      warnings: [...refusals, ...result.warnings, ...drains.warnings],
-    };
+    return total;
   }
 
-  /** Sends requests to the arrived nodes as soon as they pass their health check. */
-  private async admit({ request, node, pushed, wait }: Roll): Promise<void> {
-    const { arrived, compareSeconds, health } = request;
+  private runOperation(operation: Operation, roll: Roll): Promise<CanaryResult> {
+    switch (operation.kind) {
+      case "admit":
+        return this.admit(operation, roll);
+      case "canary":
+        return this.tryVersion(operation, roll);
+      case "drain":
+        return this.drain(operation, roll);
+    }
+  }
+
+  /** Sends requests to the nodes as soon as they pass their health check. */
+  private async admit({ kind, nodes }: Admit | Canary, roll: Roll): Promise<Report> {
+    const { health, node, pushed, wait } = roll;
     const isCheckOutdated = isOutdated(healthOf(pushed.settings, node), health);
-    const isTrial = compareSeconds !== undefined;
-    if (!isTrial && !isCheckOutdated) {
+    if (kind === "canary" || isCheckOutdated) {
+      // HAProxy learns of a new version only once it is ready, because an unhealthy server can get requests too.
+      await waitUntilHealthy(nodes, () => health, wait);
+      await this.declare(pushed, "replaced nodes");
+      await waitUntilApplied(nodes, wait);
+      await this.reconciler.finish();
+      if (isCheckOutdated) await disableChecks(namesOf(nodes));
+      await markHealthy(namesOf(nodes));
+    } else {
       const worker = await readWorker();
       await this.declare(pushed, "replaced nodes");
-      return waitUntilServing({ ...pushed, nodes: arrived }, worker, wait);
+      await waitUntilServing({ ...pushed, nodes }, worker, wait);
     }
-    // HAProxy learns of a new version only once it is ready, because an unhealthy server can get requests too.
-    await waitUntilHealthy(arrived, () => health, wait);
-    await this.declare(pushed, "replaced nodes");
-    await waitUntilApplied(arrived, wait);
-    await this.reconciler.finish();
-    if (isCheckOutdated) await disableChecks(namesOf(arrived));
-    await markHealthy(namesOf(arrived));
+    return { notes: [], warnings: await this.switches.end(nodes) };
   }
 
-  /** Runs the canary check, if the request asks for it. */
+  /** Admits the first nodes with a new version. Records the release if they pass the canary check, or removes them. */
+  private async tryVersion(canary: Canary, roll: Roll): Promise<CanaryResult> {
+    const { node, pushed } = roll;
+    const backend = backendOf(node);
+    const before = await readPagesBefore(backend);
+    const admission = await this.admit(canary, roll);
+    const result = await this.compare(canary, roll, before);
+    const warnings = [...admission.warnings, ...result.warnings];
+    if (result.worse) {
+      const removal = await this.remove(namesOf(canary.nodes), canary.replaces, roll);
+      return {
+        worse: result.worse,
+        notes: [...result.notes, ...removal.notes],
+        warnings: [...warnings, ...removal.warnings],
+      };
+    }
+    const start = (await readWorker())?.services[backend];
+    const release = { at: Date.now(), start, before: countErrors([...before.values()]) };
+    pushed.versions = { ...pushed.versions, [backend]: release };
+    await writePushed(pushed);
+    return { notes: result.notes, warnings };
+  }
+
   private async compare(
-    { request, node, pushed, wait }: Roll,
+    { nodes, replaces, seconds }: Canary,
+    { health, node, pushed, wait }: Roll,
     before: ReadonlyMap<string, Tally>,
-    replaces: string[],
   ): Promise<CanaryResult> {
-    const { arrived, compareSeconds: seconds, health } = request;
     if (!seconds) return NOTHING;
-    const canaries = namesOf(arrived);
+    const canaries = namesOf(nodes);
     const current = namesOf(pushed.nodes).filter(
       (name) => backendOf(name) === backendOf(node) && !canaries.includes(name),
     );
@@ -141,18 +166,22 @@ export class Rolls {
     const result = await runCanary(check, this.successors, wait).finally(() => (this.paused = []));
     // Without a control group, the cause can be a dependency, and the next phase waits for it.
     if (result.worse || current.length === 0) return result;
-    const failing = await listFailing(arrived, health, wait.signal);
+    const failing = await listFailing(nodes, health, wait.signal);
     return failing.length > 0 ? reportDown() : result;
   }
 
-  /** Lets visitors finish what they have begun on the leaving nodes, and then starts the drain. */
-  private async letVisitorsFinish(
-    { request: { leaving }, node, pushed, wait }: Roll,
-    drain: () => Promise<Report>,
-  ): Promise<Report> {
+  private async drain(drain: Drain, roll: Roll): Promise<Report> {
+    const report = await this.removeAfterVisits(drain, roll);
+    await requireHealthy(drain.watched, roll);
+    return report;
+  }
+
+  /** Lets visitors finish what they have begun on the leaving nodes, and then removes these nodes. */
+  private async removeAfterVisits({ leaving, successors }: Drain, roll: Roll): Promise<Report> {
+    const { node, pushed, wait } = roll;
     if (await isSwitch(leaving)) {
       await waitForQuietMoment(leaving, pushed, wait);
-      return drain();
+      return this.remove(leaving, successors, roll);
     }
     const worker = await readWorker();
     const isSticky = pushed.settings.stickySessions && worker && isVisited(worker, backendOf(node));
@@ -160,13 +189,13 @@ export class Rolls {
     const closing = namesOf(
       servers.filter(({ name, status }) => leaving.includes(name) && status.startsWith("UP")),
     );
-    if (closing.length === 0) return drain();
+    if (closing.length === 0) return this.remove(leaving, successors, roll);
     this.paused = closing;
     try {
       // New visitors go to the other nodes from now on, while those who are loading a page get its assets.
       await sendCommands(closing.map((name) => setState(name, "drain")));
       await delay(PAGE_LOAD_MS, undefined, { signal: wait.signal });
-      return await drain();
+      return await this.remove(leaving, successors, roll);
     } finally {
       const remaining = namesOf(await readConfigured()).filter((name) => closing.includes(name));
       await sendCommands(remaining.map((name) => setState(name, "ready"))).catch(() => undefined);
@@ -175,11 +204,8 @@ export class Rolls {
   }
 
   /** Takes nodes out of the balancer, moves their sticky clients, and waits for their open requests. */
-  private async drain(
-    { request: { deadlineMs }, node, pushed, wait }: Roll,
-    gone: string[],
-    staying: string[],
-  ): Promise<Report> {
+  private async remove(gone: string[], staying: string[], roll: Roll): Promise<Report> {
+    const { deadlineMs, node, pushed, wait } = roll;
     const { removals } = this.reconciler;
     const moves = pairNodes(gone, staying);
     if (moves.length > 0) await this.successors.route(node, { moves }, deadlineMs);
@@ -206,13 +232,12 @@ export class Rolls {
 
 /** Whether these nodes are the last ones of their service in haproxy.cfg. */
 async function isSwitch(gone: string[]): Promise<boolean> {
-  if (gone.length === 0) return false;
   const names = namesOf(await readConfigured());
   return names.every((name) => gone.includes(name) || backendOf(name) !== backendOf(gone[0]));
 }
 
-/** @throws Error if the request names nodes to watch, and none of them is healthy */
-async function requireHealthy({ request: { health, watched = [] }, pushed, wait }: Roll) {
+/** @throws Error if there are nodes to watch, and none of them is healthy */
+async function requireHealthy(watched: string[], { health, pushed, wait }: Roll) {
   const nodes = pushed.nodes.filter(({ name }) => watched.includes(name));
   const failing = await listFailing(nodes, health, wait.signal);
   if (nodes.length > 0 && failing.length === nodes.length) {
