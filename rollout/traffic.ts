@@ -53,7 +53,8 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       { names: nameById(ids), appPort, isTrial },
       async (deadlineMs, send) => {
         if (!(await startBalancer(balancer, context))) throw new Error(`${balancer} was removed`);
-        return send(balancer, { ...request, deadlineMs });
+        const readyMs = deadlineMs - 1000 * request.drainTimeout;
+        return send(balancer, { ...request, deadlineMs, readyMs });
       },
       { seconds: timeout },
     );

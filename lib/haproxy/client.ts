@@ -72,8 +72,8 @@ export const watchConfigurator = (
 ): Promise<string> => call(balancer, { do: "watch" }, onReply, signal);
 
 /**
- * The balancer subtracts its current `drainTimeout` from the deadline, and gives new nodes the rest to start. In the
- * first step of an update, the balancer still has the previous value, so the deadline is corrected by the difference.
+ * An older balancer ignores `readyMs`, and gives new nodes the deadline minus its current `drainTimeout` to start. In
+ * the first step of an update, it still has the previous value, so the deadline is corrected by the difference.
  */
 async function adjustDeadline(
   balancer: string,
@@ -82,6 +82,8 @@ async function adjustDeadline(
 ): Promise<RollRequest> {
   const { arrived, deadlineMs, drainTimeout } = request;
   if (drainTimeout === undefined || arrived.length === 0) return request;
+  const outcome = await callConfigurator(balancer, { do: "cluster" }, { signal });
+  if ("done" in outcome && outcome.knowsReadyMs) return request;
   const command = ["node", "-p", PRINT_DRAIN_TIMEOUT];
   const container = connectDocker().getContainer(balancer);
   const { exitCode, stdout } = await runInContainer(container, command, { user: USER, signal });

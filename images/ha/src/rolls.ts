@@ -83,7 +83,8 @@ export class Rolls {
     const { drainTimeout = previous.drainTimeout, stopAfter = previous.stopAfter } = request;
     const others = previous.nodes.filter(({ name }) => !names.includes(name));
     const pushed = { ...previous, drainTimeout, stopAfter, nodes: [...others, ...arrived] };
-    const deadline = Date.now() + deadlineMs - previous.drainTimeout * 1000;
+    const readyMs = request.readyMs ?? deadlineMs - previous.drainTimeout * 1000;
+    const deadline = Date.now() + readyMs;
     const roll = { node, pushed, health, deadlineMs, wait: { ...options, deadline } };
 
     const total: CanaryResult = { notes: [], warnings: [] };

@@ -53,8 +53,13 @@ export interface RollRequest {
   leaving: string[];
   /** Health check of the arrived nodes. HAProxy keeps the previous check until the next push. */
   health: HealthCheck;
-  /** Timeout of the whole request, ms. The balancer reserves its current `drainTimeout` of it for open connections. */
+  /** Timeout of the whole request, ms. */
   deadlineMs: number;
+  /**
+   * Time that the arrived nodes have to become healthy, ms. Without it, and in older balancers, they have `deadlineMs`
+   * minus the balancer's current `drainTimeout`.
+   */
+  readyMs?: number;
   /** See Declaration for this field and the next. If one is absent, the balancer keeps its current value. */
   drainTimeout?: number;
   stopAfter?: number;
@@ -92,6 +97,8 @@ export type ControlReply =
       done: true;
       status?: ConfigStatus;
       cluster?: ClusterView;
+      /** In the reply to `cluster`: the balancer uses `readyMs` of a {@link RollRequest}. */
+      knowsReadyMs?: true;
       balancers?: BalancerView[];
       /** Lines about a push or a roll that the user should still see after it has finished. */
       notes?: string[];

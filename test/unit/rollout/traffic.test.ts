@@ -1,5 +1,5 @@
 /** What the phases of a rollout send to the balancer, and how they handle its replies. */
-import type { ControlRequest } from "../../../lib/haproxy/protocol/control";
+import type { ControlRequest, RollRequest } from "../../../lib/haproxy/protocol/control";
 import type { Context } from "../../../plugins/resourceType";
 import type { StepProperties } from "../../../rollout/inputs";
 import { CanaryFailure } from "../../../rollout/stage";
@@ -52,6 +52,13 @@ test("no node leaves in the canary check, so a released balancer also keeps the 
     replaces: ["s1"],
     compareSeconds: 7,
   });
+});
+
+test("the time for new nodes to start does not include drainTimeout", async () => {
+  mockAsk.mockResolvedValue({ done: true });
+  await traffic.admit([toNode("s1")], {});
+  const { deadlineMs, readyMs } = mockAsk.mock.lastCall![1] as RollRequest;
+  expect(readyMs).toBe(deadlineMs - 5000);
 });
 
 test("a drain fails if the successors hang, although their containers run", async () => {

@@ -258,3 +258,12 @@ describe("the canary check", () => {
     expect(await listDeclared()).toEqual(["s1", "s2"]);
   });
 });
+
+test("new nodes have readyMs to become healthy, whatever the deadline is", async () => {
+  respondWith(500);
+  const began = Date.now();
+  const trial = roll([spare], [], { compareSeconds: 0, readyMs: 0 });
+  await expect(trial).rejects.toThrow("not serving at the deadline: spare1");
+  // The deadline minus the balancer's drainTimeout is 5 s.
+  expect(Date.now() - began).toBeLessThan(5000);
+});

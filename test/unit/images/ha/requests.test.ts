@@ -120,6 +120,22 @@ describe("a request to a balancer of an older version", () => {
     // A minute to start, and 5 s for the open connections.
     await callConfigurator("ha", { ...request, deadlineMs: 65_000 });
     // The balancer subtracts its current drainTimeout.
-    expect(JSON.parse(lines[0])).toMatchObject({ deadlineMs: deadline });
+    expect(JSON.parse(lines.at(-1)!)).toMatchObject({ deadlineMs: deadline });
+  });
+
+  test("a balancer that knows readyMs gets the request unchanged", async () => {
+    currentDrainTimeout = 60;
+    reply = () => ['{"done":true,"knowsReadyMs":true}'];
+    const request: RollRequest = {
+      do: "roll",
+      arrived: [{ name: "s1", address: "10.0.0.11", port: 80, hasAgent: false }],
+      leaving: [],
+      health: { path: "/", status: "200" },
+      drainTimeout: 5,
+      deadlineMs: 65_000,
+      readyMs: 60_000,
+    };
+    await callConfigurator("ha", request);
+    expect(JSON.parse(lines.at(-1)!)).toEqual(request);
   });
 });
