@@ -106,7 +106,9 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     });
     let unservedSince: number | undefined;
     for (;;) {
-      await Promise.race([drainEnd, delay(POLL_INTERVAL_MS, undefined, { signal })]);
+      const pause = delay(POLL_INTERVAL_MS, undefined, { signal });
+      // The end of the drain cuts only one pause short.
+      await (isDrained && unservedSince ? pause : Promise.race([drainEnd, pause]));
       const isLastCheck = isDrained;
       const { declared, serving } = await view(signal, true);
       // The balancer ignores a service to which no route leads yet.
