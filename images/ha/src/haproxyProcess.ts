@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { createConnection } from "node:net";
-import type { ServerStatus } from "../../../lib/haproxy/protocol/control";
 import type { Counters, Sample } from "../../../lib/haproxy/protocol/watch";
+import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import { writeFileAtomically } from "./files";
 import { paths } from "./paths";

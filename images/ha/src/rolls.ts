@@ -1,9 +1,10 @@
 /** The balancer's part of the phases of a rollout; see {@link RollRequest}. */
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import type { RollRequest } from "../../../lib/haproxy/protocol/control";
+import { NodeFailure, type RollRequest } from "../../../lib/haproxy/protocol/control";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { healthOf } from "../../../lib/haproxy/render";
+import { isUp } from "../../../lib/haproxy/serverStatus";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { isVisited, readPagesBefore, runCanary } from "./canary";
@@ -188,7 +189,7 @@ export class Rolls {
     const isSticky = pushed.settings.stickySessions && worker && isVisited(worker, backendOf(node));
     const servers = isSticky ? worker.servers : [];
     const closing = namesOf(
-      servers.filter(({ name, status }) => leaving.includes(name) && status.startsWith("UP")),
+      servers.filter((server) => leaving.includes(server.name) && isUp(server)),
     );
     if (closing.length === 0) return this.remove(leaving, successors, roll);
     this.paused = closing;
@@ -237,11 +238,11 @@ async function isSwitch(gone: string[]): Promise<boolean> {
   return names.every((name) => gone.includes(name) || backendOf(name) !== backendOf(gone[0]));
 }
 
-/** @throws Error if there are nodes to watch, and none of them is healthy */
+/** @throws NodeFailure if there are nodes to watch, and none of them is healthy */
 async function requireHealthy(watched: string[], { health, pushed, wait }: Roll) {
   const nodes = pushed.nodes.filter(({ name }) => watched.includes(name));
   const failing = await listFailing(nodes, health, wait.signal);
   if (nodes.length > 0 && failing.length === nodes.length) {
-    throw new Error(`${failing.join(", ")} stopped passing the health check`);
+    throw new NodeFailure(`${failing.join(", ")} stopped passing the health check`);
   }
 }

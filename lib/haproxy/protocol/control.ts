@@ -4,13 +4,6 @@ import type { ServerStatus } from "../serverStatus";
 import { suffixOf } from "../../settings/nodeName";
 import type { HealthCheck } from "../../settings/version";
 
-export {
-  formatCheckResult,
-  isManuallyDisabled,
-  isServing,
-  type ServerStatus,
-} from "../serverStatus";
-
 /**
  * Requests from the lab provider and the tools to the configurator in `ha`, over the standard input and output of
  * `configurator call`. A request is one JSON object. The reply is a series of JSON objects, one per line.
