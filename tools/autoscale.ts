@@ -11,11 +11,9 @@ import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import type { SiteInventory } from "./site/inventory";
 import { findLab, SiteNotRunning, requireBalancer } from "./site/lab";
-import { INTERRUPTIONS } from "../lib/engine/spawnAsync";
 import { applyLimited, previewLimited } from "./stack/limitedUpdate";
-import { chooseStack } from "./stack/stack";
+import type { Stack } from "./stack/stack";
 import { readStackConfig, writeStackConfig } from "./stack/stackConfig";
-import { readState } from "./stack/state";
 
 const SAMPLE_EVERY_MS = 1000;
 /** Enough for at least two days, which is twice the longest window. */
@@ -37,7 +35,7 @@ const NO_SERVICES = { outdated: [], selected: [] };
  * @returns whether an update would change anything
  * @throws Error if the update would change more than the number of nodes
  */
-async function checkChanges(stack: string, site?: string): Promise<boolean> {
+async function checkChanges(stack: Stack, site?: string): Promise<boolean> {
   const present = (await findLab(stack)).containers.map(({ name }) => name);
   return previewLimited(stack, NO_SERVICES, (step) => isScalingStep(step, { present, site }));
 }
@@ -71,25 +69,26 @@ async function readLoad(lab: SiteInventory): Promise<number | undefined> {
 
 /** Scales the site to the number of nodes that `choose` returns, until the signal aborts. */
 export async function runAutoscaler(
-  stack: string,
+  stack: Stack,
   key: string,
   choose: (samples: LoadSample[], settings: DeployedSettings) => number,
   isDryRun: boolean,
   signal: AbortSignal,
 ): Promise<void> {
-  const { site, proxy } = await readState(stack);
+  const { site, proxy } = await stack.readState();
   let settings: DeployedSettings = proxy ?? DEFAULTS;
   let settingsReadAt = Date.now();
   const readSettings = async () => {
     settingsReadAt = Date.now();
+    stack.discardState();
     // The state has no settings while an update replaces the balancer.
-    settings = (await readState(stack)).proxy ?? settings;
+    settings = (await stack.readState()).proxy ?? settings;
   };
   /** Whether the last update failed, possibly after changing some of the nodes. */
   let isIncomplete = false;
   const scale = async (nodes: number, count: number) => {
     const { nodeCapacity } = settings;
-    const before = writeStackConfig(stack, key, String(count));
+    const before = writeStackConfig(stack.name, key, String(count));
     try {
       const hasChanges = await checkChanges(stack, site);
       if (!hasChanges && !isIncomplete) {
@@ -101,7 +100,8 @@ export async function runAutoscaler(
       }
     } catch (error) {
       // A value that the user has set meanwhile stays.
-      if (Number(readStackConfig(stack, key)) === count) writeStackConfig(stack, key, before);
+      if (Number(readStackConfig(stack.name, key)) === count)
+        writeStackConfig(stack.name, key, before);
       throw error;
     }
     isIncomplete = true;
@@ -185,22 +185,15 @@ export default command({
     "dry-run": { about: "shows the decisions and changes nothing" },
     stack: STACK,
   },
-  async run(values) {
-    const stack = chooseStack(values.stack);
+  async run(values, _operands, { chooser, catchInterruptions }) {
+    const stack = await chooser.choose();
     await findLab(stack);
-    const { proxy = DEFAULTS } = await readState(stack);
+    const { proxy = DEFAULTS } = await stack.readState();
     // Invalid options are refused before the first preview.
     parseScalingRule(values, proxy);
-    const interruption = new AbortController();
-    for (const name of INTERRUPTIONS) process.on(name, () => interruption.abort());
+    const signal = catchInterruptions();
     const choose = (samples: LoadSample[], settings: DeployedSettings) =>
       decideNodeCount(samples, parseScalingRule(values, settings));
-    await runAutoscaler(
-      stack,
-      values.key ?? "nodeCount",
-      choose,
-      values["dry-run"],
-      interruption.signal,
-    );
+    await runAutoscaler(stack, values.key ?? "nodeCount", choose, values["dry-run"], signal);
   },
 });

@@ -1,7 +1,6 @@
-import { resolve } from "node:path";
 import type Docker from "dockerode";
 import { listExternalVolumes } from "../hosting/compose/model";
-import { findComposeFile, readCompose } from "../hosting/compose/read";
+import { readCompose } from "../hosting/compose/read";
 import { runCompose } from "../hosting/compose/run";
 import { listContainers } from "../hosting/compose/stopped";
 import { listProjectVolumes, returnVolumes } from "../hosting/compose/anonymousVolumes";
@@ -21,13 +20,12 @@ import { imageNames } from "../lib/plan/topology";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
-import { project as projectFolder } from "./setup/paths";
 import { listMarks } from "./site/imageMarks";
+import { createStepReporter } from "./stack/events";
+import { findComposeFileOf } from "./stack/kind";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
-import { chooseStack } from "./stack/stack";
-import { readStackConfig, writeStackConfig } from "./stack/stackConfig";
-import { readResources, readState } from "./stack/state";
-import { destroy } from "./stack/update";
+import type { Stack } from "./stack/stack";
+import { writeStackConfig } from "./stack/stackConfig";
 import { listRecordedTags } from "../rollout/release";
 
 type Print = (line: string) => void;
@@ -38,13 +36,13 @@ type Print = (line: string) => void;
  * @param print receives one line for each thing that is removed or kept
  */
 export async function clean(
-  stack: string,
+  stack: Stack,
   flags: string,
   retryCommand: string,
   print: Print,
 ): Promise<void> {
   await repair(stack, false, print);
-  const state = await readState(stack);
+  const state = await stack.readState();
   const { composeProject: project, ids, images, labId, services } = state;
   const removesData = flags.includes("--volumes");
   const findData = async () =>
@@ -67,7 +65,7 @@ export async function clean(
   const printStep = (line: string) => {
     if (!removedLater.some((name) => line.startsWith("kept ") && line.includes(name))) print(line);
   };
-  await destroy(stack, printStep).catch((error: Error) => {
+  await stack.destroy({ onEvent: createStepReporter(printStep) }).catch((error: Error) => {
     const advice = "The site is not removed completely. To continue, run";
     throw new Error(`${error.message}\n${advice}: ${retryCommand}`, { cause: error });
   });
@@ -77,10 +75,10 @@ export async function clean(
   if (remaining.length > 0 && remaining.every(({ State }) => State !== "running"))
     await runCompose({ project: project!, folder: "/" }, "down");
   // The pinned version is among the images that are removed next.
-  if (readStackConfig(stack, "rollback")) writeStackConfig(stack, "rollback", undefined);
-  const { base, ha } = imageNames({ namePrefix: "", stack });
+  if (stack.readSetting("rollback")) writeStackConfig(stack.name, "rollback", undefined);
+  const { base, ha } = imageNames({ namePrefix: "", stack: stack.name });
   // After a rollback, only the release resource records the application's images.
-  const versions = await listVersionTags(stack, state);
+  const versions = await listVersionTags(stack.name, state);
   let isShared = false;
   for (const tag of [...versions, ...images]) {
     // The balancer of another checkout runs from these images. That checkout also needs the base image, which is last.
@@ -108,15 +106,14 @@ export async function clean(
  * After `destroy` or `clean`, only a setting links the stack to a project's data, which is too weak a reason to delete
  * it.
  */
-async function warnAboutKeptData(stack: string): Promise<void> {
-  const read = (key: string) => (readStackConfig(stack, key) ?? "") as string;
-  const file = read("app") !== "" && findComposeFile(resolve(projectFolder, read("app")));
+async function warnAboutKeptData(stack: Stack): Promise<void> {
+  const file = findComposeFileOf(stack.name);
   if (!file) return;
-  const { model } = readCompose(file, read("appProject"));
+  const { model } = readCompose(file, stack.readSetting("appProject"));
   const names = await listProjectVolumes(model.name, listExternalVolumes(model));
   if (names.length === 0) return;
   console.log(
-    `Kept the data of the project ${model.name}, because stack ${stack} does not run it. To remove the data permanently, run:\n` +
+    `Kept the data of the project ${model.name}, because stack ${stack.name} does not run it. To remove the data permanently, run:\n` +
       `  docker compose --project-name ${model.name} down && docker volume rm ${names.join(" ")}`,
   );
 }
@@ -124,14 +121,16 @@ async function warnAboutKeptData(stack: string): Promise<void> {
 /**
  * The balancer's certificate volume. `pulumi destroy` drops it from the state, so it is also found by the stack label.
  */
-async function listCertificates(docker: Docker, stack: string, { labels, mounts }: HostingState) {
+async function listCertificates(docker: Docker, stack: Stack, { labels, mounts }: HostingState) {
   const isBalancer = (name: string) => toLabelMap(labels.get(name))[ROLE_LABEL] === "balancer";
   const mounted = [...mounts]
     .filter(([name]) => isBalancer(name))
     .flatMap(([, containerMounts]) => containerMounts.flatMap(({ source }) => source ?? []))
     .filter((source) => source.endsWith(certificateVolume("")));
-  const namePrefix = (readStackConfig(stack, "namePrefix") ?? "") as string;
-  const { Volumes } = await docker.listVolumes({ filters: { label: [`${STACK_LABEL}=${stack}`] } });
+  const namePrefix = stack.readSetting("namePrefix");
+  const { Volumes } = await docker.listVolumes({
+    filters: { label: [`${STACK_LABEL}=${stack.name}`] },
+  });
   const labelled = Volumes.map(({ Name }) => Name).filter(
     (name) => name === certificateVolume(namePrefix),
   );
@@ -139,14 +138,14 @@ async function listCertificates(docker: Docker, stack: string, { labels, mounts 
 }
 
 /** @throws if the user has added resources to the program that `pulumi destroy` would delete with the site */
-async function refuseUserResources(stack: string): Promise<void> {
-  const resources = await readResources(stack);
+async function refuseUserResources(stack: Stack): Promise<void> {
+  const resources = await stack.readResources();
   const others = resources.filter((resource) => isForeign(resource) || isUserVolume(resource));
   if (others.length === 0) return;
   const excluded = others.map(({ urn }) => `--exclude '${urn}'`).join(" ");
   throw new Error(
-    `stack ${stack} also has ${formatResources(others)}, which clean would delete with the site, so nothing was changed. ` +
-      `To delete everything else, run: npx pulumi destroy --stack ${stack} ${excluded}`,
+    `stack ${stack.name} also has ${formatResources(others)}, which clean would delete with the site, so nothing was changed. ` +
+      `To delete everything else, run: npx pulumi destroy --stack ${stack.name} ${excluded}`,
   );
 }
 
@@ -195,19 +194,24 @@ export default command({
     volumes: { about: "also permanently removes the data of the compose services" },
     stack: STACK,
   },
-  async run({ certificates, volumes, yes, stack: requested }) {
-    const stack = chooseStack(requested);
+  async run({ certificates, volumes, yes }, _operands, { chooser }) {
+    const stack = await chooser.choose();
     await refuseUserResources(stack);
     const flags = `${certificates ? " --certificates" : ""}${volumes ? " --volumes" : ""}`;
-    const retryCommand = `${PROGRAM} clean --yes${flags} --stack ${stack}`;
+    const retryCommand = `${PROGRAM} clean --yes${flags} --stack ${stack.name}`;
     const keys = certificates ? ", certificates" : "";
     const data = volumes ? ", AND THE DATA IN ITS VOLUMES" : "";
-    const question = `Take the site of stack ${stack} down, with its images${keys} and collected logs${data}?`;
+    const question = `Take the site of stack ${stack.name} down, with its images${keys} and collected logs${data}?`;
     if (!yes && !process.stdin.isTTY) {
       throw new Error(
         `${question}\nThere is no terminal to ask in. To confirm, run: ${retryCommand}`,
       );
     }
-    if (yes || (await confirm(question))) await clean(stack, flags, retryCommand, console.log);
+    if (!yes) {
+      if (!(await confirm(question))) return;
+      // An update can have run while the question was open.
+      stack.discardState();
+    }
+    await clean(stack, flags, retryCommand, console.log);
   },
 });

@@ -11,8 +11,7 @@ import { parseIntOption } from "./cli/parseIntOption";
 import { sendDuring, type Exchange } from "./live/load";
 import type { LiveSnapshot } from "./live/recorder";
 import { followLab } from "./site/observe";
-import { chooseStack } from "./stack/stack";
-import { readAddresses } from "./stack/state";
+import type { Stack } from "./stack/stack";
 
 const FILES: Record<string, [file: string, type: string]> = {
   "/": ["page.html", "text/html"],
@@ -63,7 +62,7 @@ function createPageServer(browsers: Set<ServerResponse>, startTraffic: () => voi
  * @param onReady receives the URL of the page
  */
 export async function serveLive(
-  stack: string,
+  stack: Stack,
   port: number,
   signal: AbortSignal,
   onReady: (url: string) => void,
@@ -73,7 +72,9 @@ export async function serveLive(
   let isSending = false;
   const wait = () => delay(TEST_TRAFFIC_MS, undefined, { signal });
   const sendTraffic = async () => {
-    const { url, httpsUrl = url } = await readAddresses(stack);
+    // An update can have changed the addresses since the page was started.
+    stack.discardState();
+    const { url, httpsUrl = url } = await stack.readAddresses();
     visits = [];
     await sendDuring(httpsUrl, () => TEST_TRAFFIC_RATE, wait, visits);
   };
@@ -115,14 +116,13 @@ export default command({
     port: { value: "PORT", about: "the page's port; by default a free one" },
     stack: STACK,
   },
-  async run({ port: portText = "0", stack: name }) {
+  async run({ port: portText = "0" }, _operands, { chooser, catchInterruptions }) {
     const port = parseIntOption("port", portText, 0, 65535);
-    const stack = chooseStack(name);
-    const interruption = new AbortController();
-    for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => interruption.abort());
-    await serveLive(stack, port, interruption.signal, (url) => {
+    const stack = await chooser.choose();
+    const signal = catchInterruptions(["SIGINT", "SIGTERM"]);
+    await serveLive(stack, port, signal, (url) => {
       const access = listAccessHints(url, "127.0.0.1", detectThisComputer());
-      console.log([`Site of stack ${stack}: ${url}`, ...access].join("\n"));
+      console.log([`Site of stack ${stack.name}: ${url}`, ...access].join("\n"));
     });
   },
 });

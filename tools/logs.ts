@@ -5,15 +5,16 @@ import { connectDocker } from "../lib/engine/connect";
 import { formatStoppedHint } from "../lib/engine/containerState";
 import { runInContainer } from "../lib/engine/exec";
 import { readTimedLines } from "../lib/engine/logs";
-import { isMap, type YAMLMap } from "yaml";
 import { suffixOf } from "../lib/settings/nodeName";
+import { readObject } from "../lib/settings/settingKinds";
 import { formatSet } from "../lib/settings/hints";
-import { command, STACK, UsageError, type Values } from "./cli/command";
+import { command, STACK, type Values } from "./cli/command";
+import { UsageError } from "./cli/usageError";
+import type { CommandContext } from "./cli/context";
 import { EVERY_KIND } from "./cli/scope";
 import type { SiteInventory, LabContainer } from "./site/inventory";
 import { findLab } from "./site/lab";
-import { chooseStack } from "./stack/stack";
-import { readStackConfig } from "./stack/stackConfig";
+import type { Stack } from "./stack/stack";
 
 const LINES = 200;
 
@@ -170,20 +171,18 @@ function chooseSources(lab: SiteInventory, nodes: string[] | undefined): LogSour
 }
 
 /**
- * Shows new lines until Ctrl-C, also of containers that start later.
+ * Shows new lines until the signal aborts, also of containers that start later.
  *
  * @param nodes the values of `--node`; undefined for all containers
  * @param lastTimes time of the last line of each container, by container id
  */
 async function follow(
-  stack: string,
+  stack: Stack,
   nodes: string[] | undefined,
   lastTimes: Map<string, string>,
   onLine: (line: LogLine) => void,
+  signal: AbortSignal,
 ): Promise<void> {
-  const interruption = new AbortController();
-  const { signal } = interruption;
-  process.once("SIGINT", () => interruption.abort());
   const followed = new Set<string>();
   const listen = async (source: LogSource) => {
     const { id, name } = source;
@@ -234,16 +233,20 @@ function byTime(a: LogLine, b: LogLine): number {
   return a.time < b.time ? -1 : 1;
 }
 
-async function showLogs(values: Values<typeof OPTIONS>): Promise<void> {
+async function showLogs(
+  values: Values<typeof OPTIONS>,
+  { chooser, catchInterruptions }: CommandContext,
+): Promise<void> {
   const since = values.since === undefined ? undefined : parseSince(values.since);
-  const stack = chooseStack(values.stack);
+  const stack = await chooser.choose();
   const lab = await findLab(stack);
   if (values.central && values.follow) {
     throw new UsageError("--central shows only existing lines; use it without --follow");
   }
   // Each service can have a separate health path, such as `healthPath.api`.
-  const setting = readStackConfig(stack, "healthPath") as string | YAMLMap | undefined;
-  const healthPaths = isMap(setting) ? Object.values(setting.toJSON() as object) : [setting || "/"];
+  const setting = stack.readSetting("healthPath");
+  const byService = readObject(setting);
+  const healthPaths = byService ? Object.values(byService) : [setting || "/"];
   const isWanted = (line: LogLine) =>
     !healthPaths.some((path) => isHealthCheck(line, String(path)));
   // A reader such as `head` may close the pipe early.
@@ -264,7 +267,9 @@ async function showLogs(values: Values<typeof OPTIONS>): Promise<void> {
     if (isWanted(line)) console.log(format(line, width));
   };
   lines.sort(byTime).forEach(show);
-  if (values.follow) await follow(stack, values.node, lastTimes, show);
+  if (values.follow) {
+    await follow(stack, values.node, lastTimes, show, catchInterruptions(["SIGINT"]));
+  }
 }
 
 export default command({
@@ -273,5 +278,5 @@ export default command({
   supports: EVERY_KIND,
   touches: [],
   options: OPTIONS,
-  run: showLogs,
+  run: (values, _operands, context) => showLogs(values, context),
 });

@@ -1,7 +1,6 @@
 import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { sendControlRequest } from "./close";
-import { chooseStack } from "./stack/stack";
 
 export default command({
   about: "Opens a closed site again.",
@@ -13,8 +12,8 @@ export default command({
   },
   touches: ["balancer"],
   options: { stack: STACK },
-  async run({ stack }) {
-    await sendControlRequest(chooseStack(stack), { do: "open" });
+  async run(_values, _operands, { chooser }) {
+    await sendControlRequest(await chooser.choose(), { do: "open" });
     console.log("The site is open.");
   },
 });

@@ -8,10 +8,11 @@ import { EVERY_KIND } from "./cli/scope";
 import { keepState, listLocks } from "./launcher/keepState";
 import { hasLogin, hasUserSetup } from "./launcher/userSetup";
 import { replaceUserFile } from "./stack/replaceUserFile";
-import { capturePulumi } from "./stack/runPulumi";
 import { FIRST_STACK, usesKeyService, hasPassphrase, project } from "./setup/paths";
 import { settingsOf, STATE } from "./setup/paths";
-import { createStack, listStacks } from "./stack/stack";
+import { listStacks } from "./stack/chooser";
+import { createStack } from "./stack/createStack";
+import { Stack } from "./stack/stack";
 
 async function createPassphrase(): Promise<void> {
   if (hasPassphrase()) {
@@ -30,12 +31,12 @@ async function createPassphrase(): Promise<void> {
     keepState();
   }
   // In a new clone, the file of this stack matches only the empty passphrase.
-  if (listStacks().length === 0) await createStack(FIRST_STACK);
-  const listed = listStacks();
+  if ((await listStacks()).length === 0) await createStack(FIRST_STACK);
+  const listed = await listStacks();
   const stacks = listed
     // Pulumi Cloud encrypts secrets itself.
     .filter(({ name, url }) => url === undefined && !usesKeyService(name))
-    .map(({ name }) => name);
+    .map(({ name }) => new Stack(name));
   if (stacks.length < listed.length && stacks.length === 0) {
     console.log("The secrets of all stacks have other keys, so no passphrase is necessary.");
     return;
@@ -71,14 +72,14 @@ const hasOtherBackend = ({ backend }: ProjectFile) =>
   hasLogin() || Boolean(process.env.PULUMI_BACKEND_URL || backend?.url);
 
 /** Encrypts a stack with the passphrase, unless an interrupted run has done this. */
-async function encrypt(stack: string, passphrase: string, backups: string): Promise<void> {
-  const file = settingsOf(stack);
-  const backup = settingsOf(stack, backups);
+async function encrypt(stack: Stack, passphrase: string, backups: string): Promise<void> {
+  const file = settingsOf(stack.name);
+  const backup = settingsOf(stack.name, backups);
   // Pulumi writes a new salt to the stack file and to the state.
-  const salt = readStackFile(stack, project).encryptionsalt;
-  if (existsSync(backup) && salt !== readStackFile(stack, backups).encryptionsalt) {
+  const salt = readStackFile(stack.name, project).encryptionsalt;
+  if (existsSync(backup) && salt !== readStackFile(stack.name, backups).encryptionsalt) {
     // Pulumi changes the file first and the state second. If it stopped in between, the backup still matches the state.
-    if ((await capturePulumi(["stack", "export", "--stack", stack])).includes(salt!)) return;
+    if ((await stack.run(["stack", "export"])).includes(salt!)) return;
     replaceUserFile(file, readFileSync(backup));
   } else {
     writeFileSync(`${backup}.new`, existsSync(file) ? readFileSync(file) : "");
@@ -86,7 +87,7 @@ async function encrypt(stack: string, passphrase: string, backups: string): Prom
   }
   // Pulumi reads the new passphrase from stdin, and the old one from the environment.
   const change = ["stack", "change-secrets-provider", "passphrase", "--non-interactive"];
-  await capturePulumi([...change, "--stack", stack], { input: `${passphrase}\n` });
+  await stack.run(change, { input: `${passphrase}\n` });
 }
 
 export default command({

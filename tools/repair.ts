@@ -1,9 +1,8 @@
 import { hostname } from "node:os";
 import { command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { capturePulumi, runPulumi } from "./stack/runPulumi";
-import { chooseStack } from "./stack/stack";
-import { readState, refuseForeignPending } from "./stack/state";
+import { formatResources, hasOtherProvider } from "./stack/ownership";
+import type { Stack } from "./stack/stack";
 
 /** How Pulumi's file backend names the process that has locked a stack. */
 const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
@@ -16,14 +15,14 @@ const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
  * @param print receives the changes to the state
  * @throws if another update may still be running
  */
-export async function repair(stack: string, isForced = false, print = console.log): Promise<void> {
+export async function repair(stack: Stack, isForced = false, print = console.log): Promise<void> {
   try {
     print(await refresh(stack));
   } catch (error) {
     // Throws a clearer error if a newer version of this program wrote the state.
-    await readState(stack);
-    await requireUnlockable(error as Error, stack, isForced);
-    await runPulumi("cancel", "--yes", "--stack", stack);
+    await stack.readState();
+    await requireUnlockable(error as Error, stack.name, isForced);
+    await stack.run(["cancel", "--yes"], { inTerminal: true });
     print(await refresh(stack));
   }
 }
@@ -48,12 +47,29 @@ async function requireUnlockable(error: Error, stack: string, isForced: boolean)
 }
 
 /** @returns what has changed in the state */
-async function refresh(stack: string): Promise<string> {
+async function refresh(stack: Stack): Promise<string> {
   await refuseForeignPending(stack);
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
-  const output = await capturePulumi(["refresh", ...options, "--stack", stack]);
+  const output = await stack.run(["refresh", ...options]);
   const isUnchanged = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
   return isUnchanged ? "✓ Pulumi's state matches what Docker runs" : output;
+}
+
+/**
+ * The next update finds what an interrupted one has created on the engine. Only the user can check for a resource of
+ * another provider, so Pulumi's record of that pending operation must not be cleared.
+ *
+ * @throws if the creation of such a resource was interrupted
+ */
+async function refuseForeignPending(stack: Stack): Promise<void> {
+  const { pending } = await stack.readExport();
+  const created = pending.filter(({ type }) => type === "creating").map(({ resource }) => resource);
+  const foreign = created.filter(hasOtherProvider);
+  if (foreign.length === 0) return;
+  throw new Error(
+    `an update has not finished creating ${formatResources(foreign)}, and only you can check whether it exists. ` +
+      `If no update runs any more, run: npx pulumi cancel --stack ${stack.name}; npx pulumi refresh --stack ${stack.name}`,
+  );
 }
 
 function isRunning(pid: number): boolean {
@@ -75,5 +91,7 @@ export default command({
     yes: { about: "unlocks the stack without asking, even if another update may still be running" },
     stack: STACK,
   },
-  run: ({ yes, stack }) => repair(chooseStack(stack), yes),
+  async run({ yes }, _operands, { chooser }) {
+    await repair(await chooser.choose(), yes);
+  },
 });

@@ -2,7 +2,8 @@ import { writeFileSync } from "node:fs";
 import { formatReview } from "./review/markdown";
 import { previewOnBase } from "./review/preview";
 import { isAffected } from "./review/result";
-import { command, UsageError } from "./cli/command";
+import { command } from "./cli/command";
+import { UsageError } from "./cli/usageError";
 import { EVERY_KIND } from "./cli/scope";
 
 export default command({

@@ -8,10 +8,8 @@ import { formatUnset } from "../lib/settings/hints";
 import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { toShortId } from "./site/inventory";
-import { runPulumi } from "./stack/runPulumi";
-import { chooseStack } from "./stack/stack";
-import { changeSettings, readStackConfig, writeStackConfig } from "./stack/stackConfig";
-import { readState } from "./stack/state";
+import type { Stack } from "./stack/stack";
+import { changeSettings, writeStackConfig } from "./stack/stackConfig";
 import { connectDocker } from "../lib/engine/connect";
 import { listEarlierVersions, orderFrom } from "../rollout/release";
 import { formatTable } from "./cli/table";
@@ -75,29 +73,34 @@ async function choose(versions: Choice[]): Promise<Choice> {
 }
 
 /** Runs a preview with a temporary stack file, because the real one changes only after the user has confirmed. */
-async function previewWith(settings: string, options: string[]): Promise<void> {
+async function previewWith(stack: Stack, settings: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "rollback-"));
   const file = join(folder, "settings.yaml");
   try {
     writeFileSync(file, settings);
-    await runPulumi("preview", "--diff", "--config-file", file, ...options);
+    await stack.run(["preview", "--diff", "--config-file", file], { inTerminal: true });
   } finally {
     rmSync(folder, { recursive: true });
   }
 }
 
-async function rollBack(stack: string, isConfirmed: boolean): Promise<number> {
-  const state = await readState(stack);
-  const pinned = readStackConfig(stack, "rollback") as string | undefined;
-  const versions = listVersions(state, pinned ? (JSON.parse(pinned) as Version) : undefined);
+async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
+  const state = await stack.readState();
+  const pinned = stack.readSetting("rollback") || undefined;
+  if (pinned && typeof pinned !== "object") {
+    const hint = commandToLeaveRollback(stack.name);
+    throw new Error(
+      `rollback: got ${JSON.stringify(pinned)}, expected what this command records; run: ${hint}`,
+    );
+  }
+  const versions = listVersions(state, pinned);
   if (versions.length === 0) {
-    throw new Error(`stack ${stack} has no previous version: only one version has served`);
+    throw new Error(`stack ${stack.name} has no previous version: only one version has served`);
   }
   const hasChoice = versions.length > 1 && !isConfirmed && process.stdin.isTTY;
   const { version, changes } = hasChoice ? await choose(versions) : versions[0];
-  const options = ["--stack", stack];
   const pin = JSON.stringify(version);
-  await previewWith(changeSettings(stack, "rollback", pin), options);
+  await previewWith(stack, changeSettings(stack.name, "rollback", pin));
   const summaries = changes.map(({ service, from, to }) => {
     const prefix = service ? `${service} ` : "";
     return `${prefix}from version ${toShortId(from)} to ${toShortId(to)}`;
@@ -108,9 +111,9 @@ async function rollBack(stack: string, isConfirmed: boolean): Promise<number> {
     );
     return 1;
   }
-  writeStackConfig(stack, "rollback", pin);
-  await runPulumi("up", "--yes", "--skip-preview", "--suppress-outputs", ...options);
-  const hint = commandToLeaveRollback(stack);
+  writeStackConfig(stack.name, "rollback", pin);
+  await stack.run(["up", "--yes", "--skip-preview", "--suppress-outputs"], { inTerminal: true });
+  const hint = commandToLeaveRollback(stack.name);
   console.log(
     `\nThe site stays on this version. To deploy the application again, run:\n\n  ${hint}`,
   );
@@ -129,5 +132,7 @@ export default command({
   },
   touches: ["site", "settings", "state"],
   options: { yes: { about: "skips the confirmation" }, stack: STACK },
-  run: ({ yes, stack }) => rollBack(chooseStack(stack), yes),
+  async run({ yes }, _operands, { chooser }) {
+    return rollBack(await chooser.choose(), yes);
+  },
 });

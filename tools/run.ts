@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
-import { command, STACK, UsageError } from "./cli/command";
+import { command, STACK } from "./cli/command";
+import { UsageError } from "./cli/usageError";
 import { EVERY_KIND } from "./cli/scope";
 import { readCluster } from "../lib/checks/readCluster";
 import { findLab, requireBalancer } from "./site/lab";
-import { chooseStack } from "./stack/stack";
 import { withSharedLogin } from "../lib/engine/dockerCli";
 import { suffixOf } from "../lib/settings/nodeName";
 import type { SiteInventory } from "./site/inventory";
@@ -59,9 +59,9 @@ export default command({
     service: { value: "SERVICE", about: "a service in `routes`; by default the web service" },
     stack: STACK,
   },
-  async run({ service, stack }, words) {
+  async run({ service }, words, { chooser }) {
     if (words.length === 0) throw new UsageError("expected a command, such as: sh");
-    const node = await findServing(await findLab(chooseStack(stack)), service);
+    const node = await findServing(await findLab(await chooser.choose()), service);
     const terminal = process.stdin.isTTY && process.stdout.isTTY ? ["--tty"] : [];
     const args = ["exec", "--interactive", ...terminal, node, ...words];
     const { status } = spawnSync("docker", args, {

@@ -2,7 +2,6 @@ import { styleText } from "node:util";
 import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
-import { DEFAULTS } from "../lib/settings/labConfig";
 import { findWorkspaceFile } from "../lib/settings/pulumiFiles";
 import { listAccessHints, detectThisComputer } from "./site/access";
 import { receivesRequests } from "./site/nodeState";
@@ -12,17 +11,17 @@ import { listUnconfirmedPaths } from "./site/visitorPaths";
 import { repair } from "./repair";
 import { readKind } from "./stack/kind";
 import { requireOnlySite } from "./stack/onlySite";
-import { capturePulumi, runPulumi } from "./stack/runPulumi";
-import { readAddresses } from "./stack/state";
+import { runPulumi } from "./stack/runPulumi";
 import { setUp } from "./setup";
 import { suffixOf } from "../lib/settings/nodeName";
 import { formatSet } from "../lib/settings/hints";
 import { FIRST_STACK, project } from "./setup/paths";
-import { command, PROGRAM, STACK, type Values } from "./cli/command";
+import { command, PROGRAM, STACK } from "./cli/command";
+import type { StackChooser } from "./stack/chooser";
 import { EVERY_KIND } from "./cli/scope";
-import { update } from "./stack/update";
-import { chooseFrom, createStack, listStacks } from "./stack/stack";
-import { readStackConfig } from "./stack/stackConfig";
+import { createStack } from "./stack/createStack";
+import { createStepReporter } from "./stack/events";
+import type { Stack } from "./stack/stack";
 import { CodedError } from "../plugins/failureCode";
 
 /**
@@ -66,41 +65,35 @@ export function formatStartSummary(
   ].join("\n");
 }
 
-const OPTIONS = {
-  verbose: { about: "shows Pulumi's full output" },
-  stack: STACK,
-} as const;
-
-async function start({ stack: requested, verbose }: Values<typeof OPTIONS>): Promise<void> {
-  await setUp(requested ?? FIRST_STACK);
-  const stacks = listStacks();
-  const stack = chooseFrom(stacks, requested, true);
-  const selected = stacks.find(({ current }) => current)?.name ?? stack;
-  if (stacks.some(({ name }) => name === stack)) {
+async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
+  await setUp(chooser.requested ?? FIRST_STACK);
+  const stack = await chooser.choose({ canCreate: true });
+  const { exists, isDefault } = await chooser.find();
+  // The repair does not change the kind. Reading it first lets both use one export of the state.
+  const kind = await readKind(chooser);
+  if (exists) {
     // A state that was copied or restored has no selection. Unlike the launcher, plain `pulumi` needs one.
-    if (stack === FIRST_STACK && !findWorkspaceFile(project)) {
-      await capturePulumi(["stack", "select", stack]);
+    if (stack.name === FIRST_STACK && !findWorkspaceFile(project)) {
+      await runPulumi(["stack", "select", stack.name]);
     }
     // The state can be stale after an interrupted update, or if somebody removed a container.
     await repair(stack);
   } else {
-    await createStack(stack);
+    await createStack(stack.name);
   }
-  if ((await readKind(stack)) === "program") await requireOnlySite(stack);
-  if (verbose) await runPulumi("up", "--yes", "--skip-preview", "--stack", stack);
-  else await update(stack, console.log).catch(explainFailure(stack));
-  const { url } = await readAddresses(stack);
-  const publishAddress =
-    (readStackConfig(stack, "publishAddress") as string | undefined) ?? DEFAULTS.publishAddress;
+  if (kind === "program") await requireOnlySite(stack);
+  if (isVerbose) await stack.up({ inTerminal: true });
+  else await stack.up({ onEvent: createStepReporter(console.log) }).catch(explainFailure(stack));
+  const { url } = await stack.readAddresses();
   const server = findServer() ?? detectThisComputer();
-  const access = listAccessHints(url, publishAddress, server);
-  const option = stack === selected ? "" : ` --stack ${stack}`;
+  const access = listAccessHints(url, stack.readSetting("publishAddress"), server);
+  const option = isDefault ? "" : ` --stack ${stack.name}`;
   const unconfirmed = await listUnconfirmedPaths(stack);
   console.log(`\n${formatStartSummary(await readModel(stack), url, access, option, unconfirmed)}`);
 }
 
 /** Returns an error handler that adds which nodes still serve, and what to do next. */
-const explainFailure = (stack: string) => async (error: Error) => {
+const explainFailure = (stack: Stack) => async (error: Error) => {
   const model = await readModel(stack).catch(() => undefined);
   const serving = model?.nodes.filter(receivesRequests) ?? [];
   const names = serving.map(({ name }) => name).join(", ");
@@ -121,6 +114,9 @@ export default command({
     "Repairs an interrupted update first. In your Pulumi program, it stops if more than the site and its images would change.",
   supports: EVERY_KIND,
   touches: ["site", "state", "machine"],
-  options: OPTIONS,
-  run: start,
+  options: {
+    verbose: { about: "shows Pulumi's full output" },
+    stack: STACK,
+  },
+  run: ({ verbose }, _operands, { chooser }) => start(chooser, verbose),
 });

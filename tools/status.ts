@@ -1,13 +1,13 @@
 import { styleText } from "node:util";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
-import { command, STACK, UsageError } from "./cli/command";
+import { command, STACK } from "./cli/command";
+import { UsageError } from "./cli/usageError";
 import { EVERY_KIND } from "./cli/scope";
 import { receivesRequests } from "./site/nodeState";
 import { formatProblem, type LabModel, type LabNode } from "./site/siteModel";
 import { followLab, readModel } from "./site/observe";
-import { chooseStack } from "./stack/stack";
-import { readStackConfig } from "./stack/stackConfig";
+import type { Stack } from "./stack/stack";
 import { formatTable } from "./cli/table";
 
 const COULD_NOT_READ = 3;
@@ -32,8 +32,8 @@ function formatWaiting({ nodes, stack }: LabModel): string[] {
   return [...names].map(([text, nodes]) => `${nodes.join(", ")}: ${text}. ${help}`);
 }
 
-function format(model: LabModel, hasDetails: boolean): string {
-  const { stack, balancers, closedSince, nodes, services = [], problems } = model;
+function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
+  const { balancers, closedSince, nodes, services = [], problems } = model;
   const allNodes = [...balancers, ...nodes];
   const parts = hasDetails ? Object.keys(nodes[0]?.details ?? {}) : [];
   const [header, ...rows] = formatTable(
@@ -50,7 +50,7 @@ function format(model: LabModel, hasDetails: boolean): string {
   const count = `${serving} of ${nodes.length} nodes serve.`;
   const waiting = formatWaiting(model);
   const lines = [
-    `Site of stack ${stack}`,
+    `Site of stack ${stack.name}`,
     "",
     styleText("dim", header),
     ...rows.map((row, i) => styleText(colourOf(allNodes[i]), row)),
@@ -62,7 +62,7 @@ function format(model: LabModel, hasDetails: boolean): string {
   const isHealthy = problems.length === 0 && waiting.length === 0;
   lines.push("", isHealthy ? styleText("green", `No problems. ${count}`) : count, ...waiting);
   if (closedSince) lines.push(formatClosedNotice(closedSince));
-  if (readStackConfig(stack, "rollback")) lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack));
+  if (stack.readSetting("rollback")) lines.push(ROLLBACK_NOTE + commandToLeaveRollback(stack.name));
   return [...lines, ...problems.map(formatProblem)].join("\n");
 }
 
@@ -79,20 +79,18 @@ export default command({
     stack: STACK,
   },
   failed: COULD_NOT_READ,
-  async run({ details, watch, json, stack: requested }) {
+  async run({ details, watch, json }, _operands, { chooser, catchInterruptions }) {
     if (watch && json) throw new UsageError("--json: not with --watch");
-    const stack = chooseStack(requested);
+    const stack = await chooser.choose();
     if (watch) {
-      const interruption = new AbortController();
-      process.once("SIGINT", () => interruption.abort());
       const show = (model: LabModel) => {
         console.clear();
-        console.log(format(model, details));
+        console.log(format(stack, model, details));
       };
-      return followLab(stack, show, interruption.signal);
+      return followLab(stack, show, catchInterruptions(["SIGINT"]));
     }
     const model = await readModel(stack);
-    console.log(json ? JSON.stringify(model, undefined, 2) : format(model, details));
+    console.log(json ? JSON.stringify(model, undefined, 2) : format(stack, model, details));
     const isStarting = model.nodes.some(({ state }) => state === "starting");
     return model.problems.length > 0 || isStarting ? 1 : 0;
   },

@@ -1,7 +1,6 @@
 import { readCluster } from "../lib/checks/readCluster";
 import { listContainers } from "../hosting/compose/stopped";
 import { STOPPED_STATES } from "../lib/engine/containerState";
-import { Interruption, INTERRUPTIONS } from "../lib/engine/spawnAsync";
 import { formatClosedNotice, type ClusterView } from "../lib/haproxy/protocol/control";
 import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
@@ -10,9 +9,7 @@ import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
 import { inspectLab, type SiteInventory } from "./site/inventory";
 import { isLocked } from "./stack/lock";
-import { chooseStack } from "./stack/stack";
-import { readStackConfig } from "./stack/stackConfig";
-import { readState } from "./stack/state";
+import type { Stack } from "./stack/stack";
 import { restartHung } from "./update/hungNodes";
 import { StackBusy, ImageUpdate } from "./update/images";
 import { listStoppedByOwner } from "./update/plan";
@@ -25,7 +22,7 @@ const NO_COMPOSE_FILE = "No newer images: only those of a compose file on one en
  *
  * @returns false if the update is still running
  */
-async function unlock(stack: string): Promise<boolean> {
+async function unlock(stack: Stack): Promise<boolean> {
   try {
     await repair(stack);
     return true;
@@ -35,17 +32,17 @@ async function unlock(stack: string): Promise<boolean> {
   }
 }
 
-async function updateSite(stack: string, signal: AbortSignal): Promise<number> {
-  if (isLocked(stack) && !(await unlock(stack))) return 0;
-  const state = await readState(stack);
-  const lab = await inspectLab(stack, state);
+async function updateSite(stack: Stack, signal: AbortSignal): Promise<number> {
+  if (isLocked(stack.name) && !(await unlock(stack))) return 0;
+  const state = await stack.readState();
+  const lab = await inspectLab(stack.name, state);
   // On a Swarm, only Swarm itself can restart tasks, because they also run on other engines.
   if (lab?.containers.some(({ task }) => task)) return skip(NO_COMPOSE_FILE);
   const balancer = lab?.containers.find(({ role }) => role === "balancer");
   if (!lab || balancer?.state !== "running") {
-    const hint = `npx pulumi up --stack ${stack}`;
+    const hint = `npx pulumi up --stack ${stack.name}`;
     return skip(
-      `${NOTHING_UPDATED} The site of stack ${stack} does not run. To start it, run: ${hint}`,
+      `${NOTHING_UPDATED} The site of stack ${stack.name} does not run. To start it, run: ${hint}`,
     );
   }
   const cluster = await readCluster(balancer);
@@ -57,11 +54,11 @@ async function updateSite(stack: string, signal: AbortSignal): Promise<number> {
     site,
     stopped: listStoppedByOwner(site, await listContainers(site.project)),
   };
-  const skipReason = findReasonToSkipImages(lab, state, cluster);
+  const skipReason = findReasonToSkipImages(stack, lab, state, cluster);
   let code = 0;
   try {
     if (skipReason) console.log(skipReason);
-    else await new ImageUpdate(lab, state, services!.stopped, signal).run();
+    else await new ImageUpdate(stack, lab, state, services!.stopped, signal).run();
   } catch (error) {
     if (error instanceof StackBusy) return unlock(stack).then(() => 0);
     if (signal.aborted) throw error;
@@ -69,7 +66,7 @@ async function updateSite(stack: string, signal: AbortSignal): Promise<number> {
     code = 1;
   }
   // Inspects the site again, because new images may have replaced the containers.
-  await restartHung((await inspectLab(stack, state)) ?? lab, services, signal);
+  await restartHung(stack, (await inspectLab(stack.name, state)) ?? lab, services, signal);
   return code;
 }
 
@@ -81,13 +78,14 @@ function skip(reason: string): number {
 
 /** Why the command does not check for newer images; undefined if it does. */
 function findReasonToSkipImages(
-  { containers, stack }: SiteInventory,
+  stack: Stack,
+  { containers }: SiteInventory,
   state: HostingState,
   { declared }: ClusterView,
 ) {
   if (!state.services) return NO_COMPOSE_FILE;
-  if (readStackConfig(stack, "rollback")) {
-    return `No image is updated after a rollback. To leave it, run: ${commandToLeaveRollback(stack)}`;
+  if (stack.readSetting("rollback")) {
+    return `No image is updated after a rollback. To leave it, run: ${commandToLeaveRollback(stack.name)}`;
   }
   // An update only succeeds if all nodes serve.
   const isActive = (name: string) =>
@@ -96,7 +94,7 @@ function findReasonToSkipImages(
     );
   const stopped = declared.map(({ name }) => name).filter((name) => !isActive(name));
   if (stopped.length === 0) return undefined;
-  return `No image is updated while nodes are stopped: ${stopped.join(", ")}. To start them, run: npx pulumi up --stack ${stack}`;
+  return `No image is updated while nodes are stopped: ${stopped.join(", ")}. To start them, run: npx pulumi up --stack ${stack.name}`;
 }
 
 export default command({
@@ -107,11 +105,8 @@ export default command({
   supports: EVERY_KIND,
   touches: ["site", "state"],
   options: { stack: STACK },
-  run({ stack }) {
-    const chosen = chooseStack(stack);
-    const interruption = new AbortController();
-    for (const name of INTERRUPTIONS)
-      process.on(name, () => interruption.abort(new Interruption()));
-    return updateSite(chosen, interruption.signal);
+  async run(_values, _operands, { chooser, catchInterruptions }) {
+    const stack = await chooser.choose();
+    return updateSite(stack, catchInterruptions());
   },
 });

@@ -5,7 +5,7 @@ import { spawnAsync } from "../lib/engine/spawnAsync";
 import { imageNames } from "../lib/plan/topology";
 import { command } from "../tools/cli/command";
 import { formatTable } from "../tools/cli/table";
-import { destroy } from "../tools/stack/update";
+import { Stack } from "../tools/stack/stack";
 import { quantile, sendDuring } from "../tools/live/load";
 import { timePulumi } from "./bench/pulumiTimes";
 import { deploy, withTemporarySite } from "./temporarySite";
@@ -95,7 +95,7 @@ async function measureUpdate(url: string, update: () => Promise<unknown>) {
 }
 
 /** Compares the deployment times of this site and of Docker Compose, which runs the same images without s6 and Serf. */
-async function compareDeployments(url: string): Promise<string[][]> {
+async function compareDeployments(stack: Stack, url: string): Promise<string[][]> {
   const port = await findFreePortRange("bench-compose", 1);
   const composeUrl = `http://127.0.0.1:${port}/`;
   const { webapp, ha } = imageNames({ namePrefix: `${STACK}-`, stack: STACK });
@@ -108,15 +108,15 @@ async function compareDeployments(url: string): Promise<string[][]> {
   const up = (nodes: number) => `up --detach --build --scale webapp=${nodes}`;
   const rounds: Record<"site" | "other", Durations>[] = [];
   for (let round = 0; round < ROUNDS; round++) {
-    await destroy(STACK, () => undefined);
-    const site = await measure(url, (nodeCount) => deploy(STACK, { nodeCount }));
+    await stack.destroy({ onEvent: () => undefined });
+    const site = await measure(url, (nodeCount) => deploy(stack, { nodeCount }));
     const other = await measure(composeUrl, (nodes) => compose(up(nodes))).finally(() =>
       compose("down --timeout 1"),
     );
     rounds.push({ site, other });
   }
-  await deploy(STACK, { nodeCount: 2 });
-  const site = await measureUpdate(url, () => deploy(STACK, { appEnv: '{"VERSION":"2"}' }));
+  await deploy(stack, { nodeCount: 2 });
+  const site = await measureUpdate(url, () => deploy(stack, { appEnv: '{"VERSION":"2"}' }));
   await compose(up(2));
   const other = await measureUpdate(composeUrl, () => compose(up(2), "2")).finally(() =>
     compose("down --timeout 1"),
@@ -148,11 +148,15 @@ export default command({
   supports: "independent",
   touches: ["temporary", "machine"],
   options: {},
-  async run() {
+  async run(_values, _operands, context) {
+    const stack = new Stack(STACK);
     // There are not enough free ports for all nodes.
-    await withTemporarySite(STACK, { nodePorts: 0 }, async ({ url }) => {
+    await withTemporarySite(context, stack, { nodePorts: 0 }, async ({ url }) => {
       const header = ["", "this site", "compared with", "ratio", "target"];
-      const rows = [...(await compareWithPlainProgram()), ...(await compareDeployments(url))];
+      const rows = [
+        ...(await compareWithPlainProgram()),
+        ...(await compareDeployments(stack, url)),
+      ];
       console.log(formatTable(header, rows).join("\n"));
     });
   },

@@ -10,6 +10,7 @@ import { command } from "../tools/cli/command";
 import { parseIntOption } from "../tools/cli/parseIntOption";
 import { sendDuring, type Exchange, type Rate } from "../tools/live/load";
 import { programFolder } from "../tools/setup/paths";
+import { Stack } from "../tools/stack/stack";
 import { escapeHtml, toPage } from "./reportPage";
 import { withTemporarySite } from "./temporarySite";
 
@@ -119,7 +120,7 @@ export default command({
     seconds: { value: "SECONDS", about: "duration of the traffic, from 60; default 180" },
     seed: { value: "TEXT", about: "a different seed gives different traffic; default 1" },
   },
-  async run({ seconds: secondsOption = "180", seed = "1" }) {
+  async run({ seconds: secondsOption = "180", seed = "1" }, _operands, context) {
     const seconds = parseIntOption("seconds", secondsOption, 60, 3600);
     const { chooseNodes } = (await import(RULE)) as typeof import("./rule");
     const choose = (moments: LoadSample[]) => {
@@ -134,8 +135,10 @@ export default command({
       stickySessions: "false",
       appEnv: JSON.stringify({ DELAY_MS: String(RESPONSE_MS) }),
     };
+    const stack = new Stack(STACK);
     const exchanges = await withTemporarySite(
-      STACK,
+      context,
+      stack,
       settings,
       async ({ url, nodeUrls }, signal) => {
         const headers = { "content-type": "application/json" };
@@ -143,7 +146,7 @@ export default command({
         await fetch(`${nodeUrls[0]}/delay`, { method: "POST", headers, body });
         console.log(`${seconds} s of traffic`);
         const scalingController = new AbortController();
-        const scaling = runAutoscaler(STACK, "nodeCount", choose, false, scalingController.signal);
+        const scaling = runAutoscaler(stack, "nodeCount", choose, false, scalingController.signal);
         const day = delay(1000 * seconds, undefined, { signal });
         return sendDuring(url, planDay(seed), () => Promise.race([day, scaling])).finally(() => {
           scalingController.abort();

@@ -1,6 +1,8 @@
 import { styleText } from "node:util";
-import { promptUser, command, STACK, UsageError } from "../tools/cli/command";
-import { chooseStack } from "../tools/stack/stack";
+import { promptUser, command, STACK } from "../tools/cli/command";
+import { UsageError } from "../tools/cli/usageError";
+import type { CommandContext } from "../tools/cli/context";
+import type { Stack } from "../tools/stack/stack";
 import { CLUSTER_FOLDER } from "./cluster/cluster";
 import { measureClusterAndLab } from "./cluster/measure";
 import { checkStep, STEPS } from "./cluster/steps";
@@ -29,17 +31,19 @@ interface Result {
   text: string;
 }
 
-async function runCheck({ id, kind }: Exercise, stack: string): Promise<string> {
+async function runCheck({ id, kind }: Exercise, context: CommandContext): Promise<string> {
   if (kind === "step") return checkStep(STEPS.find((step) => step.id === id)!);
-  const site = await RunningSite.find(stack);
-  return kind === "measurement" ? measureClusterAndLab(site) : LAB_CHECKS[Number(id)].check(site);
+  const site = await RunningSite.find(await context.chooser.choose());
+  if (kind === "measurement") return measureClusterAndLab(site, context.catchInterruptions());
+  return LAB_CHECKS[Number(id)].check(site);
 }
 
 /** Checks an exercise, and records the result. */
-async function check(exercise: Exercise, stack: string): Promise<Result> {
+async function check(exercise: Exercise, context: CommandContext): Promise<Result> {
+  const stack = await context.chooser.choose();
   const { id, kind } = exercise;
   try {
-    const text = await runCheck(exercise, stack);
+    const text = await runCheck(exercise, context);
     if (kind === "change") await recordOutcome(exercise, await RunningSite.find(stack));
     updateProgress(id, { solved: readProgress()[id]?.solved ?? Date.now() });
     return { isSolved: true, text };
@@ -75,7 +79,7 @@ function printNext(): void {
 }
 
 /** Prints the task. For a change of the lab, also asks for a prediction. */
-async function printTask(exercise: Exercise, stack: string, predictsAgain: boolean): Promise<void> {
+async function printTask(exercise: Exercise, stack: Stack, predictsAgain: boolean): Promise<void> {
   const { id, kind, task } = exercise;
   console.log(`\n${task}`);
   if (kind === "change" && process.stdin.isTTY) {
@@ -91,14 +95,15 @@ async function printTask(exercise: Exercise, stack: string, predictsAgain: boole
 }
 
 /** @returns whether the exercise is solved */
-async function checkAndPrint(exercise: Exercise, stack: string): Promise<boolean> {
+async function checkAndPrint(exercise: Exercise, context: CommandContext): Promise<boolean> {
   if (exercise.kind === "step") console.log("  Testing your cluster. This can take two minutes.");
-  const result = await check(exercise, stack);
+  const result = await check(exercise, context);
   printResult(result);
   return result.isSolved;
 }
 
-async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolean) {
+async function checkOne(exercise: Exercise, context: CommandContext, predictsAgain: boolean) {
+  const stack = await context.chooser.choose();
   const progress = readProgress()[exercise.id];
   // A repair cannot be checked before its fault is applied, because an intact lab would pass.
   if (exercise.kind === "repair" && progress === undefined) {
@@ -108,7 +113,7 @@ async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolea
   printGoal(exercise);
   // A failing step check is slow, so a student who is just beginning the step gets only the task.
   const isBeginning = exercise.kind === "step" && progress === undefined && process.stdin.isTTY;
-  if (isBeginning || !(await checkAndPrint(exercise, stack))) {
+  if (isBeginning || !(await checkAndPrint(exercise, context))) {
     updateProgress(exercise.id, { began: progress?.began ?? Date.now() });
     await printTask(exercise, stack, predictsAgain);
     return false;
@@ -122,7 +127,7 @@ async function checkOne(exercise: Exercise, stack: string, predictsAgain: boolea
 }
 
 /** @returns whether all printed exercises are solved */
-async function checkAll(stack: string): Promise<boolean> {
+async function checkAll(context: CommandContext): Promise<boolean> {
   const progress = readProgress();
   const unsolved: Exercise[] = [];
   for (const exercise of EXERCISES) {
@@ -134,7 +139,7 @@ async function checkAll(stack: string): Promise<boolean> {
     if (kind === "measurement" || (kind === "repair" && !isBegun)) continue;
     // The check of a step prints its actions, which belong below the goal.
     if (kind === "step") printGoal(exercise);
-    const result = await check(exercise, stack);
+    const result = await check(exercise, context);
     if (isOptional && !isBegun && !result.isSolved) continue;
     if (kind !== "step") printGoal(exercise);
     printResult(result);
@@ -165,9 +170,9 @@ export default command({
     stack: STACK,
   },
   failed: 3,
-  async run({ hint, predict, stack }, operands) {
+  async run({ hint, predict }, operands, context) {
     if (operands.length === 0 && !hint && !predict) {
-      return (await checkAll(chooseStack(stack))) ? 0 : 1;
+      return (await checkAll(context)) ? 0 : 1;
     }
     const exercise = operands.length === 1 ? findExercise(operands[0]) : undefined;
     if (exercise === undefined) {
@@ -177,6 +182,6 @@ export default command({
       throw new UsageError(`EXERCISE: got ${got}, expected ${names.join(", ")} or ${numbers}`);
     }
     if (hint) return printHints(exercise);
-    return (await checkOne(exercise, chooseStack(stack), predict)) ? 0 : 1;
+    return (await checkOne(exercise, context, predict)) ? 0 : 1;
   },
 });

@@ -3,7 +3,8 @@ import { dirname } from "node:path";
 import { connectDocker } from "../lib/engine/connect";
 import { chooseEndpoint } from "../lib/engine/endpoint";
 import { BASE_IMAGE, copyImage, hasImage } from "../lib/engine/image";
-import { command, UsageError } from "../tools/cli/command";
+import { command } from "../tools/cli/command";
+import { UsageError } from "../tools/cli/usageError";
 import { setUp } from "../tools/setup";
 import { formatTable } from "../tools/cli/table";
 import {

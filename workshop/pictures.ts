@@ -7,17 +7,16 @@ import { EVERY_KIND } from "../tools/cli/scope";
 import { serveLive } from "../tools/live";
 import { programFolder } from "../tools/setup/paths";
 import { completeSetupStep } from "../tools/setup/step";
-import { chooseStack } from "../tools/stack/stack";
-import { readAddresses } from "../tools/stack/state";
+import type { Stack } from "../tools/stack/stack";
 
 const FOLDER = join(programFolder, "docs", "images");
 const VIEWPORT = { width: 1280, height: 760 };
 /** The page shows the last ten minutes. */
 const SECONDS = 600;
 
-async function takeScreenshots(stack: string): Promise<void> {
+async function takeScreenshots(stack: Stack): Promise<void> {
   await completeSetupStep(browserStep);
-  const { url } = await readAddresses(stack);
+  const { url } = await stack.readAddresses();
   const serverController = new AbortController();
   let serving: Promise<void> | undefined;
   const liveUrl = new Promise<string>((resolve, reject) => {
@@ -49,5 +48,7 @@ export default command({
   supports: EVERY_KIND,
   touches: ["files", "machine"],
   options: { stack: STACK },
-  run: ({ stack }) => takeScreenshots(chooseStack(stack)),
+  async run(_values, _operands, { chooser }) {
+    await takeScreenshots(await chooser.choose());
+  },
 });

@@ -18,6 +18,8 @@ export interface SpawnAsyncOptions extends Pick<SpawnOptions, "cwd" | "env" | "d
   signal?: AbortSignal;
   /** Called with each line of the output as it arrives. */
   onOutputLine?: (line: string) => void;
+  /** Whether the program's standard error also appears on that of this process. */
+  showsStderr?: boolean;
 }
 
 /**
@@ -28,7 +30,7 @@ export interface SpawnAsyncOptions extends Pick<SpawnOptions, "cwd" | "env" | "d
  */
 export async function spawnAsync(
   [program, ...args]: string[],
-  { input, signal, onOutputLine, detached = true, ...options }: SpawnAsyncOptions = {},
+  { input, signal, onOutputLine, showsStderr, detached = true, ...options }: SpawnAsyncOptions = {},
 ): Promise<string> {
   signal?.throwIfAborted();
   const child = spawn(program, args, { ...options, detached, stdio: "pipe" });
@@ -53,6 +55,7 @@ export async function spawnAsync(
     });
     if (onOutputLine) createInterface(stream).on("line", onOutputLine);
   }
+  if (showsStderr) child.stderr.pipe(process.stderr);
   // The program can exit before it has read all its input. Its exit code then gives the reason.
   child.stdin.on("error", () => undefined).end(input);
   try {

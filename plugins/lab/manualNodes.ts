@@ -6,6 +6,7 @@ import { hasProcesses } from "../../lib/engine/containerState";
 import { isManuallyAdded } from "../../lib/engine/manualNodes";
 import { stopAndRemoveContainer, removeContainer } from "../../lib/engine/remove";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
+import { parseStackExport } from "../../lib/plan/stackExport";
 import { certificateVolume } from "../../lib/settings/certificate";
 import { LAB_LABEL } from "../../lib/engine/labels";
 import { parseUrn } from "../protocol";
@@ -95,8 +96,7 @@ async function readRecordedIds(stack: string): Promise<(string | undefined)[]> {
   const exported = await spawnAsync(["pulumi", "stack", "export", "--stack", stack]).catch(
     () => "{}",
   );
-  const { deployment } = JSON.parse(exported) as { deployment?: { resources?: { id?: string }[] } };
-  return deployment?.resources?.map(({ id }) => id) ?? [];
+  return parseStackExport(exported).resources.map(({ id }) => id);
 }
 
 async function checkForeignContainers(

@@ -1,7 +1,7 @@
 /** The options of `npx scaling-lab autoscale`. */
 import { expectSubnet, planAddresses } from "../../lib/settings/addressPlan";
 import { formatSet } from "../../lib/settings/hints";
-import { UsageError } from "../cli/command";
+import { UsageError } from "../cli/usageError";
 import { parseIntOption } from "../cli/parseIntOption";
 import type { ScalingRule } from "./decide";
 

@@ -5,8 +5,10 @@
 import { once } from "node:events";
 import { createInterface } from "node:readline/promises";
 import { parseArgs } from "node:util";
+import type { CommandContext } from "./context";
 import { formatScope, type Scope } from "./scope";
 import { formatTable } from "./table";
+import { UsageError } from "./usageError";
 
 /** An option without `value` is a boolean flag. */
 export interface Option {
@@ -39,7 +41,7 @@ export interface Command<T extends Options = Options> extends Scope {
   /** Exit code after an error; 1 by default. */
   failed?: number;
   /** @returns the exit code; 0 by default */
-  run(values: Values<T>, operands: string[]): Promise<number | void>;
+  run(values: Values<T>, operands: string[], context: CommandContext): Promise<number | void>;
 }
 
 export const worksOnOneStack = ({ options }: Pick<Command, "options">): boolean =>
@@ -114,9 +116,6 @@ export function readArguments(
     throw new UsageError(reason, { cause: error });
   }
 }
-
-/** An invalid argument. The command exits with code 2. */
-export class UsageError extends Error {}
 
 /** Exit codes for a failure and for invalid arguments. */
 const FAILED = 1;

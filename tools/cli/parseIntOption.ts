@@ -1,4 +1,4 @@
-import { UsageError } from "./command";
+import { UsageError } from "./usageError";
 
 /**
  * Parses an integer option and checks its range.

@@ -4,7 +4,8 @@ import { imageOf, type ComposeModel } from "../../hosting/compose/model";
 import { isLabelled } from "../../hosting/compose/webService";
 import { listImagePorts } from "../../lib/engine/image";
 import { listExposed } from "./files";
-import { promptUser, PROGRAM, UsageError } from "../cli/command";
+import { promptUser, PROGRAM } from "../cli/command";
+import { UsageError } from "../cli/usageError";
 import { readDefaultAddress } from "../../hosting/migration/addresses";
 import { deriveSiteSettings, type DerivedSite } from "../../hosting/migration/deriveSettings";
 

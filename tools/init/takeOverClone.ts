@@ -2,10 +2,11 @@
 import { cpSync, existsSync, readdirSync } from "node:fs";
 import { isAbsolute, join, relative, resolve } from "node:path";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
-import { PROGRAM, UsageError } from "../cli/command";
+import { PROGRAM } from "../cli/command";
+import { UsageError } from "../cli/usageError";
 import { keepState, listLocks } from "../launcher/keepState";
 import { STATE } from "../setup/paths";
-import { readStackConfig, writeStackConfig } from "../stack/stackConfig";
+import { readSetting, writeStackConfig } from "../stack/stackConfig";
 
 /**
  * Copies the state, the passphrase and the settings of all stacks. The clone keeps its files.
@@ -19,7 +20,7 @@ export function takeOverClone(clone: string, folder: string): string[] {
   for (const file of files) cpSync(join(clone, file), join(folder, file), { recursive: true });
   keepState(folder);
   for (const stack of stacks) {
-    const app = readStackConfig(stack, "app", folder) as string | undefined;
+    const app = readSetting(stack, "app", folder);
     if (!app || isAbsolute(app)) continue;
     // A relative path is resolved against the project's folder.
     writeStackConfig(stack, "app", relative(folder, resolve(clone, app)) || ".", folder);

@@ -1,15 +1,15 @@
 /** Reads the events of a preview. */
 import { existsSync, readFileSync } from "node:fs";
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { toPlainText } from "../stack/update";
+import { parseEvent, toPlainText } from "../stack/events";
 import { parseStep, type PreviewStep } from "../stack/limitedUpdate";
 
 /** @param file written by `--event-log`: one JSON object per line */
-export const readEvents = (file: string): EngineEvent[] =>
-  (existsSync(file) ? readFileSync(file, "utf8") : "")
-    .split("\n")
-    .filter(Boolean)
-    .map((line) => JSON.parse(line) as EngineEvent);
+export function readEvents(file: string): EngineEvent[] {
+  if (!existsSync(file)) return [];
+  const lines = readFileSync(file, "utf8").split("\n");
+  return lines.map(parseEvent).filter((event) => event !== undefined);
+}
 
 /** What the events say about an update. */
 export interface PreviewFacts {

@@ -6,7 +6,7 @@ import { listMounts } from "../../hosting/checks/mounts";
 import type { ComposeModel } from "../../hosting/compose/model";
 import { Interruption } from "../../lib/engine/spawnAsync";
 import { formatList } from "../../lib/text/formatList";
-import { capturePulumi } from "../stack/runPulumi";
+import { runPulumi } from "../stack/runPulumi";
 import { completeCompose } from "./composeFiles";
 import { listLockFiles, providePackages, usePlugins, type Copy } from "./copy";
 import { readEvents, readPreviewFacts } from "./events";
@@ -140,8 +140,7 @@ class Workspace {
   }
 
   private connect(stack: string, { cwd }: Copy): PulumiRunner {
-    const env = {
-      ...process.env,
+    const variables = {
       SCALING_LAB_PRETEND: "true",
       PULUMI_BACKEND_URL: `file://${this.folder}`,
       // An empty passphrase is enough, because the state is removed afterwards.
@@ -151,7 +150,7 @@ class Workspace {
       PULUMI_DEBUG_COMMANDS: "true",
     };
     const options = [`--stack=${stack}`, "--non-interactive", "--color", "never"];
-    return (...words) => capturePulumi([...words, ...options], { cwd, env });
+    return (...words) => runPulumi([...words, ...options], { cwd, variables });
   }
 
   private async deploy(stack: string, copy: Copy): Promise<DeployedBase> {

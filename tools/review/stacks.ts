@@ -1,5 +1,5 @@
 /** Decides which stacks a review covers. Pure functions. */
-import { UsageError } from "../cli/command";
+import { UsageError } from "../cli/usageError";
 import { FIRST_STACK } from "../setup/paths";
 
 export interface PlannedStack {

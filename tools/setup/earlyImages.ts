@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { contextOf, prepareBuildContexts } from "../../images/buildContexts";
 import { imageNames } from "../../lib/plan/topology";
 import { buildImage } from "../../lib/engine/build";
-import { readStackConfig } from "../stack/stackConfig";
+import { readSetting } from "../stack/stackConfig";
 import { progress } from "./progress";
 
 /**
@@ -14,7 +14,7 @@ export const prebuildImages = (stack: string): Promise<void> =>
 
 async function buildAll(stack: string): Promise<void> {
   prepareBuildContexts();
-  const namePrefix = (readStackConfig(stack, "namePrefix") as string | undefined) ?? "";
+  const namePrefix = readSetting(stack, "namePrefix");
   const names = imageNames({ namePrefix, stack });
   const build = (image: "base" | "ha", args: Record<string, string>) => {
     const folder = contextOf(image);

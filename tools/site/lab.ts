@@ -1,31 +1,27 @@
 /** Finds the running site of a stack. */
 import { formatStoppedHint } from "../../lib/engine/containerState";
-import type { HostingState } from "../../hosting/state";
-import { readState } from "../stack/state";
 import { inspectLab, type SiteInventory, type LabContainer } from "./inventory";
+import type { Stack } from "../stack/stack";
 
 /** The stack has no site on this engine. */
 export class SiteNotRunning extends Error {}
 
-/**
- * Caches Pulumi's state. The live page looks up its site several times per second, and reading the state takes longer.
- */
-let cached: { stack: string; state: HostingState; readAt: number } | undefined;
-/** The cache expires, because another update can change the compose services. */
-const CACHE_TTL_MS = 60_000;
+/** Commands that keep running read the state again after this time, because another update can change the services. */
+const MAX_STATE_AGE_MS = 60_000;
 
 /** @throws SiteNotRunning; Error with the command that helps, if an older version deployed the site without an id */
-export async function findLab(stack: string): Promise<SiteInventory> {
-  if (cached?.stack === stack && Date.now() - cached.readAt < CACHE_TTL_MS) {
-    const lab = await inspectLab(stack, cached.state);
+export async function findLab(stack: Stack): Promise<SiteInventory> {
+  const { name } = stack;
+  if (stack.hasRecentState(MAX_STATE_AGE_MS)) {
+    const lab = await inspectLab(name, await stack.readState());
     if (lab) return lab;
   }
-  const readAt = Date.now();
-  cached = { stack, state: await readState(stack), readAt };
-  const lab = await inspectLab(stack, cached.state);
+  // Another update may have replaced the site's network.
+  stack.discardState();
+  const lab = await inspectLab(name, await stack.readState());
   if (lab) return lab;
   throw new SiteNotRunning(
-    `the site of stack ${stack} does not run; start it with: npx pulumi up --stack ${stack}`,
+    `the site of stack ${name} does not run; start it with: npx pulumi up --stack ${name}`,
   );
 }
 

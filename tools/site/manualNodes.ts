@@ -9,7 +9,7 @@ import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { NODE_NAME } from "../../lib/haproxy/render";
 import type { Inputs } from "../../plugins/containers/properties";
 import type { SiteInventory, LabContainer, DeclaredNodeSpec } from "./inventory";
-import { UsageError } from "../cli/command";
+import { UsageError } from "../cli/usageError";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { formatSet } from "../../lib/settings/hints";
 

@@ -10,12 +10,13 @@ import { followTimes } from "../live/containerTimes";
 import { HISTORY_MS, Recorder, type LiveSnapshot } from "../live/recorder";
 import { buildSiteModel, listUnexplained, type LabModel } from "./siteModel";
 import type { SiteInventory } from "./inventory";
+import type { Stack } from "../stack/stack";
 
 const POLL_EVERY_MS = 250;
 const RECONNECT_AFTER_MS = 500;
 
 /** @throws if the stack has no site on this engine, if no balancer runs, or if the balancer does not respond */
-export async function readModel(stack: string): Promise<LabModel> {
+export async function readModel(stack: Stack): Promise<LabModel> {
   const lab = await findLab(stack);
   return buildModelWithLogs(lab, await readCluster(requireBalancer(lab)));
 }
@@ -28,7 +29,7 @@ export async function readModel(stack: string): Promise<LabModel> {
  * @throws if the stack has no site on this engine
  */
 export async function followLab(
-  stack: string,
+  stack: Stack,
   onSnapshot: (snapshot: LiveSnapshot) => void,
   signal: AbortSignal,
 ): Promise<void> {

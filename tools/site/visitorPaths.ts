@@ -1,13 +1,13 @@
 /** Finds out whether visitors reach a deployed site through the proxies in front of it. */
 import { connectDocker } from "../../lib/engine/connect";
+import type { StoredResource } from "../../lib/plan/stackExport";
 import type { SpareNodesInputs } from "../../rollout/inputs";
 import { awaitPath, explainUnconfirmed } from "../../rollout/visitorPath";
-import type { StoredResource } from "../stack/ownership";
-import { readState } from "../stack/state";
+import type { Stack } from "../stack/stack";
 
 /** One reason for each path on which no request is known to reach the balancer. */
-export async function listUnconfirmedPaths(stack: string): Promise<string[]> {
-  const { resources } = await readState(stack);
+export async function listUnconfirmedPaths(stack: Stack): Promise<string[]> {
+  const { resources } = await stack.readState();
   const reasons = new Set<string>();
   for (const { inputs, type } of resources as StoredResource[]) {
     if (type !== "lab:index:SpareNodes") continue;

@@ -1,15 +1,14 @@
 /** Which kind of project a command is about to work on. */
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { findComposeFile } from "../../hosting/compose/read";
+import { findComposeFile, type ComposeFile } from "../../hosting/compose/read";
 import { isSite } from "../../lib/plan/stackState";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import type { Kind } from "../cli/scope";
 import { findCli } from "../launcher/findCli";
 import { FIRST_STACK, isPackage, project } from "../setup/paths";
-import { listStacks } from "./stack";
-import { readStackConfig } from "./stackConfig";
-import { readResources } from "./state";
+import type { StackChooser } from "./chooser";
+import { readSetting } from "./stackConfig";
 
 /** `require("dynamic-scaling-lab").program`, or `program` among the names that a line imports from the package. */
 const USES_PACKAGE_PROGRAM = /scaling-lab["']\)\.program\b|\bprogram\b.*\}.*scaling-lab["']/;
@@ -41,25 +40,24 @@ export function decideDeployedKind(types: string[]): Kind | undefined {
 
 const isUserProgram = () => isPackage && !runsPackageProgram(project);
 
+/** The compose file that a stack's setting `app` names; undefined if it names none. */
+export function findComposeFileOf(stack: string): ComposeFile | undefined {
+  const app = readSetting(stack, "app");
+  return app === "" ? undefined : findComposeFile(resolve(project, app));
+}
+
 /** The kind according to the project's files. Needs neither the Pulumi CLI nor access to the state. */
 export function readConfiguredKind(stack = FIRST_STACK): Kind {
   if (isUserProgram()) return "program";
-  if (readStackConfig(stack, "orchestrator") === "swarm") return "swarm";
-  const app = readStackConfig(stack, "app");
-  const hasFile = typeof app === "string" && app !== "" && findComposeFile(resolve(project, app));
-  return hasFile ? "compose" : "lab";
+  if (readSetting(stack, "orchestrator") === "swarm") return "swarm";
+  return findComposeFileOf(stack) ? "compose" : "lab";
 }
 
-/**
- * The kind of a stack. Commands act on what is deployed, so the state takes precedence over the settings.
- *
- * @param requested name of the stack; by default the selected one
- */
-export async function readKind(requested: string | undefined): Promise<Kind> {
+/** The kind of a command's stack. Commands act on what is deployed, so the state takes precedence over the settings. */
+export async function readKind(chooser: StackChooser): Promise<Kind> {
   // The launcher would create a state in the user's project, or install the CLI before `start` can do that in parallel.
-  if (isUserProgram() || !findCli()) return readConfiguredKind(requested);
-  const stacks = listStacks();
-  const stack = requested ?? stacks.find(({ current }) => current)?.name ?? FIRST_STACK;
-  const resources = stacks.some(({ name }) => name === stack) ? await readResources(stack) : [];
-  return decideDeployedKind(resources.map(({ type }) => type)) ?? readConfiguredKind(stack);
+  if (isUserProgram() || !findCli()) return readConfiguredKind(chooser.requested);
+  const { stack, exists } = await chooser.find();
+  const resources = exists ? await stack.readResources() : [];
+  return decideDeployedKind(resources.map(({ type }) => type)) ?? readConfiguredKind(stack.name);
 }

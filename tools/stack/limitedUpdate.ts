@@ -7,7 +7,7 @@ import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 import { formatUnattended, type Unattended } from "../../lib/plan/unattended";
 import { ACTION } from "../../plugins/protocol";
 import { settingsOf } from "../setup/paths";
-import { streamPulumiEvents } from "./update";
+import type { Stack } from "./stack";
 
 /** A change of one resource in a preview. */
 export interface PreviewStep {
@@ -81,12 +81,12 @@ const isBookkeeping = (step: PreviewStep) =>
  * @throws UndeployedChanges if the update would make any other change
  */
 export async function previewLimited(
-  stack: string,
+  stack: Stack,
   limit: Unattended,
   isAllowed: (step: PreviewStep) => boolean,
   signal?: AbortSignal,
 ): Promise<boolean> {
-  const file = settingsOf(stack);
+  const file = settingsOf(stack.name);
   const readSettings = () => existsSync(file) && readFileSync(file, "utf8");
   const settings = readSettings();
   const steps: PreviewStep[] = [];
@@ -94,14 +94,14 @@ export async function previewLimited(
     const step = parseStep(event);
     if (step && !isBookkeeping(step)) steps.push(step);
   };
-  await streamPulumiEvents(["preview", "--stack", stack], onEvent, signal, formatUnattended(limit));
+  await stack.run(["preview"], { onEvent, signal, variables: formatUnattended(limit) });
   const unexpected = new Set(steps.filter((step) => !isAllowed(step)).map(({ name }) => name));
   // The update would deploy a setting that was edited during the preview, although the preview has not seen it.
   if (readSettings() !== settings) unexpected.add("settings that were edited just now");
   if (unexpected.size === 0) return steps.length > 0;
   throw new UndeployedChanges(
     `refused, because an update would also change ${[...unexpected].join(", ")}; ` +
-      `undo that, or deploy it first with: npx pulumi up --stack ${stack}`,
+      `undo that, or deploy it first with: npx pulumi up --stack ${stack.name}`,
   );
 }
 
@@ -111,14 +111,8 @@ export async function previewLimited(
  * @throws with the errors of all resources
  */
 export const applyLimited = (
-  stack: string,
+  stack: Stack,
   limit: Unattended,
   onEvent: (event: EngineEvent) => void,
   signal: AbortSignal,
-) =>
-  streamPulumiEvents(
-    ["up", "--yes", "--skip-preview", "--stack", stack],
-    onEvent,
-    signal,
-    formatUnattended(limit),
-  );
+) => stack.up({ onEvent, signal, variables: formatUnattended(limit) });

@@ -1,25 +1,50 @@
 /** Runs the Pulumi CLI through the launcher. */
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { Interruption, spawnAsync, type SpawnAsyncOptions } from "../../lib/engine/spawnAsync";
+import { CodedError, parseFailureCode, type FailureCode } from "../../plugins/failureCode";
 import { project, launcher } from "../setup/paths";
+import { parseEvent, toPlainText } from "./events";
+
+export interface PulumiOptions extends Omit<SpawnAsyncOptions, "env" | "onOutputLine"> {
+  /** Additional environment variables. */
+  variables?: NodeJS.ProcessEnv;
+  /** Receives each event of a preview or an update. A failure then throws the errors of all resources. */
+  onEvent?: (event: EngineEvent) => void;
+  /** Whether the CLI uses this terminal. The other options then have no effect. */
+  inTerminal?: boolean;
+}
 
 /**
- * Runs the CLI in this terminal and waits for it to exit, even after Ctrl-C, so that it can stop its update cleanly and
- * unlock the stack.
+ * Runs the CLI and waits for it to exit, even after Ctrl-C, so that it can stop its update cleanly and unlock the stack.
  *
- * @throws if the CLI fails, after it has printed the reason; after Ctrl-C
+ * @returns its output; empty if that went to the terminal
+ * @throws if the CLI fails; Interruption after Ctrl-C
  */
-export async function runPulumi(...args: string[]): Promise<void> {
+export async function runPulumi(
+  args: string[],
+  { variables, onEvent, inTerminal, ...others }: PulumiOptions = {},
+): Promise<string> {
+  if (inTerminal) {
+    await runInTerminal(args);
+    return "";
+  }
+  const options = { cwd: project, env: { ...process.env, ...variables }, ...others };
+  if (onEvent) return runWithEvents(args, onEvent, options);
+  return spawnAsync([launcher, ...args], options);
+}
+
+async function runInTerminal(args: string[]): Promise<void> {
   let isInterrupted = false;
+  // The terminal sends Ctrl-C to the CLI too.
   const onInterrupt = () => {
     isInterrupted = true;
   };
   process.on("SIGINT", onInterrupt);
   try {
     const child = spawn(launcher, args, { cwd: project, stdio: "inherit" });
-    const code = await new Promise((resolve, reject) =>
-      child.on("close", resolve).on("error", reject),
-    );
+    const [code] = (await once(child, "close")) as [number | null];
     if (isInterrupted) throw new Interruption();
     if (code !== 0) {
       throw new Error(`pulumi ${args[0]} did not succeed; its message above says why`);
@@ -29,13 +54,34 @@ export async function runPulumi(...args: string[]): Promise<void> {
   }
 }
 
-/** Runs the CLI and returns its output, parsed as JSON. */
-export function readPulumi(...args: string[]): unknown {
-  return JSON.parse(
-    execFileSync(launcher, [...args, "--json"], { cwd: project, encoding: "utf8" }),
-  );
-}
+/** Pulumi prints this general error in addition to the errors of the resources. */
+const NOISE = /update failed\s*$/;
 
-/** Runs the CLI in the background and returns its output. Waits for it to exit even after an interruption. */
-export const capturePulumi = (args: string[], options: SpawnAsyncOptions = {}): Promise<string> =>
-  spawnAsync([launcher, ...args], { cwd: project, ...options });
+/** @throws with the errors of all resources; CodedError if one of them has a code */
+async function runWithEvents(
+  args: string[],
+  onEvent: (event: EngineEvent) => void,
+  options: SpawnAsyncOptions,
+): Promise<string> {
+  const errors = new Set<string>();
+  let code: FailureCode | undefined;
+  const onOutputLine = (line: string) => {
+    const event = parseEvent(line);
+    if (!event) return;
+    onEvent(event);
+    code ??= parseFailureCode(event);
+    const { severity, message = "" } = event.diagnosticEvent ?? {};
+    if (severity === "error" && !NOISE.test(message)) errors.add(toPlainText(message));
+  };
+  // Without this variable, a preview prints one summary instead of streaming events.
+  const env = { ...options.env, PULUMI_ENABLE_STREAMING_JSON_PREVIEW: "true" };
+  try {
+    return await spawnAsync([launcher, ...args, "--json"], { ...options, env, onOutputLine });
+  } catch (error) {
+    if (error instanceof Interruption) throw error;
+    const output = (error as Error).message.replace(/^\{.*\n?/gm, "");
+    const message = [...errors].join("\n") || output;
+    if (code) throw new CodedError(code, message, { cause: error });
+    throw new Error(message, { cause: error });
+  }
+}

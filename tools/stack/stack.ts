@@ -1,69 +1,109 @@
-/** Which stack a command works on. */
-import { existsSync } from "node:fs";
-import type { StackSummary } from "@pulumi/pulumi/automation";
-import { visit, type Document } from "yaml";
-import { formatDocument, readDocument } from "../../lib/settings/pulumiFiles";
-import { runCommand, UsageError } from "../cli/command";
-import { replaceUserFile } from "./replaceUserFile";
-import { capturePulumi, readPulumi } from "./runPulumi";
-import { FIRST_STACK, hasPassphrase, settingsOf, STATE } from "../setup/paths";
+import { readHostingState, type HostingState } from "../../hosting/state";
+import {
+  parseStackExport,
+  type StackExport,
+  type StoredResource,
+} from "../../lib/plan/stackExport";
+import { listSites, parseStackState } from "../../lib/plan/stackState";
+import type { Key } from "../../lib/settings/labConfig";
+import { UsageError } from "../cli/usageError";
+import { isComponentOf } from "./ownership";
+import { runPulumi, type PulumiOptions } from "./runPulumi";
+import { readSetting } from "./stackConfig";
 
-/**
- * Creates a stack from its file. If the file matches the passphrase, it is left unchanged, so git sees no change.
- *
- * @throws if the file needs a passphrase that is missing here
- */
-export async function createStack(stack: string): Promise<void> {
-  const file = settingsOf(stack);
-  const create = () => capturePulumi(["stack", "init", stack, "--non-interactive"]);
-  await create().catch(async (error: Error) => {
-    if (!error.message.includes("incorrect passphrase")) throw error;
-    const document = readDocument(file);
-    if (!hasPassphrase() || hasSecrets(document)) {
-      const hint = `save a copy of it as ${STATE}/passphrase, then run the same command again`;
-      throw new Error(`${file} needs the passphrase of the person who created it; ${hint}`);
+interface Addresses {
+  url: string;
+  httpsUrl?: string;
+  nodeNames: string[];
+}
+
+/** The stack of a command: its settings, its state, and the Pulumi commands that work on it. */
+export class Stack {
+  /** An export takes about a second, so it is kept until {@link run} or {@link discardState} is called. */
+  private cached?: { exported: StackExport; readAt: number };
+
+  /** @param requestedSite the value of `--site` */
+  constructor(
+    readonly name: string,
+    private readonly requestedSite?: string,
+  ) {}
+
+  readSetting<K extends Key>(key: K) {
+    return readSetting(this.name, key);
+  }
+
+  /** Runs a command of the Pulumi CLI for this stack; see {@link runPulumi}. */
+  async run(args: string[], options?: PulumiOptions): Promise<string> {
+    try {
+      return await runPulumi([...args, "--stack", this.name], options);
+    } finally {
+      this.discardState();
     }
-    // The file has no secrets, so Pulumi can write a new salt that matches the passphrase.
-    document.delete("encryptionsalt");
-    replaceUserFile(file, formatDocument(document));
-    await create();
-  });
-  console.log(`Created stack ${stack}`);
+  }
+
+  /** Runs `pulumi up` without preview and confirmation. */
+  async up(options?: PulumiOptions): Promise<void> {
+    await this.run(["up", "--yes", "--skip-preview"], options);
+  }
+
+  /** Runs `pulumi destroy` without preview and confirmation. */
+  async destroy(options?: PulumiOptions): Promise<void> {
+    await this.run(["destroy", "--yes", "--skip-preview"], options);
+  }
+
+  /** Makes the next read export the state again. Necessary if another process may have changed it. */
+  discardState(): void {
+    this.cached = undefined;
+  }
+
+  /** Whether a state is cached that is younger than this. */
+  hasRecentState(maxAgeMs: number): boolean {
+    return this.cached !== undefined && Date.now() - this.cached.readAt < maxAgeMs;
+  }
+
+  /** @throws with Pulumi's message if there is no such stack */
+  async readExport(): Promise<StackExport> {
+    if (!this.cached) {
+      const readAt = Date.now();
+      const text = await runPulumi(["stack", "export", "--stack", this.name]);
+      this.cached = { exported: parseStackExport(text), readAt };
+    }
+    return this.cached.exported;
+  }
+
+  /** The resources, without the replaced ones that only wait for their deletion. */
+  async readResources(): Promise<StoredResource[]> {
+    const { resources } = await this.readExport();
+    return resources.filter((resource) => !resource.delete);
+  }
+
+  /** @throws if a newer version of this program wrote the state */
+  async readState(): Promise<HostingState> {
+    const resources = await this.readResources();
+    return readHostingState(parseStackState(resources, this.name, this.chooseSite(resources)));
+  }
+
+  /** The addresses of the site: the outputs of its component, or the stack outputs of the package's program. */
+  async readAddresses(): Promise<Addresses> {
+    const resources = await this.readResources();
+    const site = this.chooseSite(resources);
+    const owner =
+      site === undefined
+        ? resources.find(({ type }) => type === "pulumi:pulumi:Stack")
+        : resources.find((resource) => isComponentOf(site, resource));
+    return owner!.outputs as unknown as Addresses;
+  }
+
+  /** The site that the command works on; undefined for the package's program, which has no site component. */
+  chooseSite(resources: StoredResource[]): string | undefined {
+    const sites = listSites(resources);
+    const requested = this.requestedSite;
+    if (requested === undefined && sites.length < 2) return sites[0];
+    if (requested && sites.includes(requested)) return requested;
+    const expected =
+      sites.length > 0
+        ? `one of ${sites.join(", ")}`
+        : "nothing, because the stack has no site component";
+    throw new UsageError(`--site: got ${requested ?? "nothing"}, expected ${expected}`);
+  }
 }
-
-/** Pulumi stores an encrypted value as `{ secure: CIPHERTEXT }`, at any depth. */
-function hasSecrets(stackFile: Document): boolean {
-  let isFound = false;
-  visit(stackFile, {
-    Map(_key, map) {
-      if (map.has("secure")) isFound = true;
-    },
-  });
-  return isFound;
-}
-
-/**
- * Chooses the stack of a command.
- *
- * @param requested name of the stack; by default the selected stack, or `dev` if none is selected
- * @param canCreate whether the command creates a stack for which only the file exists
- * @throws if the stack does not exist; the message lists the existing stacks
- */
-export function chooseFrom(
-  stacks: StackSummary[],
-  requested: string | undefined,
-  canCreate = false,
-): string {
-  const stack = requested ?? stacks.find(({ current }) => current)?.name ?? FIRST_STACK;
-  const hasFile = stack === FIRST_STACK || existsSync(settingsOf(stack));
-  if (stacks.some(({ name }) => name === stack) || (canCreate && hasFile)) return stack;
-  const existing = stacks.map(({ name }) => name).join(", ") || "none";
-  throw new UsageError(`--stack: got ${stack}, expected one of the existing stacks: ${existing}`);
-}
-
-export const listStacks = () => readPulumi("stack", "ls") as StackSummary[];
-
-export const chooseStack = (requested: string | undefined) => chooseFrom(listStacks(), requested);
-
-// `npx pulumi` runs this file as a script in a new project.
-if (require.main === module) runCommand(() => createStack(FIRST_STACK));

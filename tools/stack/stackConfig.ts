@@ -1,15 +1,37 @@
+/** Reads and edits the file with the settings of a stack. */
+import { isNode } from "yaml";
+import type { Key } from "../../lib/settings/labConfig";
 import { formatDocument, readDocument, readProjectFile } from "../../lib/settings/pulumiFiles";
+import { SETTINGS } from "../../lib/settings/settings";
 import { replaceUserFile } from "./replaceUserFile";
 import { project, settingsOf } from "../setup/paths";
+
+type ValueOf<K extends Key> = (typeof SETTINGS)[K]["default"];
 
 const pathOf = (key: string, folder: string) => [
   "config",
   `${readProjectFile(folder).name}:${key}`,
 ];
 
-/** Reads a plain-text config key from the stack file. */
-export const readStackConfig = (stack: string, key: string, folder = project) =>
-  readDocument(settingsOf(stack, folder)).getIn(pathOf(key, folder));
+/** The stored value of any config key, also one of your Pulumi program. For a setting, use {@link readSetting}. */
+export function readStackConfig(stack: string, key: string, folder = project): unknown {
+  const document = readDocument(settingsOf(stack, folder));
+  const stored = document.getIn(pathOf(key, folder));
+  return isNode(stored) ? stored.toJS(document) : stored;
+}
+
+/**
+ * Parses a setting as the program does. One that is not set, or is encrypted, has its default. Nothing is validated,
+ * because a user must be able to inspect and remove a site whose settings are invalid.
+ */
+export function readSetting<K extends Key>(stack: string, key: K, folder = project): ValueOf<K> {
+  const setting = SETTINGS[key];
+  const stored = readStackConfig(stack, key, folder);
+  if (stored === undefined || stored === null) return setting.default;
+  if (typeof stored === "object" && "secure" in stored) return setting.default;
+  const text = typeof stored === "string" ? stored : JSON.stringify(stored);
+  return setting.read(text) as ValueOf<K>;
+}
 
 /**
  * The text of the stack file with a new value for one config key. Comments and other keys are preserved.

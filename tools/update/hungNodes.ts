@@ -5,12 +5,11 @@ import type { RecordedServices } from "../../hosting/compose/stopped";
 import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { poll } from "../../lib/engine/poll";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
-import { DEFAULTS } from "../../lib/settings/labConfig";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { restartFailing } from "../../rollout/health/restart";
 import type { SiteInventory, LabContainer } from "../site/inventory";
 import { requireBalancer } from "../site/lab";
-import { readStackConfig } from "../stack/stackConfig";
+import type { Stack } from "../stack/stack";
 import { isDown, isUp, mayBeBusy } from "../../lib/haproxy/serverStatus";
 
 const POLL_EVERY_MS = 1000;
@@ -48,6 +47,7 @@ export function listHung(
 
 /** @throws Error if a restarted node does not serve within `readyTimeout` */
 export async function restartHung(
+  stack: Stack,
   lab: SiteInventory,
   services: Services | undefined,
   signal: AbortSignal,
@@ -63,7 +63,7 @@ export async function restartHung(
       if (!finished.signal.aborted) console.error(error.message);
     },
   );
-  const seconds = Number(readStackConfig(lab.stack, "readyTimeout") ?? DEFAULTS.readyTimeout);
+  const seconds = stack.readSetting("readyTimeout");
   const listFailing = async () => {
     const { servers = [] } = await readCluster(balancer);
     return hung.filter(
@@ -80,6 +80,6 @@ export async function restartHung(
   if (failing.length === 0) return;
   const names = failing.map(({ name }) => name).join(", ");
   throw new Error(
-    `not serving after ${seconds} s: ${names}; see: npx scaling-lab status --stack ${lab.stack}`,
+    `not serving after ${seconds} s: ${names}; see: npx scaling-lab status --stack ${stack.name}`,
   );
 }

@@ -21,8 +21,8 @@ import {
 import type { Mark, MarkOwner, NodeImage } from "../site/imageMarks";
 import { applyLimited, previewLimited, UndeployedChanges } from "../stack/limitedUpdate";
 import { isLocked, isLockError } from "../stack/lock";
-import { readState } from "../stack/state";
-import { createStepReporter } from "../stack/update";
+import type { Stack } from "../stack/stack";
+import { createStepReporter } from "../stack/events";
 import { removeOldRefusal, removeUntagged, tagImage } from "./engineImages";
 import { chooseWatched, planImageUpdate, selectServices, type ImageUpdatePlan } from "./plan";
 import { isImageStep } from "./steps";
@@ -47,6 +47,7 @@ export class ImageUpdate {
 
   /** @param stopped the services that the owner has stopped */
   constructor(
+    private readonly stack: Stack,
     private readonly owner: MarkOwner,
     private state: HostingState,
     private readonly stopped: string[],
@@ -207,11 +208,11 @@ export class ImageUpdate {
    * @throws Error after any other failure
    */
   private async deploy(situation: ImageUpdatePlan): Promise<string | undefined> {
-    const { stack } = this.owner;
+    const { stack } = this;
     const limit = selectServices(this.site, situation);
     await previewLimited(stack, limit, isImageStep, this.signal).catch((error: Error) => {
       // A preview takes no lock, and sees the unfinished work of another update.
-      throw isLocked(stack) ? new StackBusy() : error;
+      throw isLocked(stack.name) ? new StackBusy() : error;
     });
     let failed: string | undefined;
     const show = createStepReporter((line) => {
@@ -229,7 +230,7 @@ export class ImageUpdate {
       if (this.signal.aborted || !failed || !situation.newer.includes(failed)) throw error;
       this.problems.push((error as Error).message);
     }
-    this.state = await readState(stack);
+    this.state = await stack.readState();
     const node = this.listWatchedNodes().find(({ service }) => service === failed)!;
     await tagImage(node.deployed!, nameMark(this.owner, "refused", node.image));
     await tagImage(node.released!, node.image);

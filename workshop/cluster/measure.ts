@@ -3,11 +3,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { stopAndRemoveMatching } from "../../lib/engine/remove";
-import { INTERRUPTIONS } from "../../lib/engine/spawnAsync";
 import { imageNames } from "../../lib/plan/topology";
 import { sendDuring } from "../../tools/live/load";
 import { findLab } from "../../tools/site/lab";
-import { readAddresses } from "../../tools/stack/state";
+import type { Stack } from "../../tools/stack/stack";
 import { NotYet } from "../exercises/notYet";
 import type { RunningSite } from "../exercises/site";
 import { Cluster } from "./cluster";
@@ -67,7 +66,7 @@ async function measureCluster(nodeCount: number, signal: AbortSignal): Promise<E
 }
 
 /** The joining nodes are plain containers, as from `docker run`, to match the student's cluster. */
-async function measureLab(stack: string, signal: AbortSignal): Promise<EventOutcome[]> {
+async function measureLab(stack: Stack, signal: AbortSignal): Promise<EventOutcome[]> {
   const { id, namePrefix, network } = await findLab(stack);
   const removeJoining = () => stopAndRemoveMatching({ label: [`${LABEL}=${id}`] });
   // A measurement that was killed may have left its nodes behind.
@@ -78,28 +77,28 @@ async function measureLab(stack: string, signal: AbortSignal): Promise<EventOutc
       const container = await connectDocker().createContainer({
         name: namePrefix + name,
         Hostname: name,
-        Image: imageNames({ namePrefix, stack }).webapp,
+        Image: imageNames({ namePrefix, stack: stack.name }).webapp,
         Labels: { [LABEL]: id },
         HostConfig: { NetworkMode: network.name },
       });
       joining.push(container);
     }
-    return await runEvents((await readAddresses(stack)).url, joining, signal);
+    return await runEvents((await stack.readAddresses()).url, joining, signal);
   } finally {
     await removeJoining();
   }
 }
 
 /** Measures both clusters, then prints and saves the results. @returns a summary, without a full stop */
-export async function measureClusterAndLab({ stack, nodes }: RunningSite): Promise<string> {
-  const interruption = new AbortController();
-  const interrupt = () => interruption.abort();
-  for (const name of INTERRUPTIONS) process.on(name, interrupt);
+export async function measureClusterAndLab(
+  { stack, nodes }: RunningSite,
+  signal: AbortSignal,
+): Promise<string> {
   try {
     console.log("  Measuring your cluster. This takes about a minute.");
-    const cluster = await measureCluster(nodes.length, interruption.signal);
+    const cluster = await measureCluster(nodes.length, signal);
     console.log("  Measuring the finished lab.");
-    const lab = await measureLab(stack, interruption.signal);
+    const lab = await measureLab(stack, signal);
     const measurement = { at: new Date().toISOString(), nodeCount: nodes.length, cluster, lab };
     console.log(`\n${formatMeasurement(measurement)}\n`);
     const isUnused = (outcome: EventOutcome) => outcome.command === "start" && !outcome.settledMs;
@@ -111,9 +110,7 @@ export async function measureClusterAndLab({ stack, nodes }: RunningSite): Promi
       outcomes.reduce((sum, { lost }) => sum + lost, 0);
     return `your cluster lost ${countLost(cluster)} requests, the finished lab ${countLost(lab)}`;
   } catch (error) {
-    if (interruption.signal.aborted) throw new Error("Interrupted.", { cause: error });
+    if (signal.aborted) throw new Error("Interrupted.", { cause: error });
     throw error;
-  } finally {
-    for (const name of INTERRUPTIONS) process.off(name, interrupt);
   }
 }

@@ -1,7 +1,7 @@
 /** Before changing the lab, the student predicts the effect. Afterwards the prediction is compared with the result. */
 import { styleText } from "node:util";
 import { promptUser } from "../../tools/cli/command";
-import { readPulumi } from "../../tools/stack/runPulumi";
+import type { Stack } from "../../tools/stack/stack";
 import type { Exercise } from "./catalog";
 import { LAB_CHECKS } from "./checks";
 import { readProgress, updateProgress } from "./progress";
@@ -51,8 +51,8 @@ interface HistoryEntry {
 }
 
 /** Counts the updates that changed something. @param since Unix time in ms */
-function countUpdates(stack: string, since: number): number {
-  const history = readPulumi("stack", "history", "--stack", stack) as HistoryEntry[];
+async function countUpdates(stack: Stack, since: number): Promise<number> {
+  const history = JSON.parse(await stack.run(["stack", "history", "--json"])) as HistoryEntry[];
   // Pulumi records whole seconds.
   const sinceSecond = since - (since % 1000);
   return history.filter(({ kind, startTime, resourceChanges = {} }) => {
@@ -66,7 +66,7 @@ export async function recordOutcome({ id, questions }: Exercise, site: RunningSi
   const { before, began = 0, beforeAt = began, happened } = readProgress()[id] ?? {};
   if (before === undefined || happened !== undefined) return;
   const replaced = Object.keys(before).filter((name) => site.ids[name] !== before[name]);
-  const isOnlyUpdate = countUpdates(site.stack, beforeAt) === 1;
+  const isOnlyUpdate = (await countUpdates(site.stack, beforeAt)) === 1;
   const answers = [
     isOnlyUpdate ? sortNames(replaced.join(" ")) : UNKNOWN,
     sortNames(await LAB_CHECKS[Number(id)].read?.(site)),

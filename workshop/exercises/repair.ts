@@ -2,7 +2,7 @@
 import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { confirm } from "../../tools/cli/command";
 import { programFolder } from "../../tools/setup/paths";
-import { capturePulumi } from "../../tools/stack/runPulumi";
+import type { Stack } from "../../tools/stack/stack";
 import type { Exercise } from "./catalog";
 import { updateProgress } from "./progress";
 
@@ -17,12 +17,12 @@ async function applyFault(diff: string): Promise<void> {
   await git(["add", "--", ...files]).catch(() => undefined);
 }
 
-export async function beginRepair({ id, diff, task }: Exercise, stack: string): Promise<void> {
+export async function beginRepair({ id, diff, task }: Exercise, stack: Stack): Promise<void> {
   console.log(`Exercise ${id} puts a fault into the files of your lab, and deploys it.`);
   if (!process.stdin.isTTY) console.log("To begin, run this command in a terminal.");
   if (!(await confirm("Begin? This takes up to a minute."))) return;
   await applyFault(diff!);
-  await capturePulumi(["up", "--yes", "--skip-preview", "--stack", stack]);
+  await stack.up();
   updateProgress(id, { began: Date.now() });
   console.log(`\n${task}\n`);
   console.log("Find the cause, remove it from the files, and run: npx pulumi up");

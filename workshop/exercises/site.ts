@@ -5,7 +5,7 @@ import { poll } from "../../lib/engine/poll";
 import { findLab, requireBalancer } from "../../tools/site/lab";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { programFolder } from "../../tools/setup/paths";
-import { readState } from "../../tools/stack/state";
+import type { Stack } from "../../tools/stack/stack";
 import { NotYet } from "./notYet";
 
 /** Name of the node that a check adds temporarily. */
@@ -15,7 +15,7 @@ const LEAVE_TIMEOUT_MS = 30_000;
 /** The running lab, as the checks of the exercises see it. */
 export class RunningSite {
   private constructor(
-    readonly stack: string,
+    readonly stack: Stack,
     /** The declared nodes that are running. */
     readonly nodes: { name: string }[],
     /** Ids of the containers of these nodes and of the balancer `ha`. */
@@ -23,7 +23,7 @@ export class RunningSite {
   ) {}
 
   /** @throws if the site is not running, with the command that starts it */
-  static async find(stack: string): Promise<RunningSite> {
+  static async find(stack: Stack): Promise<RunningSite> {
     const lab = await findLab(stack);
     const isNode = ({ role, origin, state }: (typeof lab.containers)[0]) =>
       role === "backend" && origin === "pulumi" && state === "running";
@@ -31,7 +31,9 @@ export class RunningSite {
     const nodeIds = nodes.map(({ name, id }) => [name, id] as const);
     const ids = Object.fromEntries([["ha", requireBalancer(lab).id], ...nodeIds]);
     if (nodes.length > 0) return new RunningSite(stack, nodes, ids);
-    throw new Error(`no node is running; start them with: npx scaling-lab start --stack ${stack}`);
+    throw new Error(
+      `no node is running; start them with: npx scaling-lab start --stack ${stack.name}`,
+    );
   }
 
   /**
@@ -58,7 +60,7 @@ export class RunningSite {
   async isDeclared(host: string): Promise<boolean> {
     const [{ name }] = this.nodes;
     const [address] = (await this.run(name, "getent", "hosts", host)).split(" ");
-    const { ids } = await readState(this.stack);
+    const { ids } = await this.stack.readState();
     const containers = await connectDocker().listContainers();
     const hasAddress = ({ NetworkSettings }: (typeof containers)[0]) =>
       Object.values(NetworkSettings.Networks).some((network) => network.IPAddress === address);
@@ -69,7 +71,7 @@ export class RunningSite {
   async withNode<T>(work: () => Promise<T>): Promise<T> {
     const command = join(programFolder, "tools/pulumi/bin/scaling-lab");
     const node = (action: string) =>
-      spawnAsync([command, "node", action, EXTRA_NODE, "--stack", this.stack]);
+      spawnAsync([command, "node", action, EXTRA_NODE, "--stack", this.stack.name]);
     await node("add");
     try {
       return await work();

@@ -1,6 +1,8 @@
 /** The autoscaler's loop, with a fake engine, clock and Pulumi. */
 import autoscale from "../../../tools/autoscale";
 import { applyLimited, previewLimited } from "../../../tools/stack/limitedUpdate";
+import type { Stack } from "../../../tools/stack/stack";
+import { createContextFor } from "../../support/commandContext";
 
 const mockSettings: Record<string, string> = {};
 let mockNow = 0;
@@ -40,7 +42,6 @@ jest.mock("../../../tools/site/lab", () => ({
   }),
   requireBalancer: () => ({ id: "ha" }),
 }));
-jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
 jest.mock("../../../tools/stack/stackConfig", () => ({
   readStackConfig: (_stack: string, key: string) => mockSettings[key],
   writeStackConfig(_stack: string, key: string, value: string) {
@@ -48,11 +49,6 @@ jest.mock("../../../tools/stack/stackConfig", () => ({
     mockSettings[key] = value;
     return before;
   },
-}));
-jest.mock("../../../tools/stack/state", () => ({
-  readState: async () => ({
-    proxy: { nodeCapacity: mockSite.nodeCapacity, subnet: "10.0.0.0/24" },
-  }),
 }));
 jest.mock("../../../tools/stack/limitedUpdate", () => ({
   applyLimited: jest.fn(),
@@ -89,10 +85,31 @@ beforeEach(() => {
 });
 afterEach(() => process.removeAllListeners());
 
+/** Like the real one, this stack keeps its state until it is told to discard it. */
+function createStack(): Stack {
+  let state: object | undefined;
+  const stack = {
+    name: "dev",
+    async readState() {
+      state ??= { proxy: { nodeCapacity: mockSite.nodeCapacity, subnet: "10.0.0.0/24" } };
+      return state;
+    },
+    discardState() {
+      state = undefined;
+    },
+  };
+  return stack as unknown as Stack;
+}
+
 const fail = () => {
   throw new Error("s4 does not serve");
 };
-const run = () => autoscale.run({ max: "8", min: "2", "dry-run": false } as never, []);
+const run = () =>
+  autoscale.run(
+    { max: "8", min: "2", "dry-run": false } as never,
+    [],
+    createContextFor(createStack()),
+  );
 
 test("a failed update is retried, and its nodes are removed when the load falls", async () => {
   mockLoad = 28;

@@ -1,7 +1,8 @@
+import type { StoredResource } from "../../../lib/plan/stackExport";
 import cleanCommand from "../../../tools/clean";
-import type { StoredResource } from "../../../tools/stack/ownership";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
-import { destroy } from "../../../tools/stack/update";
+import { Stack } from "../../../tools/stack/stack";
+import { createContextFor } from "../../support/commandContext";
 
 const removed: string[] = [];
 /** Names of images and volumes that a container uses. */
@@ -38,14 +39,14 @@ jest.mock("../../../lib/engine/connect", () => ({
   }),
 }));
 jest.mock("../../../tools/repair", () => ({ repair: async () => undefined }));
-jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
 jest.mock("../../../tools/stack/stackConfig", () => ({
-  readStackConfig: (_stack: string, key: string) =>
-    ({ namePrefix: mockPrefix, rollback: "{}" })[key],
+  readSetting: (_stack: string, key: string) => ({ namePrefix: mockPrefix, rollback: {} })[key],
   writeStackConfig: jest.fn(),
 }));
 const mockIds = new Set<string>();
-jest.mock("../../../tools/stack/state", () => ({
+const destroy = jest.fn<Promise<void>, Parameters<Stack["destroy"]>>(async () => undefined);
+const stack = Object.assign(new Stack("dev"), {
+  destroy,
   readResources: async () => mockResources,
   readState: async () => ({
     labels: new Map([["shop-ha", [{ label: "dynamic-scaling-lab.role", value: "balancer" }]]]),
@@ -58,11 +59,14 @@ jest.mock("../../../tools/stack/state", () => ({
     labId: "1f",
     images: ["webapp", "ha", "base"].map((image) => `shop-lab-${image}:dev`),
   }),
-}));
-jest.mock("../../../tools/stack/update", () => ({ destroy: jest.fn(async () => undefined) }));
+});
 
 const clean = (options: object) =>
-  cleanCommand.run({ yes: true, certificates: false, volumes: false, ...options }, []);
+  cleanCommand.run(
+    { yes: true, certificates: false, volumes: false, ...options },
+    [],
+    createContextFor(stack),
+  );
 
 beforeEach(() => {
   removed.length = 0;
@@ -74,7 +78,7 @@ beforeEach(() => {
     "dynamic-scaling-lab.id=1f": ["logs"],
     "dynamic-scaling-lab.stack=dev": ["shop-heig-certificates"],
   };
-  jest.mocked(destroy).mockClear();
+  destroy.mockClear();
   mockIds.clear();
   for (const id of ["recorded", "handMade"]) mockIds.add(id);
   jest.spyOn(console, "log").mockImplementation();
@@ -92,7 +96,7 @@ test("without a terminal, clean removes nothing, and names the complete command"
 });
 
 test("after an interruption, what still runs keeps its images and volumes", async () => {
-  jest.mocked(destroy).mockRejectedValueOnce(new Error("interrupted"));
+  destroy.mockRejectedValueOnce(new Error("interrupted"));
   await expect(clean({})).rejects.toThrow(
     /^interrupted\n.*npx scaling-lab clean --yes --stack dev$/,
   );
@@ -109,7 +113,12 @@ test("clean does not say that it keeps what it removes", async () => {
   const kept = ["logs", "shop-heig-certificates"].map(
     (name) => `kept name: docker volume rm ${name}`,
   );
-  jest.mocked(destroy).mockImplementationOnce(async (_, say) => kept.forEach(say));
+  destroy.mockImplementationOnce(async (options) => {
+    for (const message of kept) {
+      const diagnosticEvent = { severity: "info", urn: "lab:index:HandMadeNodes::x", message };
+      options!.onEvent!({ diagnosticEvent } as never);
+    }
+  });
   await clean({});
   const printed = jest.mocked(console.log).mock.calls.map(([line]) => line as string);
   expect(printed.filter((line) => line.startsWith("kept"))).toEqual([kept[1]]);
@@ -160,7 +169,7 @@ test("the base image stays for another checkout whose balancer uses the same ima
 
 test("what a first update has created but not recorded is removed before the rest", async () => {
   mockIds.delete("handMade");
-  jest.mocked(destroy).mockImplementationOnce(async () => {
+  destroy.mockImplementationOnce(async () => {
     removed.push("all others");
   });
   await clean({});

@@ -12,6 +12,7 @@ import {
 import { checkClone, takeOverClone } from "../../../tools/init/takeOverClone";
 import { buildProjectFiles, wrapForTerminal, listExposed } from "../../../tools/init/files";
 import { completeIgnored } from "../../../tools/init/ignored";
+import { createContextFor } from "../../support/commandContext";
 
 // As in an installed package.
 jest.mock("../../../tools/setup/paths", () => ({
@@ -47,7 +48,7 @@ test("for a compose file with another name, the error says how to select it", as
   writeFileSync(join(folder, "docker-compose.production.yml"), "services: {}");
   writeFileSync(join(folder, "._docker-compose.production.yml"), "");
   process.chdir(folder);
-  const result = Promise.resolve(init.run({ yes: true }, []));
+  const result = Promise.resolve(init.run({ yes: true }, [], createContextFor()));
   await expect(result)
     .rejects.toThrow("COMPOSE_FILE=docker-compose.production.yml")
     .finally(() => process.chdir(before));
@@ -61,7 +62,7 @@ test("a project with only a Dockerfile gets one node, and a pointer to the guide
   const print = jest.spyOn(console, "log").mockImplementation();
   process.chdir(folder);
   try {
-    await init.run({ yes: true }, []);
+    await init.run({ yes: true }, [], createContextFor());
     expect(readFileSync("Pulumi.dev.yaml", "utf8")).toMatch(/:nodeCount: 1$/m);
     const output = print.mock.calls.join("\n");
     expect(output).toContain("npx pulumi config set nodeCount 2");

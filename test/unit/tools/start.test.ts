@@ -1,8 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
-import { chooseFrom } from "../../../tools/stack/stack";
 import { formatStartSummary } from "../../../tools/start";
-import { createStepReporter } from "../../../tools/stack/update";
+import { createStepReporter } from "../../../tools/stack/events";
 
 test("npm start ends with the URL, the state of the lab and the next commands", () => {
   const node = { state: "serving" as const, version: "0123456789ab", address: "", details: {} };
@@ -62,24 +61,6 @@ test("an update prints one line for each changed container and image, and names 
     "✓ s1 created (0.0 s)",
     "✓ image ha updated (0.0 s)",
   ]);
-});
-
-const stacks = [
-  { name: "second", current: true, resourceCount: 0 },
-  { name: "third", current: false, resourceCount: 0 },
-];
-test.each([
-  ["the stack of --stack", stacks, "third", "third"],
-  ["the selected stack, without --stack", stacks, undefined, "second"],
-  ["the stack dev, if there are no stacks", [], undefined, "dev"],
-])("npm start uses %s", (_, existing, requested, stack) => {
-  expect(chooseFrom(existing, requested, true)).toBe(stack);
-});
-
-test("an unknown stack is refused", () => {
-  expect(() => chooseFrom(stacks, "fourth", true)).toThrow(
-    "--stack: got fourth, expected one of the existing stacks: second, third",
-  );
 });
 
 test.each([

@@ -4,9 +4,9 @@ import { readModel } from "../../../tools/site/observe";
 import { buildSiteModel } from "../../../tools/site/siteModel";
 import type { SiteInventory } from "../../../tools/site/inventory";
 import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
+import { createContextFor } from "../../support/commandContext";
 
 jest.mock("../../../tools/site/observe", () => ({ readModel: jest.fn() }));
-jest.mock("../../../tools/stack/stack", () => ({ chooseStack: () => "dev" }));
 
 /** Runs `status` for a site without gossip agents. @param checks how each node's server differs from a healthy one */
 async function runStatus(checks: Record<string, Partial<ServerStatus>>) {
@@ -33,7 +33,11 @@ async function runStatus(checks: Record<string, Partial<ServerStatus>>) {
   });
   jest.mocked(readModel).mockResolvedValue(model);
   const print = jest.spyOn(console, "log").mockImplementation();
-  const code = await status.run({ details: false, watch: false, json: false }, []);
+  const code = await status.run(
+    { details: false, watch: false, json: false },
+    [],
+    createContextFor(),
+  );
   return { code, output: stripVTControlCharacters(String(print.mock.lastCall)) };
 }
 

@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chooseAllowGit, type LockedPackages } from "../../../../tools/init/npmConfig";
+import { createContextFor } from "../../../support/commandContext";
 
 const FROM_GIT = { resolved: "git+https://git.example/lab.git#1f2e" };
 const LOCKED: LockedPackages = {
@@ -51,7 +52,7 @@ test.each([
     writeFileSync("package-lock.json", JSON.stringify({ packages: LOCKED }));
     writeFileSync("Dockerfile", "EXPOSE 8000\n");
     if (before !== undefined) writeFileSync(".npmrc", before);
-    await init.run({ yes: true }, []);
+    await init.run({ yes: true }, [], createContextFor());
     expect(readFileSync(".npmrc", "utf8")).toBe(after);
   } finally {
     process.chdir(cwd);

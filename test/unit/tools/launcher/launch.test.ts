@@ -48,6 +48,7 @@ const FILES = [
   "tools/stack/replaceUserFile.ts",
   "tools/setup/paths.ts",
   "tools/cli/table.ts",
+  "tools/cli/usageError.ts",
   "typescript.cjs",
 ];
 

@@ -12,10 +12,7 @@ import {
 } from "../../../../tools/site/inventory";
 import { findLab, requireBalancer } from "../../../../tools/site/lab";
 import { formatTable } from "../../../../tools/cli/table";
-
-jest.mock("../../../../tools/stack/state", () => ({
-  readState: () => Promise.resolve({ network: "1a2b" }),
-}));
+import { Stack } from "../../../../tools/stack/stack";
 
 /** A container as the engine lists it. */
 const info = (name: string, Labels: Record<string, string>, pinned: string, assigned = "") =>
@@ -76,7 +73,8 @@ test("a lab has the containers with its label", () => {
 });
 
 test("for a lab without an id, the error message shows the command that takes it over", async () => {
-  await expect(findLab("dev")).rejects.toThrow("take it over with: npx pulumi up --stack dev");
+  const stack = Object.assign(new Stack("dev"), { readState: async () => ({ network: "1a2b" }) });
+  await expect(findLab(stack)).rejects.toThrow("take it over with: npx pulumi up --stack dev");
 });
 
 const balancer = { containerName: "x-ha", role: "balancer", state: "running" } as LabContainer;

@@ -3,7 +3,11 @@ import { chmodSync, lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } 
 import { statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readStackConfig, writeStackConfig } from "../../../../tools/stack/stackConfig";
+import {
+  readSetting,
+  readStackConfig,
+  writeStackConfig,
+} from "../../../../tools/stack/stackConfig";
 
 let folder: string;
 let file: string;
@@ -39,6 +43,23 @@ test("a stack without a file has no settings, and gets a file with the first one
   expect(readStackConfig("acme/dev", "nodeCount", folder)).toBeUndefined();
   expect(writeStackConfig("acme/dev", "nodeCount", "3", folder)).toBeUndefined();
   expect(readFileSync(file, "utf8")).toBe('config:\n  dynamic-scaling-lab:nodeCount: "3"\n');
+});
+
+test.each([
+  ["readyTimeout", undefined, 60],
+  ["readyTimeout", "", 60],
+  ["readyTimeout", '"5"', 5],
+  ["readyTimeout", "5", 5],
+  ["readyTimeout", "soon", "soon"],
+  ["namePrefix", "7", "7"],
+  ["app", "{ secure: v1:a:b }", ""],
+  ["healthPath", "{ api: /up }", '{"api":"/up"}'],
+  ["rollback", `'{"image":"a"}'`, { image: "a" }],
+] as const)("%s: %s is read as %j, although other settings are invalid", (key, text, expected) => {
+  const lines = ["nodeCount: many", "tlsCertificate: none", "nosuch: 1"];
+  if (text !== undefined) lines.push(`${key}: ${text}`);
+  writeFileSync(file, ["config:", ...lines].join("\n  dynamic-scaling-lab:"));
+  expect(readSetting("dev", key, folder)).toEqual(expected);
 });
 
 test("a full disk leaves the settings as they were", () => {

@@ -1,0 +1,28 @@
+/** The output of `pulumi stack export`. */
+import type { RecordedResource } from "./stackState";
+
+export interface StoredResource extends RecordedResource {
+  /** False for a component, which only groups other resources. */
+  custom?: boolean;
+  /** Whether the resource was replaced, and an interrupted update has not reached its deletion. */
+  delete?: boolean;
+  inputs?: object;
+}
+
+/** An operation that an update has begun, but not finished. */
+interface PendingOperation {
+  type: string;
+  resource: StoredResource;
+}
+
+export interface StackExport {
+  resources: StoredResource[];
+  pending: PendingOperation[];
+}
+
+export function parseStackExport(text: string): StackExport {
+  const { deployment } = JSON.parse(text) as {
+    deployment?: { resources?: StoredResource[]; pending_operations?: PendingOperation[] };
+  };
+  return { resources: deployment?.resources ?? [], pending: deployment?.pending_operations ?? [] };
+}
