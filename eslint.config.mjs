@@ -53,4 +53,18 @@ export default tseslint.config(
       ],
     },
   },
+  {
+    files: ["test/e2e/**"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        ...UNCLEAR,
+        {
+          selector:
+            "MemberExpression[object.name=/^(test|describe)$/][property.name=/^(skip|only|todo)$/]",
+          message: "Use requireFromMachine, so that no test is left out unnoticed.",
+        },
+      ],
+    },
+  },
 );

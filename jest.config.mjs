@@ -1,9 +1,9 @@
 const transform = { "^.+\\.ts$": ["@swc/jest", { jsc: { target: "es2022" } }] };
 
 /** Tests on a real Docker engine. Only one run uses the engine at a time, even across checkouts. */
-const onEngine = (displayName, folder) => ({
+const onEngine = (displayName, folder, ...otherFiles) => ({
   displayName,
-  testMatch: [`<rootDir>/test/${folder}/[a-z]*.test.ts`],
+  testMatch: [`<rootDir>/test/${folder}/[a-z]*.test.ts`, ...otherFiles],
   globalSetup: "<rootDir>/test/support/prepareEngine.ts",
   transform,
 });
@@ -11,11 +11,19 @@ const onEngine = (displayName, folder) => ({
 export default {
   // This timeout only catches tests that hang.
   testTimeout: 900_000,
+  testSequencer: "<rootDir>/test/support/sequencer.mjs",
   reporters: ["default", "<rootDir>/test/support/counts.mjs"],
   projects: [
     { displayName: "unit", testMatch: ["<rootDir>/test/unit/**/[a-z]*.test.ts"], transform },
     onEngine("e2e", "e2e"),
-    // Only `npm run test:long` runs these.
-    onEngine("slow", "e2e/slow"),
+    // `npm run test:long` runs these, and the simulations with more cases.
+    onEngine(
+      "slow",
+      "e2e/slow",
+      "<rootDir>/test/unit/rollout/model.test.ts",
+      "<rootDir>/test/unit/images/ha/canary.test.ts",
+    ),
+    // These compare durations, so they run alone.
+    onEngine("benchmark", "e2e/benchmark"),
   ],
 };

@@ -27,6 +27,7 @@ import type { StepProperties } from "../../rollout/inputs";
 import { connectOriginals } from "../../rollout/originals";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { completeSetupStep } from "../../tools/setup/step";
+import { requireFromMachine } from "../support/needs";
 
 const SITE = "e2e-compose-node";
 const STEP = { balancer: `${SITE}-ha`, __labId: SITE } as StepProperties;
@@ -211,12 +212,11 @@ function supportsPreStart(): boolean {
   return spawnSync("docker", ["compose", "-p", SITE, "-f", "-", "config"], { input }).status === 0;
 }
 
-(supportsPreStart() ? test : test.skip)(
-  "a failed pre_start leaves no container behind",
-  async () => {
+if (requireFromMachine("pre-start", supportsPreStart())) {
+  test("a failed pre_start leaves no container behind", async () => {
     const node = buildNodeInputs("1", { pre_start: [{ command: ["false"] }] });
     await expect(create(node)).rejects.toThrow("pre_start");
     await connectContainers(STEP, context).remove(["s1"]);
     expect(await listContainers()).toEqual([]);
-  },
-);
+  });
+}

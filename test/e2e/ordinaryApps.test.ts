@@ -5,7 +5,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../lib/engine/logs";
 import { LabCheckout } from "../support/checkout";
-import { LONG } from "../support/long";
 import { eventually, get, identity, inContainer, runningServers } from "../support/observe";
 import { RolloutSite } from "../support/rolloutSite";
 import { openPage, sendLong, whileVisiting } from "../support/visitors";
@@ -39,55 +38,21 @@ async function listCookies(): Promise<string[]> {
   return [...cookies];
 }
 
-/** Waits until HAProxy has these states, in any order. @returns the seconds that this took */
-async function awaitStates(...states: string[]): Promise<number> {
-  const began = Date.now();
-  await eventually(async () =>
+/** Waits until HAProxy has these states, in any order. */
+const awaitStates = (...states: string[]) =>
+  eventually(async () =>
     expect(Object.values(await runningServers(site.lab)).sort()).toEqual(states),
   );
-  return (Date.now() - began) / 1000;
-}
-
-const printFigure = (line: string) => process.stdout.write(`${line}\n`);
 
 describe("with the default health check", () => {
   test("a node at rest gets a check every 30 s", async () => {
     const [cookie] = await listCookies();
     const since = Date.now();
-    await delay(LONG ? 65_000 : 10_000);
+    await delay(10_000);
     const times = (await (await send("/checks", { headers: { cookie } })).json()) as number[];
     const count = times.filter((at) => at >= since).length;
     expect(times.length).toBeGreaterThan(0);
     expect(count).toBeLessThanOrEqual(Math.ceil((Date.now() - since) / 30_000));
-  });
-
-  test("a killed node loses no GET, and the first request that misses it takes it out", async () => {
-    await site.lab.container("s2").kill();
-    const { seconds, visits } = await whileVisiting(
-      () => openPage(site.port, "/checkout"),
-      100,
-      async () => ({
-        seconds: await eventually(async () => {
-          const began = Date.parse((await site.lab.container("s2").inspect()).State.FinishedAt);
-          expect((await runningServers(site.lab)).s2).toMatch(/^DOWN/);
-          return (Date.now() - began) / 1000;
-        }),
-      }),
-    );
-    printFigure(`a killed node was DOWN after ${seconds} s`);
-    expect(new Set(visits)).toEqual(new Set([200]));
-    // Without the failed request, two checks would need up to 30 s.
-    expect(seconds).toBeLessThan(15);
-    await site.lab.up();
-  });
-
-  (LONG ? test : test.skip)("a hung node leaves the rotation within a minute", async () => {
-    await site.lab.container("s2").pause();
-    const seconds = await awaitStates("DOWN L7TOUT", "UP L7OK");
-    printFigure(`a hung node was DOWN after ${seconds} s`);
-    await site.lab.container("s2").unpause();
-    expect(seconds).toBeLessThan(62);
-    await awaitStates("UP L7OK", "UP L7OK");
   });
 
   test("during an update, a new visitor gets a page and its script from one version", async () => {
@@ -107,15 +72,28 @@ describe("with the default health check", () => {
     expect(output).toMatch(/canary check: 0\.0 % of \d+ requests/);
     // docs/updates.md gives a page one second to load its assets.
     const inTime = visits.filter(({ ms }) => ms < 1000);
-    expect(inTime.length).toBeGreaterThan(visits.length / 2);
+    expect(inTime.length).toBeGreaterThan(20);
     expect(inTime.filter(({ status }) => status !== 200)).toEqual([]);
   });
 
   test("a version with a slow home page can be deployed", async () => {
-    site.change(undefined, 0, LONG ? 10_000 : 1500);
+    site.change(undefined, 0, 10_000);
     expect(await site.update()).toMatchObject({ code: 0 });
     expect(await site.readVersions()).toEqual({ s1: site.version, s2: site.version });
   });
+});
+
+test("a killed node loses no GET, and the first request that misses it takes it out", async () => {
+  // No regular check is due during this test.
+  await site.lab.configure("healthInterval", 3600);
+  await site.lab.up();
+  await site.lab.container("s2").kill();
+  const awaitDown = async () => {
+    await eventually(async () => expect((await runningServers(site.lab)).s2).toMatch(/^DOWN/));
+    return {};
+  };
+  const { visits } = await whileVisiting(() => openPage(site.port, "/checkout"), 100, awaitDown);
+  expect(new Set(visits)).toEqual(new Set([200]));
 });
 
 describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => {

@@ -104,11 +104,24 @@ test("settings can be changed before the first start", async () => {
   await run(`npx pulumi config set httpsPort ${port}`);
 });
 
-test.each(others)("%s", async (command) => {
-  // There is a previous version only after a change.
-  if (command.includes("--replace")) appendFileSync(join(folder, "Dockerfile"), "ENV VERSION=2\n");
-  await run(fill(command));
+const rebuildAt = others.findIndex((command) => command.includes("--replace"));
+
+test.each(others.slice(0, rebuildAt))("%s", (command) => run(fill(command)));
+
+test("the manual's command rebuilds the images without the cache", async () => {
+  // This layer installs Debian's packages.
+  const readLayer = async () => {
+    const { Image } = await engine.getContainer("e2e-shop-ha").inspect();
+    return (await engine.getImage(Image).inspect()).RootFS.Layers![2];
+  };
+  const before = await readLayer();
+  // The rollback below needs a previous version.
+  appendFileSync(join(folder, "Dockerfile"), "ENV VERSION=2\n");
+  await run(others[rebuildAt]);
+  expect(await readLayer()).not.toBe(before);
 });
+
+test.each(others.slice(rebuildAt + 1))("%s", (command) => run(fill(command)));
 
 test("the application serves with its database and HTTPS, and cannot read the Pulumi state", async () => {
   const url = await output("url");

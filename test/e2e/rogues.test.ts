@@ -8,16 +8,13 @@ import { archiveOf } from "../../lib/engine/archive";
 import { callConfigurator } from "../../lib/haproxy/client";
 import { awaitReconciliation, balancerName } from "../support/balancer";
 import { LabCheckout } from "../support/checkout";
-import { addressIn, expectAgreement, pauseNode } from "../support/cluster";
-import { LONG } from "../support/long";
+import { addressIn, expectAgreement } from "../support/cluster";
 import {
   configOnDisk,
   eventually,
   inContainer,
   listRespondingNodes,
-  names,
   renderPreviewedConfig,
-  runningServers,
 } from "../support/observe";
 
 let lab: LabCheckout;
@@ -254,23 +251,4 @@ test("a setuid program does not give an application root privileges", async () =
   expect(plain.exitCode).toBe(0);
   expect(plain.stdout).not.toBe("0\n");
   expect(setuid).toEqual(plain);
-});
-
-(LONG ? test : test.skip)("a node can restart while all other nodes are paused", async () => {
-  await lab.scale(4);
-  const aliveInHa = async () =>
-    (await inContainer(lab, "ha", "serf", "members", "-status=alive"))
-      .split("\n")
-      .map((line) => line.split(" ")[0])
-      .filter(Boolean)
-      .sort();
-  for (const name of names(3)) await pauseNode(lab, name);
-  try {
-    await eventually(async () => expect(await aliveInHa()).toEqual(["ha", "s4"]));
-    await lab.container("s4").restart({ t: 10 });
-    await eventually(async () => expect((await runningServers(lab)).s4).toBe("UP L7OK"));
-  } finally {
-    for (const name of names(3)) await lab.container(name).unpause();
-  }
-  expect(await expectAgreement(lab)).toEqual(names(4));
 });

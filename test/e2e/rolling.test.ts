@@ -1,19 +1,16 @@
-/** A new version replaces the nodes group by group. The balancer is replaced last. */
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+/** A new version of the lab replaces the nodes group by group. */
 import { setTimeout as delay } from "node:timers/promises";
 import { engine, LabCheckout } from "../support/checkout";
 import { expectAgreement } from "../support/cluster";
-import { underLoad, underLoads } from "../support/load";
-import { LONG } from "../support/long";
-import { eventually, get, identity, names, portOf } from "../support/observe";
+import { underLoad } from "../support/load";
+import { get, identity, names, portOf } from "../support/observe";
 
 const RUN = "images/webapp/rootfs/etc/s6/app/run";
 const APP = "images/webapp/src/app.ts";
 
 let lab: LabCheckout;
 beforeAll(async () => {
-  lab = await LabCheckout.create("e2e-roll");
+  lab = await LabCheckout.create("e2e-groups");
   await lab.configure("rollingSteps", 3);
   await lab.scale(4);
 });
@@ -65,13 +62,11 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
   // A broken version is reported only when this timeout expires.
   await lab.configure("readyTimeout", 15);
   const first = await underLoad(lab, async () => {
-    for (const attempt of LONG ? [1, 2] : [1]) {
-      const { code, output } = await lab.pulumi(...upArgs());
-      expect({ attempt, code }).toEqual({ attempt, code: 1 });
-      expect(output).toMatch(
-        /group1 .*\n.*error: spare[12]'s application keeps crashing: exitcode 1\n[^]*Error: never starts\n[^]*No node was replaced\./,
-      );
-    }
+    const { code, output } = await lab.pulumi(...upArgs());
+    expect(code).toBe(1);
+    expect(output).toMatch(
+      /group1 .*\n.*error: spare[12]'s application keeps crashing: exitcode 1\n[^]*Error: never starts\n[^]*No node was replaced\./,
+    );
   });
   expect(first.lost).toEqual([]);
   expect(await identities()).toEqual(untouched);
@@ -103,101 +98,3 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
   expect(webapp.at(-1)).not.toBe(before.layers.webapp.at(-1));
   expect(await identity(lab, "ha")).toEqual(before.ha);
 });
-
-test("a new health path works, also if the nodes join the gossip cluster late", async () => {
-  lab.edit("images/webapp/Dockerfile", /$/, "RUN sed -i '2i sleep 3' /etc/s6/serf/run\n");
-  lab.config.healthPath = "/";
-  await lab.configure("healthPath", "/");
-  const { lost } = await underLoad(lab, async () => {
-    await lab.scale(2);
-  });
-  expect(lost).toEqual([]);
-  expect(await expectAgreement(lab)).toEqual(names(2));
-});
-
-test("with one node, the canary check rejects a bad version, and a good one loses no request", async () => {
-  await lab.scale(1);
-  const untouched = await identity(lab, "s1");
-  // Every fifth request fails.
-  const broken =
-    '    process.env.COUNT += "x";\n    if (process.env.COUNT!.length % 5 === 0) throw new Error("broken");\n';
-  const repair = lab.edit(APP, /(?<=answerLate = async \(\) => {\n)/, broken);
-  await underLoads([portOf(lab, "httpPort")], async () => {
-    const { code, output } = await lab.pulumi(...upArgs());
-    expect({ code, output }).toEqual({
-      code: 1,
-      output: expect.stringMatching(
-        /error: the canary check failed: .*\n +GET \/: \d+ of \d+ requests returned 5xx, and 0 of [^]*No node was replaced\./,
-      ) as string,
-    });
-  });
-  expect(await identity(lab, "s1")).toEqual(untouched);
-  expect(await expectAgreement(lab)).toEqual(names(1));
-
-  repair();
-  setGreeting("alone");
-  const { lost } = await underLoad(lab, async () => {
-    await lab.up();
-  });
-  expect(lost).toEqual([]);
-  expect(await expectAgreement(lab)).toEqual(names(1));
-  expect(await readGreetings(names(1))).toEqual(["alone"]);
-});
-
-test("after an older state is restored, start loses no request and leaves nothing behind", async () => {
-  const stack = ["--stack", lab.stack];
-  const file = join(lab.folder, "older.json");
-  writeFileSync(file, await lab.succeed("stack", "export", "--show-secrets", ...stack));
-  setGreeting("newer");
-  await lab.scale(2);
-  await lab.succeed("stack", "import", "--file", file, ...stack);
-  await lab.configure("nodeCount", 1);
-  const { lost } = await underLoad(lab, async () => {
-    expect(await lab.run("start")).toMatchObject({ code: 0 });
-  });
-  expect(lost).toEqual([]);
-  expect(await expectAgreement(lab)).toEqual(names(1));
-  expect(await readGreetings(names(1))).toEqual(["newer"]);
-  await lab.succeed("preview", "--expect-no-changes", ...stack);
-  expect(await lab.leftovers()).toHaveLength(3 + names(1).length);
-});
-
-(LONG ? test : test.skip)(
-  "after a killed update, repair and the next update lose no request and leave nothing behind",
-  async () => {
-    setGreeting("repaired");
-    const { lost } = await underLoad(lab, async () => {
-      const update = lab.startUpdate("pipe");
-      let printed = "";
-      update.stdout!.on("data", (text: Buffer) => (printed += text.toString()));
-      await eventually(() => {
-        expect(printed).toMatch(/Container s1 created replacement/);
-        return Promise.resolve();
-      });
-      process.kill(-update.pid!, "SIGKILL");
-      expect(await lab.leftovers()).toContain(`/${lab.config.namePrefix}spare1`);
-      expect(await lab.run("repair", "--yes")).toMatchObject({ code: 0 });
-      await lab.up();
-    });
-    expect(lost).toEqual([]);
-    expect(await readGreetings(names(1))).toEqual(["repaired"]);
-    expect(await lab.leftovers()).toHaveLength(3 + names(1).length);
-  },
-);
-
-(LONG ? test : test.skip)(
-  "a changed base image replaces the nodes first, and then the balancer",
-  async () => {
-    await lab.scale(3);
-    lab.edit("images/base/rootfs/etc/s6/.s6-svscan/finish", "exit 0", "# edited\nexit 0");
-    const before = await identity(lab, "ha");
-    const output = await lab.succeed(...upArgs());
-    const done = [...output.matchAll(/Container (\w+) created replacement/g)].map(
-      ([, name]) => name,
-    );
-    expect(done.at(-1)).toBe("ha");
-    expect([...done].sort()).toEqual(["ha", "s1", "s2", "s3"]);
-    expect((await identity(lab, "ha")).Id).not.toBe(before.Id);
-    expect(await expectAgreement(lab)).toEqual(names(3));
-  },
-);

@@ -1,9 +1,9 @@
-/** The guarantees of docs/updates.md. test/e2e/slow/rolloutFaults.test.ts injects faults into each phase. */
+/** The guarantees of docs/updates.md. test/e2e/slow/rolloutFaults.test.ts has the other paths of recovery. */
 import { connect } from "node:http2";
 import { once } from "node:events";
 import { engine, LabCheckout } from "../support/checkout";
-import { listLostApartFromOutage } from "../support/load";
-import { eventually, get } from "../support/observe";
+import { underLoad, listLostApartFromOutage } from "../support/load";
+import { runningServers, eventually, get } from "../support/observe";
 import { RolloutSite, type Fault } from "../support/rolloutSite";
 import {
   keepStream,
@@ -54,7 +54,8 @@ test("if the nodes fail after the original container has stopped, it gets its po
   const original = engine.getContainer(`${site.project}-web-1`);
   expect((await original.inspect()).HostConfig.RestartPolicy).toMatchObject({ Name: "always" });
 
-  expect(await site.update()).toEqual({ code: 0, output: expect.any(String) as string });
+  const migration = await site.update();
+  expect(migration).toEqual({ ...migration, code: 0 });
   expect((await original.inspect()).State.Running).toBe(false);
   await expectBoth(site.version);
 });
@@ -66,6 +67,8 @@ test("long requests, uploads and downloads survive an update, and streams do not
     keepStream(site.port, "websocket", streaming.signal),
   ]);
   const kinds: LongRequest[] = ["slow POST", "upload", "download", "streamed POST"];
+  // A drain that waited for a stream would outlast the test.
+  await site.lab.configure("drainTimeout", 3600);
   site.change();
   const { code, load, output, visits } = await whileVisiting(
     (turn) => sendLong(site.port, kinds[turn % kinds.length], 12),
@@ -77,8 +80,6 @@ test("long requests, uploads and downloads survive an update, and streams do not
     output: expect.not.stringContaining("cut requests") as string,
   });
   expect([...load.lost, ...visits.filter(Boolean)]).toEqual([]);
-  // A drain that waited for a stream would have lasted until `drainTimeout`.
-  expect(output).not.toMatch(/\((6\d|1\d\d)(\.\d+)?s\)/);
   expect(output).toMatch(/ended WebSockets and event streams: \d on s\d.*stopAfter/);
   for (const connections of await streams) expect(connections).toBeGreaterThan(1);
   await expectBoth(site.version);
@@ -99,17 +100,33 @@ test("if drainTimeout cuts requests, the update says how many", async () => {
 
 test("if the spare nodes die while the old nodes drain, the old nodes serve again", async () => {
   const previous = site.version;
-  const requests = [1, 2].map(() => sendLong(site.port, "slow POST", 35));
-  const killSpares = () =>
-    Promise.all(["spare1", "spare2"].map((name) => site.lab.container(name).kill()));
+  const killSpares = async () => {
+    await Promise.all(["spare1", "spare2"].map((name) => site.lab.container(name).kill()));
+    await eventually(async () => expect((await runningServers(site.lab)).s1).toBe("UP L7OK"));
+  };
   site.change();
-  const { code, load, output } = await site.updateUnderLoad({ after: DRAINING, act: killSpares });
+  const disturbance = { after: DRAINING, hold: "requests", act: killSpares } as const;
+  const { code, load, lostHeld, output } = await site.updateUnderLoad(disturbance);
   expect(output).toContain('stopped in the phase "drain". Serving now: s1, s2 (previous version).');
   expect(code).toBe(1);
   // No node accepts requests until the rollout has noticed the failure and ended the drain.
-  expect(listLostApartFromOutage(load, site.disturbedAt)).toEqual([]);
-  expect(await Promise.all(requests)).toEqual([undefined, undefined]);
+  expect(listLostApartFromOutage(load, site.disturbed.from)).toEqual([]);
+  expect(lostHeld).toEqual([]);
   await expectBoth(previous);
+});
+
+test("if Pulumi is killed while the old nodes drain, no request is lost, and start completes the rollout", async () => {
+  site.change();
+  const killPulumi = (pid: number) => process.kill(-pid, "SIGKILL");
+  const killThenStart = async () => {
+    const { lostHeld } = await site.update({ after: DRAINING, hold: "requests", act: killPulumi });
+    expect(lostHeld).toEqual([]);
+    expect(await site.lab.run("start")).toMatchObject({ code: 0 });
+  };
+  const expectedStatuses = { GET: 200, POST: 200 };
+  const { lost } = await underLoad(site.lab, killThenStart, { expectedStatuses, rate: 10 });
+  expect(lost).toEqual([]);
+  await expectBoth(site.version);
 });
 
 describe("the canary check", () => {

@@ -13,12 +13,12 @@ import { removeContainer } from "../../lib/engine/remove";
 import { sharedProxyNameOf, sharedProxyNetworkOf } from "../../hosting/sharedProxy";
 import { engine, type LabCheckout } from "../support/checkout";
 import { addressIn } from "../support/cluster";
-import { longestGap, underLoads, type LoadResult } from "../support/load";
-import { LONG } from "../support/long";
+import { listLostApartFromOutage, underLoads, type LoadResult } from "../support/load";
 import { readStateFile } from "../support/balancer";
 import { configOf, configOnDisk, eventually, inContainer, portOf } from "../support/observe";
-import { expectLossesInOneShortOutage } from "../support/release";
+import { watchBalancer } from "../support/release";
 import { createSitesOnSamePorts } from "../support/sharingSites";
+import { requireFromMachine } from "../support/needs";
 
 const PROJECT = "e2e-sharing-notes";
 /** Responds with its name, and with the request's X-Forwarded-For and Authorization headers. */
@@ -137,10 +137,11 @@ test("a second site on the same ports is refused, and the error names the comman
   expect(await blog.leftovers()).toEqual([]);
 });
 
-test("the first site has one short interruption when it starts sharing its ports", async () => {
+test("the first site has one interruption when it starts sharing its ports", async () => {
   await shop.configure("sharePorts", "true");
-  for (const load of await underHttpAndHttpsLoad(() => shop.up()))
-    expectLossesInOneShortOutage(load);
+  const update = () => underHttpAndHttpsLoad(() => shop.up());
+  const { result: loads, stoppedAt } = await watchBalancer(shop, update);
+  expect(loads.flatMap((load) => listLostApartFromOutage(load, stoppedAt))).toEqual([]);
 });
 
 test("a domain that another site uses is refused", async () => {
@@ -165,11 +166,8 @@ test("the first site loses no request while a second site is deployed and update
 
 // An engine in a virtual machine, as with Docker Desktop, hides the visitor's address.
 const engineHost = execFileSync("docker", ["info", "--format", "{{.Name}}"], { encoding: "utf8" });
-const ifLocalEngine = engineHost.trim() === hostname() ? test : test.skip;
-
-ifLocalEngine(
-  "the application sees the visitor's real address, despite a forged header",
-  async () => {
+if (requireFromMachine("local-engine", engineHost.trim() === hostname())) {
+  test("the application sees the visitor's real address, despite a forged header", async () => {
     // Docker replaces the addresses of its own networks.
     const hostInterface = Object.entries(networkInterfaces()).find(
       ([name]) => !/^(lo|docker|br-|veth)/.test(name),
@@ -179,8 +177,8 @@ ifLocalEngine(
     expect((await visit("blog.test", forged, address)).body).toBe(`new ${address}`);
     // Without sharing, these visitors have the same address.
     expect((await visit("blog.test", forged)).body).toBe(`new ${addressIn(blog, 1)}`);
-  },
-);
+  });
+}
 
 test("the owner of a closed site can also use a service that has its own host name", async () => {
   const { output } = await blog.run("close");
@@ -243,17 +241,18 @@ test("with sitePassword, visitors need a password that the application does not 
   await expectBoth("new");
 });
 
-test("if HAProxy in the shared proxy is killed, the sites are back at once, in the same container", async () => {
+test("if HAProxy in the shared proxy is killed, the sites are back after one interruption, in the same container", async () => {
   const kill = ["s6-svc", "-k", "/etc/entrance/haproxy"];
   const readStart = async () => (await engine.getContainer(sharedProxy).inspect()).State.StartedAt;
   const started = await readStart();
+  let killedAt = 0;
   const loads = await underHttpAndHttpsLoad(async () => {
+    killedAt = Date.now();
     await runInContainer(engine.getContainer(sharedProxy), kill);
     await eventually(() => expectBoth("new"));
   });
   expect(await readStart()).toBe(started);
-  if (!LONG) return;
-  for (const load of loads) expect(longestGap(load) - load.stalled).toBeLessThan(1000);
+  expect(loads.flatMap((load) => listLostApartFromOutage(load, killedAt))).toEqual([]);
 });
 
 test("status names the fix if the shared proxy is stopped or removed", async () => {

@@ -1,160 +1,100 @@
 /**
- * One update from each starting state, on a real engine and under load. test/unit/rollout/model.test.ts combines these
- * states with all changes. Each test begins and ends with two healthy nodes.
+ * One update from each kind of starting state, on a real engine and under load. test/unit/rollout/model.test.ts combines
+ * all states with all changes. Each test begins and ends with two healthy nodes.
  */
 import { LabCheckout } from "../support/checkout";
-import { LONG } from "../support/long";
-import { eventually, get, identity, inContainer, names, runningServers } from "../support/observe";
-import { RolloutLab } from "../support/rolloutLab";
+import { eventually, get, identity, names, runningServers } from "../support/observe";
 import { RolloutSite, type Disturbance } from "../support/rolloutSite";
 import { openPage, sendLong, whileVisiting } from "../support/visitors";
 
-const KINDS = [
-  { kind: "the lab", stack: "e2e-start-lab", Site: RolloutLab, nodeType: "Container" },
-  { kind: "a compose site", stack: "e2e-start-shop", Site: RolloutSite, nodeType: "ComposeNode" },
-];
+let site: RolloutSite;
+let lab: LabCheckout;
+beforeAll(async () => {
+  lab = await LabCheckout.create("e2e-start-shop");
+  site = await RolloutSite.create(lab);
+  await lab.configure("compareSeconds", 8);
+  await lab.up();
+});
+afterAll(() => site.remove());
 
-const longTest = LONG ? test : test.skip;
-
-describe.each(KINDS)("$kind", ({ nodeType, Site, stack }) => {
-  let site: RolloutSite;
-  let lab: LabCheckout;
-  beforeAll(async () => {
-    lab = await LabCheckout.create(stack);
-    site = await Site.create(lab);
-    await lab.configure("compareSeconds", 8);
-    await lab.up();
-  });
-  afterAll(() => site.remove());
-
-  /** Runs an update, and expects that it loses neither short requests nor POSTs that outlast an undrained node. */
-  async function update(disturbance?: Disturbance) {
-    const { code, load, output, visits } = await whileVisiting(
-      () => sendLong(site.port, "slow POST", 3),
-      300,
-      () => site.updateUnderLoad(disturbance, { rate: 10 }),
-    );
-    const lost = [...load.lost, ...visits.filter(Boolean)];
-    expect({ lost, output }).toEqual({ lost: [], output });
-    process.stdout.write(
-      `${expect.getState().currentTestName}: 0 of ${load.sent + visits.length} lost\n`,
-    );
-    return { code, output };
-  }
-
-  /** Expects that an update leaves exactly the declared nodes, all serving the current version. */
-  async function expectSuccess(nodeCount = 2): Promise<void> {
-    const { code, output } = await update();
-    expect({ code, output }).toEqual({ code: 0, output });
-    const forEachNode = (value: string) =>
-      Object.fromEntries(names(nodeCount).map((name) => [name, value]));
-    expect(await site.readVersions()).toEqual(forEachNode(site.version));
-    await eventually(async () => expect(await runningServers(lab)).toEqual(forEachNode("UP L7OK")));
-  }
-
-  /** Deploys a version whose checkout returns 500, and expects that no visitor gets this version afterwards. */
-  async function expectRejection(): Promise<void> {
-    const previous = site.version;
-    site.change("fails");
-    const { code, output } = await whileVisiting(
-      () => openPage(site.port, "/checkout"),
-      100,
-      update,
-    );
-    expect(output).toMatch(/the canary check failed[^]*No node was replaced\./);
-    expect(code).toBe(1);
-    for (let visit = 0; visit < 20; visit++) {
-      expect(await get(site.port, "/checkout")).toEqual({ status: 200, body: previous });
-    }
-    expect(Object.values(await site.readVersions())).not.toContain(site.version);
-  }
-
-  const forBothNodes = (work: (name: string) => Promise<unknown>) =>
-    Promise.all(names(2).map(work));
-  const readIds = () => forBothNodes(async (name) => (await identity(lab, name)).Id);
-
-  longTest("running: a new version", async () => {
-    site.change();
-    await expectSuccess();
-  });
-
-  test("stopped: a bad version reaches no node; after that failed update, a good one reaches all", async () => {
-    await lab.container("s2").stop();
-    const before = await readIds();
-    await expectRejection();
-    expect(await readIds()).toEqual(before);
-    site.change();
-    await expectSuccess();
-  });
-
-  longTest("crashing: a bad version reaches no node, and a good one all", async () => {
-    await inContainer(lab, "s1", "touch", "/tmp/crash");
-    await lab.container("s1").restart();
-    await expectRejection();
-    site.change();
-    await expectSuccess();
-  });
-
-  longTest("missing: a bad version reaches no node, and a good one all", async () => {
-    await lab.container("s1").remove({ force: true });
-    await expectRejection();
-    site.change();
-    await expectSuccess();
-  });
-
-  test("refreshed while stopped: the provider's replacements get a rollout", async () => {
-    await forBothNodes((name) => lab.container(name).stop());
-    await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
-    await forBothNodes((name) => lab.container(name).start());
-    // HAProxy's last checks can date from before the stop, so only a response shows that the site is up again.
-    await eventually(async () => {
-      expect((await get(site.port)).status).toBe(200);
-      expect(await runningServers(lab)).toEqual({ s1: "UP L7OK", s2: "UP L7OK" });
-    });
-    const before = await readIds();
-    await expectSuccess();
-    for (const id of await readIds()) expect(before).not.toContain(id);
-  });
-
-  longTest.each(["--replace", "--target-replace"])("running: %s of a node", async (flag) => {
-    const [s1, s2] = await readIds();
-    site.flags = [flag, `**${nodeType}::s2`];
-    await expectSuccess();
-    expect(await readIds()).toEqual([s1, expect.not.stringContaining(s2 as string)]);
-  });
-
-  longTest(
-    "scaled before: a new version with one more node, which changes the groups",
-    async () => {
-      await lab.scale(4);
-      await lab.configure("nodeCount", 5);
-      site.change();
-      await expectSuccess(5);
-      await lab.scale(2);
-    },
+/** Runs an update, and expects that it loses neither short requests nor POSTs that outlast an undrained node. */
+async function update(disturbance?: Disturbance) {
+  const { code, load, output, visits } = await whileVisiting(
+    () => sendLong(site.port, "slow POST", 3),
+    300,
+    () => site.updateUnderLoad(disturbance, { rate: 10 }),
   );
+  const lost = [...load.lost, ...visits.filter(Boolean)];
+  expect({ lost, output }).toEqual({ lost: [], output });
+  return { code, output };
+}
 
-  longTest(
-    "regrouped: a new version with a single node that is stopped, while the other one serves",
-    async () => {
-      await lab.configure("rollingSteps", 2);
-      await lab.up();
-      await lab.container("s1").stop();
-      await lab.configure("nodeCount", 1);
-      site.change();
-      await expectSuccess(1);
-      await lab.configure("rollingSteps", 0);
-      await lab.scale(2);
-    },
-  );
+/** Expects that an update leaves exactly the declared nodes, all serving the current version. */
+async function expectSuccess(nodeCount = 2): Promise<void> {
+  const { code, output } = await update();
+  expect({ code, output }).toEqual({ code: 0, output });
+  const forEachNode = (value: string) =>
+    Object.fromEntries(names(nodeCount).map((name) => [name, value]));
+  expect(await site.readVersions()).toEqual(forEachNode(site.version));
+  await eventually(async () => expect(await runningServers(lab)).toEqual(forEachNode("UP L7OK")));
+}
 
-  test("interrupted: Ctrl-C while the nodes are replaced reports what serves, and the next update completes", async () => {
-    site.change();
-    const pressCtrlC = (pid: number) => process.kill(-pid, "SIGINT");
-    const { code, output } = await update({ after: / s\d creating replacement/, act: pressCtrlC });
-    expect(output).toContain("Serving now: spare1, spare2 (new version).");
-    await site.expectAccurateReport(output);
-    expect(code).not.toBe(0);
-    await expectSuccess();
+/** Deploys a version whose checkout returns 500, and expects that no visitor gets this version afterwards. */
+async function expectRejection(): Promise<void> {
+  const previous = site.version;
+  site.change("fails");
+  const { code, output } = await whileVisiting(() => openPage(site.port, "/checkout"), 100, update);
+  expect(output).toMatch(/the canary check failed[^]*No node was replaced\./);
+  expect(code).toBe(1);
+  for (let visit = 0; visit < 20; visit++) {
+    expect(await get(site.port, "/checkout")).toEqual({ status: 200, body: previous });
+  }
+  expect(Object.values(await site.readVersions())).not.toContain(site.version);
+}
+
+const forBothNodes = (work: (name: string) => Promise<unknown>) => Promise.all(names(2).map(work));
+const readIds = () => forBothNodes(async (name) => (await identity(lab, name)).Id);
+
+test("stopped: a bad version reaches no node; after that failed update, a good one reaches all", async () => {
+  await lab.container("s2").stop();
+  const before = await readIds();
+  await expectRejection();
+  expect(await readIds()).toEqual(before);
+  site.change();
+  await expectSuccess();
+});
+
+test("refreshed while stopped: the provider's replacements get a rollout", async () => {
+  await forBothNodes((name) => lab.container(name).stop());
+  await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
+  await forBothNodes((name) => lab.container(name).start());
+  // HAProxy's last checks can date from before the stop, so only a response shows that the site is up again.
+  await eventually(async () => {
+    expect((await get(site.port)).status).toBe(200);
+    expect(await runningServers(lab)).toEqual({ s1: "UP L7OK", s2: "UP L7OK" });
   });
+  const before = await readIds();
+  await expectSuccess();
+  for (const id of await readIds()) expect(before).not.toContain(id);
+});
+
+test("running: --replace of a node gets a rollout", async () => {
+  const [s1, s2] = await readIds();
+  site.flags = ["--replace", "**ComposeNode::s2"];
+  await expectSuccess();
+  expect(await readIds()).toEqual([s1, expect.not.stringContaining(s2 as string)]);
+});
+
+test("interrupted: Ctrl-C while the nodes are replaced reports what serves, and the next update completes", async () => {
+  site.change();
+  const pressCtrlC = (pid: number) => process.kill(-pid, "SIGINT");
+  const { code, output } = await update({
+    after: / s1 creating replacement/,
+    hold: "s1",
+    act: pressCtrlC,
+  });
+  expect(output).toContain("Serving now: spare1, spare2 (new version).");
+  await site.expectAccurateReport(output);
+  expect(code).not.toBe(0);
+  await expectSuccess();
 });

@@ -7,7 +7,6 @@ import { buildSync } from "esbuild";
 import { archiveOf } from "../../lib/engine/archive";
 import { LabCheckout } from "../support/checkout";
 import { call, EXCHANGES } from "../support/exchanges";
-import { LONG } from "../support/long";
 import {
   runHaproxyCommand,
   eventually,
@@ -20,7 +19,7 @@ import {
 
 let lab: LabCheckout;
 beforeAll(async () => {
-  lab = await LabCheckout.create("e2e-traffic");
+  lab = await LabCheckout.create("e2e-exchanges");
   await lab.scale(3);
   await installPlainApp(...names(3));
 });
@@ -155,8 +154,7 @@ test("while no application runs, visitors get the default or a custom outage pag
 test("a burst of requests loses none", async () => {
   const burst = () =>
     get(portOf(lab, "httpPort")).catch((error: Error) => ({ status: error.message }));
-  // While other tests run, a larger burst can overload the machine for longer than HAProxy's connect timeout.
-  const responses = await Promise.all(Array.from({ length: LONG ? 1500 : 300 }, burst));
+  const responses = await Promise.all(Array.from({ length: 300 }, burst));
   expect(responses.filter(({ status }) => status !== 200)).toEqual([]);
 });
 
@@ -181,40 +179,37 @@ test("every exchange has the same result, directly and through the balancer", as
   await setOthers("ready");
 });
 
-(LONG ? test : test.skip)(
-  "an update with a reload and fewer nodes loses no request of idle or slow clients",
-  async () => {
-    await lab.scale(5);
-    await installPlainApp(...names(5));
-    const port = portOf(lab, "httpPort");
-    const lost: string[] = [];
-    let isOver = false;
+test("an update with a reload and fewer nodes loses no request of idle or slow clients", async () => {
+  await lab.scale(5);
+  await installPlainApp(...names(5));
+  const port = portOf(lab, "httpPort");
+  const lost: string[] = [];
+  let isOver = false;
 
-    /** A client with one connection, which is idle most of the time. */
-    async function visit(method: string): Promise<number> {
-      const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-      let sent = 0;
-      for (; !isOver; sent++) {
-        const result = await call(port, "/", { agent, method });
-        if (!isSuccess(result)) lost.push(`${method}: ${JSON.stringify(result)}`);
-        await delay(4000);
-      }
-      agent.destroy();
-      return sent;
+  /** A client with one connection, which is idle most of the time. */
+  async function visit(method: string): Promise<number> {
+    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    let sent = 0;
+    for (; !isOver; sent++) {
+      const result = await call(port, "/", { agent, method });
+      if (!isSuccess(result)) lost.push(`${method}: ${JSON.stringify(result)}`);
+      await delay(4000);
     }
-    const clients = Array.from({ length: 100 }, (_, i) => visit(i % 2 ? "GET" : "POST"));
-    const slow = Array.from({ length: 20 }, () => call(port, "/slow?ms=40000"));
-    await delay(1000);
+    agent.destroy();
+    return sent;
+  }
+  const clients = Array.from({ length: 100 }, (_, i) => visit(i % 2 ? "GET" : "POST"));
+  const slow = Array.from({ length: 20 }, () => call(port, "/slow?ms=40000"));
+  await delay(1000);
 
-    await lab.configure("serverTimeout", 500_000);
-    await lab.scale(1);
-    await delay(5000);
-    isOver = true;
-    const sent = (await Promise.all(clients)).reduce((sum, count) => sum + count);
-    const slowLost = (await Promise.all(slow)).filter((result) => !isSuccess(result));
-    expect({ lost, slowLost }).toEqual({ lost: [], slowLost: [] });
-    expect(sent).toBeGreaterThan(500);
-  },
-);
+  await lab.configure("serverTimeout", 500_000);
+  await lab.scale(1);
+  await delay(5000);
+  isOver = true;
+  const sent = (await Promise.all(clients)).reduce((sum, count) => sum + count);
+  const slowLost = (await Promise.all(slow)).filter((result) => !isSuccess(result));
+  expect({ lost, slowLost }).toEqual({ lost: [], slowLost: [] });
+  expect(sent).toBeGreaterThan(500);
+});
 
 const isSuccess = (result: unknown) => (result as { status?: number }).status === 200;

@@ -1,9 +1,14 @@
-/** Upgrades a site from the last release to this version. test/e2e/slow/releases.test.ts covers all releases. */
+/** Upgrades from the latest and the oldest release, each with its own packages. */
 import { createTestCertificate } from "../support/certificate";
 import { LabCheckout } from "../support/checkout";
 import { compareInterface, listPaths } from "../support/interface";
 import { get, listRespondingNodes, portOf } from "../support/observe";
-import { asReleased, expectNoLossUnlessBalancerReplaced, RELEASES } from "../support/release";
+import {
+  findOldestRelease,
+  asReleased,
+  expectNoLossUnlessBalancerReplaced,
+  RELEASES,
+} from "../support/release";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -44,4 +49,22 @@ test("the stack outputs and `status --json` keep their released fields", async (
   const list = (kind: string, text: string) =>
     listPaths(JSON.parse(text)).map((path) => `${kind} ${path}`);
   compareInterface(["output", "status"], [...list("output", outputs), ...list("status", output)]);
+});
+
+test("this version takes over a lab of the oldest release, including a manually added node", async () => {
+  const old = await LabCheckout.create("e2e-oldest");
+  try {
+    const released = asReleased(old, findOldestRelease());
+    await old.configure("centralLogs", "true");
+    await old.configure("statsPassword", "of a test");
+    await released.up();
+    expect(await released.run("node", "add", "s9")).toMatchObject({ code: 0 });
+    const url = await old.output("url");
+    await expectNoLossUnlessBalancerReplaced(old, () => old.up());
+    expect(await old.output("url")).toBe(url);
+    expect(await listRespondingNodes(old, 3)).toEqual(["s1", "s2", "s9"]);
+    expect((await get(portOf(old, "statsPort"))).status).toBe(401);
+  } finally {
+    await old.remove();
+  }
 });

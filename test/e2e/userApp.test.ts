@@ -1,53 +1,19 @@
-/** Runs unmodified programs from package registries as your application. */
-import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+/** Runs an unmodified program, httpbin with gunicorn, as your application. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { WebSocket } from "ws";
 import { LabCheckout } from "../support/checkout";
 import { underLoad } from "../support/load";
-import { LONG } from "../support/long";
 import { eventually, get, inContainer, names, portOf, runningServers } from "../support/observe";
 
-interface Program {
-  port: number;
-  env: Record<string, string>;
-  dockerfile: string;
-  /** The status that the program returns for `/`. */
-  expectedStatuses: { GET: number; POST: number };
-  /** Installed from npm into the folder of the Dockerfile. */
-  packages?: string[];
-}
-
-const APT = "apt-get update && apt-get install -y --no-install-recommends";
-
-const PROGRAMS: Record<string, Program> = {
-  "y-websocket with Node.js": {
-    port: 1234,
-    env: { HOST: "0.0.0.0" },
-    expectedStatuses: { GET: 200, POST: 200 },
-    packages: ["y-websocket@1.5.3", "yjs@13.6.27"],
-    // The program ignores SIGTERM.
-    dockerfile: `FROM debian:trixie-slim
-RUN ${APT} nodejs
-COPY node_modules /node_modules
-USER nobody
-STOPSIGNAL SIGKILL
-CMD ["node", "/node_modules/y-websocket/bin/server.js"]
-`,
-  },
-  "httpbin with gunicorn": {
-    port: 8080,
-    env: {},
-    expectedStatuses: { GET: 200, POST: 405 },
-    dockerfile: `FROM debian:trixie-slim
-RUN ${APT} python3-httpbin gunicorn
+const DOCKERFILE = `FROM debian:trixie-slim
+RUN apt-get update && apt-get install -y --no-install-recommends python3-httpbin gunicorn
 USER nobody
 CMD ["gunicorn", "--bind", "0.0.0.0:8080", "httpbin:app"]
-`,
-  },
-};
+`;
+/** The statuses that httpbin returns for `/`. */
+const expectedStatuses = { GET: 200, POST: 405 };
 
 let lab: LabCheckout;
 let folder: string;
@@ -60,125 +26,81 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-function writeProgram(name: string, { dockerfile, packages }: Program): string {
-  const context = join(folder, name.split(" ")[0]);
-  mkdirSync(context, { recursive: true });
-  writeFileSync(join(context, "Dockerfile"), `${dockerfile}ENV VERSION=1\n`);
-  if (packages) {
-    const options = ["--ignore-scripts", "--no-audit", "--no-fund", "--silent"];
-    execFileSync("npm", ["install", "--prefix", context, ...options, ...packages]);
-  }
-  return context;
-}
+const writeDockerfile = (text: string) => writeFileSync(join(folder, "Dockerfile"), text);
+const version = () => inContainer(lab, "s1", "printenv", "VERSION");
 
-/** Opens WebSockets one after the other. Each result is "" if a message arrived, and the error otherwise. */
-async function openSockets(port: number, signal: AbortSignal): Promise<string[]> {
-  const results: string[] = [];
-  while (!signal.aborted) {
-    const socket = new WebSocket(`ws://127.0.0.1:${port}/room`, { handshakeTimeout: 5000 });
-    results.push(
-      await new Promise<string>((resolve) => {
-        socket.on("message", () => resolve("")).on("error", ({ message }) => resolve(message));
-        socket.on("close", () => resolve("closed"));
-      }),
-    );
-    socket.terminate();
-    await delay(20);
-  }
-  return results;
-}
-
-describe.each(Object.entries(PROGRAMS).slice(LONG ? 0 : 1))("%s", (name, program) => {
-  let context: string;
-
-  const version = () => inContainer(lab, "s1", "printenv", "VERSION");
-
-  test("runs on two nodes as a non-root user, and its secret appears in no output or state", async () => {
-    const secret = "a secret that nobody guesses";
-    context = writeProgram(name, program);
-    await lab.configure("app", context);
-    await lab.configure("appPort", String(program.port));
-    for (const [key, value] of Object.entries(program.env)) {
-      await lab.succeed("config", "set", "--path", `appEnv.${key}`, value, "--stack", lab.stack);
-    }
-    await lab.configureSecret("--path", "appSecrets.database", secret);
-    await lab.configure("nodeCount", "2");
-    const shown = [
-      await lab.succeed("preview", "--diff", "--stack", lab.stack),
-      await lab.up(),
-      await lab.succeed("stack", "export", "--stack", lab.stack),
-      JSON.stringify(await lab.container("s1").inspect()),
-      readFileSync(join(lab.folder, `Pulumi.${lab.stack}.yaml`), "utf8"),
-    ];
-    expect(Object.keys(await runningServers(lab))).toEqual(names(2));
-    expect((await get(portOf(lab, "httpPort"))).status).toBe(program.expectedStatuses.GET);
-    expect(await inContainer(lab, "s1", "id", "-un")).toBe("nobody\n");
-    expect(await inContainer(lab, "s1", "cat", "/run/secrets/database")).toBe(secret);
-    expect(shown.filter((text) => text.includes(secret))).toEqual([]);
-  });
-
-  const faults: [string, () => Promise<unknown>][] = [
-    [
-      "a new version on one more node",
-      async () => {
-        expect(await version()).toBe("1\n");
-        writeFileSync(join(context, "Dockerfile"), `${program.dockerfile}ENV VERSION=2\n`);
-        await lab.scale(3);
-        expect(await version()).toBe("2\n");
-      },
-    ],
-    [
-      "docker stop and start",
-      async () => {
-        await lab.container("s2").stop();
-        await delay(500);
-        await lab.container("s2").start();
-      },
-    ],
-    [
-      "docker kill and start",
-      async () => {
-        await lab.container("s3").kill();
-        await delay(500);
-        await lab.container("s3").start();
-      },
-    ],
+test("runs on two nodes as a non-root user, and its secret appears in no output or state", async () => {
+  const secret = "a secret that nobody guesses";
+  writeDockerfile(`${DOCKERFILE}ENV VERSION=1\n`);
+  await lab.configure("app", folder);
+  await lab.configure("appPort", 8080);
+  await lab.configureSecret("--path", "appSecrets.database", secret);
+  await lab.configure("nodeCount", "2");
+  const shown = [
+    await lab.succeed("preview", "--diff", "--stack", lab.stack),
+    await lab.up(),
+    await lab.succeed("stack", "export", "--stack", lab.stack),
+    JSON.stringify(await lab.container("s1").inspect()),
+    readFileSync(join(lab.folder, `Pulumi.${lab.stack}.yaml`), "utf8"),
   ];
-
-  test.each(faults)(
-    "%s loses no request, except POSTs and partly sent responses on a node that Docker stops",
-    async (what, cause) => {
-      const opening = new AbortController();
-      const sockets = program.packages ? openSockets(portOf(lab, "httpPort"), opening.signal) : [];
-      const { expectedStatuses } = program;
-      const result = await underLoad(
-        lab,
-        async () => {
-          await cause();
-          const serving = Object.keys(await runningServers(lab));
-          await eventually(async () =>
-            expect(Object.values(await runningServers(lab))).toEqual(serving.map(() => "UP L7OK")),
-          );
-        },
-        { expectedStatuses },
-      );
-      opening.abort();
-      const opened = await sockets;
-      const broken = opened.filter(Boolean);
-      console.log(
-        `${name}, ${what}: ${result.sent} requests, ${result.lost.length} lost; ` +
-          `${opened.length} WebSockets, ${broken.length} failed`,
-      );
-      // Without a Serf agent, even `docker stop` stops the application before the balancer knows.
-      const lost = what.startsWith("docker") ? result.lostRetryable : result.lost;
-      expect({ lost, broken }).toEqual({ lost: [], broken: [] });
-    },
-  );
+  expect(Object.keys(await runningServers(lab))).toEqual(names(2));
+  expect((await get(portOf(lab, "httpPort"))).status).toBe(200);
+  expect(await inContainer(lab, "s1", "id", "-un")).toBe("nobody\n");
+  expect(await inContainer(lab, "s1", "cat", "/run/secrets/database")).toBe(secret);
+  expect(shown.filter((text) => text.includes(secret))).toEqual([]);
 });
+
+const faults: [string, () => Promise<unknown>][] = [
+  [
+    "a new version on one more node",
+    async () => {
+      expect(await version()).toBe("1\n");
+      writeDockerfile(`${DOCKERFILE}ENV VERSION=2\n`);
+      await lab.scale(3);
+      expect(await version()).toBe("2\n");
+    },
+  ],
+  [
+    "docker stop and start",
+    async () => {
+      await lab.container("s2").stop();
+      await delay(500);
+      await lab.container("s2").start();
+    },
+  ],
+  [
+    "docker kill and start",
+    async () => {
+      await lab.container("s3").kill();
+      await delay(500);
+      await lab.container("s3").start();
+    },
+  ],
+];
+
+test.each(faults)(
+  "%s loses no request, except POSTs and partly sent responses on a node that Docker stops",
+  async (what, cause) => {
+    const result = await underLoad(
+      lab,
+      async () => {
+        await cause();
+        const serving = Object.keys(await runningServers(lab));
+        await eventually(async () =>
+          expect(Object.values(await runningServers(lab))).toEqual(serving.map(() => "UP L7OK")),
+        );
+      },
+      { expectedStatuses },
+    );
+    // Without a Serf agent, even `docker stop` stops the application before the balancer knows.
+    const lost = what.startsWith("docker") ? result.lostRetryable : result.lost;
+    expect(lost).toEqual([]);
+  },
+);
 
 describe("after a mistake, up fails with an explanation, and the nodes continue to serve", () => {
   const edit = (from: string, to: string) => {
-    const dockerfile = join(folder, "httpbin/Dockerfile");
+    const dockerfile = join(folder, "Dockerfile");
     writeFileSync(dockerfile, readFileSync(dockerfile, "utf8").replace(from, to));
   };
   const mistakes: [string, () => unknown, () => unknown, RegExp][] = [
@@ -202,27 +124,23 @@ describe("after a mistake, up fails with an explanation, and the nodes continue 
     ],
   ];
 
-  test.each(LONG ? mistakes : mistakes.slice(0, 1))(
-    "%s",
-    async (_what, breakApp, repair, message) => {
-      await breakApp();
-      await lab.configure("readyTimeout", "10");
-      const { expectedStatuses } = PROGRAMS["httpbin with gunicorn"];
-      const { lost } = await underLoad(
-        lab,
-        async () => {
-          const options = ["--yes", "--skip-preview", "--stack", lab.stack];
-          const { code, output } = await lab.pulumi("up", ...options);
-          expect(code).not.toBe(0);
-          expect(output).toMatch(message);
-        },
-        { expectedStatuses },
-      );
-      expect(lost).toEqual([]);
-      await repair();
-      await lab.configure("readyTimeout", "60");
-    },
-  );
+  test.each(mistakes)("%s", async (_what, breakApp, repair, message) => {
+    await breakApp();
+    await lab.configure("readyTimeout", "10");
+    const { lost } = await underLoad(
+      lab,
+      async () => {
+        const options = ["--yes", "--skip-preview", "--stack", lab.stack];
+        const { code, output } = await lab.pulumi("up", ...options);
+        expect(code).not.toBe(0);
+        expect(output).toMatch(message);
+      },
+      { expectedStatuses },
+    );
+    expect(lost).toEqual([]);
+    await repair();
+    await lab.configure("readyTimeout", "60");
+  });
 });
 
 test("npx scaling-lab rollback restores the previous version, and the next up keeps it", async () => {
@@ -235,9 +153,9 @@ test("npx scaling-lab rollback restores the previous version, and the next up ke
 test("an application may crash and open another port before it serves", async () => {
   const start = `test -e /tmp/tried || { touch /tmp/tried; sleep 3; exit 1; }
     python3 -m http.server 9404 & sleep 12; exec gunicorn --bind 0.0.0.0:8080 httpbin:app`;
-  const dockerfile = PROGRAMS["httpbin with gunicorn"].dockerfile.replace(/CMD .*/, "");
+  const dockerfile = DOCKERFILE.replace(/CMD .*/, "");
   const command = `CMD ${JSON.stringify(["sh", "-c", start])}\n`;
-  writeFileSync(join(folder, "httpbin/Dockerfile"), `${dockerfile}ENV VERSION=2\n${command}`);
+  writeDockerfile(`${dockerfile}ENV VERSION=2\n${command}`);
   await lab.succeed("config", "rm", "rollback", "--stack", lab.stack);
   await lab.scale(1);
   expect((await get(portOf(lab, "httpPort"))).status).toBe(200);

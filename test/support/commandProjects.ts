@@ -8,7 +8,7 @@ import { BASE_IMAGE } from "../../lib/engine/image";
 import type { Kind } from "../../tools/cli/scope";
 import { listMachines } from "../../workshop/machines/project";
 import { engine, LabCheckout, removeObjects, type LabHost } from "./checkout";
-import { expectNoMachines, onSwarm, portOf, runMachines } from "./machines";
+import { removeMachines, expectNoMachines, onSwarm, portOf, runMachines } from "./machines";
 import { declareOther, withOtherProvider } from "./otherProvider";
 import { userEnvironment } from "./userEnvironment";
 import { UserProject } from "./userProject";
@@ -126,9 +126,6 @@ async function createCompose(): Promise<Project> {
 
 async function createSwarm(): Promise<Project> {
   await expectNoMachines();
-  const removeMachines = async () => {
-    await runMachines([], "down");
-  };
   try {
     await runMachines([], "1");
     const machines = await listMachines();

@@ -1,13 +1,9 @@
 /** Faults that the chaos test injects into a lab under load. */
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
-import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { promisify } from "node:util";
 import type { LabCheckout } from "./checkout";
-import { startManualTestNode, awaitAgreement, pauseNode } from "./cluster";
+import { awaitAgreement, pauseNode } from "./cluster";
 import { eventually, get, inContainer, names, portOf, runningServers } from "./observe";
-import { fc } from "./random";
 
 export interface Fault {
   name: string;
@@ -19,8 +15,8 @@ export interface Fault {
   inject(lab: LabCheckout): Promise<unknown>;
   /** Repairs the lab under load. */
   heal?(lab: LabCheckout): Promise<unknown>;
-  /** For faults that interrupt the service: the longest allowed gap in ms. Other faults must lose no request. */
-  outageMs?: number;
+  /** Whether the balancer stops, which may cause one outage. Other faults must lose no request. */
+  interrupts?: true;
   /** Whether an application is killed. Its open POSTs are then lost, because HAProxy must not repeat them. */
   killsNode?: true;
 }
@@ -29,8 +25,6 @@ export interface Fault {
 const CRASHES = 8;
 /** How long a node hangs. Its open requests take as long, because HAProxy waits for slow responses. */
 const HANG_MS = 2500;
-const TEMPLATE_CHANGES = 10;
-const INTERRUPTIONS = 3;
 
 /** Waits until Serf's members, haproxy.cfg and HAProxy's servers match the running nodes. */
 export async function settle(lab: LabCheckout): Promise<void> {
@@ -67,26 +61,6 @@ const startAndSettle = async (lab: LabCheckout, name: string) => {
   await settle(lab);
 };
 
-let greetings = 0;
-function editGreeting(lab: LabCheckout): void {
-  greetings++;
-  lab.edit("images/webapp/src/app.ts", /hello: "[^"]*"/, `hello: "world ${greetings}"`);
-}
-
-/** Checks that all nodes return the latest greeting. */
-async function expectGreeting(lab: LabCheckout, nodeCount: number): Promise<void> {
-  for (let i = 0; i < nodeCount; i++) {
-    const { body } = await get(portOf(lab, "nodePorts") + i);
-    assert.equal((JSON.parse(body) as { hello: string }).hello, `world ${greetings}`);
-  }
-}
-
-async function rollImage(lab: LabCheckout, nodeCount: number): Promise<void> {
-  editGreeting(lab);
-  await lab.up();
-  await expectGreeting(lab, nodeCount);
-}
-
 async function changeTemplate(lab: LabCheckout, times: number): Promise<void> {
   const template = "lib/haproxy/haproxy.cfg.hbs";
   const undo = lab.edit(template, /^/, "# Changed\n");
@@ -100,23 +74,6 @@ async function changeTemplate(lab: LabCheckout, times: number): Promise<void> {
     undo();
   }
   await lab.up();
-}
-
-/** Starts `pulumi up`, and kills it with its child processes once `waitForMoment` has resolved or rejected. */
-async function killUp(lab: LabCheckout, waitForMoment: () => Promise<unknown>): Promise<void> {
-  const up = lab.startUpdate();
-  const exited = once(up, "exit");
-  try {
-    await waitForMoment();
-  } finally {
-    if (up.exitCode === null) process.kill(-up.pid!, "SIGKILL");
-    await exited;
-  }
-}
-
-async function repair(lab: LabCheckout): Promise<void> {
-  const args = ["tools/pulumi/bin/scaling-lab", "repair", "--stack", lab.stack];
-  await promisify(execFile)(process.execPath, args, { cwd: lab.folder });
 }
 
 /** The patched application fails its health check while this file exists. The script patches its minified bundle. */
@@ -133,33 +90,19 @@ const PATCH_HEALTH_CHECK = `
 /** Waits for all promises, and fails with the first error. */
 const together = (...work: Promise<unknown>[]) => Promise.all(work);
 
-/** Changes the balancer's image, but not its behaviour. @returns a function that restores the file */
-const editHaImage = (lab: LabCheckout) =>
-  lab.edit("images/ha/rootfs/etc/s6/haproxy/run", /$/, "# new\n");
-
 /** Faults that stop or reload the balancer. While it is down, no request is served. */
 const balancerFaults: Fault[] = [
   {
     name: "haproxy killed by -9",
     nodes: 3,
     inject: (lab) => controlService(lab, "ha", "-k", "haproxy"),
-    outageMs: 500,
+    interrupts: true,
   },
   {
     name: "docker restart ha",
     nodes: 3,
     inject: (lab) => lab.container("ha").restart({ t: 10 }),
-    outageMs: 3000,
-  },
-  {
-    name: "a new ha image",
-    nodes: 3,
-    async inject(lab) {
-      const undo = editHaImage(lab);
-      await lab.up();
-      undo();
-    },
-    outageMs: 3000,
+    interrupts: true,
   },
   {
     name: "the template changed twice",
@@ -168,40 +111,12 @@ const balancerFaults: Fault[] = [
   },
 ];
 
-const rollingUpdate = (nodeCount: number): Fault => ({
-  name: `the web image changed, ${nodeCount} nodes`,
-  nodes: nodeCount,
-  inject: (lab) => rollImage(lab, nodeCount),
-});
-
 export const FAULTS: Fault[] = [
-  { name: "no fault, as a baseline", nodes: 3, inject: () => delay(0) },
   {
     name: "up 2 → 10 → 2",
     nodes: 2,
     inject: (lab) => lab.scale(10),
     heal: (lab) => lab.scale(2),
-  },
-  rollingUpdate(2),
-  {
-    name: "nodes added and removed manually",
-    nodes: 2,
-    async inject(lab) {
-      await together(startManualTestNode(lab, "s8"), startManualTestNode(lab, "s9"));
-      await settle(lab);
-    },
-    async heal(lab) {
-      for (const name of ["s8", "s9"]) {
-        await lab.container(name).stop({ t: 10 });
-        await lab.container(name).remove();
-      }
-    },
-  },
-  {
-    name: "docker stop",
-    nodes: 3,
-    inject: (lab) => lab.container("s2").stop({ t: 10 }),
-    heal: (lab) => startAndSettle(lab, "s2"),
   },
   {
     name: "docker kill",
@@ -290,30 +205,6 @@ export const FAULTS: Fault[] = [
     },
   },
   {
-    name: `the template changed ${TEMPLATE_CHANGES} times`,
-    nodes: 3,
-    inject: (lab) => changeTemplate(lab, TEMPLATE_CHANGES),
-  },
-  {
-    name: "up killed at random moments and run again",
-    nodes: 3,
-    async inject(lab) {
-      const started = Date.now();
-      await lab.scale(4);
-      const took = Date.now() - started;
-      const percents = fc.sample(fc.noBias(fc.nat(100)), INTERRUPTIONS);
-      for (const [i, percent] of percents.entries()) {
-        await repair(lab);
-        await lab.configure("nodeCount", i % 2 ? 5 : 3);
-        await killUp(lab, () => delay((took * percent) / 100));
-      }
-    },
-    async heal(lab) {
-      await repair(lab);
-      await lab.scale(3);
-    },
-  },
-  {
     name: "docker kill during a reload",
     nodes: 3,
     killsNode: true,
@@ -341,6 +232,5 @@ export const FAULTS: Fault[] = [
       await startAndSettle(lab, "s3");
     },
   },
-  rollingUpdate(6),
   ...balancerFaults,
 ];

@@ -26,6 +26,7 @@ const MAX_LOAD_MS = 600_000;
 const MIN_CONNECTIONS = 20;
 /** The work starts when each shape has sent this number of GETs. */
 const WARM_UP_GETS = 30;
+const CLOSING_GETS = 3;
 
 export interface LoadLimits {
   /** A request is lost if its response is not complete this long after the request was due. */
@@ -70,8 +71,6 @@ export interface LoadResult {
   sent: number;
   /** One line with the reason for each lost request. */
   lost: string[];
-  /** Like `lost`, but without the POSTs. */
-  lostGets: string[];
   /** For tests that kill a node: like `lost`, but without the requests that HAProxy cannot retry. */
   lostRetryable: string[];
 }
@@ -152,7 +151,9 @@ export async function underLoads(
     };
     await waitForGets(WARM_UP_GETS);
     await work();
-    await waitForGets(options.atLeast ?? 0);
+    // These requests show that the site serves after the work.
+    const served = Math.max(...loads.map((load) => load.gets)) + CLOSING_GETS;
+    await waitForGets(Math.max(served, options.atLeast ?? 0));
   };
   const senders = loads.flatMap((load) => load.listSenders());
   const { stalled } = await runSenders(senders, workBetweenGets, options).finally(() =>
@@ -193,9 +194,6 @@ export function formatLoadResult(result: LoadResult): string {
   return [...lines, `the client itself stalled for ${result.stalled.toFixed(0)} ms`].join("\n");
 }
 
-/** How long a kill may take, until HAProxy has no connection to the node any more. */
-const KILL_MS = 2500;
-
 /** What a client sees if a node closes its connection before the response. A request that reached no node gets 503. */
 const CUT_OFF = ["status 502", "ECONNRESET"];
 
@@ -203,37 +201,44 @@ const CUT_OFF = ["status 502", "ECONNRESET"];
 const isUnretryable = ({ isTruncated, lost, method }: Exchange) =>
   isTruncated === true || (method === "POST" && CUT_OFF.includes(lost!));
 
-/** Whether a request was open at some time in this period. */
-const wasOpen = ({ at, took }: Exchange, from: number, durationMs: number) =>
-  at + took >= from && at <= from + durationMs;
+/** From the start of a fault until the command that caused it has returned. Unix time, ms. */
+export interface Period {
+  from: number;
+  until: number;
+}
 
-/**
- * Lists the lost requests, except the POSTs and the partly sent responses that were in flight when a node was killed.
- *
- * @param killedAt Unix time, ms
- */
+const endOf = ({ at, took }: Exchange) => at + took;
+
+/** Lists the lost requests, except the POSTs and the partly sent responses that were in flight when a node was killed. */
 export function listLostApartFromKill(
   { began, exchanges }: Pick<LoadResult, "began" | "exchanges">,
-  killedAt: number,
+  kill: Period,
 ): Exchange[] {
   const isExcused = (exchange: Exchange) =>
-    isUnretryable(exchange) && wasOpen(exchange, killedAt - began, KILL_MS);
+    isUnretryable(exchange) &&
+    began + endOf(exchange) >= kill.from &&
+    began + exchange.at <= kill.until;
   return exchanges.filter((exchange) => exchange.lost !== undefined && !isExcused(exchange));
 }
 
 /**
- * Lists the lost requests, except those that were open during an outage: the balancer or the last serving node was killed.
+ * Lists the lost requests that do not belong to one outage. Only the order of events counts, so the result does not
+ * depend on the speed of the machine: the outage is over once a request on a new connection has succeeded.
  *
- * @param killedAt Unix time, ms
+ * @param causedAt Unix time in ms, before which no request may be lost
  */
 export function listLostApartFromOutage(
   { began, exchanges }: Pick<LoadResult, "began" | "exchanges">,
-  killedAt: number,
-  outageMs = KILL_MS,
+  causedAt: number,
 ): Exchange[] {
-  return exchanges.filter(
-    (exchange) => exchange.lost !== undefined && !wasOpen(exchange, killedAt - began, outageMs),
+  const lost = exchanges.filter((exchange) => exchange.lost !== undefined);
+  const firstLoss = Math.min(...lost.map(endOf));
+  const recoveries = exchanges.filter(
+    ({ at, lost, shape }) => lost === undefined && shape === "fresh" && at > firstLoss,
   );
+  if (recoveries.length === 0) return lost;
+  const recovery = Math.min(...recoveries.map(endOf));
+  return lost.filter((exchange) => began + endOf(exchange) < causedAt || exchange.at > recovery);
 }
 
 /** The longest time in ms without a successful GET of either shape, also at the start or the end of the load. */
@@ -297,7 +302,6 @@ class Load {
       stalled,
       sent: exchanges.length,
       lost: lost.map(formatLoss),
-      lostGets: lost.filter(({ method }) => method === "GET").map(formatLoss),
       lostRetryable: lost.filter((exchange) => !isUnretryable(exchange)).map(formatLoss),
     };
   }

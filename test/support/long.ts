@@ -1,5 +1,2 @@
-/**
- * True for `npm run test:long`, which runs more cases, one file at a time. Only then does a test have the machine to
- * itself, so only then may it assert how long something takes.
- */
+/** True for `npm run test:long`, in which the simulations among the unit tests try more cases. */
 export const LONG = process.env.LONG === "1";

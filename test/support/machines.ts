@@ -14,6 +14,7 @@ import {
   type SwarmMachine,
 } from "../../workshop/machines/project";
 import type { LabHost } from "./checkout";
+import { acquireLock } from "./oneAtATime";
 
 export const portOf = (url: string) => Number(new URL(url).port);
 
@@ -25,10 +26,27 @@ export async function runMachines(machines: SwarmMachine[], ...args: string[]): 
   return (await promisify(execFile)(process.execPath, script, options)).stdout;
 }
 
+/** Longer than all test files with machines need together. */
+const MAX_WAIT_MS = 7_200_000;
+
+let releaseMachines: (() => void) | undefined;
+
+/** Makes the tests of this file or block wait until no other file uses the machines. {@link removeMachines} ends that. */
+export function reserveMachines(): void {
+  beforeAll(async () => {
+    releaseMachines = await acquireLock("machines");
+  }, MAX_WAIT_MS);
+}
+
+export async function removeMachines(machines: SwarmMachine[] = []): Promise<void> {
+  await runMachines(machines, "down").finally(releaseMachines);
+}
+
 /** @throws if machines exist, because the test would remove machines of the user */
 export async function expectNoMachines(): Promise<void> {
   const names = (await listMachines()).map(({ name }) => name);
   if (names.length > 0) {
+    releaseMachines?.();
     throw new Error(
       `there are machines already: ${names.join(", ")}; npx scaling-lab machines down`,
     );

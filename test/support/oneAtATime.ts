@@ -1,33 +1,41 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { rmSync } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 
 /**
- * Waits until no other run of the end-to-end tests, from any checkout, uses the engine, because all runs use the same
- * names there. The lock is a socket on which this process listens until it exits.
+ * Waits until no other process of this user, from any checkout, holds the lock with this name. The lock is a socket on
+ * which this process listens, so it is released when the process exits.
  *
- * @param engine the engine's address
+ * @param notice printed if another process holds the lock
+ * @returns a function that releases the lock earlier
  */
-export async function waitForOtherRuns(engine: string): Promise<void> {
-  const key = createHash("sha256").update(`${userInfo().uid} ${engine}`).digest("hex");
+export async function acquireLock(name: string, notice?: string): Promise<() => void> {
+  const key = createHash("sha256").update(`${userInfo().uid} ${name}`).digest("hex");
   const lock = join(tmpdir(), `e2e-${key.slice(0, 12)}.sock`);
   // The connections of waiting processes must not keep this process alive.
-  const server = createServer((socket) => socket.unref().on("error", () => undefined)).unref();
+  const waiting: Socket[] = [];
+  const server = createServer((socket) => {
+    waiting.push(socket.unref().on("error", () => undefined));
+  }).unref();
+  const release = () => {
+    server.close();
+    for (const socket of waiting) socket.destroy();
+  };
   // Announce the wait only once: a lock holder that is exiting can accept one more connection.
   let isAnnounced = false;
   const announce = () => {
-    if (isAnnounced) return;
-    console.error("Another run of the end-to-end tests is active. Waiting for it.");
+    if (isAnnounced || !notice) return;
+    console.error(notice);
     isAnnounced = true;
   };
   for (;;) {
     server.listen(lock);
     try {
       await once(server, "listening");
-      return;
+      return release;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     }

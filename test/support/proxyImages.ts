@@ -4,9 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
+import { requireFromMachine } from "./needs";
 
 /** Debian has no Traefik package, and not every machine has micromamba to install it from conda-forge. */
-export const hasTraefik = spawnSync("micromamba", ["--version"]).status === 0;
+export const hasTraefik = requireFromMachine(
+  "traefik",
+  spawnSync("micromamba", ["--version"]).status === 0,
+);
 
 const DOCKERFILE = `FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends haproxy nginx caddy apache2 curl && rm -rf /var/lib/apt/lists/*

@@ -10,10 +10,12 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
+import { STACK_LABEL } from "../../lib/engine/labels";
 import { cache } from "../../lib/engine/cache";
 import type { LabCheckout } from "./checkout";
-import { longestGap, underLoad, findOutageWindow, type LoadOptions, type LoadResult } from "./load";
-import { LONG } from "./long";
+import { listLostApartFromOutage, underLoad, type LoadOptions } from "./load";
 import { listContainers } from "./observe";
 import { previewUpdate } from "./shopPreview";
 
@@ -22,11 +24,16 @@ const original = resolve(__dirname, "../..");
 /** The releases whose labs every later version must be able to update, newest last. Add each new release here. */
 export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d", "4566c3a6", "4a6a03d8"];
 
+/** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
+export function findOldestRelease(): string {
+  const driver = execFileSync("docker", ["info", "--format={{.DriverStatus}}"], {
+    encoding: "utf8",
+  });
+  return RELEASES[driver.includes("io.containerd.snapshotter") ? 1 : 0];
+}
+
 /** The launchers of these releases cannot start the current offline CLI. */
 const NEED_CURRENT_LAUNCHER = ["0d1d77e", "4f30ce2"];
-
-/** Longest allowed interruption if an update replaces the balancer. */
-const MAX_OUTAGE_MS = 3000;
 
 /**
  * Returns the same lab, operated by a released version with the packages of its own lock file. Both versions share the
@@ -97,38 +104,37 @@ function installPackages(version: string): string {
   return packages;
 }
 
-/**
- * Expects that all lost requests belong to one short outage. While other tests run in parallel, everything takes
- * longer, so the limit is then half of the update's duration.
- *
- * @param hasRelays whether requests depend on calls between services, whose relays are replaced with the balancer
- */
-export function expectLossesInOneShortOutage(load: LoadResult, hasRelays = false): void {
-  const { from, until } = findOutageWindow(load);
-  const interrupted = Math.round(Math.max(longestGap(load), until - from) - load.stalled);
-  const duration = Math.round(load.exchanges.at(-1)!.at);
-  console.log(
-    `${load.lost.length} of ${load.sent} requests lost in ${interrupted} of ${duration} ms`,
-  );
-  const limit = MAX_OUTAGE_MS * (hasRelays ? 1.5 : 1);
-  expect(interrupted).toBeLessThan(LONG ? limit : duration / 2);
-  if (LONG) expect(longestGap(load) - load.stalled).toBeLessThan(MAX_OUTAGE_MS);
+/** Runs `work`. @returns its result, and when it first signalled the balancer or a relay; Infinity if never */
+export async function watchBalancer<T>(lab: LabCheckout, work: () => Promise<T>) {
+  const filters = { event: ["kill"], label: [`${STACK_LABEL}=${lab.stack}`] };
+  const events = (await lab.host.engine.getEvents({ filters })) as Readable;
+  let stoppedAt = Infinity;
+  createInterface({ input: events })
+    .on("error", () => undefined)
+    .on("line", (line) => {
+      const event = JSON.parse(line) as {
+        Actor: { Attributes: { name: string } };
+        timeNano: number;
+      };
+      if (event.Actor.Attributes.name.startsWith(`${lab.config.namePrefix}ha`)) {
+        stoppedAt = Math.min(stoppedAt, event.timeNano / 1e6);
+      }
+    });
+  const result = await work().finally(() => events.destroy());
+  return { result, stoppedAt };
 }
 
-/** Updates a lab under load. No request may be lost, unless the update replaces the balancer. */
+/** Updates a lab under load. Requests may be lost only in one outage, which begins when the balancer is stopped. */
 export async function expectNoLossUnlessBalancerReplaced(
   lab: LabCheckout,
   update: () => Promise<unknown>,
-  { hasRelays, ...options }: LoadOptions & { hasRelays?: boolean } = {},
+  options?: LoadOptions,
 ): Promise<void> {
-  const readBalancerId = async () => (await lab.container("ha").inspect()).Id;
-  const before = await readBalancerId();
   const work = async () => {
     await update();
   };
-  const load = await underLoad(lab, work, options);
-  if ((await readBalancerId()) === before) expect(load.lost).toEqual([]);
-  else expectLossesInOneShortOutage(load, hasRelays);
+  const { result, stoppedAt } = await watchBalancer(lab, () => underLoad(lab, work, options));
+  expect(listLostApartFromOutage(result, stoppedAt)).toEqual([]);
 }
 
 /**

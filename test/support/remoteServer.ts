@@ -28,12 +28,7 @@ RUN apt-get update \\
 `;
 
 /** Folders in which the setup has installed programs on this host. The server mounts them to skip the installation. */
-export const INSTALLED = [
-  ".cache/dynamic-scaling-lab",
-  ".docker/cli-plugins",
-  ".npm",
-  ".pulumi/versions",
-];
+const INSTALLED = [".cache/dynamic-scaling-lab", ".docker/cli-plugins", ".npm", ".pulumi/versions"];
 
 /**
  * Starts the server.

@@ -10,7 +10,7 @@ import { STACK_LABEL } from "../../lib/engine/labels";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { completeSetupStep } from "../../tools/setup/step";
 import { engine, LabCheckout, type Outcome } from "./checkout";
-import { underLoad, type LoadOptions } from "./load";
+import { underLoad, type LoadOptions, type Period } from "./load";
 import { get, portOf } from "./observe";
 
 /** What a version does wrong; see rolloutApp/app.mjs. */
@@ -19,23 +19,28 @@ export type Fault = "crashes" | "missing" | "fails" | "hangs" | "resets" | "trun
 /** Something that a test does as soon as the update has printed a line. */
 export interface Disturbance {
   after: RegExp;
+  /** Keeps the phase open until `act` has finished: open requests keep a drain open, and a node does not start. */
+  hold?: "requests" | "spare1" | "s1";
   /** @param pid the id of the update's process group */
   act: (pid: number) => unknown;
 }
 
+/** One for each node. */
+const HELD_REQUESTS = 2;
+
 export class RolloutSite {
   /** The version in the compose file. */
   version = "";
-  /** When the last disturbance began: Unix time, ms. */
-  disturbedAt = 0;
-  protected versionCount = 0;
+  /** When the last disturbance happened. */
+  disturbed: Period = { from: 0, until: 0 };
+  private versionCount = 0;
   /** Additional keys of the web service. */
   service: object = {};
 
   /** More options for the next update, such as `--replace`. */
   flags: string[] = [];
 
-  protected constructor(readonly lab: LabCheckout) {}
+  private constructor(readonly lab: LabCheckout) {}
 
   /** Writes the compose file, and deploys nothing. */
   static async create(lab: LabCheckout): Promise<RolloutSite> {
@@ -98,29 +103,58 @@ export class RolloutSite {
     return promisify(execFile)("docker", ["compose", ...args], { cwd: this.folder });
   }
 
-  /** Runs `pulumi up`. After a signal, the code is -1. @throws if the disturbance's line never appears */
-  async update(disturbance?: Disturbance): Promise<Outcome> {
+  /** Begins a {@link Disturbance.hold}. @returns a function that ends it, and lists the held requests that are lost */
+  private async hold(what: Disturbance["hold"]): Promise<() => Promise<string[]>> {
+    const file = join(this.outside, "held");
+    if (what) writeFileSync(file, what === "requests" ? what : `${what} ${this.version}`);
+    const bodies: Promise<string>[] = [];
+    for (let i = 0; what === "requests" && i < HELD_REQUESTS; i++) {
+      const response = await fetch(`http://127.0.0.1:${this.port}/held`, { method: "POST" });
+      bodies.push(response.text().catch(String));
+    }
+    return async () => {
+      rmSync(file, { force: true });
+      return (await Promise.all(bodies)).filter((body) => body !== "held");
+    };
+  }
+
+  /**
+   * Runs `pulumi up`.
+   *
+   * @returns its exit code, which is -1 after a signal, its output, and the errors of the held requests
+   * @throws if the disturbance's line never appears
+   */
+  async update(disturbance?: Disturbance): Promise<Outcome & { lostHeld: string[] }> {
+    const release = await this.hold(disturbance?.hold);
     const update = this.lab.startUpdate("pipe", this.flags.splice(0));
     let output = "";
     let acted: Promise<unknown> | undefined;
+    const act = async () => {
+      const from = Date.now();
+      try {
+        await disturbance!.act(update.pid!);
+      } finally {
+        this.disturbed = { from, until: Date.now() };
+        await release();
+      }
+    };
     const read = (text: Buffer) => {
       output += text.toString();
-      if (acted || !disturbance?.after.test(output)) return;
-      this.disturbedAt = Date.now();
-      acted = Promise.resolve(disturbance.act(update.pid!)).catch((error: Error) => error);
+      if (disturbance?.after.test(output)) acted ??= act().catch((error: Error) => error);
     };
     update.stdout!.on("data", read);
     update.stderr!.on("data", read);
     const [code] = (await once(update, "close")) as [number | null];
+    const error = (await acted) as Error | undefined;
+    const lostHeld = await release();
     if (disturbance && !acted) throw new Error(`no line matches ${disturbance.after}:\n${output}`);
-    const result = await acted;
-    if (result instanceof Error) throw result;
-    return { code: code ?? -1, output };
+    if (error) throw error;
+    return { code: code ?? -1, output, lostHeld };
   }
 
   /** Like {@link update}, but under load. */
   async updateUnderLoad(disturbance?: Disturbance, options?: LoadOptions) {
-    let outcome: Outcome | undefined;
+    let outcome: Awaited<ReturnType<RolloutSite["update"]>> | undefined;
     const work = async () => {
       outcome = await this.update(disturbance);
     };

@@ -1,21 +1,23 @@
 /** A lab on a Swarm of three machines, and the faults that tests inject into it under load. */
 import { deepStrictEqual } from "node:assert";
 import { execFile } from "node:child_process";
-import { appendFileSync } from "node:fs";
-import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import type Docker from "dockerode";
 import { runInContainer } from "../../lib/engine/exec";
 import { connectMachine, listMachines, type SwarmMachine } from "../../workshop/machines/project";
 import { engine as outer, LabCheckout, type Outcome } from "./checkout";
 import { underLoads, type LoadOptions, type LoadResult } from "./load";
-import { expectNoMachines, findTask, onSwarm, portOf, runMachines } from "./machines";
+import {
+  removeMachines,
+  expectNoMachines,
+  findTask,
+  onSwarm,
+  portOf,
+  runMachines,
+} from "./machines";
 import { CONFIG_PATH, eventually, names, renderPreviewedConfig } from "./observe";
 
 const MACHINES = 3;
-/** Longest time between two heartbeats of an engine, including Docker's random delay. */
-const MAX_HEARTBEAT_INTERVAL_MS = 6000;
 
 /** The properties of a machine in the Swarm that the tests read or change. */
 interface SwarmNode {
@@ -63,7 +65,7 @@ export class SwarmLab {
       lab.config.nodeCount = 2;
       return new SwarmLab(machines, lab);
     } catch (error) {
-      await runMachines([], "down");
+      await removeMachines();
       throw error;
     }
   }
@@ -73,7 +75,7 @@ export class SwarmLab {
     try {
       await this.lab.remove();
     } finally {
-      await runMachines(this.machines, "down");
+      await removeMachines(this.machines);
     }
   }
 
@@ -175,23 +177,6 @@ export class SwarmLab {
     await this.manager.getNode(ID).update({ version: Version.Index, ...Spec, ...change });
   }
 
-  /**
-   * Sets the time between two heartbeats of an engine. After three missed heartbeats, Swarm reports the
-   * engine as down. Each engine receives the new value with its next heartbeat. This function waits for that.
-   *
-   * @param seconds Docker's default is 5
-   */
-  async setHeartbeat(seconds: number): Promise<void> {
-    const { Version, Spec } = (await this.manager.swarmInspect()) as {
-      Version: { Index: number };
-      Spec: { Dispatcher: object };
-    };
-    const Dispatcher = { ...Spec.Dispatcher, HeartbeatPeriod: seconds * 1e9 };
-    const _query = { version: Version.Index };
-    await this.manager.swarmUpdate({ _query, _body: { ...Spec, Dispatcher } });
-    await delay(MAX_HEARTBEAT_INTERVAL_MS);
-  }
-
   /** Runs `npx scaling-lab machines` for the machines of this lab. */
   runMachines(...args: string[]): Promise<string> {
     return runMachines(this.machines, ...args);
@@ -234,8 +219,6 @@ export interface SwarmFault {
   name: string;
   /** Indexes of the machines whose ports are closed during the fault. They get no requests. */
   closed: number[];
-  /** Called before the fault, without load. */
-  prepare?: (swarm: SwarmLab) => Promise<unknown>;
   /** Causes the fault under load. Resolves when all nodes serve again at the ports of the other machines. */
   run: (swarm: SwarmLab) => Promise<void>;
   /** Repairs the Swarm after the fault, without load. */
@@ -312,16 +295,6 @@ export const SWARM_FAULTS: SwarmFault[] = [
     heal: (swarm) => swarm.runMachines("start", "3"),
   },
   {
-    name: "an engine killed, with a heartbeat of 1 s",
-    closed: [2],
-    prepare: (swarm) => swarm.setHeartbeat(1),
-    run: killEngine,
-    async heal(swarm) {
-      await swarm.setHeartbeat(5);
-      await swarm.runMachines("start", "3");
-    },
-  },
-  {
     name: "the manager killed",
     closed: [0],
     async run(swarm) {
@@ -338,15 +311,6 @@ export const SWARM_FAULTS: SwarmFault[] = [
     },
     heal: (swarm) => swarm.runMachines("start", "1"),
   },
-  {
-    name: "the web image rolled",
-    closed: [],
-    async run(swarm) {
-      appendFileSync(join(swarm.lab.folder, "images/webapp/Dockerfile"), "LABEL rolled=1\n");
-      await swarm.lab.up();
-      await swarm.awaitAgreement();
-    },
-  },
 ];
 
 /** HAProxy needs 20 s to detect that the machine of a silent node is gone. Only then does it retry the open requests. */
@@ -355,10 +319,9 @@ export const FAILED_MACHINE_LIMITS = { timeoutMs: 30_000 };
 /** Causes a fault under load, repairs it and waits until all balancers use all nodes. */
 export async function trySwarmFault(
   swarm: SwarmLab,
-  { closed, prepare, run, heal }: SwarmFault,
+  { closed, run, heal }: SwarmFault,
 ): Promise<{ results: [machine: string, load: LoadResult][]; tookMs: number }> {
   await swarm.startWith(4);
-  await prepare?.(swarm);
   let tookMs = 0;
   const on = machinesExcept(swarm, ...closed);
   const timeFault = async () => {

@@ -117,12 +117,9 @@ async function changeAll(service: Name, version: string): Promise<void> {
   expect(responses.filter((line) => !/^v\d+$/.test(line))).toEqual([]);
 }
 
-test.each([1, 2])("no request is lost with %i nodes", async (nodeCount) => {
-  await lab.scale(nodeCount);
-  await changeAll("web", `v${nodeCount}`);
-});
+test("updates of the web service lose no request", () => changeAll("web", "v1"));
 
-test("adding a route interrupts calls to the API briefly, and later updates of the API lose no request", async () => {
+test("adding a route interrupts calls to the API once, and later updates of the API lose no request", async () => {
   await awaitResponse("api", "v0");
   const { length } = await readResponses("api");
   const exported = await lab.succeed("stack", "export", "--show-secrets", "--stack", lab.stack);
@@ -130,9 +127,10 @@ test("adding a route interrupts calls to the API briefly, and later updates of t
   await lab.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", lab.stack);
   await lab.up();
   await awaitResponse("api", "v0");
-  const lines = (await readResponses("api")).slice(length).join("\n");
-  const lost = [...lines.matchAll(/^lost at (\d+)/gm)].map(([, time]) => Number(time));
-  expect(Math.max(...lost) - Math.min(...lost)).toBeLessThanOrEqual(3);
+  const responses = (await readResponses("api")).slice(length);
+  const outcomes = responses.map((line) => (line === "v0" ? "." : "x")).join("");
+  // At the start of the interruption, a call on an open connection can still succeed.
+  expect(outcomes).not.toMatch(/x.*\.\..*x/);
   await changeAll("api", "v1");
 });
 

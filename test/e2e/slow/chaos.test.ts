@@ -2,12 +2,18 @@
 import { STACK_LABEL } from "../../../lib/engine/labels";
 import { LabCheckout } from "../../support/checkout";
 import { FAULTS, settle, slowDown, type Fault } from "../../support/faults";
-import { formatLoadResult, longestGap, underLoad } from "../../support/load";
+import {
+  listLostApartFromOutage,
+  formatLoadResult,
+  longestGap,
+  underLoad,
+} from "../../support/load";
 import { names } from "../../support/observe";
 import { PostWitness } from "../../support/postWitness";
 
-/** With this rate, a gap of some milliseconds is visible. */
-const LOAD = { rate: 110, postRate: 10, atLeast: 2000 };
+const LOAD = { rate: 50, postRate: 10, atLeast: 200 };
+/** With this response time, each node has open requests when the fault happens. */
+const RESPONSE_MS = 100;
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -15,47 +21,48 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-/** Repairs what a failed test left behind, and declares the nodes that the fault needs. */
+let deployedNodes: number | undefined;
+
+/** Declares the nodes that the fault needs, and repairs what a failed test has left behind. */
 async function prepare(fault: Fault): Promise<void> {
-  const label = [`${STACK_LABEL}=${lab.stack}`];
-  const filters = { label, status: ["paused"] };
-  for (const { Id } of await lab.host.engine.listContainers({ filters })) {
-    await lab.host.engine.getContainer(Id).unpause();
+  if (deployedNodes !== fault.nodes) {
+    const filters = { label: [`${STACK_LABEL}=${lab.stack}`], status: ["paused"] };
+    for (const { Id } of await lab.host.engine.listContainers({ filters })) {
+      await lab.host.engine.getContainer(Id).unpause();
+    }
+    await lab.configure("nodeCount", fault.nodes);
+    await lab.succeed("up", "--refresh", "--yes", "--skip-preview", "--stack", lab.stack);
   }
-  await lab.configure("nodeCount", fault.nodes);
-  await lab.succeed("up", "--refresh", "--yes", "--skip-preview", "--stack", lab.stack);
+  deployedNodes = undefined;
   await settle(lab);
   await fault.prepare?.(lab);
+  await slowDown(lab, names(fault.nodes), RESPONSE_MS);
 }
 
-describe.each([1, 100])("response time %i ms", (delayMs) => {
-  test.each(FAULTS)("$name", async (fault) => {
-    await prepare(fault);
-    await slowDown(lab, names(fault.nodes), delayMs);
-    const witness = await PostWitness.watch(lab);
-    try {
-      const work = async () => {
-        try {
-          await fault.inject(lab);
-        } finally {
-          await fault.heal?.(lab);
-        }
-        await settle(lab);
-      };
-      const load = await underLoad(lab, work, LOAD);
-      const repeated = await witness.findRepeated(load.exchanges);
-      const gap = longestGap(load);
-      console.log(
-        `${fault.name}\n${formatLoadResult(load)}\nlongest time without a response: ${gap.toFixed(0)} ms`,
-      );
-      expect(repeated).toEqual([]);
-      if (fault.outageMs === undefined) {
-        expect(fault.killsNode ? load.lostRetryable : load.lost).toEqual([]);
-      } else {
-        expect(gap - load.stalled).toBeLessThan(fault.outageMs);
+test.each(FAULTS)("$name", async (fault) => {
+  await prepare(fault);
+  const witness = await PostWitness.watch(lab);
+  try {
+    let injectedAt = 0;
+    const work = async () => {
+      injectedAt = Date.now();
+      try {
+        await fault.inject(lab);
+      } finally {
+        await fault.heal?.(lab);
       }
-    } finally {
-      witness.stop();
-    }
-  });
+      await settle(lab);
+    };
+    const load = await underLoad(lab, work, LOAD);
+    const gap = longestGap(load).toFixed(0);
+    console.log(
+      `${fault.name}\n${formatLoadResult(load)}\nlongest time without a response: ${gap} ms`,
+    );
+    expect(await witness.findRepeated(load.exchanges)).toEqual([]);
+    if (fault.interrupts) expect(listLostApartFromOutage(load, injectedAt)).toEqual([]);
+    else expect(fault.killsNode ? load.lostRetryable : load.lost).toEqual([]);
+    deployedNodes = fault.nodes;
+  } finally {
+    witness.stop();
+  }
 });

@@ -21,6 +21,7 @@ import {
 } from "../../support/commandProjects";
 import { argumentsOf, COMMAND_TABLE, listCells, type Call } from "../../support/commandTable";
 import { get, portOf } from "../../support/observe";
+import { reserveMachines } from "../../support/machines";
 
 /** An installed package does not have the commands in workshop/. */
 const isAvailable = (name: string, kind: Kind) =>
@@ -44,6 +45,7 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     ...(await readInventory(project.engine, NAME)),
   });
 
+  if (kind === "swarm") reserveMachines();
   beforeAll(async () => {
     project = await CREATE_PROJECT[kind]();
     removeBystanders = await createBystanders(project.engine, NAME);
@@ -159,11 +161,8 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     await check("clean");
     const { nodes, site, volumes } = await observe();
     const left = Object.keys({ ...nodes, ...site, ...volumes });
-    const mayStay = (key: string) =>
-      // Docker lists a destroyed network of a Swarm until its last task has ended.
-      (kind === "swarm" && key.startsWith("network ")) ||
-      // After a rollback, the state lacks the tag that Compose gives the service's image.
-      key === `image ${NAME}-shop-web:latest`;
+    // Docker lists a destroyed network of a Swarm until its last task has ended.
+    const mayStay = (key: string) => kind === "swarm" && key.startsWith("network ");
     expect(left.filter((key) => !mayStay(key))).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** A student's path from workshop/start to the report: each step with a typical mistake and with its solution. */
+/** A student's typical mistakes, another solution, and the report. test/e2e/docs.test.ts follows the course's own solution. */
 import { execFile } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -184,8 +184,8 @@ test("a broken Dockerfile and a container that exits are shown with their output
   undoThird();
 });
 
-test.each(STEPS.map(({ id }) => id))("step %s", async (id) => {
-  expectOutcome(await lab.run("exercise", id), 1, FAILURES[id] ?? /Not yet: /);
+test.each(STEPS.map(({ id }) => id))("the check explains a mistake in step %s", async (id) => {
+  if (id in FAILURES) expectOutcome(await lab.run("exercise", id), 1, FAILURES[id]);
   solveStep(lab.folder, id);
   const mistakes = [MISTAKES[id]];
   if (id === "supervisor") mistakes.push(NO_INTERPRETER);
@@ -193,7 +193,6 @@ test.each(STEPS.map(({ id }) => id))("step %s", async (id) => {
     const undo = lab.edit(`${FOLDER}/${file}`, from, to);
     expectOutcome(await lab.run("exercise", id).finally(undo), 1, complaint);
   }
-  expectOutcome(await lab.run("exercise", id), 0, /Solved: /);
 });
 
 test("the measurement shows losses only in the student's cluster, and a fix removes them", async () => {

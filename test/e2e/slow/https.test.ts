@@ -1,5 +1,5 @@
 /** Sites with a valid certificate migrate from Docker Compose with `init` and `start`. Their visitors keep HTTPS. */
-import { execFile, execFileSync, spawnSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
@@ -9,10 +9,12 @@ import { promisify } from "node:util";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { eventually } from "../../support/observe";
 import { userEnvironment } from "../../support/userEnvironment";
+import { buildProxies, hasTraefik } from "../../support/proxyImages";
 
 const checkout = resolve(__dirname, "../../..");
+const REPOSITORY = "e2e-https.test";
 /** scaling-lab recognizes a proxy by the name of its image. */
-const imageOf = (proxy: string) => `e2e-https.test/${proxy}`;
+const imageOf = (proxy: string) => `${REPOSITORY}/${proxy}`;
 const SHOP = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; $| = 1;
 my $server = IO::Socket::INET->new(LocalPort => 3000, Listen => 99, ReuseAddr => 1) or die;
 while (my $client = $server->accept) { my $for = "none";
@@ -26,8 +28,6 @@ const certificate = "./certs:/certs:ro";
 
 const tls = { certificates: [{ certFile: "/certs/site.pem", keyFile: "/certs/key.pem" }] };
 const entryPoints = { all: { address: ":443" } };
-/** Debian has no Traefik package, and not every machine has micromamba to install it from conda-forge. */
-const hasTraefik = spawnSync("micromamba", ["--version"]).status === 0;
 
 interface Site {
   services: object;
@@ -57,7 +57,7 @@ const SITES: Record<string, (ports: string[]) => Site> = {
       proxy: { build: "proxy", restart: "always", ports, volumes: [certificate] },
     },
     files: {
-      "proxy/Dockerfile": `FROM ${imageOf("nginx")}\nCOPY site /etc/nginx/conf.d/default.conf\n`,
+      "proxy/Dockerfile": `FROM ${imageOf("nginx")}\nCOPY site /etc/nginx/conf.d/default.conf\nCMD ["nginx", "-g", "daemon off;"]\n`,
       "proxy/site": `server { ${LISTEN}; location / { proxy_pass http://shop:3000;
         proxy_set_header X-Forwarded-For $remote_addr; } }`,
     },
@@ -70,7 +70,7 @@ const SITES: Record<string, (ports: string[]) => Site> = {
       proxy: { build: "proxy", ports, volumes: [certificate] },
     },
     files: {
-      "proxy/Dockerfile": `FROM ${imageOf("traefik")}\nCOPY traefik.yml /etc/traefik/\n`,
+      "proxy/Dockerfile": `FROM ${imageOf("traefik")}\nCOPY traefik.yml /etc/traefik/\nCMD traefik\n`,
       "proxy/traefik.yml": JSON.stringify({
         entryPoints,
         providers: { file: { filename: "/etc/traefik/traefik.yml" } },
@@ -106,13 +106,14 @@ const SITES: Record<string, (ports: string[]) => Site> = {
   own: (ports) => ({
     services: { shop: { build: ".", ports, volumes: [certificate] } },
     files: {
-      Dockerfile: `FROM ${imageOf("chat")}\nCOPY site /etc/nginx/conf.d/default.conf\n`,
+      Dockerfile: `FROM ${imageOf("chat")}\nCOPY site /etc/nginx/conf.d/default.conf\nCMD ["nginx", "-g", "daemon off;"]\n`,
       site: `server { listen 80; ${LISTEN}; location / { return 200 "1 for itself"; } }`,
     },
   }),
 };
 
 let home: string;
+let removeImages: () => Promise<unknown>;
 async function run(command: string, folder = home): Promise<string> {
   const env = userEnvironment(home);
   const options = { cwd: folder, env, maxBuffer: 2 ** 26 };
@@ -181,23 +182,17 @@ beforeAll(async () => {
     "site.pem",
   );
   await run("chmod 644 certs/*");
-  const install = "apt-get update && apt-get install -y --no-install-recommends";
-  for (const proxy of ["caddy", "nginx"]) {
-    const program = proxy === "nginx" ? 'CMD ["nginx", "-g", "daemon off;"]' : "";
-    const file = `FROM debian:trixie-slim\nRUN ${install} ${proxy} && rm -rf /etc/nginx/sites-enabled\n${program}\n`;
-    await run(`docker build --tag ${imageOf(proxy)} - <<'END'\n${file}END`);
-  }
-  if (hasTraefik) {
-    await run(`micromamba create --yes --prefix "${home}/conda" --channel conda-forge traefik`);
-    const file = "FROM debian:trixie-slim\nCOPY traefik /usr/bin/\nCMD traefik\n";
-    await run(`docker build --tag ${imageOf("traefik")} --file - conda/bin <<'END'\n${file}END`);
-  }
-  await run(`docker tag ${imageOf("nginx")} ${imageOf("chat")}`);
+  removeImages = await buildProxies(REPOSITORY, [
+    "caddy",
+    "nginx",
+    "chat",
+    ...(hasTraefik ? ["traefik"] : []),
+  ]);
   await run(`npm pack --silent --pack-destination "${home}"`, checkout);
   await run(`npm install ./${readdirSync(home).find((name) => name.endsWith(".tgz"))}`);
 });
 afterAll(async () => {
-  await run(`docker rmi $(docker images --format "{{.Repository}}" "${imageOf("*")}")`);
+  await removeImages();
   rmSync(home, { recursive: true });
 });
 
@@ -224,7 +219,9 @@ test.each(names)("visitors keep HTTPS: %s", async (name) => {
     await eventually(async () => expect(await read(port)).toMatch(/^200 1 for/));
     const before = await read(port);
     const moved = await watch(port, "npx scaling-lab init --yes && npx scaling-lab start", folder);
-    // Requests may fail for a few seconds, but never because of the certificate.
+    // The site is interrupted once, and no request fails because of the certificate.
+    const outcomes = moved.map((response) => (response.startsWith("200 ") ? "." : "x")).join("");
+    expect(outcomes).toMatch(/^\.+x*\.*$/);
     expect(moved.filter((response) => !/^(200 1|50\d|ECONNRE)/.test(response))).toEqual([]);
     // Until its first health check, the balancer treats the relay as a visitor.
     await eventually(async () => expect(await read(port)).toBe(before));

@@ -5,14 +5,11 @@
  */
 import { LabCheckout } from "../../support/checkout";
 import { startManualTestNode, expectAgreement, pauseNode } from "../../support/cluster";
-import { LONG } from "../../support/long";
 import { configOnDisk, names, renderPreviewedConfig } from "../../support/observe";
-import { fc, SEED } from "../../support/random";
+import { fc } from "../../support/random";
 
-const SEQUENCES = LONG ? 30 : 3;
+const SEQUENCES = 4;
 const STEPS = { minLength: 8, maxLength: 10 };
-/** Number of labs that run sequences in parallel. Most of the time, a lab only waits. */
-const LANES = 3;
 const DECLARED = 2;
 const MANUAL_NODES = ["s8", "s9"];
 
@@ -61,8 +58,8 @@ const REGRESSIONS: Action[][] = [
   ],
 ];
 
-/** One lab that runs sequences. */
-class Lane {
+/** Runs the steps of a sequence on a lab. */
+class Operator {
   private nodeCount = DECLARED;
 
   constructor(readonly lab: LabCheckout) {}
@@ -122,33 +119,19 @@ class Lane {
   }
 }
 
-const lanes: Lane[] = [];
+let operator: Operator;
 beforeAll(async () => {
-  for (let i = 1; i <= LANES; i++) {
-    lanes.push(new Lane(await LabCheckout.create(`e2e-inv${i}`)));
-  }
-  // One after the other, so that the other labs use the build cache of the first.
-  for (const { lab } of lanes) await lab.up();
+  operator = new Operator(await LabCheckout.create("e2e-invariant"));
 });
-afterAll(() => Promise.all(lanes.map(({ lab }) => lab.remove())));
+beforeEach(() => operator.reset());
+afterAll(() => operator.lab.remove());
 
-test(`after each of ${SEQUENCES} random sequences, haproxy.cfg has exactly the running nodes`, async () => {
-  const random = fc.sample(fc.array(step, STEPS), SEQUENCES);
-  const queue = [...REGRESSIONS, ...random];
-  console.log(`${queue.length} sequences, SEED=${SEED}`);
-  const failures: string[] = [];
-  await Promise.all(
-    lanes.map(async (lane) => {
-      for (let steps = queue.shift(); steps; steps = queue.shift()) {
-        try {
-          for (const step of steps) await lane.runStep(step);
-          await lane.expectInvariant();
-        } catch (error) {
-          failures.push(`${JSON.stringify(steps)}\n${(error as Error).message}`);
-        }
-        await lane.reset();
-      }
-    }),
-  );
-  expect(failures).toEqual([]);
-});
+const sequences = [...REGRESSIONS, ...fc.sample(fc.array(step, STEPS), SEQUENCES)];
+
+test.each(sequences.map((steps) => [steps]))(
+  "haproxy.cfg has exactly the running nodes after %j",
+  async (steps) => {
+    for (const step of steps) await operator.runStep(step);
+    await operator.expectInvariant();
+  },
+);

@@ -12,9 +12,16 @@ import {
   type SwarmMachine,
 } from "../../../workshop/machines/project";
 import { engine } from "../../support/checkout";
-import { expectNoMachines, portOf, runMachines } from "../../support/machines";
+import {
+  removeMachines,
+  reserveMachines,
+  expectNoMachines,
+  portOf,
+  runMachines,
+} from "../../support/machines";
 import { eventually, get } from "../../support/observe";
 
+const BYSTANDER = "machine-of-a-user";
 const NAMES = ["machine1", "machine2", "machine3"];
 
 /** Objects on the engine before the test; undefined if the test found existing machines and stopped. */
@@ -22,20 +29,23 @@ let others: string[] | undefined;
 let machines: SwarmMachine[] = [];
 let printed: string;
 
+reserveMachines();
 beforeAll(async () => {
   await expectNoMachines();
+  await engine.createVolume({ Name: BYSTANDER });
   others = await listObjects();
   printed = await run("3");
   machines = await listMachines();
 });
 afterAll(async () => {
-  if (others !== undefined) await run("down");
+  await engine.getVolume(BYSTANDER).remove({ force: true });
+  if (others !== undefined) await removeMachines(machines);
 });
 
 /** Runs `npx scaling-lab machines`. */
 const run = (...args: string[]) => runMachines(machines, ...args);
 
-/** All containers, networks and volumes on the engine. */
+/** The containers, networks and volumes whose names resemble those of the machines. Other tests change the rest. */
 async function listObjects(): Promise<string[]> {
   const containers = await engine.listContainers({ all: true });
   const networks = await engine.listNetworks();
@@ -44,7 +54,9 @@ async function listObjects(): Promise<string[]> {
     ...containers.flatMap(({ Names }) => Names),
     ...networks.map(({ Id, Name }) => `${Name} ${Id}`),
     ...Volumes.map(({ Name }) => Name),
-  ].sort();
+  ]
+    .filter((name) => name.includes("machine"))
+    .sort();
 }
 
 /** State of each machine in the Swarm, as the command prints it. */

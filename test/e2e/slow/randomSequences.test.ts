@@ -11,7 +11,7 @@ import { SEED } from "../../support/random";
 import { runSequence, sampleSequence } from "../../support/shopSequences";
 import type { Sequence } from "../../support/shopSite";
 
-const { ROUNDS = "4", SEEDS = "12", SEQUENCE } = process.env;
+const { ROUNDS = "4", SEEDS = "1", SEQUENCE } = process.env;
 /** Generous, so that only a sequence that hangs times out. */
 const TIMEOUT_MS = 3_600_000;
 

@@ -89,9 +89,9 @@ test("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async 
   await expectKept("pulumi");
 });
 
-(findOfficialProvider() ? test : test.skip)(
-  "the official provider takes over only after both refreshes",
-  async () => {
+// The setup installs the official provider wherever it can be downloaded.
+if (findOfficialProvider()) {
+  test("the official provider takes over only after both refreshes", async () => {
     const withAuto = user.read("Pulumi.yaml");
     const withOfficial = withAuto.replace(/^.*name: docker.*\n/m, "");
     user.write({ "Pulumi.yaml": withOfficial });
@@ -113,5 +113,5 @@ test("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async 
     // Back to the fallback, as on a machine that has lost the official provider.
     user.write({ "Pulumi.yaml": withAuto.replace("docker-auto", "docker") });
     await expectKept("pulumi");
-  },
-);
+  });
+}

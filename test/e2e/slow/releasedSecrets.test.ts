@@ -82,7 +82,7 @@ const KINDS: Record<string, Kind> = {
 
 let lab: LabCheckout;
 beforeEach(async () => {
-  lab = await LabCheckout.create("e2e-released-secrets");
+  lab = await LabCheckout.create("e2e-oldsecrets");
   for (const [file, text] of Object.entries(FILES)) {
     mkdirSync(dirname(join(lab.folder, file)), { recursive: true });
     writeFileSync(join(lab.folder, file), text);

@@ -8,6 +8,7 @@ import { connectMachine } from "../../../workshop/machines/project";
 import { formatLoadResult } from "../../support/load";
 import { eventually } from "../../support/observe";
 import { SwarmLab } from "../../support/swarmLab";
+import { reserveMachines } from "../../support/machines";
 
 const DOCKERFILE = `FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends python3
@@ -48,6 +49,7 @@ ThreadingHTTPServer(("0.0.0.0", int(os.environ["PORT"])), Handler).serve_forever
 
 let swarm: SwarmLab;
 let folder: string;
+reserveMachines();
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "swarm-app-"));
   writeFileSync(join(folder, "Dockerfile"), DOCKERFILE);
@@ -77,13 +79,13 @@ async function stopNode(name: string, stop: (container: Docker.Container) => Pro
   );
 }
 
-/** Sends GETs and POSTs to the port of every machine during `work`. No GET may be lost. */
+/** Sends GETs and POSTs to the port of every machine during `work`. */
 async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<void> {
   const results = await swarm.load(work, swarm.machines, { postRate: 5 });
   console.log([what, ...results.map(formatLoadResult)].join("\n"));
   // `docker stop` and `docker kill` both terminate this server at once, even between a response's headers and body.
   const lost = results.map((result) =>
-    what.startsWith("docker") ? result.lostRetryable : result.lostGets,
+    what.startsWith("docker") ? result.lostRetryable : result.lost,
   );
   expect(lost).toEqual([[], [], []]);
 }

@@ -1,10 +1,11 @@
 /** Central logs on a Swarm of three machines. */
 import type { SwarmMachine } from "../../../workshop/machines/project";
-import { findTask, portOf, runMachines } from "../../support/machines";
+import { reserveMachines, findTask, portOf, runMachines } from "../../support/machines";
 import { eventually, get } from "../../support/observe";
 import { SwarmLab } from "../../support/swarmLab";
 
 let swarm: SwarmLab;
+reserveMachines();
 beforeAll(async () => {
   swarm = await SwarmLab.create("e2e-swarmlogs", { centralLogs: "true" });
   await swarm.startWith(3);

@@ -1,4 +1,4 @@
-import { LabCheckout, engine } from "../../support/checkout";
+import { listImagesNamed, LabCheckout, engine } from "../../support/checkout";
 
 let first: LabCheckout;
 let second: LabCheckout;
@@ -17,7 +17,7 @@ async function idsOf({ config: { namePrefix } }: LabCheckout): Promise<Record<st
   const [containers, networks, images] = await Promise.all([
     engine.listContainers({ all: true }),
     engine.listNetworks(),
-    engine.listImages(),
+    listImagesNamed(engine, `${namePrefix}lab-*`),
   ]);
   const named = [
     ...containers.map(({ Id, Names }) => [Names[0].slice(1), Id]),

@@ -1,8 +1,10 @@
 // The application of the rollout tests. It exits at once on SIGTERM, so only draining can save its open requests.
 import { Buffer } from "node:buffer";
 import { existsSync, readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import http from "node:http";
 import http2 from "node:http2";
+import { hostname } from "node:os";
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import { URL } from "node:url";
@@ -27,6 +29,12 @@ const CHECKOUT_FAULTS = {
 
 /** A test sets the status of /health with this file. */
 const readStatus = () => (existsSync("/tmp/status") ? Number(readFileSync("/tmp/status")) : 200);
+
+/** A test keeps a phase of a rollout open by writing "requests", or a node and its version, into this file. */
+async function waitWhileHeld(what) {
+  const readHeld = () => readFile("/outside/held", "utf8").catch(() => "");
+  while ((await readHeld()) === what) await delay(100);
+}
 
 /** When the health checks arrived. */
 const checkTimes = [];
@@ -53,6 +61,11 @@ const PAGES = {
   async "/slow"(response, seconds) {
     await delay(1000 * seconds);
     response.end(VERSION);
+  },
+  async "/held"(response) {
+    response.write("held");
+    await waitWhileHeld("requests");
+    response.end();
   },
   "/upload": (response, _seconds, received) => response.end(String(received)),
   async "/download"(response, seconds) {
@@ -92,5 +105,6 @@ server.on("upgrade", (_request, socket) => {
     "HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
   );
 });
+await waitWhileHeld(`${hostname()} ${VERSION}`);
 await delay(Number(START_MS));
 server.listen(8000, "0.0.0.0");

@@ -161,21 +161,43 @@ describe("after a kill", () => {
     ...changes,
   });
 
-  test.each<[Partial<Exchange>, boolean, boolean]>([
-    [{ method: "POST", lost: "status 502" }, true, true],
-    [{ method: "POST", lost: "ECONNRESET" }, true, true],
-    [{ lost: "ECONNRESET", isTruncated: true }, true, true],
-    [{ lost: "status 502" }, false, true],
-    [{ lost: "ECONNRESET" }, false, true],
-    [{ lost: "status 503", at: 6000 }, false, true],
-    [{ method: "POST", lost: "status 503", at: 6000 }, false, true],
-    [{ method: "POST", lost: "status 502", at: 4000 }, false, false],
-    [{ method: "POST", lost: "status 502", at: 8000 }, false, false],
-  ])("%j is excused for a node: %s, for an outage: %s", (changes, forNode, forOutage) => {
+  test.each<[Partial<Exchange>, boolean]>([
+    [{ method: "POST", lost: "status 502" }, true],
+    [{ method: "POST", lost: "ECONNRESET" }, true],
+    [{ lost: "ECONNRESET", isTruncated: true }, true],
+    [{ lost: "status 502" }, false],
+    [{ lost: "ECONNRESET" }, false],
+    [{ method: "POST", lost: "status 503" }, false],
+    [{ method: "POST", lost: "status 502", at: 4000 }, false],
+    [{ method: "POST", lost: "status 502", at: 5200 }, false],
+  ])("of a node, %j is excused: %s", (changes, isExcused) => {
     const load = { began, exchanges: [exchange({}), exchange(changes)] };
-    expect(listLostApartFromKill(load, killedAt)).toHaveLength(forNode ? 0 : 1);
-    expect(listLostApartFromOutage(load, killedAt)).toHaveLength(forOutage ? 0 : 1);
+    const kill = { from: killedAt, until: killedAt + 100 };
+    expect(listLostApartFromKill(load, kill)).toHaveLength(isExcused ? 0 : 1);
   });
+
+  // Each character is a second: "." is served, "k" is served on an open connection, and "x" is lost.
+  test.each([
+    [".....xxxxxxxxx..", []],
+    [".....xkx..", []],
+    ["..x..xx..", [2000, 5000, 6000]],
+    [".....xx.x.", [8000]],
+    [".....xx", [5000, 6000]],
+    [".......", []],
+  ])(
+    "of the balancer in second 5, %s has these losses apart from the outage: %j",
+    (pattern, times) => {
+      const exchanges = [...pattern].map((mark, second) =>
+        exchange({
+          at: 1000 * second,
+          shape: mark === "k" ? "keep-alive" : "fresh",
+          lost: mark === "x" ? "ECONNREFUSED" : undefined,
+        }),
+      );
+      const unexcused = listLostApartFromOutage({ began, exchanges }, killedAt);
+      expect(unexcused.map(({ at }) => at)).toEqual(times);
+    },
+  );
 
   test("an outage that lasts until the end of the load is the longest gap", () => {
     const exchanges = [exchange({ at: 0 }), exchange({ at: 9020, lost: "ECONNREFUSED" })];

@@ -2,15 +2,25 @@ import { readdirSync, readFileSync } from "node:fs";
 import type Docker from "dockerode";
 import { findFreeSubnet, searchOffsetOf } from "../../../../lib/checks/freePorts";
 
-test("concurrent end-to-end tests start their search for ports and subnets at different offsets", () => {
-  const files = readdirSync("test/e2e").filter((name) => /^\w+\.test\.ts$/.test(name));
-  const texts = files.map((file) => readFileSync(`test/e2e/${file}`, "utf8"));
-  // Some files need no ports, or let `init` choose them.
-  const stackName = /(?:LabCheckout\.create\(|findFreePortRange\(|findFreeSubnet\(engine, )"(.+?)"/;
-  const stacks = texts.flatMap((text) => stackName.exec(text)?.[1] ?? []);
-  expect(stacks).toContain("e2e-main");
-  expect(new Set(stacks.map(searchOffsetOf)).size).toBe(stacks.length);
-});
+test.each(["test/e2e", "test/e2e/slow"])(
+  "the tests in %s start their search for ports and subnets at different offsets",
+  (folder) => {
+    const files = readdirSync(folder).filter((name) => /^\w+\.test\.ts$/.test(name));
+    const texts = files.map((file) => readFileSync(`${folder}/${file}`, "utf8"));
+    // Some files need no ports, or let `init` choose them.
+    const stackName =
+      /(?:(?:LabCheckout|SwarmLab)\.create\(|runSequence\(|findFreePort\w+\(|findFreeSubnet\(engine, |(?:NAME|STACK) = )"(e2e-.+?)"/g;
+    const stacks = new Set(
+      texts.flatMap((text) => [...text.matchAll(stackName)].map(([, name]) => name)),
+    );
+    const hasTwin = (stack: string) =>
+      [...stacks].some(
+        (other) => other !== stack && searchOffsetOf(other) === searchOffsetOf(stack),
+      );
+    expect(stacks.size).toBeGreaterThan(20);
+    expect([...stacks].filter(hasTwin)).toEqual([]);
+  },
+);
 
 test("a free subnet does not overlap a larger network", async () => {
   const offset = searchOffsetOf("shop");

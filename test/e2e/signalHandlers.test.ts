@@ -1,9 +1,9 @@
 /** The SIGTERM handlers in docs/updates.md, each in a complete program. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
-import { readLogs } from "../../../lib/engine/logs";
-import { engine } from "../../support/checkout";
-import { eventually, get } from "../../support/observe";
+import { readLogs } from "../../lib/engine/logs";
+import { engine } from "../support/checkout";
+import { eventually, get } from "../support/observe";
 
 const IMAGE = "e2e-signal-handlers";
 const DOCKERFILE = `FROM debian:trixie-slim

@@ -2,15 +2,15 @@
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findComposeFile, readCompose } from "../../hosting/compose/read";
-import { cliPlugins } from "../../tools/setup/cliPlugins";
-import { completeSetupStep } from "../../tools/setup/step";
-import { findFreeSubnet } from "../../lib/checks/freePorts";
-import { removeContainer } from "../../lib/engine/remove";
-import { spawnAsync } from "../../lib/engine/spawnAsync";
-import { addressAt } from "../../lib/settings/subnet";
-import { engine, LabCheckout, removeObjects } from "../support/checkout";
-import { get, inContainer, portOf } from "../support/observe";
+import { findComposeFile, readCompose } from "../../../hosting/compose/read";
+import { cliPlugins } from "../../../tools/setup/cliPlugins";
+import { completeSetupStep } from "../../../tools/setup/step";
+import { findFreeSubnet } from "../../../lib/checks/freePorts";
+import { removeContainer } from "../../../lib/engine/remove";
+import { spawnAsync } from "../../../lib/engine/spawnAsync";
+import { addressAt } from "../../../lib/settings/subnet";
+import { engine, LabCheckout, removeObjects } from "../../support/checkout";
+import { get, inContainer, portOf } from "../../support/observe";
 
 const PROJECT = "e2e-compose-notes";
 const NEXT_PROJECT = "e2e-compose-next";

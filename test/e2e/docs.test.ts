@@ -5,11 +5,10 @@
 import { execFile } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findFreePorts, findFreePortRange, findFreeSubnet } from "../../../lib/checks/freePorts";
-import { engine, LabCheckout } from "../../support/checkout";
-import { commandsIn } from "../../support/commandsIn";
-import { solveStep } from "../../support/course";
-import { LONG } from "../../support/long";
+import { findFreePorts, findFreePortRange, findFreeSubnet } from "../../lib/checks/freePorts";
+import { engine, LabCheckout } from "../support/checkout";
+import { commandsIn } from "../support/commandsIn";
+import { solveStep } from "../support/course";
 
 /** Commands that other files test, and commands that start the tests. */
 const SKIPPED = [
@@ -130,7 +129,7 @@ async function runDocument(file: string): Promise<void> {
   }
 }
 
-(LONG ? test : test.skip)("the commands of docs/lab.md work", async () => {
+test("the commands of docs/lab.md work", async () => {
   expect(await run("npm start")).toMatchObject({ code: 0 });
   await runDocument("docs/lab.md");
 });

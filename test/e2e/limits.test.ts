@@ -4,10 +4,10 @@ import { connect as connectHttp2, type ClientHttp2Session } from "node:http2";
 import { connect as connectPlain, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect, type TLSSocket } from "node:tls";
-import { readLogs } from "../../../lib/engine/logs";
-import { createTestCertificate } from "../../support/certificate";
-import { engine, LabCheckout } from "../../support/checkout";
-import { eventually, portOf } from "../../support/observe";
+import { readLogs } from "../../lib/engine/logs";
+import { createTestCertificate } from "../support/certificate";
+import { engine, LabCheckout } from "../support/checkout";
+import { eventually, portOf } from "../support/observe";
 
 const NETWORK = "e2e-limits-visitors";
 /** The longest allowed pause in an upload. Shorter than the default of a minute, to keep the test fast. */

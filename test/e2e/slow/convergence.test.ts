@@ -1,7 +1,6 @@
-import { STACK_LABEL } from "../../lib/engine/labels";
-import { StartupWatcher } from "../../rollout/health/watch";
-import { engine, LabCheckout } from "../support/checkout";
-import { LONG } from "../support/long";
+import { STACK_LABEL } from "../../../lib/engine/labels";
+import { StartupWatcher } from "../../../rollout/health/watch";
+import { engine, LabCheckout } from "../../support/checkout";
 import {
   runHaproxyCommand,
   CONFIG_PATH,
@@ -13,7 +12,7 @@ import {
   names,
   renderPreviewedConfig,
   runningServers,
-} from "../support/observe";
+} from "../../support/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -21,8 +20,6 @@ beforeAll(async () => {
   await lab.scale(3);
 });
 afterAll(() => lab.remove());
-
-const SERVER = "images/webapp/src/server.ts";
 
 const stackArgs = () => ["--stack", lab.stack];
 const refresh = () => lab.succeed("refresh", "--diff", "--yes", "--skip-preview", ...stackArgs());
@@ -86,7 +83,7 @@ test("a failed update names the cause, and the next update completes the change"
   await lab.configure("nodeCount", 2);
   const removed = "s3";
   const args = ["up", "--yes", "--skip-preview", ...stackArgs()];
-  for (const attempt of LONG ? [1, 2] : [1]) {
+  for (const attempt of [1, 2]) {
     const { code, output } = await lab.pulumi(...args);
     expect({ attempt, code }).toEqual({ attempt, code: 1 });
     expect(output).toMatch(
@@ -104,7 +101,7 @@ test("a failed update names the cause, and the next update completes the change"
   expect(await isRunning(removed)).toBe(false);
 });
 
-(LONG ? test : test.skip)("an update succeeds if the balancer restarts in the middle", async () => {
+test("an update succeeds if the balancer restarts in the middle", async () => {
   await lab.configure("nodeCount", 3);
   const up = lab.up();
   // When the new container runs, Pulumi is about to send the configuration to the balancer.
@@ -117,20 +114,6 @@ test("a failed update names the cause, and the next update completes the change"
   await up;
   await expectServing(3);
 });
-
-(LONG ? test : test.skip)(
-  "if a new version starts slowly, up waits until every node serves",
-  async () => {
-    const slow =
-      'const until = Date.now() + (tag === "s2" ? 4000 : 0);\nwhile (Date.now() < until);\n';
-    lab.edit(SERVER, "const app =", `${slow}const app =`);
-    const preview = await lab.succeed("preview", "--diff", ...stackArgs());
-    expect(preview).toContain('+ action: "wait until the nodes are healthy"');
-    await lab.up();
-    await expectServing(3);
-    await expectNothingToDo();
-  },
-);
 
 test("for a container in a restart loop, the error message has its last log lines", async () => {
   const watching = new AbortController();

@@ -9,27 +9,27 @@ import { request as requestSecure } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { planFromFiles } from "../../support/planFromFiles";
-import { planRelay } from "../../../hosting/components/relay";
-import { checkAccess } from "../../../lib/checks/checkAccess";
-import { findFreeSubnet } from "../../../lib/checks/freePorts";
-import { omit, type ComposeModel, type Service } from "../../../hosting/compose/model";
-import { buildSingleNodeModel, LAB_NETWORK } from "../../../hosting/compose/nodeModel";
-import { renderConfigs } from "../../../hosting/compose/relay";
-import { runCompose } from "../../../hosting/compose/run";
-import { archiveOf } from "../../../lib/engine/archive";
-import { runInContainer } from "../../../lib/engine/exec";
-import { renderSite } from "../../../hosting/sharedProxy";
-import { PROXY_PORTS } from "../../../lib/haproxy/ports";
-import { renderHaproxyConfig, renderUsers } from "../../../lib/haproxy/render";
-import { hashPassword } from "../../../lib/haproxy/statsPassword";
-import { readTemplate } from "../../../lib/haproxy/template";
-import { backendsOf, serversOf, type Topology } from "../../../lib/plan/topology";
-import { DEFAULTS, type LabConfig } from "../../../lib/settings/labConfig";
-import { createTestCertificate } from "../../support/certificate";
-import { engine } from "../../support/checkout";
-import { eventually } from "../../support/observe";
-import { buildProxies, hasTraefik } from "../../support/proxyImages";
+import { planFromFiles } from "../support/planFromFiles";
+import { planRelay } from "../../hosting/components/relay";
+import { checkAccess } from "../../lib/checks/checkAccess";
+import { findFreeSubnet } from "../../lib/checks/freePorts";
+import { omit, type ComposeModel, type Service } from "../../hosting/compose/model";
+import { buildSingleNodeModel, LAB_NETWORK } from "../../hosting/compose/nodeModel";
+import { renderConfigs } from "../../hosting/compose/relay";
+import { runCompose } from "../../hosting/compose/run";
+import { archiveOf } from "../../lib/engine/archive";
+import { runInContainer } from "../../lib/engine/exec";
+import { renderSite } from "../../hosting/sharedProxy";
+import { PROXY_PORTS } from "../../lib/haproxy/ports";
+import { renderHaproxyConfig, renderUsers } from "../../lib/haproxy/render";
+import { hashPassword } from "../../lib/haproxy/statsPassword";
+import { readTemplate } from "../../lib/haproxy/template";
+import { backendsOf, serversOf, type Topology } from "../../lib/plan/topology";
+import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
+import { createTestCertificate } from "../support/certificate";
+import { engine } from "../support/checkout";
+import { eventually } from "../support/observe";
+import { buildProxies, hasTraefik } from "../support/proxyImages";
 
 const PROJECT = "e2e-paths";
 const PASSWORD = "correct horse";
@@ -196,7 +196,7 @@ function buildSiteModel(topology: Topology): ComposeModel {
     gateway,
     network: siteNetwork,
   });
-  const shared = join(__dirname, "../../../images/ha/rootfs/etc/entrance/haproxy/haproxy.cfg");
+  const shared = join(__dirname, "../../images/ha/rootfs/etc/entrance/haproxy/haproxy.cfg");
   services.entrance = {
     ...inSite(proxy.entrance, "exec haproxy -f /shared.cfg"),
     environment: { GATEWAY: gateway },
@@ -239,7 +239,7 @@ async function apply({ closed, hasNodes, lines = "", password }: Rules): Promise
       (hasNodes ?? true) ? serversOf(topology) : [],
     ),
     "users.cfg": renderUsers(undefined, sitePassword && (await hashPassword(sitePassword, "key"))),
-    [SCRIPT]: readFileSync(join(__dirname, "../../../images/ha/rootfs", SCRIPT), "utf8"),
+    [SCRIPT]: readFileSync(join(__dirname, "../../images/ha/rootfs", SCRIPT), "utf8"),
     "var/lib/closed/key": closed ? "key secret\n" : "",
     "var/lib/configurator/outage.html": "outage",
     "var/lib/configurator/proofs": "/.well-known/acme-challenge/token proof\n",

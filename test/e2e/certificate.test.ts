@@ -3,10 +3,10 @@ import { get, type RequestOptions } from "node:https";
 import { request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
-import { LabCheckout } from "../../support/checkout";
-import { underLoad } from "../../support/load";
-import { eventually, inContainer, portOf } from "../../support/observe";
-import { Pebble } from "../../support/pebble";
+import { LabCheckout } from "../support/checkout";
+import { underLoad } from "../support/load";
+import { eventually, inContainer, portOf } from "../support/observe";
+import { Pebble } from "../support/pebble";
 
 /** Lifetime of a certificate in seconds. The balancer renews it after two thirds of this time. */
 const LIFETIME = 90;

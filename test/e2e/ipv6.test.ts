@@ -9,15 +9,16 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
-import { findComposeFile, readCompose } from "../../../hosting/compose/read";
-import { ignoreNotFound } from "../../../lib/engine/connect";
-import { sharedProxyNameOf } from "../../../hosting/sharedProxy";
-import { IPV6_CLIENT } from "../../../lib/haproxy/ipv6";
-import { promptForWebService } from "../../../tools/init/promptForWebService";
-import { createTestCertificate } from "../../support/certificate";
-import { engine, LabCheckout } from "../../support/checkout";
-import { addressIn } from "../../support/cluster";
-import { configOf, eventually, portOf } from "../../support/observe";
+import { findComposeFile, readCompose } from "../../hosting/compose/read";
+import { ignoreNotFound } from "../../lib/engine/connect";
+import { sharedProxyNameOf } from "../../hosting/sharedProxy";
+import { IPV6_CLIENT } from "../../lib/haproxy/ipv6";
+import { promptForWebService } from "../../tools/init/promptForWebService";
+import { createTestCertificate } from "../support/certificate";
+import { engine, LabCheckout } from "../support/checkout";
+import { addressIn } from "../support/cluster";
+import { configOf, eventually, portOf } from "../support/observe";
+import { requireFromMachine } from "../support/needs";
 
 const PROJECT = "e2e-ipv6-store";
 const PASSWORD = "sesame-for-all";
@@ -35,9 +36,8 @@ const IPV6 = "::1";
 const hasIpv6 = Object.values(networkInterfaces())
   .flat()
   .some((entry) => entry?.address === IPV6);
-if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not tested.");
 
-(hasIpv6 ? describe : describe.skip)("on a machine with the IPv6 address ::1", () => {
+if (requireFromMachine("ipv6", hasIpv6)) {
   let shop: LabCheckout;
   let blog: LabCheckout | undefined;
   let folder: string;
@@ -187,4 +187,4 @@ if (!hasIpv6) console.warn("This machine has no IPv6 address ::1, so IPv6 is not
     expect(await response.text()).toBe(`web ${addressIn(shop, 1)}`);
     await expect(visit(IPV4)).rejects.toThrow("ECONNREFUSED");
   });
-});
+}

@@ -1,9 +1,9 @@
 /** The installed package in your Pulumi program. Each test has a project in a subfolder, and all share node_modules. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { findFreePortRange } from "../../lib/checks/freePorts";
-import { engine, removeObjects } from "../support/checkout";
-import { UserProject } from "../support/userProject";
+import { findFreePortRange } from "../../../lib/checks/freePorts";
+import { engine, removeObjects } from "../../support/checkout";
+import { UserProject } from "../../support/userProject";
 
 const user = new UserProject();
 beforeAll(async () => {

@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { omit } from "../../../hosting/compose/model";
-import { runInContainer } from "../../../lib/engine/exec";
-import { createTestCertificate } from "../../support/certificate";
-import { engine, LabCheckout } from "../../support/checkout";
-import { eventually, identity, portOf, visit } from "../../support/observe";
-import { buildProxies } from "../../support/proxyImages";
+import { omit } from "../../hosting/compose/model";
+import { runInContainer } from "../../lib/engine/exec";
+import { createTestCertificate } from "../support/certificate";
+import { engine, LabCheckout } from "../support/checkout";
+import { eventually, identity, portOf, visit } from "../support/observe";
+import { buildProxies } from "../support/proxyImages";
 
 const PROJECT = "e2e-visitors-shop";
 /** Must not begin with the stack's name, because creating a lab removes the images with that prefix. */

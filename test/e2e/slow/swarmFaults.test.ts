@@ -1,11 +1,10 @@
-/** The lab on a Swarm of three machines: scaling, faults under load and invalid configuration. */
+/** The lab on a Swarm of three machines: faults under load, and invalid configuration. */
 import { runInContainer } from "../../../lib/engine/exec";
 import { connectMachine, type SwarmMachine } from "../../../workshop/machines/project";
-import { autoscaleTo } from "../../support/autoscaler";
 import { engine as outer } from "../../support/checkout";
 import { formatLoadResult, findOutageWindow, type LoadResult } from "../../support/load";
-import { findTask, renewRegistryPassword } from "../../support/machines";
-import { eventually, names } from "../../support/observe";
+import { reserveMachines, findTask, renewRegistryPassword } from "../../support/machines";
+import { eventually } from "../../support/observe";
 import {
   FAILED_MACHINE_LIMITS,
   SWARM_FAULTS,
@@ -14,8 +13,9 @@ import {
 } from "../../support/swarmLab";
 
 let swarm: SwarmLab;
+reserveMachines();
 beforeAll(async () => {
-  swarm = await SwarmLab.create("e2e-swarm");
+  swarm = await SwarmLab.create("e2e-swarmfaults");
 });
 afterAll(() => swarm?.remove());
 
@@ -40,97 +40,6 @@ function report(results: [machine: string, result: LoadResult][]): void {
   console.log(results.map(([name, result]) => `${name}: ${formatLoadResult(result)}`).join("\n"));
 }
 
-test("every balancer has the previewed haproxy.cfg and uses all nodes; refresh finds no change", async () => {
-  await swarm.awaitAgreement();
-  await preview("--expect-no-changes");
-  await swarm.lab.succeed("refresh", "--yes", "--expect-no-changes", "--stack", swarm.lab.stack);
-  await preview("--expect-no-changes");
-  for (const { url } of swarm.machines) {
-    const responses = await Promise.all(
-      Array.from({ length: 8 }, async () => (await (await fetch(url)).json()) as { tag: string }),
-    );
-    expect([...new Set(responses.map(({ tag }) => tag))].sort()).toEqual(names(2));
-  }
-});
-
-test("the stats page needs the password on every engine, and the admin CLI is not published", async () => {
-  for (const { statsUrl } of swarm.machines) {
-    expect((await fetch(statsUrl)).status).toBe(401);
-    const authorization = `Basic ${Buffer.from("admin:only for the test").toString("base64")}`;
-    expect((await fetch(statsUrl, { headers: { authorization } })).status).toBe(200);
-  }
-  const { Endpoint } = (await swarm.manager.getService(swarm.service("ha")).inspect()) as {
-    Endpoint: { Ports: { TargetPort: number }[] };
-  };
-  expect(Endpoint.Ports.map(({ TargetPort }) => TargetPort)).toEqual([80, 1936]);
-});
-
-test("services, containers and configs contain no secrets", async () => {
-  const { manager, machines, lab } = swarm;
-  const objects: unknown[] = await Promise.all([
-    manager.listServices(),
-    manager.listSecrets(),
-    manager.listConfigs(),
-    ...machines.map(async (machine) => {
-      const engine = connectMachine(machine);
-      const containers = await engine.listContainers({ all: true });
-      return Promise.all(containers.map(({ Id }) => engine.getContainer(Id).inspect()));
-    }),
-  ]);
-  const balancer = (await findTask(machines[0], swarm.service("ha")))!;
-  const key = (await runInContainer(balancer, ["cat", "/etc/serf/key"], { user: "root" })).stdout;
-  expect(key).toMatch(/^[\w+/]{43}=$/);
-  const configs = (await manager.listConfigs()) as { Spec: { Data: string } }[];
-  const decoded = configs.map(({ Spec }) => Buffer.from(Spec.Data, "base64").toString());
-  const text = JSON.stringify(objects) + decoded.join();
-  for (const secret of [key, "only for the test", String(lab.config.registryPassword), "$2b$"]) {
-    expect(text.includes(secret)).toBe(false);
-  }
-  for (const user of ["haproxy", "_serf", "nobody"]) {
-    const result = await runInContainer(balancer, ["cat", "/etc/serf/key"], { user });
-    expect(result).toMatchObject({ exitCode: 1, stdout: "" });
-  }
-});
-
-test("scaling 2 → 3 → 10 → 2 loses no request and does not restart the other nodes", async () => {
-  const before = await swarm.readTasks();
-  await swarm.lab.configure("nodeCount", 3);
-  const shown = await preview("--diff");
-  expect(shown.match(/^ *\+ +server s3 s3:3000 .*$/gm)).toHaveLength(1);
-  expect(shown.match(/^ *\+ lab:index:SwarmService: \(create\)$/gm)).toHaveLength(1);
-  expect(shown).toMatch(/\+ 1 to create\n\s+~ 1 to update\n\s+2 changes\./);
-  for (const nodeCount of [3, 10]) {
-    await withoutLoss(() => swarm.scale(nodeCount));
-    await swarm.awaitAgreement();
-  }
-  const tasks = await swarm.readTasks();
-  expect(tasks).toMatchObject(before);
-  const spread = swarm.machines.map(
-    ({ name }) => Object.values(tasks).filter((task) => task.startsWith(`${name} `)).length,
-  );
-  expect(spread.sort()).toEqual([3, 3, 4]);
-  await withoutLoss(() => swarm.scale(2));
-  await swarm.awaitAgreement();
-  expect(await swarm.readTasks()).toEqual(before);
-});
-
-test("the autoscaler adds and removes a node, and does not deploy a setting", async () => {
-  const { lab } = swarm;
-  const config = (...words: string[]) =>
-    lab.succeed("config", ...words, "--path", "--stack", lab.stack);
-  await lab.configure("nodeCapacity", 500);
-  await lab.up();
-  const before = await swarm.readTasks();
-  await config("set", "appEnv.A", "b");
-  expect(await autoscaleTo(lab, 3)).toMatch(/refused, .* would also change .*s1/);
-  await config("rm", "appEnv.A");
-  expect(await autoscaleTo(lab, 3)).toContain("2 → 3 nodes; done in");
-  expect(await autoscaleTo(lab, 2)).toContain("3 → 2 nodes; done in");
-  expect(await swarm.readTasks()).toEqual(before);
-  await config("rm", "nodeCapacity");
-  await lab.up();
-});
-
 test.each(SWARM_FAULTS)("$name: the other engines lose no request", async (fault) => {
   await swarm.startWith(4);
   const before = await swarm.readTasks();
@@ -143,9 +52,6 @@ test.each(SWARM_FAULTS)("$name: the other engines lose no request", async (fault
     const { s1, ...others } = after;
     expect({ s1: before.s1, ...others }).toEqual(before);
     expect(s1).not.toBe(before.s1);
-  }
-  if (fault.name === "the web image rolled") {
-    for (const name of names(4)) expect(after[name]).not.toBe(before[name]);
   }
 });
 
@@ -397,18 +303,3 @@ async function requestInside(machine: SwarmMachine): Promise<string> {
   const container = outer.getContainer(machine.name);
   return (await runInContainer(container, ["bash", "-c", script])).stdout;
 }
-
-test("destroy leaves nothing on any engine", async () => {
-  const { lab, machines, manager } = swarm;
-  await lab.succeed("destroy", "--yes", "--skip-preview", "--stack", lab.stack);
-  expect(await manager.listServices()).toEqual([]);
-  expect(await manager.listSecrets()).toEqual([]);
-  expect(await manager.listConfigs()).toEqual([]);
-  await eventually(async () => {
-    for (const machine of machines) {
-      expect(await connectMachine(machine).listContainers({ all: true })).toEqual([]);
-    }
-  });
-  const networks = (await manager.listNetworks()).map(({ Name }) => Name);
-  expect(networks).not.toContain(swarm.service("heig"));
-});

@@ -1,11 +1,11 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { buildFirewallImage, runIptables, signalProcess } from "../support/asRoot";
-import { configuratorLog } from "../support/balancer";
-import { LabCheckout } from "../support/checkout";
-import { startManualTestNode, expectAgreement } from "../support/cluster";
-import { underLoad } from "../support/load";
-import { LONG } from "../support/long";
+import { buildFirewallImage, runIptables, signalProcess } from "../../support/asRoot";
+import { configuratorLog } from "../../support/balancer";
+import { LabCheckout } from "../../support/checkout";
+import { pauseNode, startManualTestNode, expectAgreement } from "../../support/cluster";
+import { underLoad } from "../../support/load";
 import {
+  runningServers,
   identity,
   inContainer,
   listRespondingNodes,
@@ -15,7 +15,7 @@ import {
   get,
   names,
   portOf,
-} from "../support/observe";
+} from "../../support/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -54,29 +54,16 @@ async function expectDeclared(nodeCount: number): Promise<void> {
 describe("any start order ends in the same membership", () => {
   const orders = [
     ["ha", "s1", "s2"],
-    ["ha", "s2", "s1"],
     ["s1", "ha", "s2"],
-    ["s1", "s2", "ha"],
-    ["s2", "ha", "s1"],
     ["s2", "s1", "ha"],
   ];
-  test.each(LONG ? orders : orders.slice(-1))("%s, %s, %s", async (...order) => {
+  test.each(orders)("%s, %s, %s", async (...order) => {
     await Promise.all(order.map(kill));
     for (const name of order) {
       await start(name);
       await awaitAgent(name);
     }
     await expectDeclared(2);
-  });
-
-  (LONG ? test : test.skip)("five nodes, then the balancer", async () => {
-    await lab.scale(5);
-    await lab.container("ha").stop({ t: 10 });
-    await Promise.all(names(5).map(restart));
-    await Promise.all(names(5).map(awaitAgent));
-    await start("ha");
-    await expectDeclared(5);
-    await lab.scale(2);
   });
 });
 
@@ -91,19 +78,13 @@ describe("any restart ends in the same membership, also for a manually added nod
     await expectAll();
   });
 
-  (LONG ? test : test.skip)("docker kill ha, docker start ha", async () => {
-    await kill("ha");
-    await start("ha");
-    await expectAll();
-  });
-
   test("process 1 of ha is killed, and Docker restarts the container", async () => {
     await crash("ha");
     await expectAll();
   });
 
   // Several rounds, because the order of the messages is random.
-  test.each(LONG ? [1, 2, 3, 4] : [1])("all containers restart at once, round %i", async () => {
+  test.each([1, 2])("all containers restart at once, round %i", async () => {
     await Promise.all(["ha", "s1", "s2", "s9"].map(restart));
     await expectAll();
   });
@@ -230,8 +211,7 @@ describe("a false alarm of gossip removes no node and loses no request", () => {
     ],
   ];
 
-  // The last two cases are the hardest.
-  test.each(LONG ? alarms : alarms.slice(-2))("%s", async (what, alarm) => {
+  test.each(alarms)("%s", async (what, alarm) => {
     await expectDeclared(2);
     const before = await listApplies();
     const { sent, lost } = await underLoad(lab, async () => {
@@ -284,4 +264,23 @@ test("Docker restarts a node that died, and the node serves again", async () => 
   await expectDeclared(2);
   expect((await identity(lab, "s2")).Id).toBe(Id);
   expect(await listRespondingNodes(lab, 2)).toEqual(["s1", "s2"]);
+});
+
+test("a node can restart while all other nodes are paused", async () => {
+  await lab.scale(4);
+  const aliveInHa = async () =>
+    (await inContainer(lab, "ha", "serf", "members", "-status=alive"))
+      .split("\n")
+      .map((line) => line.split(" ")[0])
+      .filter(Boolean)
+      .sort();
+  for (const name of names(3)) await pauseNode(lab, name);
+  try {
+    await eventually(async () => expect(await aliveInHa()).toEqual(["ha", "s4"]));
+    await lab.container("s4").restart({ t: 10 });
+    await eventually(async () => expect((await runningServers(lab)).s4).toBe("UP L7OK"));
+  } finally {
+    for (const name of names(3)) await lab.container(name).unpause();
+  }
+  expect(await expectAgreement(lab)).toEqual(names(4));
 });

@@ -1,0 +1,22 @@
+/** What some tests need beyond `npm run setup`. A test that cannot run fails, unless `MAY_SKIP` names what it lacks. */
+const NEEDS = {
+  ipv6: "the IPv6 address ::1",
+  "local-engine": "a Docker engine on this machine, not in a virtual machine",
+  "pre-start": "a Docker Compose that supports pre_start",
+  traefik: "micromamba, which installs Traefik",
+};
+
+/**
+ * Declares a failing test if this machine lacks something. Call it outside of tests.
+ *
+ * @returns `isMet`, so that the caller can leave out its tests
+ */
+export function requireFromMachine(need: keyof typeof NEEDS, isMet: boolean): boolean {
+  const maySkip = (process.env.MAY_SKIP ?? "").split(",").includes(need);
+  if (!isMet && !maySkip) {
+    test(`this machine has ${NEEDS[need]}`, () => {
+      throw new Error(`Some tests need ${NEEDS[need]}. To skip them, set MAY_SKIP=${need}`);
+    });
+  }
+  return isMet;
+}

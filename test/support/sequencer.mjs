@@ -1,0 +1,50 @@
+import { basename } from "node:path";
+import Sequencer from "@jest/test-sequencer";
+
+/**
+ * The files that take longest start first, so that no worker runs alone at the end. Those that need the machines of a
+ * Swarm are far apart, because they have to wait for each other.
+ */
+const FIRST = [
+  "docs",
+  "swarm",
+  "rollout",
+  "ordinaryApps",
+  "package",
+  "sharedPorts",
+  "userApp",
+  "userProgram",
+  "swarmFaults",
+  "sequences",
+  "reviewTruth",
+  "realApps",
+  "commands",
+  "rolloutFaults",
+  "course",
+  "exercises",
+  "swarmApp",
+  "releases",
+  "server",
+  "unattended",
+  "releasedSwarm",
+  "existingProxies",
+  "callers",
+  "remoteEngine",
+  "review",
+  "machines",
+  "https",
+  "plainPulumiChanges",
+  "sharedProxyRebuild",
+  "chaos",
+  "swarmLogs",
+];
+
+export default class LongestFirst extends Sequencer {
+  sort(tests) {
+    const rank = ({ path }) => {
+      const index = FIRST.indexOf(basename(path, ".test.ts"));
+      return index < 0 ? FIRST.length : index;
+    };
+    return super.sort(tests).toSorted((a, b) => rank(a) - rank(b));
+  }
+}
