@@ -27,5 +27,7 @@ jobs:
         with:
           go-version: stable
           cache: false
+      # The tests of proxies install Traefik.
+      - uses: mamba-org/setup-micromamba@v2
       - uses: ./.github/actions/containerd-store
       - run: npm run test:long -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}

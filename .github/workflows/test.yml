@@ -40,5 +40,14 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
+      # The tests of HTTPS compile Pebble.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      # The tests of proxies install Traefik.
+      - uses: mamba-org/setup-micromamba@v2
       - uses: ./.github/actions/containerd-store
       - run: npm run test:e2e -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
+        env:
+          MAY_SKIP: pre-start

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect as connectHttp2, type ClientHttp2Session } from "node:http2";
 import { connect as connectPlain, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
-import { connect, type TLSSocket } from "node:tls";
+import { connect, type SecureVersion, type TLSSocket } from "node:tls";
 import { readLogs } from "../../lib/engine/logs";
 import { createTestCertificate } from "../support/certificate";
 import { engine, LabCheckout } from "../support/checkout";
@@ -21,6 +21,7 @@ beforeAll(async () => {
   lab = await LabCheckout.create("e2e-limits");
   await lab.configure("httpsPort", portOf(lab, "nodePorts") + 19);
   await lab.configure("domain", "shop.test");
+  await lab.configure("hstsDays", 30);
   await lab.configure("serverTimeout", UPLOAD_PAUSE_MS);
   await lab.configureSecret("tlsCertificate", createTestCertificate());
   await lab.up();
@@ -132,4 +133,31 @@ test("failed handshakes leave no lines in the log", async () => {
   await once(socket.resume(), "close");
   await visit();
   expect(await readLogs(lab.container("ha"), { since })).toBe("");
+});
+
+test("hstsDays sets HSTS", async () => {
+  expect((await visit()).result).toMatch(/^strict-transport-security: max-age=2592000\r$/im);
+});
+
+test("request headers can have up to 32 kB", async () => {
+  // Only the application's responses have the cookie, also if it rejects the request.
+  expect((await visit(`x-large: ${"a".repeat(30_000)}\r\n`)).result).toMatch(
+    /^HTTP.1.1 431 [^]*SERVERID/,
+  );
+  expect((await visit(`x-large: ${"a".repeat(33_000)}\r\n`)).result).not.toContain("SERVERID");
+});
+
+test.each<[SecureVersion, string]>([
+  ["TLSv1.1", "ERR_SSL_TLSV1_ALERT_PROTOCOL_VERSION"],
+  ["TLSv1.2", "connected"],
+  ["TLSv1.3", "connected"],
+])("only current versions of TLS are accepted: %s", async (version, expected) => {
+  const protocol = { minVersion: version, maxVersion: version, ciphers: "DEFAULT@SECLEVEL=0" };
+  const socket = connect({ host: address, port: 443, rejectUnauthorized: false, ...protocol });
+  const result = await once(socket, "secureConnect").then(
+    () => "connected",
+    ({ code }: NodeJS.ErrnoException) => code,
+  );
+  socket.destroy();
+  expect(result).toBe(expected);
 });

@@ -147,6 +147,16 @@ describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => 
     await awaitStates("UP L7OK", "UP L7OK");
   });
 
+  test("up restarts a node that returns errors", async () => {
+    const before = await identity(site.lab, "s1");
+    await setStatus(503, "s1");
+    await awaitStates("DOWN L7STS", "UP L7OK");
+    await site.lab.up();
+    const { Id, StartedAt } = await identity(site.lab, "s1");
+    expect(Id).toBe(before.Id);
+    expect(StartedAt).not.toBe(before.StartedAt);
+  });
+
   test("a version that fails its health check gets no request, even while the old nodes are busy", async () => {
     await site.lab.configure("readyTimeout", 8);
     const previous = site.version;
@@ -202,6 +212,28 @@ describe("stop-first with one node", () => {
     expect(await poll).toBeDefined();
     // After a reload, the held requests would wait in the old worker, which never gets the new node.
     expect(await readLogs(site.lab.container("ha"))).not.toContain("reloading, because");
+  });
+
+  const whileShopping = <T>(work: () => Promise<T>) =>
+    whileVisiting(() => get(site.port, "/checkout").catch(() => undefined), 100, work, PATIENT);
+
+  test("an outage of the database is not blamed on the release", async () => {
+    site.change();
+    const { code, output } = await whileShopping(() =>
+      site.update({ after: /group1 .*waiting for s/, hold: "s1", act: () => site.setOutage(true) }),
+    );
+    site.setOutage(false);
+    expect(output).toMatch(/warning: .* of \d+ requests to the new version failed.* a database/);
+    expect(code).toBe(0);
+    expect(await site.readVersions()).toEqual({ s1: site.version });
+  });
+
+  test("a version that returns 404 for every page is rolled back", async () => {
+    site.change("missing");
+    const { code, output } = await whileShopping(() => site.update());
+    expect(output).toMatch(/GET \/checkout: \d+ of \d+ requests returned 4xx, and 0 of \d+ before/);
+    expect(code).toBe(1);
+    await site.expectAccurateReport(output);
   });
 
   test("if the new version starts too late, up says how many requests the balancer has refused", async () => {

@@ -243,6 +243,10 @@ test("if a process uses too much memory, only that process is killed, and the no
   expect(await startedAt()).toBe(before);
 });
 
+test("root in a node has only the capabilities KILL, SETGID and SETUID", async () => {
+  expect(await inContainer(lab, "s1", "grep", "CapBnd", "/proc/self/status")).toMatch(/\s0+e0$/m);
+});
+
 test("a setuid program does not give an application root privileges", async () => {
   await inContainer(lab, "s1", "install", "-m", "4755", "/usr/bin/id", "/tmp/setuid-id");
   const plain = await asWebapp("id", "-u");

@@ -1,6 +1,7 @@
 /** The guarantees of docs/updates.md. test/e2e/slow/rolloutFaults.test.ts has the other paths of recovery. */
 import { connect } from "node:http2";
 import { once } from "node:events";
+import { setTimeout as delay } from "node:timers/promises";
 import { engine, LabCheckout } from "../support/checkout";
 import { underLoad, listLostApartFromOutage } from "../support/load";
 import { runningServers, eventually, get } from "../support/observe";
@@ -83,6 +84,18 @@ test("long requests, uploads and downloads survive an update, and streams do not
   expect(output).toMatch(/ended WebSockets and event streams: \d on s\d.*stopAfter/);
   for (const connections of await streams) expect(connections).toBeGreaterThan(1);
   await expectBoth(site.version);
+});
+
+test("stopAfter lets an event stream finish", async () => {
+  await site.lab.configure("stopAfter", 3600);
+  site.change();
+  const { code, lostHeld, output } = await site.update({
+    after: DRAINING,
+    hold: "streams",
+    act: () => delay(5000),
+  });
+  expect({ code, lostHeld, output }).toEqual({ code: 0, lostHeld: [], output });
+  await site.lab.configure("stopAfter", 0);
 });
 
 test("if drainTimeout cuts requests, the update says how many", async () => {

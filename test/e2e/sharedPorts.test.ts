@@ -15,7 +15,14 @@ import { engine, type LabCheckout } from "../support/checkout";
 import { addressIn } from "../support/cluster";
 import { listLostApartFromOutage, underLoads, type LoadResult } from "../support/load";
 import { readStateFile } from "../support/balancer";
-import { configOf, configOnDisk, eventually, inContainer, portOf } from "../support/observe";
+import {
+  identity,
+  configOf,
+  configOnDisk,
+  eventually,
+  inContainer,
+  portOf,
+} from "../support/observe";
 import { watchBalancer } from "../support/release";
 import { createSitesOnSamePorts } from "../support/sharingSites";
 import { requireFromMachine } from "../support/needs";
@@ -72,7 +79,7 @@ function writeBlog(version: string): void {
     image: "debian:trixie-slim",
     // Compose reads each $ as the start of a variable.
     command: ["perl", "-e", SERVER.replaceAll("$", "$$$$")],
-    environment: { NAME },
+    environment: { NAME, VERSION: version },
     expose: [8000],
   });
   const services = { web: buildService(version), api: buildService("api") };
@@ -153,12 +160,25 @@ test("a domain that another site uses is refused", async () => {
   await blog.configure("domain", "blog.test");
 });
 
-test("the first site loses no request while a second site is deployed and updated", async () => {
+test("neither the first site nor a route loses a request while a second site is deployed and updated", async () => {
   const loads = await underHttpAndHttpsLoad(async () => {
     await blog.up();
     await expectBoth("blog");
     writeBlog("new");
-    await blog.up();
+    const route = {
+      rate: 5,
+      postRate: 0,
+      place: { host, headers: { host: "api.test" } },
+      expectedStatuses: { GET: 200, POST: 200 },
+      isSecure: true,
+    };
+    const before = await identity(blog, "api.1");
+    const update = async () => {
+      await blog.up();
+    };
+    const [{ lost }] = await underLoads([portOf(shop, "httpsPort")], update, route);
+    expect(lost).toEqual([]);
+    expect((await identity(blog, "api.1")).Id).not.toBe(before.Id);
     await expectBoth("new");
   });
   expect(loads.flatMap(({ lost }) => lost)).toEqual([]);

@@ -2,7 +2,7 @@
 import { createTestCertificate } from "../support/certificate";
 import { LabCheckout } from "../support/checkout";
 import { compareInterface, listPaths } from "../support/interface";
-import { get, listRespondingNodes, portOf } from "../support/observe";
+import { identity, get, listRespondingNodes, portOf } from "../support/observe";
 import {
   findOldestRelease,
   asReleased,
@@ -22,7 +22,11 @@ afterAll(() => lab.remove());
 
 test("this version takes over a site of the last release, and rolls out a new version through its balancer", async () => {
   lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "updated"');
+  const preview = await lab.succeed("preview", "--stack", lab.stack);
+  const { Id } = await identity(lab, "ha");
   await expectNoLossUnlessBalancerReplaced(lab, () => lab.up());
+  // The preview warns exactly if the update replaces the balancer.
+  expect(preview.includes("Interruption:")).toBe((await identity(lab, "ha")).Id !== Id);
   expect(await listRespondingNodes(lab, 2)).toEqual(["s1", "s2"]);
   expect((await get(portOf(lab, "httpPort"))).body).toContain("updated");
 });

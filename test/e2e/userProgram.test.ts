@@ -100,7 +100,7 @@ test("changing the subnet replaces the network and the nodes, but not the databa
   user.write({
     "index.ts": user.read("index.ts").replace("port: 8000", `$&, subnet: "${subnet}"`),
   });
-  await run("pulumi up");
+  expect(await run("pulumi up")).toContain("subnet: this update interrupts the site");
   expect(await visit()).toBeGreaterThan(visits);
   expect((await engine.getContainer("e2e-own-database").inspect()).Id).toBe(database.Id);
   await run("pulumi preview --expect-no-changes");

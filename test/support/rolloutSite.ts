@@ -19,8 +19,8 @@ export type Fault = "crashes" | "missing" | "fails" | "hangs" | "resets" | "trun
 /** Something that a test does as soon as the update has printed a line. */
 export interface Disturbance {
   after: RegExp;
-  /** Keeps the phase open until `act` has finished: open requests keep a drain open, and a node does not start. */
-  hold?: "requests" | "spare1" | "s1";
+  /** Keeps the phase open until `act` has finished: open requests or streams keep a drain open, and a node does not start. */
+  hold?: "requests" | "streams" | "spare1" | "s1";
   /** @param pid the id of the update's process group */
   act: (pid: number) => unknown;
 }
@@ -106,10 +106,12 @@ export class RolloutSite {
   /** Begins a {@link Disturbance.hold}. @returns a function that ends it, and lists the held requests that are lost */
   private async hold(what: Disturbance["hold"]): Promise<() => Promise<string[]>> {
     const file = join(this.outside, "held");
-    if (what) writeFileSync(file, what === "requests" ? what : `${what} ${this.version}`);
+    const holdsRequests = what === "requests" || what === "streams";
+    if (what) writeFileSync(file, holdsRequests ? "requests" : `${what} ${this.version}`);
+    const method = what === "streams" ? "GET" : "POST";
     const bodies: Promise<string>[] = [];
-    for (let i = 0; what === "requests" && i < HELD_REQUESTS; i++) {
-      const response = await fetch(`http://127.0.0.1:${this.port}/held`, { method: "POST" });
+    for (let i = 0; holdsRequests && i < HELD_REQUESTS; i++) {
+      const response = await fetch(`http://127.0.0.1:${this.port}/held`, { method });
       bodies.push(response.text().catch(String));
     }
     return async () => {

@@ -8,7 +8,6 @@ import { LabCheckout } from "../../support/checkout";
 import { listLostApartFromKill, listLostApartFromOutage } from "../../support/load";
 import { eventually, get, portOf } from "../../support/observe";
 import { RolloutSite, type Disturbance } from "../../support/rolloutSite";
-import { whileVisiting } from "../../support/visitors";
 
 let site: RolloutSite;
 beforeAll(async () => {
@@ -137,27 +136,5 @@ describe("stop-first with one node", () => {
     expect(await get(site.port)).toEqual({ status: 200, body: previous });
     if (victim === "s1") await site.expectAccurateReport(output);
     await expectCompletion(["s1"], victim);
-  });
-
-  const whileShopping = <T>(work: () => Promise<T>) =>
-    whileVisiting(() => get(site.port, "/checkout").catch(() => undefined), 100, work);
-
-  test("an outage of the database is not blamed on the release", async () => {
-    site.change();
-    const { code, output } = await whileShopping(() =>
-      site.update({ ...PHASES["health check in place"], act: () => site.setOutage(true) }),
-    );
-    site.setOutage(false);
-    expect(output).toMatch(/warning: .* of \d+ requests to the new version failed.* a database/);
-    expect(code).toBe(0);
-    expect(await site.readVersions()).toEqual({ s1: site.version });
-  });
-
-  test("a version that returns 404 for every page is rolled back", async () => {
-    site.change("missing");
-    const { code, output } = await whileShopping(() => site.update());
-    expect(output).toMatch(/GET \/checkout: \d+ of \d+ requests returned 4xx, and 0 of \d+ before/);
-    expect(code).toBe(1);
-    await site.expectAccurateReport(output);
   });
 });

@@ -1,6 +1,6 @@
 // The application of the rollout tests. It exits at once on SIGTERM, so only draining can save its open requests.
 import { Buffer } from "node:buffer";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import http from "node:http";
 import http2 from "node:http2";
@@ -13,7 +13,7 @@ const { FAULT, HOME_MS = "0", START_MS = "0", VERSION } = process.env;
 const RESPONSE_MS = 20;
 
 process.on("SIGTERM", () => process.exit());
-if (FAULT === "crashes" || existsSync("/tmp/crash")) process.exit(1);
+if (FAULT === "crashes") process.exit(1);
 
 /** What /checkout does wrong, by the value of FAULT. */
 const CHECKOUT_FAULTS = {
@@ -27,6 +27,8 @@ const CHECKOUT_FAULTS = {
   },
 };
 
+// A restart heals the node.
+rmSync("/tmp/status", { force: true });
 /** A test sets the status of /health with this file. */
 const readStatus = () => (existsSync("/tmp/status") ? Number(readFileSync("/tmp/status")) : 200);
 
@@ -62,8 +64,9 @@ const PAGES = {
     await delay(1000 * seconds);
     response.end(VERSION);
   },
+  // The balancer takes the response for an event stream only if the request is a GET.
   async "/held"(response) {
-    response.write("held");
+    response.writeHead(200, { "content-type": "text/event-stream" }).write("held");
     await waitWhileHeld("requests");
     response.end();
   },

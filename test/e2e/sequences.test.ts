@@ -7,3 +7,9 @@ test("one node with a volume stops first, returns after a broken version and Ctr
     shop: { nodeCount: 1, data: "volume", locks: true },
     steps: ["up", "change web ends", "up", "change web", "SIGINT 8", "up"],
   }));
+
+test("scaling-lab update deploys the newest image", () =>
+  runSequence("e2e-seq", {
+    shop: { nodeCount: 1, isPulled: true },
+    steps: ["up", "publish", "update"],
+  }));

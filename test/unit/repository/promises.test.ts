@@ -1,0 +1,16 @@
+import { readFileSync } from "node:fs";
+
+const rows = readFileSync("test/promises.md", "utf8").matchAll(/^\| (.+?) +\| (`.+?) +\|$/gm);
+
+test("each test that test/promises.md names is among those that CI runs", () => {
+  const named: { file: string; title: string }[] = [];
+  for (const [, , tests] of rows) {
+    for (const [, file, title] of tests.matchAll(/(?:`(\w+)` )?"(.+?)"/g)) {
+      named.push({ file: file ?? named.at(-1)!.file, title });
+    }
+  }
+  const isMissing = ({ file, title }: (typeof named)[number]) =>
+    !readFileSync(`test/e2e/${file}.test.ts`, "utf8").includes(title);
+  expect(named.length).toBeGreaterThan(50);
+  expect(named.filter(isMissing)).toEqual([]);
+});
