@@ -1,5 +1,6 @@
 import type Docker from "dockerode";
-import { listExternalVolumes } from "../hosting/compose/model";
+import { imageOf, listExternalVolumes } from "../hosting/compose/model";
+import { readLocalImageId } from "../hosting/compose/outdated";
 import { readCompose } from "../hosting/compose/read";
 import { runCompose } from "../hosting/compose/run";
 import { listContainers } from "../hosting/compose/stopped";
@@ -78,7 +79,10 @@ export async function clean(
   if (stack.readSetting("rollback")) writeStackConfig(stack.name, "rollback", undefined);
   const { base, ha } = imageNames({ namePrefix: "", stack: stack.name });
   // After a rollback, only the release resource records the application's images.
-  const versions = await listVersionTags(stack.name, state);
+  const versions = [
+    ...(await listVersionTags(stack.name, state)),
+    ...(await listRolledBackImages(state)),
+  ];
   let isShared = false;
   for (const tag of [...versions, ...images]) {
     // The balancer of another checkout runs from these images. That checkout also needs the base image, which is last.
@@ -156,6 +160,22 @@ async function listVersionTags(stack: string, { release }: HostingState): Promis
   // Uses the deployed prefix, because an undeployed prefix in the settings may belong to another site.
   const namePrefix = name.slice(0, -imageNames({ namePrefix: "", stack }).webapp.length);
   return [name, ...listRecordedTags(release), ...(await listMarks({ namePrefix, stack }))];
+}
+
+/** The names that Compose has given the images which the site has built, and which a rollback has taken out of the state. */
+async function listRolledBackImages({
+  images,
+  release,
+  services,
+}: HostingState): Promise<string[]> {
+  if (!services) return [];
+  const names: string[] = [];
+  for (const service of [services.web, ...(services.others ?? [])]) {
+    const name = imageOf({ name: services.project }, service, services.services[service]);
+    const id = await readLocalImageId(name);
+    if (id && release?.__images?.includes(id) && !images.includes(name)) names.push(name);
+  }
+  return names;
 }
 
 async function removeUnrecorded(
