@@ -26,6 +26,7 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
       - run: npm test
+      - run: npm run lint
   e2e:
     runs-on: ubuntu-latest
     timeout-minutes: 45

@@ -41,7 +41,13 @@ const env = { ...process.env, DOCKER_HOST: "unix:///none", PULUMI_CONFIG_PASSPHR
 
 function pulumi(args: string[], input = ""): string {
   const program = join(checkout, "tools/pulumi/bin/pulumi");
-  return execFileSync(program, args, { cwd: checkout, env, input, encoding: "utf8" });
+  return execFileSync(program, args, {
+    cwd: checkout,
+    env,
+    input,
+    encoding: "utf8",
+    stdio: "pipe",
+  });
 }
 
 /** Creates a stack with a secret in its state. */
