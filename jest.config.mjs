@@ -4,6 +4,7 @@ const transform = { "^.+\\.ts$": ["@swc/jest", { jsc: { target: "es2022" } }] };
 const onEngine = (displayName, folder, ...otherFiles) => ({
   displayName,
   testMatch: [`<rootDir>/test/${folder}/[a-z]*.test.ts`, ...otherFiles],
+  testEnvironment: "<rootDir>/test/support/withoutColours.mjs",
   globalSetup: "<rootDir>/test/support/prepareEngine.ts",
   transform,
 });
