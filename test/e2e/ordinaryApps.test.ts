@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../lib/engine/logs";
+import { writeStackConfig } from "../../tools/stack/stackConfig";
 import { LabCheckout } from "../support/checkout";
 import { eventually, get, identity, inContainer, runningServers } from "../support/observe";
 import { RolloutSite } from "../support/rolloutSite";
@@ -187,6 +188,8 @@ describe("stop-first with one node", () => {
 
   beforeAll(async () => {
     site.change();
+    // A 404 on the home page passes the default health check.
+    writeStackConfig(site.lab.stack, "healthPath", undefined, site.lab.folder);
     await site.lab.configure("updateOrder", "stop-first");
     await site.lab.scale(1);
   });
