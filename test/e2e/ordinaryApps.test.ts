@@ -9,6 +9,7 @@ import { LabCheckout } from "../support/checkout";
 import { eventually, get, identity, inContainer, runningServers } from "../support/observe";
 import { RolloutSite } from "../support/rolloutSite";
 import { openPage, sendLong, whileVisiting } from "../support/visitors";
+import { pauseNode } from "../support/cluster";
 
 /** Longer than the balancer holds a request. */
 const PATIENT = { timeoutMs: 45_000 };
@@ -113,11 +114,16 @@ describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => 
   });
 
   test("a hung node beside a healthy one gets no requests", async () => {
-    const [hung, healthy] = await listCookies();
-    const exported = block(hung, 10);
-    await awaitStates("DOWN L7TOUT", "UP L7OK");
-    for (let turn = 0; turn < 4; turn++) expect(readCookies(await send("/checkout"))).toBe(healthy);
-    await exported;
+    await pauseNode(site.lab, "s2");
+    try {
+      await eventually(async () =>
+        expect(await runningServers(site.lab)).toEqual({ s1: "UP L7OK", s2: "DOWN L7TOUT" }),
+      );
+      // A request to s2 would get no response.
+      for (let turn = 0; turn < 4; turn++) expect(await openPage(site.port, "/checkout")).toBe(200);
+    } finally {
+      await site.lab.container("s2").unpause();
+    }
     await awaitStates("UP L7OK", "UP L7OK");
   });
 

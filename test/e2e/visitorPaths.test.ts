@@ -387,7 +387,9 @@ describe("with a password,", () => {
     const name = `${PROJECT}-worker-1.${PROJECT}_default`;
     await expectStatus(401, "/", { "x-relay-caller": name, connection: "x-relay-caller" });
     expect((await visit("nginx", "/", {}, "PRI")).status).toBe(400);
-    expect((await visit("caddy", "/", { large: "a".repeat(40_000) })).status).toBe(400);
+    // The relay returns 400 and closes the connection. If Caddy is still sending then, it sees only the reset.
+    const { status } = await visit("caddy", "/", { large: "a".repeat(40_000) });
+    expect([400, 502]).toContain(status);
   });
 
   test("a container of another project counts as a visitor, and one from `docker compose run` does not", async () => {
