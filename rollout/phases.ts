@@ -104,7 +104,8 @@ async function restore({ before, previousHealth: health }: StageState, tools: Ro
     ({ name }) => !declared.includes(name) || started.includes(name),
   );
   const awaited = returning.filter(({ name }) => wanted.includes(name) && !gone.includes(name));
-  const others = returning.filter((node) => !awaited.includes(node));
+  // Also the nodes that the balancer still has: it continues an interrupted drain until the next request arrives.
+  const others = before.declared.filter((node) => !awaited.includes(node));
   // One serving node is enough, so errors are ignored here and the poll below decides.
   await succeeds(traffic.admit(others, { health, seconds: 0 }));
   await succeeds(traffic.admit(awaited, { health }));

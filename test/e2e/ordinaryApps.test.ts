@@ -94,7 +94,9 @@ test("a killed node loses no GET, and the first request that misses it takes it 
     await eventually(async () => expect((await runningServers(site.lab)).s2).toMatch(/^DOWN/));
     return {};
   };
-  const { visits } = await whileVisiting(() => openPage(site.port, "/checkout"), 100, awaitDown);
+  // A connection that stayed open would, after the next reload, lead to a worker for which s2 is still down.
+  const visit = async () => (await get(site.port, "/checkout")).status;
+  const { visits } = await whileVisiting(visit, 100, awaitDown);
   expect(new Set(visits)).toEqual(new Set([200]));
 });
 
@@ -207,6 +209,25 @@ describe("stop-first with one node", () => {
     expect({ code, output }).toMatchObject({ code: 0 });
     expect(output).toContain("s1 keeps serving until no slow request is open");
     expect([await exported, ...load.lost]).toEqual([undefined]);
+  });
+
+  test("after Ctrl-C during the wait for an export, the node keeps serving when the export ends", async () => {
+    const previous = site.version;
+    site.change();
+    const interrupt = async (pid: number) => {
+      process.kill(-pid, "SIGINT");
+      await eventually(async () => expect(() => process.kill(pid, 0)).toThrow());
+    };
+    const { lostHeld, output } = await site.update({
+      after: /s1 keeps serving until/,
+      hold: "requests",
+      act: interrupt,
+    });
+    expect(output).toContain("Serving now: s1 (previous version).");
+    expect(lostHeld).toEqual([]);
+    // A drain that had gone on would remove the node within this time.
+    await delay(2000);
+    expect(await get(site.port, "/checkout")).toEqual({ status: 200, body: previous });
   });
 
   test("despite an idle poll, a version that starts in 10 s loses no other request", async () => {
