@@ -3,7 +3,7 @@ import { connect } from "node:http2";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { engine, LabCheckout } from "../support/checkout";
-import { underLoad, listLostApartFromOutage } from "../support/load";
+import { listLostOutside, underLoad } from "../support/load";
 import { runningServers, eventually, get } from "../support/observe";
 import { RolloutSite, type Fault } from "../support/rolloutSite";
 import {
@@ -123,7 +123,7 @@ test("if the spare nodes die while the old nodes drain, the old nodes serve agai
   expect(output).toContain('stopped in the phase "drain". Serving now: s1, s2 (previous version).');
   expect(code).toBe(1);
   // No node accepts requests until the rollout has noticed the failure and ended the drain.
-  expect(listLostApartFromOutage(load, site.disturbed.from)).toEqual([]);
+  expect(listLostOutside(load, site.disturbed)).toEqual([]);
   expect(lostHeld).toEqual([]);
   await expectBoth(previous);
 });

@@ -209,17 +209,22 @@ export interface Period {
 
 const endOf = ({ at, took }: Exchange) => at + took;
 
-/** Lists the lost requests, except the POSTs and the partly sent responses that were in flight when a node was killed. */
-export function listLostApartFromKill(
+/** Lists the lost requests, except those that were open at some time in a period and that `mayBeLost` accepts. */
+export function listLostOutside(
   { began, exchanges }: Pick<LoadResult, "began" | "exchanges">,
-  kill: Period,
+  { from, until }: Period,
+  mayBeLost: (exchange: Exchange) => boolean = () => true,
 ): Exchange[] {
   const isExcused = (exchange: Exchange) =>
-    isUnretryable(exchange) &&
-    began + endOf(exchange) >= kill.from &&
-    began + exchange.at <= kill.until;
+    mayBeLost(exchange) && began + endOf(exchange) >= from && began + exchange.at <= until;
   return exchanges.filter((exchange) => exchange.lost !== undefined && !isExcused(exchange));
 }
+
+/** Lists the lost requests, except the POSTs and the partly sent responses that were in flight when a node was killed. */
+export const listLostApartFromKill = (
+  load: Pick<LoadResult, "began" | "exchanges">,
+  kill: Period,
+) => listLostOutside(load, kill, isUnretryable);
 
 /**
  * Lists the lost requests that do not belong to one outage. Only the order of events counts, so the result does not
