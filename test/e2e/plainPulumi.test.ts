@@ -7,19 +7,12 @@ import { findOfficialProvider } from "../../tools/setup/officialProvider";
 import { LabCheckout } from "../support/checkout";
 import { commandsIn } from "../support/commandsIn";
 import { listRespondingNodes, names } from "../support/observe";
+import { attempt, run } from "../support/plainPulumi";
 
 let lab: LabCheckout;
 let firstOutput: string;
 
-/** @returns the output @throws if the command fails */
-async function run(command: string): Promise<string> {
-  const { code, output } = await attempt(command);
-  if (code !== 0) throw new Error(`${command} exited with ${code}:\n${output}`);
-  return output;
-}
-const attempt = (command: string) =>
-  lab.shell(`export PULUMI_SKIP_CONFIRMATIONS=true PULUMI_CONFIG_PASSPHRASE=\n${command}`);
-const up = (options = "") => run(`pulumi up --skip-preview ${options}`);
+const up = (options = "") => run(lab, `pulumi up --skip-preview ${options}`);
 const imageName = (image: string) => `${lab.config.namePrefix}lab-${image}:${lab.stack}`;
 
 beforeAll(async () => {
@@ -44,7 +37,7 @@ test("the README's commands deploy the lab, and only the owner can read the stat
 });
 
 test("the official provider manages the stack if it is installed; otherwise the fallback prints one notice", async () => {
-  const { deployment } = JSON.parse(await run("pulumi stack export")) as {
+  const { deployment } = JSON.parse(await run(lab, "pulumi stack export")) as {
     deployment: { resources: RecordedResource[] };
   };
   const isOfficial = findOfficialProvider() !== undefined;
@@ -56,18 +49,18 @@ test("the official provider manages the stack if it is installed; otherwise the 
 });
 
 test("the image for `docker run` has the gossip key, but not in its history", async () => {
-  const key = await run(`docker exec ${lab.config.namePrefix}s1 cat /etc/serf/key`);
+  const key = await run(lab, `docker exec ${lab.config.namePrefix}s1 cat /etc/serf/key`);
   const image = imageName("webapp");
-  expect(await run(`docker run --rm --entrypoint cat ${image} /etc/serf/key`)).toBe(key);
-  expect(await run(`docker history --no-trunc ${image}`)).not.toContain(key);
+  expect(await run(lab, `docker run --rm --entrypoint cat ${image} /etc/serf/key`)).toBe(key);
+  expect(await run(lab, `docker history --no-trunc ${image}`)).not.toContain(key);
 });
 
 test("a secret under the empty passphrase is refused, and the commands in the message fix it", async () => {
-  await run("pulumi config set --secret statsPassword 'of a test'");
-  const { code, output } = await attempt("pulumi up --skip-preview");
+  await run(lab, "pulumi config set --secret statsPassword 'of a test'");
+  const { code, output } = await attempt(lab, "pulumi up --skip-preview");
   expect(code).not.toBe(0);
   expect(output).toContain("statsPassword: got a secret under the empty passphrase");
   expect(output).not.toContain("of a test");
   const [, commands] = /with one: (npx .*\)")\./.exec(output)!;
-  await run(`${commands.replace("npx ", "tools/pulumi/bin/")}\npulumi up --skip-preview`);
+  await run(lab, `${commands.replace("npx ", "tools/pulumi/bin/")}\npulumi up --skip-preview`);
 });

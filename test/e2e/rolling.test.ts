@@ -3,10 +3,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { engine, LabCheckout } from "../support/checkout";
 import { expectAgreement } from "../support/cluster";
 import { underLoad } from "../support/load";
-import { get, identity, names, portOf } from "../support/observe";
+import { identity, names, portOf } from "../support/observe";
+import { readGreetings, setGreeting } from "../support/greeting";
 
 const RUN = "images/webapp/rootfs/etc/s6/app/run";
-const APP = "images/webapp/src/app.ts";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -16,15 +16,7 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-const setGreeting = (hello: string) => lab.edit(APP, /hello: "\w+"/, `hello: "${hello}"`);
 const upArgs = () => ["up", "--yes", "--skip-preview", "--stack", lab.stack];
-
-/** The greeting of each node, read from the node's own port. */
-async function readGreetings(nodes: string[]): Promise<string[]> {
-  const ports = nodes.map((name) => portOf(lab, "nodePorts") + Number(name.slice(1)) - 1);
-  const responses = await Promise.all(ports.map((port) => get(port)));
-  return responses.map(({ body }) => (JSON.parse(body) as { hello: string }).hello);
-}
 
 /** Visits the site with a cookie, as a browser does. Returns the nodes that served it, in order. */
 async function browse(isOver: () => boolean): Promise<string[]> {
@@ -74,7 +66,7 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
 
   lab.edit(RUN, broken, "");
   await lab.configure("readyTimeout", 60);
-  setGreeting("healed");
+  setGreeting(lab, "healed");
   let isOver = false;
   const visitors = Array.from({ length: 20 }, () => browse(() => isOver));
   const second = await underLoad(lab, async () => {
@@ -87,7 +79,7 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
   expect(second.lost).toEqual([]);
   console.log(`4 nodes in 3 steps: ${second.sent} requests sent, ${second.lost.length} lost`);
   expect(await expectAgreement(lab)).toEqual(names(4));
-  expect(await readGreetings(names(4))).toEqual(Array(4).fill("healed"));
+  expect(await readGreetings(lab, names(4))).toEqual(Array(4).fill("healed"));
 
   // A changed line of the application changes only the last layer of its image.
   const { webapp, ...shared } = await readLayers();

@@ -4,9 +4,8 @@ import { join } from "node:path";
 import { LabCheckout } from "../../support/checkout";
 import { expectAgreement } from "../../support/cluster";
 import { underLoad, underLoads } from "../../support/load";
-import { get, identity, names, portOf } from "../../support/observe";
-
-const APP = "images/webapp/src/app.ts";
+import { identity, names, portOf } from "../../support/observe";
+import { APP_FILE, readGreetings, setGreeting } from "../../support/greeting";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -15,15 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-const setGreeting = (hello: string) => lab.edit(APP, /hello: "\w+"/, `hello: "${hello}"`);
 const upArgs = () => ["up", "--yes", "--skip-preview", "--stack", lab.stack];
-
-/** The greeting of each node, read from the node's own port. */
-async function readGreetings(nodes: string[]): Promise<string[]> {
-  const ports = nodes.map((name) => portOf(lab, "nodePorts") + Number(name.slice(1)) - 1);
-  const responses = await Promise.all(ports.map((port) => get(port)));
-  return responses.map(({ body }) => (JSON.parse(body) as { hello: string }).hello);
-}
 
 test("a new health path works, also if the nodes join the gossip cluster late", async () => {
   lab.edit("images/webapp/Dockerfile", /$/, "RUN sed -i '2i sleep 3' /etc/s6/serf/run\n");
@@ -42,7 +33,7 @@ test("with one node, the canary check rejects a bad version, and a good one lose
   // Every fifth request fails.
   const broken =
     '    process.env.COUNT += "x";\n    if (process.env.COUNT!.length % 5 === 0) throw new Error("broken");\n';
-  const repair = lab.edit(APP, /(?<=answerLate = async \(\) => {\n)/, broken);
+  const repair = lab.edit(APP_FILE, /(?<=answerLate = async \(\) => {\n)/, broken);
   await underLoads([portOf(lab, "httpPort")], async () => {
     const { code, output } = await lab.pulumi(...upArgs());
     expect({ code, output }).toEqual({
@@ -56,13 +47,13 @@ test("with one node, the canary check rejects a bad version, and a good one lose
   expect(await expectAgreement(lab)).toEqual(names(1));
 
   repair();
-  setGreeting("alone");
+  setGreeting(lab, "alone");
   const { lost } = await underLoad(lab, async () => {
     await lab.up();
   });
   expect(lost).toEqual([]);
   expect(await expectAgreement(lab)).toEqual(names(1));
-  expect(await readGreetings(names(1))).toEqual(["alone"]);
+  expect(await readGreetings(lab, names(1))).toEqual(["alone"]);
 });
 
 test("after a refresh while the nodes were stopped, the provider's replacements get a rollout", async () => {
@@ -82,7 +73,7 @@ test("after an older state is restored, start loses no request and leaves nothin
   const stack = ["--stack", lab.stack];
   const file = join(lab.folder, "older.json");
   writeFileSync(file, await lab.succeed("stack", "export", "--show-secrets", ...stack));
-  setGreeting("newer");
+  setGreeting(lab, "newer");
   await lab.scale(2);
   await lab.succeed("stack", "import", "--file", file, ...stack);
   await lab.configure("nodeCount", 1);
@@ -91,7 +82,7 @@ test("after an older state is restored, start loses no request and leaves nothin
   });
   expect(lost).toEqual([]);
   expect(await expectAgreement(lab)).toEqual(names(1));
-  expect(await readGreetings(names(1))).toEqual(["newer"]);
+  expect(await readGreetings(lab, names(1))).toEqual(["newer"]);
   await lab.succeed("preview", "--expect-no-changes", ...stack);
   expect(await lab.leftovers()).toHaveLength(3 + names(1).length);
 });

@@ -5,25 +5,18 @@ import { engine, LabCheckout } from "../../support/checkout";
 import { expectAgreement } from "../../support/cluster";
 import { underLoad } from "../../support/load";
 import { identity, listRespondingNodes, names } from "../../support/observe";
+import { attempt, run } from "../../support/plainPulumi";
 
 let lab: LabCheckout;
 
-/** @returns the output @throws if the command fails */
-async function run(command: string): Promise<string> {
-  const { code, output } = await attempt(command);
-  if (code !== 0) throw new Error(`${command} exited with ${code}:\n${output}`);
-  return output;
-}
-const attempt = (command: string) =>
-  lab.shell(`export PULUMI_SKIP_CONFIRMATIONS=true PULUMI_CONFIG_PASSPHRASE=\n${command}`);
-const up = (options = "") => run(`pulumi up --skip-preview ${options}`);
-const expectNoChanges = () => run("pulumi preview --expect-no-changes");
+const up = (options = "") => run(lab, `pulumi up --skip-preview ${options}`);
+const expectNoChanges = () => run(lab, "pulumi preview --expect-no-changes");
 const imageName = (image: string) => `${lab.config.namePrefix}lab-${image}:${lab.stack}`;
 
 beforeAll(async () => {
   lab = await LabCheckout.create("e2e-changes");
   await lab.configure("centralLogs", "true");
-  await run(`pulumi stack select ${lab.stack}`);
+  await run(lab, `pulumi stack select ${lab.stack}`);
   await up();
 });
 afterAll(() => lab.remove());
@@ -49,7 +42,7 @@ $&`,
       expect(output).toMatch(line);
     }
     const { Id } = await engine.getNetwork(name).inspect();
-    await run("pulumi up");
+    await run(lab, "pulumi up");
     await lab.succeed("up", "--yes", "--stack", lab.stack);
     expect((await engine.getNetwork(name).inspect()).Id).toBe(Id);
   } finally {
@@ -66,7 +59,7 @@ test("an error names the TypeScript file and its line", async () => {
   );
   const lines = readFileSync(join(lab.folder, "components/network.ts"), "utf8").split("\n");
   const line = lines.findIndex((text) => text.includes("broken")) + 1;
-  const { output } = await attempt("pulumi preview").finally(restore);
+  const { output } = await attempt(lab, "pulumi preview").finally(restore);
   expect(output).toMatch(new RegExp(`broken\n.*components/network\\.ts:${line}:`));
 });
 
@@ -74,7 +67,7 @@ test("a syntax error in a file that loads late stops the update before it remove
   const s2 = await identity(lab, "s2");
   const restore = lab.edit("summary/outcome.ts", "export function", "export function function");
   await lab.configure("nodeCount", 1);
-  const { code, output } = await attempt("pulumi up --skip-preview").finally(restore);
+  const { code, output } = await attempt(lab, "pulumi up --skip-preview").finally(restore);
   await lab.configure("nodeCount", 2);
   expect(await identity(lab, "s2")).toEqual(s2);
   expect(output).toMatch(/summary\/outcome\.ts:\d+/);
@@ -87,7 +80,7 @@ test("removed containers and images are recreated as previewed, and the next pre
   for (let round = 0; round < 2; round++) {
     await lab.container("s2").remove({ force: true });
     await engine.getImage(imageName("webapp")).remove();
-    const preview = await run("pulumi preview");
+    const preview = await run(lab, "pulumi preview");
     expect(preview).toMatch(/Container +s2 +replace/);
     expect(preview).toContain("s2 is missing and will be recreated.");
     await up();
@@ -104,7 +97,7 @@ test("stop-first restores the nodes after a broken version, and replaces them wi
   const { lost } = await underLoad(lab, async () => {
     const repair = lab.edit("images/webapp/rootfs/etc/s6/app/run", "\n", "\nexit 1\n");
     await lab.configure("readyTimeout", 10);
-    const { code } = await attempt("pulumi up --skip-preview").finally(repair);
+    const { code } = await attempt(lab, "pulumi up --skip-preview").finally(repair);
     expect(code).not.toBe(0);
     expect(await lab.container("s1").inspect()).toMatchObject({ Id, State: { Running: true } });
     await lab.configure("readyTimeout", 60);
@@ -125,7 +118,7 @@ test("destroy also removes a container that the program declares in the lab's ne
     "  const balancer =",
     `new Container("database", { image: "debian:trixie-slim", command: ["sleep", "600"], networksAdvanced: [{ name: network.name }] });\n$&`,
   );
-  await run(`pulumi up --skip-preview\npulumi destroy --skip-preview`);
+  await run(lab, `pulumi up --skip-preview\npulumi destroy --skip-preview`);
   // The collected logs stay.
   expect(await lab.leftovers()).toEqual([expect.stringContaining("heig-logs")]);
 });
