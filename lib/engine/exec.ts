@@ -11,7 +11,7 @@ export interface ExecOptions {
   /** By default, the container's working directory. */
   folder?: string;
   privileged?: boolean;
-  stdin?: string | Buffer;
+  stdin?: string;
   /** Leaves stdin open. The engine closes it with the connection, so the command notices that the caller is gone. */
   keepsStdinOpen?: boolean;
   /** Called with each line of stdout. The result then has no stdout. */
@@ -37,21 +37,24 @@ export async function runInContainer(
   command: string[],
   { user, env, folder, privileged, stdin, keepsStdinOpen, onLine, signal }: ExecOptions = {},
 ): Promise<ExecResult> {
+  // If stdin closes without any data, the engine can miss that, and the command waits forever. Without an attached
+  // stdin, the command reads an empty input too.
+  const hasInput = Boolean(stdin);
   const exec = await container.exec({
     Cmd: command,
     User: user,
     Env: env,
     WorkingDir: folder,
     Privileged: privileged,
-    AttachStdin: stdin !== undefined,
+    AttachStdin: hasInput,
     AttachStdout: true,
     AttachStderr: true,
     abortSignal: signal,
   });
-  const stream = await exec.start({ hijack: true, stdin: stdin !== undefined });
+  const stream = await exec.start({ hijack: true, stdin: hasInput });
   if (signal) addAbortSignal(signal, stream);
-  if (stdin !== undefined && keepsStdinOpen) stream.write(stdin);
-  else if (stdin !== undefined) stream.end(stdin);
+  if (hasInput && keepsStdinOpen) stream.write(stdin);
+  else if (hasInput) stream.end(stdin);
   const texts = ["", ""];
   const lines = onLine && new Lines(onLine);
   for await (const { stream: streamId, text } of readOutputChunks(stream)) {
