@@ -1,17 +1,8 @@
 -- Lets the relay name its caller. Docker's DNS knows the container of each address, also after a restart, but HAProxy itself
 -- cannot make a reverse lookup.
 
--- A new container can get the address of one that has stopped, so a name is used only for this time.
-local VALID_SECONDS = 0.5
 local TIMEOUT_SECONDS = 5
 local PTR, INTERNET = 12, 1
-
-local known = {}
-
-local function now()
-  local time = core.now()
-  return time.sec + time.usec / 1e6
-end
 
 -- The bytes of an IPv4 or IPv6 address.
 local function parseAddress(text)
@@ -80,11 +71,7 @@ end
 core.register_action("name-caller", { "tcp-req" }, function(txn)
   local address = parseAddress(txn.f:src())
   if not canBeContainer(address, parseAddress(txn.f:dst())) then return end
-  local entry = known[address]
-  if not entry or now() > entry.validUntil then
-    local askedAt = now()
-    entry = { name = lookUp(address), validUntil = askedAt + VALID_SECONDS }
-    known[address] = entry.name and entry
-  end
-  if entry.name then txn:set_var("sess.caller", entry.name) end
+  -- Each connection gets its own lookup, because a new container can have the address of one that has just stopped.
+  local name = lookUp(address)
+  if name then txn:set_var("sess.caller", name) end
 end)

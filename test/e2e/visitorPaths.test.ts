@@ -409,6 +409,26 @@ describe("with a password,", () => {
     expect(await call(`${PROJECT}-worker-run-0123456789ab`)).toBe(true);
   });
 
+  test("an address counts as a service only while a service's container has it", async () => {
+    const container = await engine.createContainer({
+      name: `${PROJECT}-worker-9`,
+      Image: imageOf("tools"),
+      Cmd: ["sleep", "infinity"],
+      HostConfig: { NetworkMode: `${PROJECT}_default` },
+    });
+    const curl = ["curl", "-o", "/dev/null", "-w", "%{http_code}", "http://web:8000/"];
+    const call = async () => (await runInContainer(container, curl)).stdout;
+    try {
+      await container.start();
+      expect(await call()).toBe("200");
+      // The fastest way to give the address to another name.
+      await container.rename({ name: `${PROJECT}-other-traefik-1` });
+      expect(await call()).toBe("401");
+    } finally {
+      await container.remove({ force: true });
+    }
+  });
+
   test("a login at the site opens a route's host name only for that visitor", async () => {
     const browser = { "user-agent": "a browser", host: "api.test" };
     expect((await visit("nginx and a route", "/", browser)).status).toBe(401);
