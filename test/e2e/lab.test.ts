@@ -2,9 +2,11 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../lib/engine/logs";
 import { readStateFile } from "../support/balancer";
 import { engine, LabCheckout } from "../support/checkout";
+import { expectAgreement, pauseNode } from "../support/cluster";
 import { expectConfig } from "../support/expectConfig";
 import {
   configOnDisk,
@@ -161,6 +163,26 @@ function sendRaw(
 const withCommands = (line: string, header = "") =>
   `${line} HTTP/1.1\r\nHost: x\r\n${header}Content-Length: 30\r\n\r\n\ndisable server nodes/s2\n\n`;
 const HUGE = "a".repeat(40_000);
+
+test("if all nodes stall until gossip reports them as failed, a request waits for them", async () => {
+  let response: ReturnType<typeof get>;
+  await Promise.all(names(3).map((name) => pauseNode(lab, name)));
+  try {
+    await eventually(async () => {
+      const failed = await inContainer(lab, "ha", "serf", "members", "-status=failed");
+      expect(failed.match(/^s\d/gm)?.sort()).toEqual(names(3));
+    });
+    // The configurator removes a failed node within this time.
+    await delay(3000);
+    response = get(port("httpPort"));
+    // Without a node, the balancer returns 503 after 6 s.
+    await delay(7000);
+  } finally {
+    await Promise.all(names(3).map((name) => lab.container(name).unpause()));
+  }
+  expect((await response).status).toBe(200);
+  expect(await expectAgreement(lab)).toEqual(names(3));
+});
 
 test("the admin CLI accepts commands, but rejects HTTP requests, which a web page could send", async () => {
   const attacks: [bytes: string, silenceMs?: number][] = [

@@ -38,7 +38,7 @@ interface Comparison {
 }
 
 /** Lists the running nodes on the engine, both declared and manually added. */
-async function listRunningNodes(lab: LabCheckout): Promise<ProxyNode[]> {
+export async function listRunningNodes(lab: LabCheckout): Promise<ProxyNode[]> {
   const filters = { label: [`${STACK_LABEL}=${lab.stack}`], status: ["running"] };
   const containers = await lab.host.engine.listContainers({ filters });
   const network = `${lab.config.namePrefix}heig`;

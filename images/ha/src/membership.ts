@@ -1,6 +1,11 @@
 import { isInNetwork } from "../../../lib/settings/subnet";
 import { NODE_NAME, type ProxyNode } from "../../../lib/haproxy/render";
-import { isDown, isUnresolved, type ServerStatus } from "../../../lib/haproxy/serverStatus";
+import {
+  isDown,
+  isLastResort,
+  isUnresolved,
+  type ServerStatus,
+} from "../../../lib/haproxy/serverStatus";
 import type { Member } from "../../../lib/haproxy/protocol/control";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 
@@ -24,10 +29,16 @@ export interface MembershipState {
   down: ReadonlySet<string>;
 }
 
-/** Names of the servers that have been DOWN, or without an address, for at least 3 s. */
+/**
+ * Names of the servers that have been DOWN, or without an address, for at least 3 s. Those that get requests because no
+ * server is healthy do not count: on an overloaded machine, gossip reports busy nodes as failed.
+ */
 export function listDown(servers: readonly ServerStatus[]): Set<string> {
   const down = servers.filter(
-    (server) => (isDown(server) || isUnresolved(server)) && server.unchangedFor >= DOWN_FOR_S,
+    (server) =>
+      (isDown(server) || isUnresolved(server)) &&
+      server.unchangedFor >= DOWN_FOR_S &&
+      !isLastResort(server, servers),
   );
   return new Set(down.map(({ name }) => name));
 }

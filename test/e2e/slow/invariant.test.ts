@@ -4,7 +4,12 @@
  * sequences that have found a bug.
  */
 import { LabCheckout } from "../../support/checkout";
-import { startManualTestNode, expectAgreement, pauseNode } from "../../support/cluster";
+import {
+  startManualTestNode,
+  expectAgreement,
+  listRunningNodes,
+  pauseNode,
+} from "../../support/cluster";
 import { configOnDisk, names, renderPreviewedConfig } from "../../support/observe";
 import { fc } from "../../support/random";
 
@@ -95,6 +100,11 @@ class Operator {
 
   /** Compares haproxy.cfg with the running nodes, and with the preview if only the declared nodes run. */
   async expectInvariant(): Promise<void> {
+    // A paused node looks busy, so it rightly stays in haproxy.cfg while no other node serves.
+    if ((await listRunningNodes(this.lab)).length === 0) {
+      for (const name of [...names(4), ...MANUAL_NODES])
+        await this.runStep({ do: "unpause", name });
+    }
     const running = await expectAgreement(this.lab);
     if (running.join() === names(this.nodeCount).join()) {
       expect(await configOnDisk(this.lab)).toBe(renderPreviewedConfig(this.lab, this.nodeCount));

@@ -116,16 +116,23 @@ test("with any members, declared nodes keep their addresses, and all other nodes
   );
 });
 
+const server = (name: string, status: string, unchangedFor: number, check = "L4TOUT") => ({
+  name,
+  status,
+  unchangedFor,
+  address: "10.0.0.11",
+  port: 3000,
+  check,
+  checking: false,
+});
+
+test("a busy server counts as down only beside a healthy one", () => {
+  const servers = [server("s1", "DOWN", 9, "L7TOUT"), server("s2", "DOWN", 9, "L4CON")];
+  expect(listDown(servers)).toEqual(new Set(["s2"]));
+  expect(listDown([...servers, server("s3", "UP", 9, "L7OK")])).toEqual(new Set(["s1", "s2"]));
+});
+
 test("a server counts as down after 3 s of failed health checks or without an address", () => {
-  const server = (name: string, status: string, unchangedFor: number) => ({
-    name,
-    status,
-    unchangedFor,
-    address: "10.0.0.11",
-    port: 3000,
-    check: "L4TOUT",
-    checking: false,
-  });
   const servers = [
     server("s1", "UP", 9),
     server("s2", "DOWN", 2),
