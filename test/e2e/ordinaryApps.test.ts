@@ -105,8 +105,6 @@ describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => 
     Promise.all(
       nodes.map((name) => inContainer(site.lab, name, "sh", "-c", `echo ${status} >/tmp/status`)),
     );
-  const block = (cookie: string, seconds: number) =>
-    send(`/export?seconds=${seconds}`, { headers: { cookie } });
 
   beforeAll(async () => {
     await site.lab.configure("healthPath", "/health");
@@ -133,11 +131,17 @@ describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => 
     const identify = () => Promise.all(["s1", "s2"].map((name) => identity(site.lab, name)));
     const before = await identify();
     const cookies = await listCookies();
-    const exports = cookies.map((cookie) => block(cookie, 25));
+    const exports = cookies.map((cookie) => send("/export", { headers: { cookie } }));
     await awaitStates("DOWN L7TOUT", "DOWN L7TOUT");
     const returning = cookies.map((cookie) => send("/checkout", { headers: { cookie } }));
     const newcomer = send("/upload", { method: "POST", body: "order" });
-    expect(await site.update()).toMatchObject({ code: 0 });
+    const finishExports = async () => {
+      // The update would restart a failing node within this time.
+      await delay(5000);
+      for (const name of ["s1", "s2"]) await inContainer(site.lab, name, "touch", "/tmp/exported");
+    };
+    const outcome = await site.update({ after: /waiting for s1/, act: finishExports });
+    expect(outcome).toMatchObject({ code: 0 });
     const responses = await Promise.all([...exports, ...returning]);
     // A visitor who stays on a node gets no new cookie.
     expect(responses.map((response) => [response.status, readCookies(response)])).toEqual(
@@ -203,12 +207,23 @@ describe("stop-first with one node", () => {
   });
 
   test("an export finishes, and locks nobody out", async () => {
-    const exported = sendLong(site.port, "slow POST", 50);
+    const previous = site.version;
+    const expectServing = async () => {
+      // A drain would have ended within this time.
+      await delay(5000);
+      expect(await get(site.port, "/checkout")).toEqual({ status: 200, body: previous });
+    };
     site.change();
-    const { code, load, output } = await site.updateUnderLoad(undefined, { rate: 5, ...PATIENT });
+    const { code, load, lostHeld, output } = await site.updateUnderLoad(
+      {
+        after: /s1 keeps serving until no slow request is open/,
+        hold: "requests",
+        act: expectServing,
+      },
+      { rate: 5, ...PATIENT },
+    );
     expect({ code, output }).toMatchObject({ code: 0 });
-    expect(output).toContain("s1 keeps serving until no slow request is open");
-    expect([await exported, ...load.lost]).toEqual([undefined]);
+    expect([...lostHeld, ...load.lost]).toEqual([]);
   });
 
   test("after Ctrl-C during the wait for an export, the node keeps serving when the export ends", async () => {

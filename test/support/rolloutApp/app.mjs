@@ -50,8 +50,9 @@ const PAGES = {
   "/checks": (response) => response.end(JSON.stringify(checkTimes)),
   "/health": (response) => response.writeHead(readStatus()).end(),
   // Like the only worker of a synchronous server, the process handles nothing else meanwhile.
-  "/export"(response, seconds) {
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000 * seconds);
+  "/export"(response) {
+    const never = new Int32Array(new SharedArrayBuffer(4));
+    while (!existsSync("/tmp/exported")) Atomics.wait(never, 0, 0, 100);
     response.end(VERSION);
   },
   "/checkout"(response) {
