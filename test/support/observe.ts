@@ -3,12 +3,12 @@ import { request } from "node:http";
 import { get as getSecure } from "node:https";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import { nameOf } from "../../lib/engine/containerName";
 import { runInContainer } from "../../lib/engine/exec";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
-import { poll } from "../../lib/engine/poll";
 import { renderFor } from "./render";
 import type { LabCheckout } from "./checkout";
 
@@ -161,17 +161,15 @@ export async function listContainers({ config, host, stack }: LabCheckout, engin
 
 /** Repeats an attempt until it succeeds. @throws the error of the last attempt after {@link EVENTUALLY_TIMEOUT_MS} */
 export async function eventually<T>(attempt: () => Promise<T>): Promise<T> {
-  const tryOnce = async () => {
+  const deadline = performance.now() + EVENTUALLY_TIMEOUT_MS;
+  for (;;) {
+    const began = performance.now();
     try {
-      return { value: await attempt() };
+      return await attempt();
     } catch (error) {
-      return { error: error as Error };
+      if (performance.now() > deadline) throw error;
     }
-  };
-  const last = await poll(tryOnce, (result) => result.error === undefined, {
-    everyMs: 150,
-    withinMs: EVENTUALLY_TIMEOUT_MS,
-  });
-  if (last.error !== undefined) throw last.error;
-  return last.value;
+    // Attempts that run a program would otherwise take the CPU from the site that they wait for.
+    await delay(Math.max(150, Math.min(performance.now() - began, 3000)));
+  }
 }

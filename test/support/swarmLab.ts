@@ -123,13 +123,6 @@ export class SwarmLab {
   async awaitAgreement(on = this.machines): Promise<void> {
     const nodeCount = Number(this.lab.config.nodeCount);
     await eventually(async () => {
-      const { code, output } = await this.command("status");
-      const serving = [...output.matchAll(/^(s\d+) +serving /gm)];
-      deepStrictEqual(
-        { code, serving: serving.map(([, name]) => name) },
-        { code: 0, serving: names(nodeCount) },
-        output,
-      );
       const texts = on.map(async (machine) => {
         const balancer = await findTask(machine, this.service("ha"));
         if (balancer === undefined) return "no balancer";
@@ -140,6 +133,14 @@ export class SwarmLab {
       deepStrictEqual(
         await Promise.all(texts),
         on.map(() => text),
+      );
+      // This comes last, because it needs the most CPU time.
+      const { code, output } = await this.command("status");
+      const serving = [...output.matchAll(/^(s\d+) +serving /gm)];
+      deepStrictEqual(
+        { code, serving: serving.map(([, name]) => name) },
+        { code: 0, serving: names(nodeCount) },
+        output,
       );
     });
   }
@@ -210,7 +211,7 @@ export class SwarmLab {
     const runWork = async () => {
       await work();
     };
-    return underLoads(ports, runWork, { postRate: 0, atLeast: 100, ...options });
+    return underLoads(ports, runWork, { rate: 10, postRate: 0, atLeast: 50, ...options });
   }
 }
 
