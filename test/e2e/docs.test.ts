@@ -3,11 +3,11 @@
  * copy's names and ports. test/e2e/package.test.ts runs the commands of docs/your-app.md.
  */
 import { execFile } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePorts, findFreePortRange, findFreeSubnet } from "../../lib/checks/freePorts";
 import { engine, LabCheckout } from "../support/checkout";
-import { commandsIn } from "../support/commandsIn";
+import { commandsIn, parseCommands } from "../support/commandsIn";
 import { solveStep } from "../support/course";
 
 /** Commands that other files test, and commands that start the tests. */
@@ -54,9 +54,6 @@ beforeAll(async () => {
   second = { namePrefix: "e2e-docs2-", subnet, httpPort, statsPort, adminPort, nodePorts };
   const port = await findFreePortRange("e2e-docs-start", 1);
   start = { PREFIX: "e2e-docs-", HTTP_PORT: String(port) };
-});
-beforeEach(() => {
-  directory = lab.folder;
 });
 afterAll(async () => {
   directory = lab.folder;
@@ -107,12 +104,10 @@ function run(line: string): Promise<{ code: number; output: string }> {
   });
 }
 
-/** Runs all commands of a document. @throws with the output of the first command that fails */
-async function runDocument(file: string): Promise<void> {
-  const commands = commandsIn(join(lab.folder, file)).filter(
-    (line) => !SKIPPED.some((command) => line.startsWith(command)),
-  );
-  expect(commands.length).toBeGreaterThan(4);
+/** @throws with the output of the first command that fails */
+async function runCommands(all: string[]): Promise<void> {
+  const commands = all.filter((line) => !SKIPPED.some((command) => line.startsWith(command)));
+  expect(commands).not.toEqual([]);
   for (const line of commands) {
     if (line.startsWith("cd ")) {
       directory = join(directory, line.slice("cd ".length));
@@ -129,11 +124,21 @@ async function runDocument(file: string): Promise<void> {
   }
 }
 
-test("the commands of docs/lab.md work", async () => {
-  expect(await run("npm start")).toMatchObject({ code: 0 });
-  await runDocument("docs/lab.md");
+describe("docs/lab.md", () => {
+  beforeAll(() => {
+    directory = lab.folder;
+  });
+
+  // The whole course takes longer than one test may.
+  const sections = readFileSync("docs/lab.md", "utf8")
+    .split(/^(?=## )/m)
+    .map((text) => [text.split("\n")[0], parseCommands(text)] as const);
+  test.each(sections)("the commands of the section %j work", (_, commands) =>
+    runCommands(commands),
+  );
 });
 
-test.each(["README.md", "docs/reference.md"])("the commands of %s work", (file) =>
-  runDocument(file),
-);
+test.each(["README.md", "docs/reference.md"])("the commands of %s work", (file) => {
+  directory = lab.folder;
+  return runCommands(commandsIn(file));
+});

@@ -1,7 +1,10 @@
 /** The rules of the template in a real HAProxy, without a site around it. */
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { connect, type ClientHttp2Session } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { findFreeSubnet } from "../../lib/checks/freePorts";
 import { archiveOf } from "../../lib/engine/archive";
 import { buildImage } from "../../lib/engine/build";
@@ -209,6 +212,74 @@ http-request deny if { path_end /private }`;
   for (const [path, status] of Object.entries(expected)) {
     expect([path, (await get(port, path)).status]).toEqual([path, status]);
   }
+});
+
+describe("a public site", () => {
+  const LIMIT = 6000;
+  const REQUESTS_PER_CONNECTION = 100;
+  const sessions: ClientHttp2Session[] = [];
+  /** Requests to this URL come from the gateway, which has no limit of its own. */
+  let url: string;
+
+  beforeEach(async () => {
+    // HTTP/2 without a certificate, and no timeout that ends a connection or a request during the test.
+    const customRules = `frontend
+      bind :8080 proto h2
+      timeout client 1h
+      timeout http-request 1h
+backend
+      timeout tarpit 1h
+      http-request tarpit if { path /held }`;
+    await start({ domain: "shop.test", customRules });
+    const { NetworkSettings } = await balancer.inspect();
+    url = `http://${NetworkSettings.Networks[NAME].IPAddress}:8080`;
+  });
+  afterEach(() => {
+    for (const session of sessions.splice(0)) session.destroy();
+  });
+
+  async function openConnection(): Promise<ClientHttp2Session> {
+    const session = connect(url);
+    sessions.push(session);
+    await once(session, "remoteSettings");
+    return session;
+  }
+
+  async function visit(session: ClientHttp2Session): Promise<number> {
+    const [headers] = (await once(session.request().resume(), "response")) as [
+      { ":status": number },
+    ];
+    return headers[":status"];
+  }
+
+  const hold = (session: ClientHttp2Session) => session.request({ ":path": "/held" });
+
+  test("accepts 6000 connections, and a further one waits", async () => {
+    while (sessions.length < LIMIT) await Promise.all(Array.from({ length: 100 }, openConnection));
+    const further = openConnection().then(visit);
+    expect(await Promise.race([further, delay(1000, "waits")])).toBe("waits");
+    sessions[0].destroy();
+    expect(await further).toBe(200);
+  });
+
+  test("accepts 6000 open requests, and a further one gets 503", async () => {
+    const awaitOpen = (count: number) =>
+      eventually(async () => {
+        const stats = await queryMaster("@1 show stat nodes 2 -1 typed");
+        expect(Number(/\.scur\.\S+:(\d+)$/m.exec(stats)![1])).toBe(count);
+      });
+    for (let open = 0; open < LIMIT - 1; open++) {
+      if (open % REQUESTS_PER_CONNECTION === 0) await openConnection();
+      hold(sessions.at(-1)!);
+    }
+    await awaitOpen(LIMIT - 1);
+    const visitor = await openConnection();
+    expect(await visit(visitor)).toBe(200);
+    await awaitOpen(LIMIT - 1);
+    hold(visitor);
+    await awaitOpen(LIMIT);
+    expect(await visit(visitor)).toBe(503);
+  });
 });
 
 describe("with routes, a request waits for 6 s if its own service has no node, and otherwise not at all:", () => {

@@ -6,12 +6,14 @@ import { readFileSync } from "node:fs";
  * @param heading limits the search to the section with this `## ` heading, and also includes its `shell` blocks
  */
 export function commandsIn(file: string, heading?: string): string[] {
-  let text = readFileSync(file, "utf8");
-  let blockPattern = /^```sh\n([^]*?)^```/gm;
-  if (heading !== undefined) {
-    text = text.split(/^## /m).find((section) => section.startsWith(`${heading}\n`))!;
-    blockPattern = /^```sh(?:ell)?\n([^]*?)^```/gm;
-  }
+  const text = readFileSync(file, "utf8");
+  if (heading === undefined) return parseCommands(text);
+  const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`))!;
+  return parseCommands(section, /^```sh(?:ell)?\n([^]*?)^```/gm);
+}
+
+/** Like {@link commandsIn}, for a part of a document. */
+export function parseCommands(text: string, blockPattern = /^```sh\n([^]*?)^```/gm): string[] {
   return [...text.matchAll(blockPattern)]
     .map(([, block]) => block)
     .filter((block) => !block.startsWith("#!"))
