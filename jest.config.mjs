@@ -1,4 +1,8 @@
-const transform = { "^.+\\.ts$": ["@swc/jest", { jsc: { target: "es2022" } }] };
+const common = {
+  transform: { "^.+\\.ts$": ["@swc/jest", { jsc: { target: "es2022" } }] },
+  // In Jest's sandbox, each lookup of a global is slow, and the simulations make millions.
+  sandboxInjectedGlobals: ["Math"],
+};
 
 /** Tests on a real Docker engine. Only one run uses the engine at a time, even across checkouts. */
 const onEngine = (displayName, folder, ...otherFiles) => ({
@@ -6,7 +10,7 @@ const onEngine = (displayName, folder, ...otherFiles) => ({
   testMatch: [`<rootDir>/test/${folder}/[a-z]*.test.ts`, ...otherFiles],
   testEnvironment: "<rootDir>/test/support/withoutColours.mjs",
   globalSetup: "<rootDir>/test/support/prepareEngine.ts",
-  transform,
+  ...common,
 });
 
 export default {
@@ -15,7 +19,7 @@ export default {
   testSequencer: "<rootDir>/test/support/sequencer.mjs",
   reporters: ["default", "<rootDir>/test/support/counts.mjs"],
   projects: [
-    { displayName: "unit", testMatch: ["<rootDir>/test/unit/**/[a-z]*.test.ts"], transform },
+    { displayName: "unit", testMatch: ["<rootDir>/test/unit/**/[a-z]*.test.ts"], ...common },
     onEngine("e2e", "e2e"),
     // `npm run test:long` runs these, and the simulations with more cases.
     onEngine(

@@ -94,8 +94,7 @@ test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers h
     await lab.scale(3);
     await expectConfig(lab, 3);
   };
-  const { sent, lost } = await underLoad(lab, work, { atLeast: 250 });
-  console.log(`2 → 5 → 3: ${sent} requests sent, ${lost.length} lost`);
+  const { lost } = await underLoad(lab, work, { atLeast: 250 });
   expect(lost).toEqual([]);
   expect({ ha: await identity(lab, "ha"), s1: await identity(lab, "s1") }).toEqual(before);
   await expectEvenDistribution(3);
@@ -113,14 +112,13 @@ test("a new version replaces all nodes, and no request is lost", async () => {
   expect(preview).toContain("Replaces s1, s2 and s3 in a rolling update. No interruption.");
   expect(preview).toContain("Changed: images/webapp/src/app.ts.");
   let output = "";
-  const { sent, lost } = await underLoad(lab, async () => {
+  const { lost } = await underLoad(lab, async () => {
     output = await lab.up();
   });
   expect(output.match(/starts spare1|removed spare1/g)).toHaveLength(2);
   expect(output).toMatch(
     /^Diagnostics:$[^]*^ +Done: replaced s1, s2 and s3\. All nodes are healthy/m,
   );
-  console.log(`new version: ${sent} requests sent, ${lost.length} lost`);
   expect(lost).toEqual([]);
   await expectConfig(lab, 3);
   for (const i of names(3).keys()) {
