@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
+import { isOlder, readVersion } from "../../../hosting/compose/version";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { eventually } from "../../support/observe";
 import { userEnvironment } from "../../support/userEnvironment";
@@ -219,10 +220,14 @@ test.each(names)("visitors keep HTTPS: %s", async (name) => {
     await eventually(async () => expect(await read(port)).toMatch(/^200 1 for/));
     const before = await read(port);
     const moved = await watch(port, "npx scaling-lab init --yes && npx scaling-lab start", folder);
-    // The site is interrupted once, and no request fails because of the certificate.
+    // The site is interrupted once. An old Compose also restarts a proxy with `depends_on`, as the manual says.
+    const restartsProxy = name === "caddy" && isOlder(await readVersion(), "2.30");
     const outcomes = moved.map((response) => (response.startsWith("200 ") ? "." : "x")).join("");
-    expect(outcomes).toMatch(/^\.+x*\.*$/);
-    expect(moved.filter((response) => !/^(200 1|50\d|ECONNRE)/.test(response))).toEqual([]);
+    expect(outcomes).toMatch(restartsProxy ? /^\.+(x+\.+)?x*\.*$/ : /^\.+x*\.*$/);
+    // No request fails because of the certificate. Traefik returns 404 while no running container has the labels.
+    const expected =
+      name === "traefik-labels" ? /^(200 1|50\d|ECONNRE|404)/ : /^(200 1|50\d|ECONNRE)/;
+    expect(moved.filter((response) => !expected.test(response))).toEqual([]);
     // Until its first health check, the balancer treats the relay as a visitor.
     await eventually(async () => expect(await read(port)).toBe(before));
 
