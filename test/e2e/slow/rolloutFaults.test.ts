@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { LabCheckout } from "../../support/checkout";
-import { listLostApartFromKill, listLostApartFromOutage } from "../../support/load";
+import { listLostApartFromKill, listLostApartFromOutage, underLoad } from "../../support/load";
 import { eventually, get, portOf } from "../../support/observe";
 import { RolloutSite, type Disturbance } from "../../support/rolloutSite";
 
@@ -123,18 +123,30 @@ describe("stop-first with one node", () => {
     ["drain", "the CLI"],
     ["health check in place", "s1"],
     ["health check in place", "the CLI"],
-  ])("%s: %s, and the previous version serves all requests", async (phase, victim) => {
+  ])("%s: %s, the previous version returns, and no request is lost", async (phase, victim) => {
     const previous = site.version;
     site.change();
-    const { code, load, lostHeld, output } = await site.updateUnderLoad(disturb(phase, victim), {
+    const expectPrevious = async () =>
+      expect(await get(site.port)).toEqual({ status: 200, body: previous });
+    const failAndRecover = async () => {
+      const { code, lostHeld, output } = await site.update(disturb(phase, victim));
+      expect(code).not.toBe(0);
+      expect(lostHeld).toEqual([]);
+      if (victim === "the CLI") {
+        // The provider outlives the CLI, and only then restores the node.
+        await eventually(expectPrevious);
+      } else {
+        await expectPrevious();
+        await site.expectAccurateReport(output);
+      }
+    };
+    const { lost } = await underLoad(site.lab, failAndRecover, {
+      expectedStatuses: { GET: 200, POST: 200 },
       rate: 5,
       // The balancer holds a request for up to 30 s.
       timeoutMs: 45_000,
     });
-    expect(code).not.toBe(0);
-    expect([...load.lost, ...lostHeld]).toEqual([]);
-    expect(await get(site.port)).toEqual({ status: 200, body: previous });
-    if (victim === "s1") await site.expectAccurateReport(output);
+    expect(lost).toEqual([]);
     await expectCompletion(["s1"], victim);
   });
 });
