@@ -77,7 +77,9 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     const seconds = isInterrupted && stage === "stop-first" ? INTERRUPTED_DRAIN_S : undefined;
     // After a failed canary check, the balancer has already sent the clients back.
     const inUse = namesOf(view.declared).filter((name) => names.includes(name));
-    await traffic.drain(inUse, { successors, seconds });
+    // The balancer waits for a node's health check until the next request arrives, so it can still admit the node.
+    // With start-first, `restore` has sent that request.
+    await traffic.drain(stage === "stop-first" ? names : inUse, { successors, seconds });
     // `unpark` removes the containers that have taken the place of a parked one.
     await containers.remove(names.filter((name) => !leaving.includes(name)));
   },

@@ -266,6 +266,24 @@ test("the clients of withdrawn nodes do not move to a node that has just stopped
   expect(scenario.site.successors).toEqual(["s2"]);
 });
 
+test("stop-first drains a node that the balancer admits just after the update was interrupted", async () => {
+  const scenario = setUp(STARTS["stop-first"]);
+  const { interruption, site } = scenario;
+  inject(scenario, "canary", async () => {
+    interruption.abort(new Error("cancelled"));
+    // The node becomes healthy after the recovery has first looked at the balancer.
+    site.onChange = jest.fn().mockImplementationOnce(() => site.declared.add("s1"));
+    throw new Error("cancelled");
+  });
+  let declaredAtRemoval: string[] | undefined;
+  inject(scenario, "unpark", (_, work) => {
+    declaredAtRemoval = [...site.declared];
+    return work();
+  });
+  await messageOf(run(scenario));
+  expect(declaredAtRemoval).toEqual([]);
+});
+
 test("a spare node of an interrupted update serves again if the next version fails", async () => {
   const scenario = setUp({ ...STARTS["start-first"], serving: { spare3: "new" } });
   inject(scenario, "drain", FAILURES["the arriving nodes break"]);
