@@ -36,6 +36,8 @@ export function connectProgram(endpoint: Endpoint): Duplex {
   writable.pipe(stdin.on("error", () => undefined));
   stdout.pipe(readable, { end: false });
   const socket = Duplex.from({ readable, writable });
+  // Unlike a real socket, this stream emits an error when it is destroyed, even if no request listens any more.
+  socket.on("error", () => undefined);
   socket.on("close", () => {
     stdin.destroy();
     // While a stream is open, Docker's CLI ignores the first two SIGTERMs.

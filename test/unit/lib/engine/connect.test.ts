@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
-import type { Agent } from "node:http";
+import { get, type Agent } from "node:http";
 import { join } from "node:path";
 import type Docker from "dockerode";
 import { connectTo } from "../../../../lib/engine/connect";
@@ -94,9 +94,18 @@ test("closing a connection kills its process, even one that ignores SIGTERM", as
   writeSsh("", 'trap "" TERM; echo $$; exec sleep 30');
   const socket = connectProgram({ address: "ssh://far.invalid", source: "the test" });
   const pid = Number(String(await once(socket, "data")));
-  socket.on("error", () => undefined).destroy();
+  socket.destroy();
   const isRunning = async () => spawnSync("sh", ["-c", `kill -0 ${pid}`]).status === 0;
   expect(await poll(isRunning, (runs) => !runs, { everyMs: 20, withinMs: 10_000 })).toBe(false);
+});
+
+test("a call that is aborted while it connects fails, and the process continues", async () => {
+  engine = await FakeEngine.start("1.41", { "/info": [200, { Name: "far" }] });
+  const docker = writeSsh("ssh://far.invalid", `exec ${writeRelay()}`);
+  const { agent } = docker.modem as unknown as { agent: Agent };
+  const aborted = get({ agent, signal: AbortSignal.abort() });
+  await expect(once(aborted, "response")).rejects.toThrow("aborted");
+  expect(await docker.info()).toEqual({ Name: "far" });
 });
 
 test("if ssh fails, the error has its message", async () => {
