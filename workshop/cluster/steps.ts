@@ -116,11 +116,14 @@ const checkHandlers: Check = async (cluster, evidence) => {
   if ((await listEvents(cluster, ha)).length > 0) {
     throw new NotYet(`${EVENT_LOG} has a line for ${ha.name}, which is not a node`);
   }
-  // The kill comes first: Serf detects a failure much faster if a second member confirms it.
-  await second.kill();
-  await expectEvent("kill", second, "member-failed");
+  // The stop comes first: Serf sends its leave message only twice, and a killed member can get both.
   await first.stop();
   await expectEvent("stop", first, "member-leave");
+  // Serf detects a failure much faster if a second member confirms it.
+  await first.start();
+  await cluster.expect(() => findMembershipProblem(cluster, [first, second]));
+  await second.kill();
+  await expectEvent("kill", second, "member-failed");
   await evidence.take("one node was killed and one was stopped", "events");
   return `${EVENT_LOG} has the nodes that join, leave and fail`;
 };
