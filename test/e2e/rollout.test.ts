@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { engine, LabCheckout } from "../support/checkout";
 import { listLostOutside, underLoad } from "../support/load";
 import { runningServers, eventually, get } from "../support/observe";
-import { RolloutSite, type Fault } from "../support/rolloutSite";
+import { RolloutSite, SWITCH, type Fault } from "../support/rolloutSite";
 import {
   keepStream,
   openPage,
@@ -42,11 +42,10 @@ test("an application that speaks only HTTP/2 keeps its original container, and t
   expect(headers).toMatchObject({ ":status": 200 });
 });
 
-test("if the nodes fail after the original container has stopped, it gets its port back; then the migration succeeds", async () => {
-  site.change();
-  await site.compose("up", "--detach");
+test("if the nodes fail while the original container stops, it gets its port back; then the migration succeeds", async () => {
+  await site.startOriginal();
   const killNodes = () => Promise.all(["s1", "s2"].map((name) => site.lab.container(name).kill()));
-  const { code, output } = await site.update({ after: /stopped \S+-web-1/, act: killNodes });
+  const { code, output } = await site.update({ ...SWITCH, act: killNodes });
   expect(output).toContain(`Serving now: ${site.project}-web-1 (started by Docker Compose).`);
   expect(code).toBe(1);
   await eventually(async () =>

@@ -11,7 +11,7 @@ import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { completeSetupStep } from "../../tools/setup/step";
 import { engine, LabCheckout, type Outcome } from "./checkout";
 import { underLoad, type LoadOptions, type Period } from "./load";
-import { get, portOf } from "./observe";
+import { eventually, get, portOf } from "./observe";
 
 /** What a version does wrong; see rolloutApp/app.mjs. */
 export type Fault = "crashes" | "missing" | "fails" | "hangs" | "resets" | "truncates" | "http2";
@@ -19,11 +19,17 @@ export type Fault = "crashes" | "missing" | "fails" | "hangs" | "resets" | "trun
 /** Something that a test does as soon as the update has printed a line. */
 export interface Disturbance {
   after: RegExp;
-  /** Keeps the phase open until `act` has finished: open requests or streams keep a drain open, and a node does not start. */
-  hold?: "requests" | "streams" | "spare1" | "s1";
+  /**
+   * Keeps the phase open until `act` has finished: open requests or streams keep a drain open, a node does not start, or
+   * the original container does not stop.
+   */
+  hold?: "requests" | "streams" | "spare1" | "s1" | "stop";
   /** @param pid the id of the update's process group */
   act: (pid: number) => unknown;
 }
+
+/** The phase in which a migration stops the original container. */
+export const SWITCH = { after: /SpareNodes spare/, hold: "stop" } as const;
 
 /** One for each node. */
 const HELD_REQUESTS = 2;
@@ -92,6 +98,14 @@ export class RolloutSite {
     );
   }
 
+  /** Starts a new version with Docker Compose, with a grace period that lets a test hold {@link SWITCH} open. */
+  async startOriginal(): Promise<void> {
+    this.service = { stop_grace_period: "3m" };
+    this.change();
+    this.service = {};
+    await this.compose("up", "--detach", "--build");
+  }
+
   /** While this is on, /checkout returns 500 on all versions. */
   setOutage(isOn: boolean): void {
     const file = join(this.outside, "outage");
@@ -120,6 +134,10 @@ export class RolloutSite {
     };
   }
 
+  private awaitStopSignal(): Promise<void> {
+    return eventually(async () => expect((await get(this.port, "/stopping")).body).toBe("true"));
+  }
+
   /**
    * Runs `pulumi up`.
    *
@@ -134,6 +152,7 @@ export class RolloutSite {
     const act = async () => {
       const from = Date.now();
       try {
+        if (disturbance!.hold === "stop") await this.awaitStopSignal();
         await disturbance!.act(update.pid!);
       } finally {
         this.disturbed = { from, until: Date.now() };

@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { LabCheckout } from "../../support/checkout";
 import { listLostApartFromKill, listLostApartFromOutage, underLoad } from "../../support/load";
 import { eventually, get, portOf } from "../../support/observe";
-import { RolloutSite, type Disturbance } from "../../support/rolloutSite";
+import { RolloutSite, SWITCH, type Disturbance } from "../../support/rolloutSite";
 
 let site: RolloutSite;
 beforeAll(async () => {
@@ -21,7 +21,7 @@ const PHASES = {
   drain: { after: /group1 .*(the balancer waits|keeps serving until)/, hold: "requests" },
   verify: { after: /SpareNodes .*waiting for s/, hold: "s1" },
   "health check in place": { after: /group1 .*waiting for s/, hold: "s1" },
-  switch: { after: /stopped \S+-web-1/ },
+  switch: SWITCH,
 } as const;
 
 type Phase = keyof typeof PHASES;
@@ -48,28 +48,26 @@ async function expectCompletion(nodes: string[], victim: Victim): Promise<void> 
   expect(await get(site.port)).toEqual({ status: 200, body: site.version });
 }
 
-const expectServing = () => eventually(async () => expect((await get(site.port)).status).toBe(200));
-
 describe("migration", () => {
   const original = () => site.lab.host.engine.getContainer(`${site.project}-web-1`);
   const expectOriginal = async () => {
-    await expectServing();
+    await eventually(async () => expect((await get(site.port, "/stopping")).body).toBe("false"));
     expect((await original().inspect()).State.Running).toBe(true);
   };
-  beforeAll(() => site.compose("up", "--detach", "--build"));
+  beforeAll(() => site.startOriginal());
 
   test("Pulumi cannot start the balancer", async () => {
     const intruder = createServer();
     const act = () =>
       once(intruder.listen(portOf(site.lab, "statsPort"), "127.0.0.1"), "listening");
-    const { output } = await site.update({ after: /SpareNodes spare creating/, act });
+    const { output } = await site.update({ ...SWITCH, act });
     intruder.close();
     expect(output).toMatch(/address already in use|already allocated/);
     await expectOriginal();
   });
 
   test.each<Victim>(["the CLI", "Ctrl-C"])(
-    "%s after the original container has stopped",
+    "%s while the original container stops",
     async (victim) => {
       const { code } = await site.update(disturb("switch", victim));
       expect(code).not.toBe(0);

@@ -12,7 +12,12 @@ import { URL } from "node:url";
 const { FAULT, HOME_MS = "0", START_MS = "0", VERSION } = process.env;
 const RESPONSE_MS = 20;
 
-process.on("SIGTERM", () => process.exit());
+let isStopping = false;
+process.on("SIGTERM", async () => {
+  isStopping = true;
+  await waitWhileHeld(`stop ${VERSION}`);
+  process.exit();
+});
 if (FAULT === "crashes") process.exit(1);
 
 /** What /checkout does wrong, by the value of FAULT. */
@@ -32,7 +37,7 @@ rmSync("/tmp/status", { force: true });
 /** A test sets the status of /health with this file. */
 const readStatus = () => (existsSync("/tmp/status") ? Number(readFileSync("/tmp/status")) : 200);
 
-/** A test keeps a phase of a rollout open by writing "requests", or a node and its version, into this file. */
+/** A test keeps a phase of a rollout open by writing "requests", or a node or "stop" and its version, into this file. */
 async function waitWhileHeld(what) {
   const readHeld = () => readFile("/outside/held", "utf8").catch(() => "");
   while ((await readHeld()) === what) await delay(100);
@@ -48,6 +53,7 @@ const PAGES = {
   },
   [`/${VERSION}.js`]: (response) => response.end(),
   "/checks": (response) => response.end(JSON.stringify(checkTimes)),
+  "/stopping": (response) => response.end(String(isStopping)),
   "/health": (response) => response.writeHead(readStatus()).end(),
   // Like the only worker of a synchronous server, the process handles nothing else meanwhile.
   "/export"(response) {
