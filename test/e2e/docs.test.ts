@@ -104,9 +104,11 @@ function run(line: string): Promise<{ code: number; output: string }> {
   });
 }
 
+const isRun = (line: string) => !SKIPPED.some((command) => line.startsWith(command));
+
 /** @throws with the output of the first command that fails */
 async function runCommands(all: string[]): Promise<void> {
-  const commands = all.filter((line) => !SKIPPED.some((command) => line.startsWith(command)));
+  const commands = all.filter(isRun);
   expect(commands).not.toEqual([]);
   for (const line of commands) {
     if (line.startsWith("cd ")) {
@@ -140,5 +142,7 @@ describe("docs/lab.md", () => {
 
 test.each(["README.md", "docs/reference.md"])("the commands of %s work", (file) => {
   directory = lab.folder;
-  return runCommands(commandsIn(file));
+  const commands = commandsIn(file);
+  expect(commands.filter(isRun).length).toBeGreaterThan(4);
+  return runCommands(commands);
 });

@@ -8,6 +8,7 @@ import { BASE_IMAGE } from "../../lib/engine/image";
 import type { Kind } from "../../tools/cli/scope";
 import { listMachines } from "../../workshop/machines/project";
 import { engine, LabCheckout, removeObjects, type LabHost } from "./checkout";
+import { copyInstalledPackage } from "./installedPackage";
 import { removeMachines, expectNoMachines, onSwarm, portOf, runMachines } from "./machines";
 import { declareOther, withOtherProvider } from "./otherProvider";
 import { userEnvironment } from "./userEnvironment";
@@ -149,7 +150,6 @@ async function createProgram(): Promise<Project> {
   user.env = { PATH: withOtherProvider(userEnvironment(user.home).PATH) };
   user.write({
     ".gitignore": "node_modules\n.pulumi-state\n",
-    "package.json": "{}",
     "Pulumi.yaml": `name: shop
 runtime: nodejs
 plugins:
@@ -167,7 +167,7 @@ new docker.Container("${container}", { name: "${container}", image: "${BASE_IMAG
 new docker.Volume("${volume}", { name: "${volume}" });
 ${declareOther(otherLog)}`,
   });
-  await user.run(`npm install "${user.pack()}" @pulumi/pulumi @pulumi/docker`);
+  await copyInstalledPackage(user.folder);
   const pulumi = (...args: string[]) => user.run(`npx pulumi ${args.join(" ")}`);
   await pulumi("stack", "init", NAME);
   commitAll(user.folder);

@@ -1,5 +1,6 @@
 import { prepareBuildContexts } from "../../images/buildContexts";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
+import { createPackageFolder } from "./installedPackage";
 import { acquireLock } from "./oneAtATime";
 
 /** Jest calls this once before the tests that use the Docker engine. */
@@ -11,4 +12,5 @@ export default async function prepareEngineTests(): Promise<void> {
   await acquireLock(chooseEndpoint(process.env).address, notice);
   // Each test's lab copies the build contexts.
   prepareBuildContexts();
+  createPackageFolder();
 }

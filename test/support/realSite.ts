@@ -1,10 +1,10 @@
 /** A real application in a user's project. Runs under plain Docker Compose first, and then behind the balancer. */
 import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePorts";
 import { readLogs } from "../../lib/engine/logs";
 import { engine } from "./checkout";
+import { copyInstalledPackage } from "./installedPackage";
 import { eventually, get } from "./observe";
 import { UserProject } from "./userProject";
 
@@ -48,16 +48,20 @@ export class RealSite {
     return this.app.host ? { host: this.app.host } : {};
   }
 
+  private get folder(): string {
+    return join(this.user.folder, this.project);
+  }
+
   get appFolder(): string {
-    return join(this.user.folder, this.project, "app");
+    return join(this.folder, "app");
   }
 
   /** Runs a shell command in the project. @returns its standard output and error */
   run = (command: string): Promise<string> => this.user.run(`exec 2>&1; ${command}`, this.project);
 
   async startWithCompose(): Promise<void> {
-    cpSync(this.app.fixture, join(this.user.folder, this.project), { recursive: true });
-    this.write({ ...this.app.files, ".env": `WEB_PORT=${this.port}\n`, "package.json": "{}" });
+    cpSync(this.app.fixture, this.folder, { recursive: true });
+    this.write({ ...this.app.files, ".env": `WEB_PORT=${this.port}\n` });
     // Packages are installed on the host, because a build may not trust the certificate of the host's registry.
     if (this.hasPackages) await this.run("cd app && npm install");
     await this.prepareVersion();
@@ -66,13 +70,13 @@ export class RealSite {
 
   /** Migrates as the manual says. Only the ports and the subnet are set, so that they are free. */
   async migrate(): Promise<void> {
-    await this.run(`npm install --save-dev "${this.user.pack()}" && npx scaling-lab init --yes`);
+    await copyInstalledPackage(this.folder);
+    await this.run("npx scaling-lab init --yes");
     const subnet = await findFreeSubnet(engine, this.project);
     const { statsPort, adminPort, nodePorts } = this.ports;
     const settings = { subnet, statsPort, adminPort, nodePorts, ...this.app.settings };
-    for (const [key, value] of Object.entries(settings)) {
-      await this.run(`npx pulumi config set ${key} ${value}`);
-    }
+    const options = Object.entries(settings).map(([key, value]) => `--plaintext ${key}=${value}`);
+    await this.run(`npx pulumi config set-all ${options.join(" ")}`);
     this.output = await this.run("npx scaling-lab start");
     this.isMigrated = true;
   }
@@ -94,11 +98,12 @@ export class RealSite {
     });
   }
 
-  /** Waits for some time. @returns what the containers of the application and of `mail` have logged meanwhile */
-  async readLogsAfter(durationMs: number): Promise<{ nodes: string[]; mail: string }> {
-    const since = Date.now() / 1000;
-    await delay(durationMs);
-    const period = { since, until: since + durationMs / 1000 };
+  /** What the containers of the application and of `mail` have logged in a period. */
+  async readLogs(
+    sinceMs: number,
+    untilMs = Date.now(),
+  ): Promise<{ nodes: string[]; mail: string }> {
+    const period = { since: sinceMs / 1000, until: untilMs / 1000 };
     const read = async (pattern: string) => {
       const filters = { name: [`^/${this.project}-${pattern}$`] };
       const containers = await engine.listContainers({ filters });

@@ -26,7 +26,6 @@ const FIRST = [
   "releases",
   "server",
   "unattended",
-  "releasedSwarm",
   "existingProxies",
   "callers",
   "remoteEngine",
@@ -36,7 +35,6 @@ const FIRST = [
   "plainPulumiChanges",
   "sharedProxyRebuild",
   "chaos",
-  "swarmLogs",
 ];
 
 export default class LongestFirst extends Sequencer {

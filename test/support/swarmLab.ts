@@ -1,6 +1,7 @@
 /** A lab on a Swarm of three machines, and the faults that tests inject into it under load. */
 import { deepStrictEqual } from "node:assert";
 import { execFile } from "node:child_process";
+import { rmSync } from "node:fs";
 import { promisify } from "node:util";
 import type Docker from "dockerode";
 import { runInContainer } from "../../lib/engine/exec";
@@ -70,13 +71,10 @@ export class SwarmLab {
     }
   }
 
-  /** Removes the lab and the machines. */
+  /** Removes the machines, and with them the lab. */
   async remove(): Promise<void> {
-    try {
-      await this.lab.remove();
-    } finally {
-      await removeMachines(this.machines);
-    }
+    rmSync(this.lab.folder, { recursive: true });
+    await removeMachines(this.machines);
   }
 
   get manager(): Docker {

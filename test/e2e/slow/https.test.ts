@@ -1,18 +1,18 @@
 /** Sites with a valid certificate migrate from Docker Compose with `init` and `start`. Their visitors keep HTTPS. */
 import { execFile, execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { isOlder, readVersion } from "../../../hosting/compose/version";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
+import { copyInstalledPackage } from "../../support/installedPackage";
 import { eventually } from "../../support/observe";
 import { userEnvironment } from "../../support/userEnvironment";
 import { buildProxies, hasTraefik } from "../../support/proxyImages";
 
-const checkout = resolve(__dirname, "../../..");
 const REPOSITORY = "e2e-https.test";
 /** scaling-lab recognizes a proxy by the name of its image. */
 const imageOf = (proxy: string) => `${REPOSITORY}/${proxy}`;
@@ -189,8 +189,7 @@ beforeAll(async () => {
     "chat",
     ...(hasTraefik ? ["traefik"] : []),
   ]);
-  await run(`npm pack --silent --pack-destination "${home}"`, checkout);
-  await run(`npm install ./${readdirSync(home).find((name) => name.endsWith(".tgz"))}`);
+  await copyInstalledPackage(home);
 });
 afterAll(async () => {
   await removeImages();

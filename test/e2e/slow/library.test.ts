@@ -3,11 +3,13 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { engine, removeObjects } from "../../support/checkout";
+import { copyInstalledPackage } from "../../support/installedPackage";
 import { UserProject } from "../../support/userProject";
 
 const user = new UserProject();
 beforeAll(async () => {
-  await user.run(`npm install "${user.pack()}" typescript@5.9.3`);
+  await copyInstalledPackage(user.folder);
+  await user.run("npm install typescript@5.9.3");
 });
 beforeEach(() => {
   user.env = {};

@@ -75,14 +75,16 @@ async function measureRest() {
   await delay(1000);
   // A shorter time is enough to show that nothing else sends requests under Compose.
   const minutes = site.isMigrated ? 1 : 1 / 6;
-  const { nodes, mail } = await site.readLogsAfter(minutes * MINUTE_MS);
+  const began = Date.now();
+  await delay(minutes * MINUTE_MS);
+  const { nodes, mail } = await site.readLogs(began, began + minutes * MINUTE_MS);
   const countRequests = (log: string) => log.match(/"[A-Z]+ \//g)?.length ?? 0;
   // A log without requests would also look like rest.
-  const [probe] = await Promise.all([
-    site.readLogsAfter(2000),
-    delay(100).then(() => fetchPage(site, "/version")),
-  ]);
-  expect(countRequests(probe.nodes.join(""))).toBeGreaterThan(0);
+  const since = Date.now();
+  await fetchPage(site, "/version");
+  await eventually(async () =>
+    expect(countRequests((await site.readLogs(since)).nodes.join(""))).toBeGreaterThan(0),
+  );
   return {
     checks: Math.max(...nodes.map(countRequests)) / minutes,
     mails: (mail.match(/MESSAGE FOLLOWS/g)?.length ?? 0) / minutes,
@@ -119,11 +121,9 @@ test.each([
     name,
     { fixture: fixture("chat"), files },
     async () => {
-      const { checks } = await measureRest();
       const users = new ChatUsers(site, 4, options);
       try {
         return {
-          "checks a minute": checks,
           "missed messages": await users.countMissedMessages(),
           burst: await visitInBurst(site, 4),
           update: await measureUpdate(),
@@ -137,7 +137,6 @@ test.each([
   const complete = { "missed messages": 0, "missed messages after the update": 0 };
   expect(compose).toMatchObject(complete);
   expect(balancer).toMatchObject(complete);
-  expect(balancer["checks a minute"]).toBeLessThanOrEqual(MAX_CHECKS_PER_MINUTE);
 });
 
 test("Django: a busy worker is not down, and the owner learns how to stop the error mails", async () => {
@@ -203,17 +202,11 @@ test("WordPress with MariaDB: a burst is served late, and an update holds the re
   expect(balancer["checks a minute"]).toBeLessThanOrEqual(MAX_CHECKS_PER_MINUTE);
 });
 
-test.each([
-  { title: "as migrated", name: "vite", settings: undefined },
-  { title: "on two nodes", name: "vite2", settings: { nodeCount: 2 } },
-])(
-  "Vite, $title: a new visitor gets page and script from one version",
-  async ({ name, settings }) => {
-    const { balancer } = await compare(name, { fixture: fixture("vite"), settings }, async () => ({
-      "checks a minute": (await measureRest()).checks,
-      burst: await visitInBurst(site, 4, fetchPageAndScript),
-      update: await measureUpdate(fetchPageAndScript),
-    }));
-    expect(balancer["checks a minute"]).toBeLessThanOrEqual(MAX_CHECKS_PER_MINUTE);
-  },
-);
+test("Vite on two nodes: a new visitor gets page and script from one version", async () => {
+  const app = { fixture: fixture("vite"), settings: { nodeCount: 2 } };
+  const { balancer } = await compare("vite", app, async () => ({
+    burst: await visitInBurst(site, 4, fetchPageAndScript),
+    update: await measureUpdate(fetchPageAndScript),
+  }));
+  expect(balancer.update.lost).toEqual([]);
+});

@@ -45,13 +45,13 @@ const set = (key: string, value: string | number) =>
 const LAB_CHANGES: Record<string, Change> = {
   "a document": { make: () => append("README.md", "More.\n"), headline: "No change." },
   "more nodes": {
-    make: () => set("nodeCount", 6),
-    headline: "Adds s3, s4, s5 and s6. No interruption.",
-    details: ["Changed: nodeCount 2 → 6."],
+    make: () => set("nodeCount", 4),
+    headline: "Adds s3 and s4. No interruption.",
+    details: ["Changed: nodeCount 2 → 4."],
   },
   "fewer nodes": {
     make: () => set("nodeCount", 2),
-    headline: "Removes s3, s4, s5 and s6. No interruption.",
+    headline: "Removes s3 and s4. No interruption.",
   },
   "the template": {
     make: () => lab.edit("lib/haproxy/haproxy.cfg.hbs", "roundrobin", "leastconn"),

@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { poll } from "../../../lib/engine/poll";
 import { findFreePorts } from "../../../lib/checks/freePorts";
 import { commandsIn } from "../../support/commandsIn";
+import { eventually } from "../../support/observe";
 import { startServer } from "../../support/remoteServer";
 import { listSteps } from "../../support/workflow";
 
@@ -245,8 +245,7 @@ test("a deployment waits for a running Pulumi, and finishes even if its ssh conn
   expect(await read()).toMatch(/^fourth\n/);
   manualUpdate.child.stdin!.end("\x03");
   await manualUpdate.catch(() => undefined);
-  const isNew = async () => (await read()).startsWith("fifth\n");
-  expect(await poll(isNew, Boolean, { everyMs: 500, withinMs: 120_000 })).toBe(true);
+  await eventually(async () => expect(await read()).toMatch(/^fifth\n/));
   // The next deployment waits until that one has finished.
   expect(await runCommand("ssh me@server shop/.scaling-lab/deploy --stack server")).toContain(
     '"fifth"',

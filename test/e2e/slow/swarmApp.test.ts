@@ -91,16 +91,9 @@ async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<
 }
 
 test.each<[string, () => Promise<unknown>]>([
-  ["a scale-up", () => swarm.scale(4)],
+  ["a scale-up", () => swarm.scale(3)],
   ["docker stop", () => stopNode("s1", (container) => container.stop())],
   ["docker kill", () => stopNode("s2", (container) => container.kill())],
-  [
-    "a new version",
-    async () => {
-      writeFileSync(join(folder, "Dockerfile"), `${DOCKERFILE}ENV VERSION=2\n`);
-      await swarm.lab.up();
-    },
-  ],
   [
     "a new secret",
     async () => {

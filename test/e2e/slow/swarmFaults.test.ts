@@ -1,10 +1,11 @@
-/** The lab on a Swarm of three machines: faults under load, and invalid configuration. */
+/** The lab on a Swarm of three machines: an upgrade, faults under load, invalid configuration, and central logs. */
 import { runInContainer } from "../../../lib/engine/exec";
 import { connectMachine, type SwarmMachine } from "../../../workshop/machines/project";
 import { engine as outer } from "../../support/checkout";
 import { formatLoadResult, findOutageWindow, type LoadResult } from "../../support/load";
-import { reserveMachines, findTask, renewRegistryPassword } from "../../support/machines";
-import { eventually } from "../../support/observe";
+import { reserveMachines, findTask, portOf, renewRegistryPassword } from "../../support/machines";
+import { eventually, get, listContainers } from "../../support/observe";
+import { asReleased, RELEASES, rememberContainers } from "../../support/release";
 import {
   FAILED_MACHINE_LIMITS,
   SWARM_FAULTS,
@@ -15,7 +16,7 @@ import {
 let swarm: SwarmLab;
 reserveMachines();
 beforeAll(async () => {
-  swarm = await SwarmLab.create("e2e-swarmfaults");
+  swarm = await SwarmLab.create("e2e-swarmfaults", {}, (lab) => asReleased(lab, RELEASES[0]).up());
 });
 afterAll(() => swarm?.remove());
 
@@ -39,6 +40,19 @@ async function reportLoad(work: () => Promise<unknown>): Promise<LoadResult[]> {
 function report(results: [machine: string, result: LoadResult][]): void {
   console.log(results.map(([name, result]) => `${name}: ${formatLoadResult(result)}`).join("\n"));
 }
+
+test("an upgrade from the oldest release replaces the balancers one after the other", async () => {
+  const { lab, machines } = swarm;
+  const expectKept = await rememberContainers(lab, async () => {
+    const lists = machines.map((machine) => listContainers(lab, connectMachine(machine)));
+    return (await Promise.all(lists)).flat().filter(({ state }) => state === "running");
+  });
+  const results = await swarm.load(() => lab.up());
+  const closed = results.map(findOutageWindow).sort((a, b) => a.from - b.from);
+  closed.slice(1).forEach(({ from }, i) => expect(from).toBeGreaterThan(closed[i].until));
+  await swarm.awaitAgreement();
+  await expectKept();
+});
 
 test.each(SWARM_FAULTS)("$name: the other engines lose no request", async (fault) => {
   await swarm.startWith(4);
@@ -92,22 +106,6 @@ test("refresh shows a manually scaled or removed service, and up --refresh repai
     const { code, output } = await up("--refresh");
     expect({ code, output }).toMatchObject({ code: 0 });
   });
-  await swarm.awaitAgreement();
-});
-
-test("a changed template never closes the ports of two engines at the same time", async () => {
-  await swarm.startWith(4);
-  const template = "lib/haproxy/parts/defaults.hbs";
-  const undo = swarm.lab.edit(template, "timeout queue 5s", "timeout queue 6s");
-  expect(await preview("--diff")).toMatch(/^ *\+ +timeout queue 6s$/m);
-  const results = await reportLoad(() => swarm.lab.up());
-  const closed = results.map(findOutageWindow).toSorted((a, b) => a.from - b.from);
-  console.log(`closed, ms since the load began: ${JSON.stringify(closed)}`);
-  for (const [i, { until }] of closed.slice(0, -1).entries()) {
-    expect(until).toBeLessThan(closed[i + 1].from);
-  }
-  undo();
-  await swarm.lab.up();
   await swarm.awaitAgreement();
 });
 
@@ -165,7 +163,7 @@ test("after the leader of three managers was killed, updates work through anothe
       await eventually(() => swarm.listNodes());
       await swarm.awaitDeparture(first);
       await swarm.awaitAgreement(others);
-      await swarm.scale(6);
+      await swarm.scale(5);
       await swarm.awaitAgreement(others);
     };
     const results = await swarm.load(work, others, FAILED_MACHINE_LIMITS);
@@ -177,7 +175,6 @@ test("after the leader of three managers was killed, updates work through anothe
     await setRoles("worker");
   }
   await swarm.awaitAgreement();
-  await swarm.startWith(4);
 });
 
 test.each<[string, Record<string, string>, () => string | undefined, RegExp]>([
@@ -223,10 +220,10 @@ test.each<[string, Record<string, string>, () => string | undefined, RegExp]>([
 });
 
 test("if no engine may run a node, up fails with the error of the node's task", async () => {
-  await swarm.startWith(2);
+  await swarm.startWith(3);
   await swarm.lab.configure("placement", "node.labels.disk==ssd");
   await swarm.lab.configure("readyTimeout", 10);
-  // The update stops at s1. s2 continues to serve.
+  // The update stops at s1. The others continue to serve.
   await withoutLoss(async () => {
     const { code, output } = await up();
     expect(code).not.toBe(0);
@@ -241,7 +238,7 @@ test("if no engine may run a node, up fails with the error of the node's task", 
 });
 
 test("after a change of the registry password, nodes avoid only an engine that cannot reach the registry", async () => {
-  await swarm.startWith(4);
+  await swarm.startWith(3);
   const password = await renewRegistryPassword();
   swarm.lab.config.registryPassword = password;
   await swarm.lab.configure("registryPassword", password);
@@ -249,7 +246,7 @@ test("after a change of the registry password, nodes avoid only an engine that c
   const reject = (change: "-I" | "-D") =>
     swarm.inMachine(third, `iptables ${change} OUTPUT -p tcp --dport 5000 -j REJECT`);
   await reject("-I");
-  const undo = swarm.lab.edit("images/webapp/Dockerfile", /$/, "LABEL relabelled=1\n");
+  swarm.lab.edit("images/webapp/Dockerfile", /$/, "LABEL relabelled=1\n");
   try {
     await withoutLoss(() => swarm.lab.up());
     await swarm.awaitAgreement();
@@ -257,15 +254,12 @@ test("after a change of the registry password, nodes avoid only an engine that c
     const used = new Set(tasks.map((task) => task.split(" ")[0]));
     expect([...used].sort()).toEqual(["machine1", "machine2"]);
   } finally {
-    undo();
     await reject("-D");
   }
-  await withoutLoss(() => swarm.lab.up());
-  await swarm.awaitAgreement();
 });
 
 test("a balancer image that does not start is rolled back, and the other engines still serve", async () => {
-  await swarm.startWith(2);
+  await swarm.startWith(3);
   const undo = swarm.lab.edit("images/ha/Dockerfile", /$/, 'ENTRYPOINT ["false"]\n');
   const results = await reportLoad(async () => {
     const { code, output } = await up();
@@ -280,8 +274,8 @@ test("a balancer image that does not start is rolled back, and the other engines
   await swarm.awaitAgreement();
 });
 
-test("one update moves the lab from a Swarm to one engine, and another moves it back", async () => {
-  await swarm.startWith(2);
+test("one update moves the lab from a Swarm to one engine, and another moves it back and adds central logs", async () => {
+  await swarm.startWith(3);
   const { lab, machines, manager } = swarm;
   const setOrchestrator = async (orchestrator: "docker" | "swarm") => {
     lab.config.orchestrator = orchestrator;
@@ -293,6 +287,8 @@ test("one update moves the lab from a Swarm to one engine, and another moves it 
   expect(await manager.listServices()).toEqual([]);
   expect(await requestInside(machines[0])).toContain('"hello":"world"');
   await setOrchestrator("swarm");
+  lab.config.centralLogs = "true";
+  await lab.configure("centralLogs", "true");
   await lab.up();
   await swarm.awaitAgreement();
 });
@@ -303,3 +299,24 @@ async function requestInside(machine: SwarmMachine): Promise<string> {
   const container = outer.getContainer(machine.name);
   return (await runInContainer(container, ["bash", "-c", script])).stdout;
 }
+
+async function findCollector(): Promise<SwarmMachine> {
+  for (const machine of swarm.machines) {
+    if (await findTask(machine, swarm.service("logs"))) return machine;
+  }
+  throw new Error("no machine has the log collector");
+}
+
+test("the log collector has the lines of all engines, also the last lines of a killed engine", async () => {
+  const collecting = await findCollector();
+  swarm.useApiOf(collecting);
+  const marks = Array.from({ length: 30 }, (_, i) => `/?mark=${i}-`);
+  for (const path of marks) await get(portOf(collecting.url), path);
+  const killed = swarm.machines.findLast(({ name }) => name !== collecting.name)!;
+  await swarm.runMachines("kill", String(killed.number));
+  await eventually(async () => {
+    const { output } = await swarm.command("logs", "--central");
+    expect(marks.filter((mark) => !output.includes(mark))).toEqual([]);
+    for (const name of ["s1", "s2", "s3"]) expect(output).toMatch(new RegExp(` ${name} +app: `));
+  });
+});

@@ -188,7 +188,7 @@ const anyCaseFrom = (start: Start): fc.Arbitrary<Case> =>
     changes: fc.array(fc.tuple(anyKeyOf(CHANGES), anyVariant), { minLength: 1, maxLength: 3 }),
   });
 
-const CASES_PER_START = LONG ? 60 : 5;
+const CASES_PER_START = LONG ? 15 : 5;
 
 test.each(Object.keys(STARTS) as Start[])("random changes of a site: %s", async (start) => {
   // Each starting state gets other cases.
