@@ -2,6 +2,7 @@
 import { styleText } from "node:util";
 import { commandToStart, STOPPED_STATES } from "../../lib/engine/containerState";
 import { sortNodes } from "../../lib/haproxy/render";
+import { isInMaintenance, type ServerStatus } from "../../lib/haproxy/serverStatus";
 import { RELAY_NAME, STOP_SECONDS } from "../../lib/plan/topology";
 import { DISABLED_DRIFT, type ClusterView } from "../../lib/haproxy/protocol/control";
 import { commandToRepair, assessBalancer, assessNode, type NodeAssessment } from "./nodeState";
@@ -193,12 +194,21 @@ export function formatNodeState({ name, state, reason }: LabNode): string {
   return `${name} is ${word}${reason ? `: ${reason}` : ""}.`;
 }
 
+/** HAProxy's servers, without those of removed nodes. On a Swarm, HAProxy keeps these until its next reload. */
+function listServers({ file = [], servers = [] }: Partial<ClusterView> = {}): ServerStatus[] {
+  const isRemoved = (server: ServerStatus) =>
+    isInMaintenance(server) &&
+    server.sessions === 0 &&
+    !file.some(({ name }) => name === server.name);
+  return servers.filter((server) => !isRemoved(server));
+}
+
 /** The names of the nodes that any part of the site knows. */
 function listNames(containers: LabContainer[], cluster?: ClusterView): string[] {
-  const { declared = [], members = [], nodes = [], file = [], servers = [] } = cluster ?? {};
+  const { declared = [], members = [], nodes = [], file = [] } = cluster ?? {};
   const nodeContainers = containers.filter(({ role }) => role !== "balancer");
   const alive = members.filter(({ role, status }) => role !== "balancer" && status === "alive");
-  const names = [nodeContainers, declared, nodes, file, servers, alive]
+  const names = [nodeContainers, declared, nodes, file, listServers(cluster), alive]
     .flat()
     .map(({ name }) => name);
   return sortNodes([...new Set(names)].map((name) => ({ name }))).map(({ name }) => name);
@@ -221,7 +231,7 @@ function buildNode(
   const member = find(cluster?.members);
   const entry = find(cluster?.nodes);
   const line = find(cluster?.file);
-  const server = find(cluster?.servers);
+  const server = find(listServers(cluster));
   // On a Swarm the balancer does not know which nodes are declared.
   const isSwarmTask = container?.engine !== undefined && container.origin === "pulumi";
   const isDeclared = declared !== undefined || isSwarmTask;

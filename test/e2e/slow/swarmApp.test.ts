@@ -120,11 +120,14 @@ test("a version that does not start stops the update, and the other nodes still 
   await withoutLoss("a broken version", async () => {
     expect((await up()).output).toMatch(/s1 on machine\d is failed: task: non-zero exit \(1\)/);
   });
-  expect((await swarm.command("status")).output).toMatch(/^s1 +failing /m);
+  const { output } = await swarm.command("status");
   await swarm.lab.configure("readyTimeout", 60);
   writeFileSync(join(folder, "Dockerfile"), DOCKERFILE);
   await withoutLoss("the repaired version", () => swarm.lab.up());
   await swarm.awaitAgreement();
+  // These come after the repair, so that their failure does not affect the next tests.
+  expect(output).toMatch(/^s1 +failing /m);
+  expect(output).toContain("1 of 2 nodes serve");
 });
 
 test("up refuses a new appPort and a healthPath that returns 404, and changes nothing", async () => {

@@ -148,6 +148,17 @@ test.each<[string, Partial<LabContainer> | undefined, Partial<ClusterView>, stri
   expect(problems.flatMap(({ text, command }) => [text, command])).toEqual(problem);
 });
 
+test("a server that HAProxy has kept after its drain is no node, and hides no failure", () => {
+  const listStates = (sessions: number) => {
+    const servers = names.map((name) => server(name, { status: "MAINT", sessions }));
+    const tasks = ["ha", "s1"].map((name) => container(name, { engine: "machine1" }));
+    const view = { declared: [], members: [], nodes: [], file: [], servers };
+    return buildModel(tasks, view).nodes.map(({ name, state }) => `${name} ${state}`);
+  };
+  expect(listStates(1)).toEqual(["s1 leaving", "s9 leaving"]);
+  expect(listStates(0)).toEqual(["s1 failing"]);
+});
+
 test("a node is leaving right after `docker stop`, and failing if it does not exit", () => {
   const status = (after: number) => {
     const changed = { s1: { gossip: Date.now() - after } };
