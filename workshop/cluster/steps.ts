@@ -70,8 +70,10 @@ async function startNodesFirst(cluster: Cluster): Promise<void> {
   const { ha, nodes } = cluster;
   await cluster.start(...nodes);
   for (const node of nodes) await cluster.expect(() => findAgentProblem(node));
-  // Wait until the nodes' own joins have failed. This join starts later, so it fails later, however slow DNS is.
+  // The nodes' own joins begin meanwhile. Each fails only when its DNS query ends, which can take seconds.
   await nodes[0].run(`sleep 1; serf join ${ha.service}`);
+  const awaitJoins = "for pid in $(pgrep -f '^serf join'); do tail --pid=$pid -f /dev/null; done";
+  await Promise.all(nodes.map((node) => node.run(awaitJoins)));
   await ha.start();
   await cluster.expect(() => findAgentProblem(ha));
 }
@@ -87,13 +89,28 @@ const checkAgent: Check = async (cluster, evidence) => {
   return `if ${ha.name} starts first, its agent knows ${formatNames(nodes)} and their role`;
 };
 
+/** Stops `ha`, and makes sure that each node knows it. A node that has missed the leave would reconnect by itself. */
+async function stopBalancer(cluster: Cluster): Promise<void> {
+  const { ha, nodes } = cluster;
+  await ha.stop();
+  for (const node of nodes) {
+    await cluster.expect(async () => {
+      const members = await node.read(`serf members -name=${ha.name} -status='alive|leaving'`);
+      return members.trim()
+        ? `${node.name} has not noticed that ${ha.name} has stopped`
+        : undefined;
+    });
+  }
+  await Promise.all(nodes.map((node) => node.run(`serf force-leave ${ha.name}`)));
+}
+
 const checkRejoin: Check = async (cluster, evidence) => {
   const { ha, nodes } = cluster;
   const findProblem = () => findMembershipProblem(cluster, nodes);
   await startNodesFirst(cluster);
   await cluster.expect(after("the nodes started first", findProblem));
   await evidence.take("the nodes started first", "members");
-  await ha.stop();
+  await stopBalancer(cluster);
   await ha.start();
   await cluster.expect(after(`a restart of ${ha.name}`, findProblem));
   await evidence.take("ha has restarted", "members");
