@@ -19,8 +19,6 @@ export interface ServerStatus extends ProxyNode {
   checkDetail?: string;
   /** Whether another check is under way. */
   checking: boolean;
-  /** Number of open connections. */
-  sessions?: number;
 }
 
 type HasStatus = Pick<ServerStatus, "status">;
@@ -77,7 +75,7 @@ export function isLastResort(server: ServerStatus, servers: readonly ServerStatu
  * has failed its checks for longer than any request may take.
  */
 export function mayBeBusy(
-  server: ServerStatus,
+  server: ServerStatus & { sessions?: number },
   { serverTimeoutMs = Infinity }: { serverTimeoutMs?: number },
 ): boolean {
   const { check, sessions = 0, unchangedFor } = server;

@@ -196,7 +196,7 @@ export function formatNodeState({ name, state, reason }: LabNode): string {
 
 /** HAProxy's servers, without those of removed nodes. On a Swarm, HAProxy keeps these until its next reload. */
 function listServers({ file = [], servers = [] }: Partial<ClusterView> = {}): ServerStatus[] {
-  const isRemoved = (server: ServerStatus) =>
+  const isRemoved = (server: ServerStatus & { sessions?: number }) =>
     isInMaintenance(server) &&
     server.sessions === 0 &&
     !file.some(({ name }) => name === server.name);

@@ -150,7 +150,7 @@ test.each<[string, Partial<LabContainer> | undefined, Partial<ClusterView>, stri
 
 test("a server that HAProxy has kept after its drain is no node, and hides no failure", () => {
   const listStates = (sessions: number) => {
-    const servers = names.map((name) => server(name, { status: "MAINT", sessions }));
+    const servers = names.map((name) => ({ ...server(name), status: "MAINT", sessions }));
     const tasks = ["ha", "s1"].map((name) => container(name, { engine: "machine1" }));
     const view = { declared: [], members: [], nodes: [], file: [], servers };
     return buildModel(tasks, view).nodes.map(({ name, state }) => `${name} ${state}`);
