@@ -121,13 +121,15 @@ test("a version that does not start stops the update, and the other nodes still 
     expect((await up()).output).toMatch(/s1 on machine\d is failed: task: non-zero exit \(1\)/);
   });
   const { output } = await swarm.command("status");
+  expect(output).toMatch(/^s1 +failing /m);
+  expect(output).toContain("1 of 2 nodes serve");
+});
+
+test("the repaired version loses no request", async () => {
   await swarm.lab.configure("readyTimeout", 60);
   writeFileSync(join(folder, "Dockerfile"), DOCKERFILE);
   await withoutLoss("the repaired version", () => swarm.lab.up());
   await swarm.awaitAgreement();
-  // These come after the repair, so that their failure does not affect the next tests.
-  expect(output).toMatch(/^s1 +failing /m);
-  expect(output).toContain("1 of 2 nodes serve");
 });
 
 test("up refuses a new appPort and a healthPath that returns 404, and changes nothing", async () => {
