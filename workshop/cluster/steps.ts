@@ -70,10 +70,8 @@ async function startNodesFirst(cluster: Cluster): Promise<void> {
   const { ha, nodes } = cluster;
   await cluster.start(...nodes);
   for (const node of nodes) await cluster.expect(() => findAgentProblem(node));
-  // The nodes' own joins begin meanwhile. Each fails only when its DNS query ends, which can take seconds.
+  // Wait until the nodes' own joins have failed. This join starts later, so it fails later, however slow DNS is.
   await nodes[0].run(`sleep 1; serf join ${ha.service}`);
-  const awaitJoins = "for pid in $(pgrep -f '^serf join'); do tail --pid=$pid -f /dev/null; done";
-  await Promise.all(nodes.map((node) => node.run(awaitJoins)));
   await ha.start();
   await cluster.expect(() => findAgentProblem(ha));
 }

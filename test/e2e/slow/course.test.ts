@@ -193,6 +193,8 @@ test.each(STEPS.map(({ id }) => id))("the check explains a mistake in step %s", 
     const undo = lab.edit(`${FOLDER}/${file}`, from, to);
     expectOutcome(await lab.run("exercise", id).finally(undo), 1, complaint);
   }
+  // A step saves its evidence when it first passes. The report needs that of the failures which later steps fix.
+  if (["agent", "template"].includes(id)) expectOutcome(await lab.run("exercise", id), 0, /Solved/);
 });
 
 test("the measurement shows losses only in the student's cluster, and a fix removes them", async () => {
