@@ -56,7 +56,13 @@ async function run(command: string, cwd = folder): Promise<string> {
   const env = userEnvironment(home);
   const running = promisify(execFile)("sh", ["-ec", command], { cwd, env, maxBuffer: 2 ** 26 });
   running.child.stdin?.end("a secret");
-  return (await running).stdout;
+  try {
+    return (await running).stdout;
+  } catch (error) {
+    // Pulumi prints its errors to standard output.
+    const { message, stdout } = error as Error & { stdout: string };
+    throw new Error(`${message}\n${stdout}`, { cause: error });
+  }
 }
 /** Fills in the manual's placeholder, and skips the confirmation of `rollback`. */
 const fill = (command: string) =>
