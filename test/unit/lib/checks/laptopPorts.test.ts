@@ -90,6 +90,12 @@ test("in WSL, a port that a Windows program uses is refused", async () => {
   );
 });
 
+test("a container whose ports Docker Desktop lists as null is no conflict", async () => {
+  await startEngine({ ...container("running"), Ports: null });
+  computer.install("bin/docker", "");
+  expect(await check({ httpPort: 80 })).toBe("");
+});
+
 test("if the ports cannot be probed, a warning says so", async () => {
   await startEngine();
   refusePort80("no space left on device");
