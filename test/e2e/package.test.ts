@@ -1,20 +1,17 @@
 /** The package, installed in a user's project. Runs the commands of the manual exactly as they are written there. */
-import { execFile, execFileSync } from "node:child_process";
-import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { appendFileSync, readdirSync } from "node:fs";
 import { get } from "node:https";
-import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
-import { promisify } from "node:util";
+import { findFreePortRange } from "../../lib/checks/freePorts";
 import { findStateWriter } from "../../lib/plan/dockerProvider";
 import type { RecordedResource } from "../../lib/plan/stackState";
 import { findOfficialProvider } from "../../tools/setup/officialProvider";
+import { createTestCertificate } from "../support/certificate";
 import { commandsIn } from "../support/commandsIn";
 import { engine } from "../support/checkout";
-import { pathWithCli, userEnvironment } from "../support/userEnvironment";
+import { pathWithCli } from "../support/userEnvironment";
+import { UserProject } from "../support/userProject";
 
 const checkout = resolve(__dirname, "../..");
 const [first, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
@@ -40,6 +37,7 @@ while (my $client = $server->accept) { print $client "data"; close $client }
 const FILES = {
   // Pulumi's SDK does not accept this version, so npm installs the SDK below the package.
   "package.json": '{ "devDependencies": { "typescript": "7.1.2" } }',
+  "docs/README.md": "# Shop\n",
   "server.pl": SERVER,
   "database.pl": DATABASE,
   Dockerfile: 'FROM debian:trixie-slim\nCOPY *.pl /\nEXPOSE 8000\nCMD ["perl", "/server.pl"]\n',
@@ -49,49 +47,28 @@ const FILES = {
 `,
 };
 
-let home: string;
-let folder: string;
+const project = new UserProject("e2e-shop");
+const { folder } = project;
+const run = project.run.bind(project);
 let archive: string;
-async function run(command: string, cwd = folder): Promise<string> {
-  const env = userEnvironment(home);
-  const running = promisify(execFile)("sh", ["-ec", command], { cwd, env, maxBuffer: 2 ** 26 });
-  running.child.stdin?.end("a secret");
-  try {
-    return (await running).stdout;
-  } catch (error) {
-    // Pulumi prints its errors to standard output.
-    const { message, stdout } = error as Error & { stdout: string };
-    throw new Error(`${message}\n${stdout}`, { cause: error });
-  }
-}
-/** Fills in the manual's placeholder, and skips the confirmation of `rollback`. */
+
+/** Fills in the manual's placeholder, and answers the commands that ask a question. */
 const fill = (command: string) =>
-  command.replace("git+URL", `"${archive}"`).replace("scaling-lab rollback", "$& --yes");
+  command
+    .replace("git+URL", `"${archive}"`)
+    .replace("scaling-lab rollback", "$& --yes")
+    .replace(/.* appSecrets\.database$/, "echo a secret | $&");
 const list = async (name = "") => {
   const containers = await engine.listContainers({ filters: { name: [`^/e2e-shop-${name}`] } });
   return containers.map(({ Id }) => Id);
 };
 const output = async (name: string) => (await run(`npx pulumi stack output ${name}`)).trim();
 
-beforeAll(async () => {
-  home = mkdtempSync(join(tmpdir(), "package-"));
-  folder = join(home, "e2e-shop");
-  mkdirSync(join(folder, "docs"), { recursive: true });
-  for (const [name, content] of Object.entries(FILES)) writeFileSync(join(folder, name), content);
-  const subject = ["-subj", "/CN=shop", "-keyout", "key.pem", "-out", "certificate.pem"];
-  const options = { cwd: home, stdio: "ignore" } as const;
-  execFileSync("openssl", ["req", "-x509", "-newkey", "rsa:2048", "-nodes", ...subject], options);
-  const parts = ["certificate.pem", "key.pem"].map((file) =>
-    readFileSync(join(home, file), "utf8"),
-  );
-  writeFileSync(join(folder, "certificate.pem"), parts.join(""));
-  await run(`npm pack --pack-destination "${home}"`, checkout);
-  archive = join(
-    home,
-    readdirSync(home).find((name) => name.endsWith(".tgz"))!,
-  );
+beforeAll(() => {
+  project.write({ ...FILES, "certificate.pem": createTestCertificate("shop") });
+  archive = project.pack();
 });
-afterAll(() => rmSync(home, { recursive: true }));
+afterAll(() => project.remove());
 
 test("before init, each command says what is missing", async () => {
   await run(fill(install));
@@ -102,11 +79,9 @@ test("before init, each command says what is missing", async () => {
 
 test("settings can be changed before the first start", async () => {
   const [guide] = /\S+your-app\.md/.exec(await run(fill(init)))!;
-  expect(readFileSync(join(folder, guide), "utf8")).toContain("\n## Behind the balancer\n");
+  expect(project.read(guide)).toContain("\n## Behind the balancer\n");
   expect(await run("npx pulumi config get nodeCount")).toBe("1\n");
-  const server = createServer().listen(0);
-  const { port } = server.address() as AddressInfo;
-  server.close();
+  const port = await findFreePortRange("e2e-shop-https", 1);
   await run(`npx pulumi config set httpsPort ${port}`);
 });
 
@@ -166,7 +141,7 @@ test("clean stops all nodes at the same time, also from a subfolder", async () =
   const nodes = await list("s[0-9]");
   expect(nodes).toHaveLength(3);
   const since = Date.now() / 1000;
-  await run("npx scaling-lab clean --yes", join(folder, "docs"));
+  await run("npx scaling-lab clean --yes", "docs");
   expect(await list()).toEqual([]);
   // Each node gets SIGTERM before the first one exits.
   const filters = { event: ["kill", "die"], container: nodes };

@@ -11,11 +11,13 @@ const checkout = resolve(__dirname, "../..");
 export class UserProject {
   /** Contains the project's folder, the packed package and the user's other files. */
   readonly home = mkdtempSync(join(tmpdir(), "user-project-"));
-  readonly folder = join(this.home, "project");
+  readonly folder: string;
   /** Variables for all commands. */
   env: NodeJS.ProcessEnv = {};
 
-  constructor() {
+  /** @param name of the folder, after which `init` names the site */
+  constructor(name = "project") {
+    this.folder = join(this.home, name);
     mkdirSync(this.folder);
   }
 
