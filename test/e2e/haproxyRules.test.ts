@@ -214,6 +214,28 @@ http-request deny if { path_end /private }`;
   }
 });
 
+/** A node with a tiny accept queue. Its first request takes longer than HAProxy's default attempts to connect. */
+const SLOW_NODE = `my $server = IO::Socket::INET->new(LocalPort => 3001, Listen => 1) or die;
+  exit if fork; close STDOUT; close STDERR;
+  while (my $client = $server->accept) {
+    sleep 6 unless $requests++;
+    while (<$client>) { last if /^\\r?$/ }
+    print $client "HTTP/1.0 200 OK\\r\\n\\r\\n"; close $client }`;
+
+test("with a longer `timeout connect`, a burst waits for a node whose accept queue is full", async () => {
+  await start({ customRules: "backend\n  timeout connect 30s", serverTimeout: 60_000 });
+  // An application's checks are rare, so a burst usually falls between two of them.
+  await queryMaster("@1 disable health nodes/s1");
+  const moved = await queryMaster("@1 set server nodes/s1 addr 127.0.0.1 port 3001");
+  expect(moved).toContain("port changed");
+  await runInContainer(balancer, ["perl", "-MIO::Socket::INET", "-e", SLOW_NODE]);
+  const port = await findPublishedPort(PROXY_PORTS.http);
+  // Simultaneous handshakes can all succeed before the kernel counts them.
+  const sendAfter = (ms: number) => delay(ms).then(() => get(port));
+  const responses = await Promise.all([0, 100, 200, 300, 400].map(sendAfter));
+  expect(responses.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
+});
+
 describe("a public site", () => {
   const LIMIT = 6000;
   const REQUESTS_PER_CONNECTION = 100;
