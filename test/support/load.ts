@@ -40,6 +40,8 @@ export interface LoadOptions extends LoadLimits {
   rate?: number;
   /** POSTs per second for each shape; 0 for none. */
   postRate?: number;
+  /** While this many requests to a port are open, no further one is due. By default, the rate is constant. */
+  maxOpen?: number;
   /** After the work, the load continues until each shape has sent this number of GETs. */
   atLeast?: number;
   /** Expected status for each method, if the site does not run the lab's application. */
@@ -264,6 +266,7 @@ class Load {
   private readonly beganUnixMs = Date.now();
   private readonly exchanges: Exchange[] = [];
   private readonly sent: Record<Shape, number> = { "keep-alive": 0, fresh: 0 };
+  private open = 0;
   /** Uses its connections in turn, so the load also tests connections that the server closes while they are idle. */
   private readonly keepAliveAgent: http.Agent;
   /** The first requests, which are concurrent so that each opens a keep-alive connection. */
@@ -312,6 +315,8 @@ class Load {
   }
 
   private async send(shape: Shape, method: Exchange["method"], signal: AbortSignal): Promise<void> {
+    if (this.open === this.options.maxOpen) return;
+    this.open++;
     const exchange: Exchange = { shape, method, at: performance.now() - this.began, took: 0 };
     if (method === "GET") this.sent[shape]++;
     else exchange.id = randomUUID();
@@ -348,6 +353,7 @@ class Load {
     }
     exchange.took = performance.now() - this.began - exchange.at;
     this.exchanges.push(exchange);
+    this.open--;
   }
 }
 

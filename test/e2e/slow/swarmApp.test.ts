@@ -79,9 +79,15 @@ async function stopNode(name: string, stop: (container: Docker.Container) => Pro
   );
 }
 
+/**
+ * One node can get all requests. If a slow machine let them fill its accept queue, they would be lost even without a
+ * balancer. So the open requests of all three ports have to fit into that queue.
+ */
+const LOAD = { postRate: 5, maxOpen: 25 };
+
 /** Sends GETs and POSTs to the port of every machine during `work`. */
 async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<void> {
-  const results = await swarm.load(work, swarm.machines, { postRate: 5 });
+  const results = await swarm.load(work, swarm.machines, LOAD);
   console.log([what, ...results.map(formatLoadResult)].join("\n"));
   // `docker stop` and `docker kill` both terminate this server at once, even between a response's headers and body.
   const lost = results.map((result) =>

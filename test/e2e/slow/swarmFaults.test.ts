@@ -20,8 +20,7 @@ beforeAll(async () => {
 });
 afterAll(() => swarm?.remove());
 
-const preview = (...args: string[]) =>
-  swarm.lab.succeed("preview", ...args, "--stack", swarm.lab.stack);
+const preview = () => swarm.lab.succeed("preview", "--stack", swarm.lab.stack);
 const up = (...args: string[]) =>
   swarm.lab.pulumi("up", "--yes", "--skip-preview", ...args, "--stack", swarm.lab.stack);
 

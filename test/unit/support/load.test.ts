@@ -101,6 +101,16 @@ describe("every request that is due is accounted for", () => {
   });
 });
 
+test("maxOpen slows the load down while the server hangs, and the requests that hang are lost", async () => {
+  const port = await serve(() => undefined);
+  const result = await measure(port, () => Promise.resolve(), { maxOpen: 25, timeoutMs: 500 });
+  const countOpen = (time: number) =>
+    result.exchanges.filter(({ at, took }) => at <= time && time < at + took).length;
+  expect(Math.max(...result.exchanges.map(({ at }) => countOpen(at)))).toBe(25);
+  expect(result.sent).toBeGreaterThan(25);
+  expect(result.lost).toHaveLength(result.sent);
+});
+
 describe("the load covers the whole work, or fails", () => {
   test("if the work outlasts the limit, and sends nothing beyond it", async () => {
     let received = 0;
