@@ -8,6 +8,7 @@ import { readStateFile } from "../support/balancer";
 import { engine, LabCheckout } from "../support/checkout";
 import { expectAgreement, pauseNode } from "../support/cluster";
 import { expectConfig } from "../support/expectConfig";
+import { underLoad } from "../support/load";
 import {
   configOnDisk,
   eventually,
@@ -182,6 +183,23 @@ test("if all nodes stall until gossip reports them as failed, a request waits fo
   }
   expect((await response).status).toBe(200);
   expect(await expectAgreement(lab)).toEqual(names(3));
+});
+
+test("docker stop loses no GET even if the configurator reacts only after the node has exited", async () => {
+  const signalConfigurator = (option: string) =>
+    inContainer(lab, "ha", "s6-svc", option, "/etc/s6/configurator");
+  const stopNode = async () => {
+    await lab.container("s2").stop();
+    await eventually(async () => expect((await runningServers(lab)).s2).toMatch(/^DOWN/));
+  };
+  await signalConfigurator("-p");
+  try {
+    expect((await underLoad(lab, stopNode, { postRate: 0 })).lost).toEqual([]);
+  } finally {
+    await signalConfigurator("-c");
+    await lab.container("s2").start();
+  }
+  await eventually(async () => expect(await listRespondingNodes(lab, 3)).toEqual(names(3)));
 });
 
 test("the admin CLI accepts commands, but rejects HTTP requests, which a web page could send", async () => {

@@ -104,7 +104,9 @@ test("a stopped node is listed first, with the command that starts it", async ()
   await lab.container("s2").stop({ t: 10 });
   await awaitText("#nodes", /^s2\s+stopped/);
   await awaitText("#headline", "2 of 3 nodes serve");
-  await awaitText("#events", /^[\d:]+ s2 is stopped\.\s+[\d:]+ The balancer removed s2/);
+  // On a busy machine, a failed health check or the container's exit can precede the removal.
+  await awaitText("#events", "s2 is stopped.");
+  await awaitText("#events", /The balancer removed s2[^]*The balancer added s9/);
   await awaitText("#problems", `s2 is stopped.\nnpx pulumi up --stack ${lab.stack}`);
   await lab.container("s2").start();
   await awaitText("#headline", "3 of 3 nodes serve");
