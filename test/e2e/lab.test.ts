@@ -8,6 +8,7 @@ import { readStateFile } from "../support/balancer";
 import { engine, LabCheckout } from "../support/checkout";
 import { expectAgreement, pauseNode } from "../support/cluster";
 import { expectConfig } from "../support/expectConfig";
+import { controlService } from "../support/faults";
 import { underLoad } from "../support/load";
 import {
   configOnDisk,
@@ -186,17 +187,15 @@ test("if all nodes stall until gossip reports them as failed, a request waits fo
 });
 
 test("docker stop loses no GET even if the configurator reacts only after the node has exited", async () => {
-  const signalConfigurator = (option: string) =>
-    inContainer(lab, "ha", "s6-svc", option, "/etc/s6/configurator");
   const stopNode = async () => {
     await lab.container("s2").stop();
     await eventually(async () => expect((await runningServers(lab)).s2).toMatch(/^DOWN/));
   };
-  await signalConfigurator("-p");
+  await controlService(lab, "ha", "-p", "configurator");
   try {
     expect((await underLoad(lab, stopNode, { postRate: 0 })).lost).toEqual([]);
   } finally {
-    await signalConfigurator("-c");
+    await controlService(lab, "ha", "-c", "configurator");
     await lab.container("s2").start();
   }
   await eventually(async () => expect(await listRespondingNodes(lab, 3)).toEqual(names(3)));

@@ -7,6 +7,7 @@ import { buildSync } from "esbuild";
 import { archiveOf } from "../../lib/engine/archive";
 import { LabCheckout } from "../support/checkout";
 import { call, EXCHANGES } from "../support/exchanges";
+import { controlService } from "../support/faults";
 import {
   runHaproxyCommand,
   eventually,
@@ -37,7 +38,7 @@ async function installPlainApp(...nodes: string[]): Promise<void> {
   for (const name of nodes) {
     const archive = archiveOf("server.js", outputFiles[0].text);
     await lab.container(name).putArchive(archive, { path: "/opt/webapp" });
-    await inContainer(lab, name, "s6-svc", "-r", "/etc/s6/app");
+    await controlService(lab, name, "-r", "app");
     const port = portOf(lab, "nodePorts") + names(10).indexOf(name);
     await eventually(async () => expect((await get(port, "/health")).body).toBe("ok"));
   }

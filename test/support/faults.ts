@@ -46,8 +46,13 @@ export async function slowDown(lab: LabCheckout, nodes: string[], ms: number): P
   await Promise.all(nodes.map(setDelay));
 }
 
-const controlService = (lab: LabCheckout, name: string, option: string, ...services: string[]) =>
-  inContainer(lab, name, "s6-svc", option, ...services.map((service) => `/etc/s6/${service}`));
+/** Runs `s6-svc` with this option on services of a container. */
+export const controlService = (
+  lab: LabCheckout,
+  name: string,
+  option: string,
+  ...services: string[]
+) => inContainer(lab, name, "s6-svc", option, ...services.map((service) => `/etc/s6/${service}`));
 
 /** Waits until HAProxy reports a node as UP, or as not UP. */
 const waitForHealth = (lab: LabCheckout, name: string, isUp: boolean) =>

@@ -1,6 +1,7 @@
 import { STACK_LABEL } from "../../../lib/engine/labels";
 import { StartupWatcher } from "../../../rollout/health/watch";
 import { engine, LabCheckout } from "../../support/checkout";
+import { controlService } from "../../support/faults";
 import {
   runHaproxyCommand,
   CONFIG_PATH,
@@ -78,7 +79,7 @@ test("a failed update names the cause, and the next update completes the change"
   const inNode = (...args: string[]) => inContainer(lab, "s2", ...args);
   // With this file, the application also stays down when the update restarts the node.
   await inNode("touch", "/etc/s6/app/down");
-  await inNode("s6-svc", "-d", "/etc/s6/app");
+  await controlService(lab, "s2", "-d", "app");
   await lab.configure("readyTimeout", 6);
   await lab.configure("nodeCount", 2);
   const removed = "s3";

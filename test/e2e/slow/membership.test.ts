@@ -3,6 +3,7 @@ import { buildFirewallImage, runIptables, signalProcess } from "../../support/as
 import { configuratorLog } from "../../support/balancer";
 import { LabCheckout } from "../../support/checkout";
 import { pauseNode, startManualTestNode, expectAgreement } from "../../support/cluster";
+import { controlService } from "../../support/faults";
 import { underLoad } from "../../support/load";
 import {
   runningServers,
@@ -120,8 +121,7 @@ test("add s3 and s4, stop both, add s5: all parts of the lab agree after each st
 describe("a false alarm of gossip removes no node and loses no request", () => {
   beforeAll(buildFirewallImage);
 
-  const signal = (name: string, option: string) =>
-    inContainer(lab, name, "s6-svc", option, "/etc/s6/serf");
+  const signal = (name: string, option: string) => controlService(lab, name, option, "serf");
 
   /** The status of each member, according to the gossip agent of ha. */
   async function statuses(): Promise<string[]> {
