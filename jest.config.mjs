@@ -13,13 +13,29 @@ const onEngine = (displayName, folder, ...otherFiles) => ({
   ...common,
 });
 
+/** Simulations, and tests that start the compiler or Pulumi several times. `npm test` leaves them to `test:unit`. */
+const HEAVY = [
+  "images/buildContexts",
+  "images/ha/canary",
+  "rollout/model",
+  "sdk/publicApi",
+  "sdk/userProgram",
+  "tools/passphrase",
+].map((name) => `<rootDir>/test/unit/${name}.test.ts`);
+
 export default {
   // This timeout only catches tests that hang.
   testTimeout: 900_000,
   testSequencer: "<rootDir>/test/support/sequencer.mjs",
   reporters: ["default", "<rootDir>/test/support/counts.mjs"],
   projects: [
-    { displayName: "unit", testMatch: ["<rootDir>/test/unit/**/[a-z]*.test.ts"], ...common },
+    {
+      displayName: "unit",
+      testMatch: ["<rootDir>/test/unit/**/[a-z]*.test.ts"],
+      testPathIgnorePatterns: HEAVY,
+      ...common,
+    },
+    { displayName: "heavy", testMatch: HEAVY, ...common },
     onEngine("e2e", "e2e"),
     // `npm run test:long` runs these, and the simulations with more cases.
     onEngine(

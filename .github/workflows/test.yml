@@ -27,6 +27,7 @@ jobs:
           node-version: ${{ matrix.node }}
       - run: npm test
       - run: npm run lint
+      - run: npx jest --selectProjects heavy
   e2e:
     runs-on: ubuntu-latest
     timeout-minutes: 45

@@ -1,4 +1,4 @@
-/** What `npm test` runs on the machine's own engine: deploy, preview, scale, a new version under load, destroy. */
+/** What `npm test` runs on the machine's own engine: deploy, preview, scale under load, destroy. */
 import { execFileSync } from "node:child_process";
 import { LabCheckout } from "../support/checkout";
 import { expectConfig } from "../support/expectConfig";
@@ -14,7 +14,6 @@ import {
   names,
   portOf,
 } from "../support/observe";
-import { commitAll, readHeadlines, runGit, runReview } from "../support/review";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -73,19 +72,6 @@ test("the preview from 2 to 3 nodes shows only one container and one line of hap
   await lab.configure("nodeCount", 2);
 });
 
-test("review names the stack that a commit scales", async () => {
-  runGit(lab.folder, "init", "--quiet");
-  commitAll(lab.folder);
-  await lab.configure("nodeCount", 5);
-  const { code, markdown } = await runReview(lab.folder, ["HEAD"]);
-  expect(readHeadlines(markdown)).toEqual({
-    [lab.stack]: "Adds s3, s4 and s5. No interruption.",
-    dev: "No change.",
-  });
-  expect(code).toBe(1);
-  await lab.configure("nodeCount", 2);
-});
-
 test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers ha and s1", async () => {
   const before = { ha: await identity(lab, "ha"), s1: await identity(lab, "s1") };
   const work = async () => {
@@ -103,29 +89,6 @@ test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers h
     .trim()
     .split("\n");
   expect(servers.map((row) => row.split(" ")[5])).toEqual(["200", "200", "200"]);
-});
-
-test("a new version replaces all nodes, and no request is lost", async () => {
-  const ha = await identity(lab, "ha");
-  lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "again"');
-  const preview = await lab.succeed("preview", "--diff", "--stack", lab.stack);
-  expect(preview).toContain("Replaces s1, s2 and s3 in a rolling update. No interruption.");
-  expect(preview).toContain("Changed: images/webapp/src/app.ts.");
-  let output = "";
-  const { lost } = await underLoad(lab, async () => {
-    output = await lab.up();
-  });
-  expect(output.match(/starts spare1|removed spare1/g)).toHaveLength(2);
-  expect(output).toMatch(
-    /^Diagnostics:$[^]*^ +Done: replaced s1, s2 and s3\. All nodes are healthy/m,
-  );
-  expect(lost).toEqual([]);
-  await expectConfig(lab, 3);
-  for (const i of names(3).keys()) {
-    const { body } = await get(port("nodePorts") + i);
-    expect(JSON.parse(body)).toMatchObject({ hello: "again" });
-  }
-  expect(await identity(lab, "ha")).toEqual(ha);
 });
 
 test("destroy leaves no container, network or volume", async () => {

@@ -113,8 +113,11 @@ export async function runProgram(
 
   const registered: Registered[] = [];
   const register = jest.spyOn(MockMonitor.prototype, "registerResource");
-  const outputs = await program();
-  await pulumi.runtime.disconnect();
+  const outputs = await withShortStackTraces(async () => {
+    const result = await program();
+    await pulumi.runtime.disconnect();
+    return result;
+  });
   for (const [request] of register.mock.calls as RegisterResourceRequest[][]) {
     const inputs = request.getObject()!.toJavaScript();
     const { type, name, ...all } = request.toObject();
@@ -130,4 +133,15 @@ export async function runProgram(
   }
   register.mockRestore();
   return { registered, outputs };
+}
+
+/** Pulumi's SDK formats a stack trace for each of its promises, and Jest maps up to 100 frames of each to their sources. */
+async function withShortStackTraces<T>(work: () => Promise<T>): Promise<T> {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 1;
+  try {
+    return await work();
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }

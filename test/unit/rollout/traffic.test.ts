@@ -5,6 +5,9 @@ import type { StepProperties } from "../../../rollout/inputs";
 import { CanaryFailure } from "../../../rollout/stage";
 import { connectTraffic } from "../../../rollout/traffic";
 import { toNode } from "../../support/fakeSite";
+import { useFakeClock } from "../../support/fakeClock";
+
+useFakeClock();
 
 const mockAsk = jest.fn<Promise<object>, [balancer: string, request: ControlRequest]>();
 jest.mock("../../../lib/haproxy/client", () => ({

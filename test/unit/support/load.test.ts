@@ -1,7 +1,6 @@
 /** The load generators, against small servers that misbehave on purpose. */
-import { once } from "node:events";
-import { createServer, type RequestListener, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
+import { Agent, createServer, type RequestListener } from "node:http";
+import { duplexPair, type Duplex } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import { sendDuring } from "../../../tools/live/load";
 import {
@@ -14,29 +13,40 @@ import {
   type LoadOptions,
 } from "../../support/load";
 import { whileVisiting } from "../../support/visitors";
+import { useFakeClock } from "../../support/fakeClock";
 
-const servers: Server[] = [];
-afterEach(() => {
-  for (const server of servers.splice(0)) server.close().closeAllConnections();
-});
+useFakeClock();
 
-/** @returns the port of a new server on 127.0.0.1 */
-async function serve(listener: RequestListener = (_request, response) => response.end()) {
-  const server = createServer(listener).listen(0, "127.0.0.1");
-  servers.push(server);
-  await once(server, "listening");
-  return (server.address() as AddressInfo).port;
+afterEach(() => jest.restoreAllMocks());
+
+/** Connects all requests to a new server. They stay in memory, because the clock would not wait for a socket. */
+function serve(listener: RequestListener = (_request, response) => response.end()): void {
+  const server = createServer(listener);
+  const agent = Agent.prototype as unknown as { createConnection: () => Duplex };
+  const ignore = () => undefined;
+  jest.spyOn(agent, "createConnection").mockImplementation(() => {
+    const [clientEnd, serverEnd] = duplexPair();
+    server.emit("connection", serverEnd);
+    return Object.assign(clientEnd, {
+      ref: ignore,
+      unref: ignore,
+      setKeepAlive: ignore,
+      setTimeout: ignore,
+    });
+  });
 }
 
-async function measure(port: number, work: () => Promise<void>, options: LoadOptions = {}) {
+async function measure(work: () => Promise<void>, options: LoadOptions = {}) {
   const defaults = { rate: 100, postRate: 0, expectedStatuses: { GET: 200, POST: 200 } };
-  const [result] = await underLoads([port], work, { ...defaults, ...options });
+  const [result] = await underLoads([1], work, { ...defaults, ...options });
   return result;
 }
 
-/** Blocks the event loop, as a synchronous call or a busy machine does. */
+/** Lets time pass without a timer, as a synchronous call or a busy machine does. */
 function block(ms: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  const now = performance.now.bind(performance);
+  // Each test has its own fake `performance`.
+  performance.now = () => now() + ms;
 }
 
 describe("every request that is due is accounted for", () => {
@@ -44,22 +54,22 @@ describe("every request that is due is accounted for", () => {
     let held = Promise.resolve();
     let open = 0;
     let mostOpen = 0;
-    const port = await serve((_request, response) => {
+    serve((_request, response) => {
       mostOpen = Math.max(mostOpen, ++open);
       void held.then(() => {
         open--;
         response.end();
       });
     });
-    const result = await measure(port, () => (held = delay(1500)), { rate: 200 });
+    const result = await measure(() => (held = delay(1500)), { rate: 200 });
     expect(result.lost).toEqual([]);
     expect(summarize(result, "fresh").sent).toBeGreaterThanOrEqual(300);
     expect(mostOpen).toBeLessThan(400);
   });
 
   test("if the server never responds, those that could not be sent are lost too", async () => {
-    const port = await serve(() => undefined);
-    const result = await measure(port, () => delay(1000), { rate: 300, timeoutMs: 1000 });
+    serve(() => undefined);
+    const result = await measure(() => delay(1000), { rate: 300, timeoutMs: 1000 });
     expect(summarize(result, "fresh").sent).toBeGreaterThanOrEqual(300);
     expect(result.lost).toHaveLength(result.sent);
   });
@@ -68,17 +78,18 @@ describe("every request that is due is accounted for", () => {
     ["during the work", 50],
     ["at the end of the work", undefined],
   ])("a stall of the client %s neither drops nor loses one", async (_when, thenMs) => {
-    const port = await serve();
+    serve();
     const work = async () => {
       block(1000);
       if (thenMs) await delay(thenMs);
     };
-    const result = await measure(port, work, { rate: 250 });
+    const result = await measure(work, { rate: 250 });
     expect(result.lost).toEqual([]);
     expect(summarize(result, "fresh").sent).toBeGreaterThanOrEqual(250);
     expect(result.stalled).toBeGreaterThan(900);
 
-    const exchanges = await sendDuring(`http://127.0.0.1:${port}`, () => 170, work);
+    jest.spyOn(globalThis, "fetch").mockImplementation(() => delay(10, new Response()));
+    const exchanges = await sendDuring("http://127.0.0.1:1", () => 170, work);
     expect(exchanges.filter(({ lost }) => lost)).toEqual([]);
     expect(exchanges.length).toBeGreaterThanOrEqual(169);
 
@@ -102,8 +113,8 @@ describe("every request that is due is accounted for", () => {
 });
 
 test("maxOpen slows the load down while the server hangs, and the requests that hang are lost", async () => {
-  const port = await serve(() => undefined);
-  const result = await measure(port, () => Promise.resolve(), { maxOpen: 25, timeoutMs: 500 });
+  serve(() => undefined);
+  const result = await measure(() => Promise.resolve(), { maxOpen: 25, timeoutMs: 500 });
   const countOpen = (time: number) =>
     result.exchanges.filter(({ at, took }) => at <= time && time < at + took).length;
   expect(Math.max(...result.exchanges.map(({ at }) => countOpen(at)))).toBe(25);
@@ -114,14 +125,15 @@ test("maxOpen slows the load down while the server hangs, and the requests that 
 describe("the load covers the whole work, or fails", () => {
   test("if the work outlasts the limit, and sends nothing beyond it", async () => {
     let received = 0;
-    const port = await serve((_request, response) => response.end(String(++received)));
-    const measuring = measure(port, () => delay(2000), { maxLoadMs: 500 });
+    serve((_request, response) => response.end(String(++received)));
+    const measuring = measure(() => delay(2000), { maxLoadMs: 500 });
     await expect(measuring).rejects.toThrow("the load stopped after 500 ms");
     expect(received).toBeLessThan(2 * 100 * 2);
   });
 
   test("if the work blocks the client", async () => {
-    const measuring = measure(await serve(), async () => block(700), { timeoutMs: 500 });
+    serve();
+    const measuring = measure(async () => block(700), { timeoutMs: 500 });
     await expect(measuring).rejects.toThrow("the test process was blocked");
   });
 });
@@ -129,33 +141,33 @@ describe("the load covers the whole work, or fails", () => {
 describe("a slow response", () => {
   test("is not lost after the 6 s that HAProxy may hold it, but is after a longer stall", async () => {
     const delays: number[] = [];
-    const port = await serve((_request, response) => {
+    serve((_request, response) => {
       setTimeout(() => response.end(), delays.pop() ?? 0).unref();
     });
     const work = async () => {
       delays.push(6000, 12_000);
       while (delays.length > 0) await delay(10);
     };
-    const { exchanges, lost } = await measure(port, work);
+    const { exchanges, lost } = await measure(work, { rate: 10 });
     expect(lost).toEqual([expect.stringContaining("no response within 10 s")]);
     expect(exchanges.filter(({ took }) => took > 5900)).toHaveLength(2);
   });
 
   test("is not lost because of the time in which the client stalls", async () => {
     let held = Promise.resolve();
-    const port = await serve((_request, response) => void held.then(() => response.end()));
+    serve((_request, response) => void held.then(() => response.end()));
     const stallMidway = async () => {
       await delay(100);
       block(1500);
       await delay(600);
     };
-    const { lost } = await measure(port, () => (held = stallMidway()), { timeoutMs: 2000 });
+    const { lost } = await measure(() => (held = stallMidway()), { timeoutMs: 2000 });
     expect(lost).toEqual([]);
   });
 
   test("whose body stalls is not taken for the response of a killed node", async () => {
-    const port = await serve((_request, response) => response.write("half"));
-    const { lostRetryable, sent } = await measure(port, () => delay(0), { timeoutMs: 1000 });
+    serve((_request, response) => response.write("half"));
+    const { lostRetryable, sent } = await measure(() => delay(0), { timeoutMs: 1000 });
     expect(lostRetryable).toHaveLength(sent);
   });
 });

@@ -3,6 +3,9 @@ import { startNode, type ComposeNodeInputs } from "../../../../hosting/resources
 import { composeRelay } from "../../../../hosting/resources/composeRelay";
 import { hasMoved, removeRelay, startRelay } from "../../../../hosting/resources/relayAddresses";
 import type { Context } from "../../../../plugins/resourceType";
+import { useFakeClock } from "../../../support/fakeClock";
+
+useFakeClock();
 
 /** By container id. */
 const mockAddresses: Record<string, string> = {

@@ -14,8 +14,10 @@ import { readPushed, writePushed } from "../../../../images/ha/src/pushed";
 import type { Reconciler } from "../../../../images/ha/src/reconciler";
 import { sendCheck } from "../../../../images/ha/src/sendCheck";
 import { FakeHaproxy } from "../../../support/fakeHaproxy";
-import { eventually } from "../../../support/observe";
 import { LAB } from "../../../support/labConfig";
+import { useFakeClock } from "../../../support/fakeClock";
+
+useFakeClock();
 
 type Mocks = typeof import("../../../support/configuratorMocks");
 jest.mock("node:child_process", () =>
@@ -245,11 +247,10 @@ describe("the canary check", () => {
   });
 
   test("a running check does not count as drift, and the next request aborts it", async () => {
-    visit(0);
-    await new Promise((resolve) => void canary(["s1"], resolve, 600).catch(() => undefined));
-    await eventually(async () =>
-      expect(haproxy.commands).toContainEqual(expect.stringMatching(/^add map virt@round/)),
-    );
+    await new Promise<void>((resolve) => {
+      visit(0, resolve);
+      void canary(["s1"], undefined, 600).catch(() => undefined);
+    });
     expect(await configurator.cluster()).toMatchObject({
       servers: [{}, {}, { status: "DRAIN" }],
       runtime: [],

@@ -14,6 +14,9 @@ import { planTopology } from "../../../../lib/plan/planTopology";
 import { FakeHaproxy, type FakeServer } from "../../../support/fakeHaproxy";
 import { renderFor } from "../../../support/render";
 import { LAB } from "../../../support/labConfig";
+import { useFakeClock } from "../../../support/fakeClock";
+
+useFakeClock();
 
 jest.mock("../../../../images/ha/src/paths", () => ({
   paths: {

@@ -1,4 +1,7 @@
 import { poll } from "../../../../lib/engine/poll";
+import { useFakeClock } from "../../../support/fakeClock";
+
+useFakeClock();
 
 const options = { everyMs: 1, withinMs: 10_000 };
 

@@ -37,10 +37,9 @@ test("in every subnet, no address is used twice", () => {
       const addresses = [plan.gateway, plan.collector, plan.balancer, ...nodes];
       const reservedForDocker = asNumber(plan.dockersRange.split("/")[0]);
       expect(new Set(addresses).size).toBe(addresses.length);
-      for (const address of addresses.map(asNumber)) {
-        expect(address).toBeGreaterThan(subnet.netLong);
-        expect(address).toBeLessThan(reservedForDocker);
-      }
+      const numbers = addresses.map(asNumber);
+      expect(Math.min(...numbers)).toBeGreaterThan(subnet.netLong);
+      expect(Math.max(...numbers)).toBeLessThan(reservedForDocker);
     }),
     { numRuns: 50 },
   );

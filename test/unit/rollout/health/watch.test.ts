@@ -2,6 +2,9 @@ import { buffer } from "node:stream/consumers";
 import { archiveOf } from "../../../../lib/engine/archive";
 import { explainPort } from "../../../../rollout/health/listeners";
 import { StartupWatcher } from "../../../../rollout/health/watch";
+import { useFakeClock } from "../../../support/fakeClock";
+
+useFakeClock();
 
 /** The files in a container that keeps crashing, and the command that starts it. */
 const mockFiles: Record<string, string> = {};

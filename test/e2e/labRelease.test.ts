@@ -1,0 +1,49 @@
+/** A change of the lab: its review, its preview, and its rollout under load. */
+import { LabCheckout } from "../support/checkout";
+import { expectConfig } from "../support/expectConfig";
+import { underLoad } from "../support/load";
+import { get, identity, names, portOf } from "../support/observe";
+import { commitAll, readHeadlines, runGit, runReview } from "../support/review";
+
+let lab: LabCheckout;
+beforeAll(async () => {
+  lab = await LabCheckout.create("e2e-lab-release");
+  await lab.scale(3);
+});
+afterAll(() => lab.remove());
+
+test("review names the stack that a commit scales", async () => {
+  runGit(lab.folder, "init", "--quiet");
+  commitAll(lab.folder);
+  await lab.configure("nodeCount", 5);
+  const { code, markdown } = await runReview(lab.folder, ["HEAD"]);
+  expect(readHeadlines(markdown)).toEqual({
+    [lab.stack]: "Adds s4 and s5. No interruption.",
+    dev: "No change.",
+  });
+  expect(code).toBe(1);
+  await lab.configure("nodeCount", 3);
+});
+
+test("a new version replaces all nodes, and no request is lost", async () => {
+  const ha = await identity(lab, "ha");
+  lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "again"');
+  const preview = await lab.succeed("preview", "--diff", "--stack", lab.stack);
+  expect(preview).toContain("Replaces s1, s2 and s3 in a rolling update. No interruption.");
+  expect(preview).toContain("Changed: images/webapp/src/app.ts.");
+  let output = "";
+  const { lost } = await underLoad(lab, async () => {
+    output = await lab.up();
+  });
+  expect(output.match(/starts spare1|removed spare1/g)).toHaveLength(2);
+  expect(output).toMatch(
+    /^Diagnostics:$[^]*^ +Done: replaced s1, s2 and s3\. All nodes are healthy/m,
+  );
+  expect(lost).toEqual([]);
+  await expectConfig(lab, 3);
+  for (const i of names(3).keys()) {
+    const { body } = await get(portOf(lab, "nodePorts") + i);
+    expect(JSON.parse(body)).toMatchObject({ hello: "again" });
+  }
+  expect(await identity(lab, "ha")).toEqual(ha);
+});
