@@ -1,29 +1,31 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { decodeText } from "../lib/text/decodeText";
 import { connectDocker } from "../lib/engine/connect";
 import { findServer } from "../lib/engine/server";
-import { isStray } from "../lib/engine/strayFiles";
+import { OWN_FOLDER_HINT } from "../lib/engine/dockerCli";
+import { pathOfPage } from "../lib/text/pathOfPage";
+import { formatSet } from "../lib/settings/hints";
+import { listInstallationWarnings } from "../hosting/checks/installation";
 import { imageOf } from "../hosting/compose/model";
 import { completeVolumes } from "../hosting/compose/anonymousVolumes";
 import { findComposeFile, findFileName, hasCompose, readCompose } from "../hosting/compose/read";
 import { isLoopback } from "../lib/engine/address";
 import { DEFAULTS } from "../lib/settings/labConfig";
-import type { Sources } from "../hosting/compose/buildContexts";
+import { listContexts, type Sources } from "../hosting/compose/buildContexts";
 import { findFreePorts, findFreeSubnet, isFree } from "../lib/checks/freePorts";
-import { promptUser, command, confirm, PROGRAM, type Values } from "./cli/command";
+import { command, confirm, PROGRAM, type Values } from "./cli/command";
 import { UsageError } from "./cli/usageError";
-import { parseIntOption } from "./cli/parseIntOption";
+import { detectApp, isInOwnFolder } from "./init/detectApp";
 import { promptForWebService } from "./init/promptForWebService";
 import { checkClone, takeOverClone } from "./init/takeOverClone";
-import { buildProjectFiles, wrapForTerminal, listExposed, type Project } from "./init/files";
+import { buildProjectFiles, wrapForTerminal, type Project } from "./init/files";
 import { ONE_NODE, type DerivedSettings } from "../hosting/migration/deriveSettings";
 import { completeIgnored, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
 import { runsPackageProgram } from "./stack/kind";
 import { replaceUserFile } from "./stack/replaceUserFile";
 import { setUp } from "./setup";
-import { GUIDE, isPackage, programFolder } from "./setup/paths";
+import { isPackage, programFolder } from "./setup/paths";
 
 const OPTIONS = {
   from: {
@@ -36,7 +38,15 @@ const OPTIONS = {
 } as const;
 
 const PROXY_NOTE = `The application now sits behind a proxy: it sees the balancer's address instead of the visitor's, and HTTP instead of HTTPS. If it has rate limits or logins, read "Behind the balancer" in:
-  ${GUIDE}`;
+  ${pathOfPage("your-app")}`;
+
+/** Without a compose file, the default of `nodeMemory` applies. */
+const MEMORY_NOTE = `A node is limited to ${DEFAULTS.nodeMemory} MiB of memory, of which a JVM uses a quarter as its heap. To allow more:
+  ${formatSet("nodeMemory", 2048)}`;
+const DOCKERFILE_SITE = {
+  ...ONE_NODE,
+  notes: [...ONE_NODE.notes, MEMORY_NOTE],
+};
 
 async function init({
   from,
@@ -51,36 +61,27 @@ async function init({
         `build a package with npm pack, and install it there: npm install --save-dev PACKAGE`,
     );
   }
-  if (existsSync("Pulumi.yaml") && !runsPackageProgram(folder)) {
-    const compose = findFileName(".");
-    const app = compose ? `include: [../${compose}]` : "services: { web: { build: .. } }";
-    const text = `name: ${basename(folder).toLowerCase()}\\n${app}\\n`;
-    throw new UsageError(
-      `${folder} has another Pulumi project. Create the site in a separate folder: ` +
-        `mkdir site && printf '${text}' > site/compose.yaml && cd site && ${PROGRAM} init`,
-    );
-  }
-  if (existsSync("Pulumi.yaml")) {
-    throw new UsageError(`${folder} has a Pulumi.yaml already; start it with: ${PROGRAM} start`);
-  }
-  if (appService !== undefined && (from !== undefined || !findFileName("."))) {
+  const hasOwnFolder = isInOwnFolder();
+  const appFolder = hasOwnFolder ? ".." : ".";
+  refuseExistingProject(appFolder);
+  if (appService !== undefined && (from !== undefined || !findFileName(appFolder))) {
     throw new UsageError(
       `--service: got ${appService}, expected this option only with a compose file, and without --from`,
     );
   }
-  let sources: Sources = { folder: "." };
+  let sources: Sources = { folder: appFolder };
   if (from === undefined) {
-    const name = basename(folder).replace(/[^\w.-]+/g, "-");
-    const app = await detectApp(port);
-    const file = findComposeFile(String(app.app));
+    const app = await detectApp(appFolder, port);
+    const file = findComposeFile(app.app);
     // `start` would install Docker Compose too, but it is needed now to derive the settings from the compose file.
     if (file && !hasCompose()) await setUp();
     const model = file && readCompose(file).model;
     for (const [key, service] of Object.entries(model?.services ?? {})) {
       service.allVolumes = await completeVolumes(service, imageOf(model!, key, service));
     }
-    const site = model ? await promptForWebService(model, appService, yes) : ONE_NODE;
+    const site = model ? await promptForWebService(model, appService, yes) : DOCKERFILE_SITE;
     if (model) sources = { compose: { model } };
+    const name = model?.name ?? basename(resolve(appFolder)).replace(/[^\w.-]+/g, "-");
     const freeSettings = await findFreeSettings(name, site.settings);
     // `app` is spread again at the end, so that the user's port wins.
     writeProject({ name, settings: { ...app, ...freeSettings, ...site.settings, ...app } });
@@ -91,41 +92,32 @@ async function init({
     const files = takeOverClone(clone, folder).join(", ");
     console.log(`Copied from ${clone}: ${files}\nFrom now on, use only one of the two folders.`);
   }
-  for (const [file, lines] of listIgnored(sources)) await addLines(file, lines, "ignores", yes);
+  for (const [file, lines] of listIgnored(sources, hasOwnFolder)) {
+    await addLines(file, lines, "ignores", yes);
+  }
   const setting = findMissingSetting(programFolder);
   if (setting) {
     await addLines(setting.file, [setting.line], "lets npm 12 install from git with", yes);
   }
+  for (const warning of listInstallationWarnings(listContexts(sources))) {
+    console.log(`\n${wrapForTerminal(`warning: ${warning}`)}`);
+  }
   console.log(`\nStart it with: ${PROGRAM} start`);
 }
 
-/** Finds the application in the working directory. */
-async function detectApp(port: string | undefined): Promise<DerivedSettings> {
-  const givenPort = port === undefined ? undefined : readPort(port);
-  const dockerfile = existsSync("Dockerfile") ? decodeText(readFileSync("Dockerfile")) : undefined;
-  const compose = findFileName(".");
-  // A compose file takes precedence: it builds the Dockerfile, and also defines the database and the other services.
-  if (compose) return { app: compose, ...(givenPort && { appPort: givenPort }) };
-  if (dockerfile === undefined) {
-    const other = readdirSync(".").find((file) => /compose.*\.ya?ml$/.test(file) && !isStray(file));
-    const hint = other ? `Write COMPOSE_FILE=${other} into .env` : "Add one of them";
+/** @throws UsageError if the application already has a Pulumi project that `init` would collide with */
+function refuseExistingProject(appFolder: string): void {
+  if (!existsSync(join(appFolder, "Pulumi.yaml"))) return;
+  const folder = resolve(appFolder);
+  if (runsPackageProgram(folder)) {
+    const hint = appFolder === "." ? `start it with: ${PROGRAM} start` : OWN_FOLDER_HINT;
+    throw new UsageError(`${folder} has a Pulumi.yaml already; ${hint}`);
+  }
+  if (appFolder === ".") {
     throw new UsageError(
-      `${process.cwd()} has no compose.yaml and no Dockerfile. ${hint}, then run: ${PROGRAM} init`,
+      `${folder} has another Pulumi project. Create the site in a separate folder: mkdir site && cd site && ${PROGRAM} init`,
     );
   }
-  const [exposed, ...others] = listExposed(dockerfile);
-  const onlyExposed = others.length === 0 ? exposed : undefined;
-  return { app: ".", appPort: givenPort ?? onlyExposed ?? (await askPort()) };
-}
-
-const readPort = (text: string) => parseIntOption("port", text, 1, 65535);
-
-async function askPort(): Promise<number> {
-  const answer = await promptUser("On which port does the application listen in its container? ");
-  if (answer !== undefined) return readPort(answer);
-  throw new UsageError(
-    `the Dockerfile does not say on which port the application listens; name it with: ${PROGRAM} init --port PORT`,
-  );
 }
 
 /** Finds a name prefix, ports and a subnet that are unused on the engine's host. */
@@ -206,7 +198,7 @@ async function addLines(
 export default command({
   about: "Creates the project files for your application in this folder.",
   details:
-    "Finds compose.yaml or the Dockerfile, and chooses free names, ports and a subnet. Replaces no file.",
+    "Finds compose.yaml or the Dockerfile here or, if this folder has only the package, in the folder above. Chooses free names, ports and a subnet. Replaces no file.",
   supports: "independent",
   touches: ["files", "machine"],
   options: OPTIONS,

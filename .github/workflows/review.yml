@@ -30,6 +30,8 @@ jobs:
           review=$RUNNER_TEMP/review.md
           log=$RUNNER_TEMP/review.log
           code=0
+          # The folder in which scaling-lab is installed, unless that is the root.
+          [ ! -d infra/.scaling-lab ] || cd infra
           {
             npm ci --include=dev --ignore-scripts --allow-git=all &&
               npx --no scaling-lab review HEAD^1 --output "$review"

@@ -118,3 +118,12 @@ export function findProxyOf(model: ComposeModel, service: string): string | unde
   const proxies = known.length > 0 ? known : possible;
   return proxies.find((name) => model.services[name].ports?.length) ?? proxies[0];
 }
+
+/** The services that a proxy calls over FastCGI, uwsgi or SCGI. The balancer speaks only HTTP, so nodes cannot run them. */
+export function listCgiServices(model: ComposeModel): { proxy: string; service: string }[] {
+  return Object.keys(model.services)
+    .filter((name) => isFrontProxy(model.services[name]))
+    .flatMap((proxy) =>
+      readProxyConfig(model, proxy).cgiServices.map((service) => ({ proxy, service })),
+    );
+}

@@ -18,8 +18,15 @@ import {
 } from "../compose/webService";
 import { isLoopback } from "../../lib/engine/address";
 import { ALL_ADDRESSES } from "../../lib/settings/publishAddress";
+import { pathOfPage } from "../../lib/text/pathOfPage";
 import { joinAddresses } from "./addresses";
-import { chooseBehindProxy, findLabelledPort, findProxyOf, listTargets } from "./behindProxy";
+import {
+  chooseBehindProxy,
+  findLabelledPort,
+  findProxyOf,
+  listCgiServices,
+  listTargets,
+} from "./behindProxy";
 
 /** Settings that differ from the defaults. */
 export type DerivedSettings = Record<string, string | number | boolean>;
@@ -138,11 +145,25 @@ function deriveServiceSettings(
   return {
     settings: { ...settings, ...kept.settings },
     notes: [
+      `The nodes run the service ${name}.`,
       ...kept.notes,
       ...explainAccess(model, access),
       ...proposeRoutes(model, [entry, name], paths),
+      ...listCgiWarnings(model, name),
     ],
   };
+}
+
+/** @param name the service that the nodes run */
+function listCgiWarnings(model: ComposeModel, name: string): string[] {
+  return listCgiServices(model).map(({ proxy, service }) => {
+    const effect =
+      service === name
+        ? `the nodes fail their health check unless ${service} also speaks HTTP`
+        : `${service} gets no rolling update, no checks and no rollback`;
+    return `warning: ${proxy} calls ${service} over FastCGI or uwsgi, so ${effect}. To change that, read "PHP-FPM and uWSGI" in:
+  ${pathOfPage("your-app")}`;
+  });
 }
 
 /** The settings that keep the number of containers and the ports as they are. */

@@ -1,12 +1,13 @@
 /** Runs Docker's CLI, for operations that the engine's API does not offer. */
 import { delimiter, join } from "node:path";
+import { pathOfPage } from "../text/pathOfPage";
 import { spawnAsync, type SpawnAsyncOptions } from "./spawnAsync";
 
 /** How many lines of the output an error shows. */
 const OUTPUT_LINES = 25;
 
-const OMIT_DEV =
-  "If the Dockerfile also installs scaling-lab, a development package, use: npm ci --omit=dev";
+export const OWN_FOLDER_HINT = `to move scaling-lab into a folder of its own, read "Move to a separate folder" in ${pathOfPage("upgrading")}`;
+const INSTALLS_PACKAGE = `The build may fail because package.json lists scaling-lab; ${OWN_FOLDER_HINT}`;
 
 /** Hints by a fragment of the output. */
 const HINTS = {
@@ -17,8 +18,9 @@ const HINTS = {
     "The engine did not respond in time, probably because the machine is busy. To continue with the steps that are done, run the same command again",
   "strconv.Atoi: parsing":
     "Docker Compose 2.40.1 cannot copy secrets and configs into a container whose user has a name. If `docker compose version` prints this version, install a newer one",
-  "spawn git ENOENT": OMIT_DEV,
-  EALLOWGIT: OMIT_DEV,
+  // npm prints `syscall spawn git`, and pnpm `spawn git ENOENT`.
+  "spawn git": INSTALLS_PACKAGE,
+  EALLOWGIT: INSTALLS_PACKAGE,
 };
 
 export interface DockerCommand extends Pick<SpawnAsyncOptions, "cwd" | "env" | "input" | "signal"> {

@@ -37,7 +37,8 @@ export function buildProjectFiles(packageName: string, { name, settings }: Proje
     // The quotes keep a CLI that an older version compiled from looking for a file in its checkout.
     'runtime: { name: nodejs, options: { "typescript": false } }',
     `main: ${PROGRAM}`,
-    `backend: { url: "file://./${STATE}" }`,
+    "# Without the option, Pulumi writes a second file for each state, which a kill can leave broken.",
+    `backend: { url: "file://./${STATE}?metadata=skip" }`,
     "plugins:",
     "  providers:",
     ...["lab", "docker"].map((plugin) => `    - { name: ${plugin}, path: ./${PLUGINS} }`),

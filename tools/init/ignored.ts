@@ -1,7 +1,9 @@
 /** The lines that the ignore files of a project need. */
+import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
 import { INIT_FILES } from "../../lib/checks/checkContext";
+import { readDockerfile } from "../../lib/engine/dockerfile";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../hosting/compose/buildContexts";
@@ -52,21 +54,34 @@ export function completeIgnored(
 
 /**
  * The required lines, by ignore file. Docker reads its ignore file in the build context, which can be above the
- * project, as in a monorepo.
+ * project.
+ *
+ * @param hasOwnFolder whether the project's folder has no file of the application
  */
-export function listIgnored(app: Sources): Map<string, string[]> {
+export function listIgnored(app: Sources, hasOwnFolder = false): Map<string, string[]> {
   const ignored = new Map([[".gitignore", GIT_IGNORED]]);
   const add = (file: string, lines: string[]) =>
     ignored.set(file, [...new Set([...(ignored.get(file) ?? []), ...lines])]);
-  for (const files of listContexts(app)) {
+  const contexts = listContexts(app);
+  // A build can read its version from the repository.
+  const needsGit = contexts.some(({ dockerfile }) => /\bgit\b/.test(readDockerfile(dockerfile)));
+  for (const files of contexts) {
     const project = relative(files.folder, ".");
     if (project.startsWith("..")) continue;
-    const projectFiles = PROJECT_FILES.map((line) => join(project, line));
-    // npm may also have installed packages at the root of the build context.
-    add(findIgnoreFile(files), [...projectFiles, "node_modules", ".git", ...STRAY_IGNORED]);
+    const file = findIgnoreFile(files);
+    if (hasOwnFolder) {
+      // `COPY . .` would also copy a new ignore file.
+      add(file, existsSync(file) ? [project] : [project, relative(files.folder, file)]);
+    } else {
+      // npm may also have installed packages at the root of the build context.
+      add(file, [...PROJECT_FILES.map((line) => join(project, line)), "node_modules"]);
+    }
+    add(file, needsGit ? STRAY_IGNORED : [".git", ...STRAY_IGNORED]);
   }
   // No build context contains the project yet, but the user may add one later.
-  if (ignored.size === 1) add(".dockerignore", [...DOCKER_IGNORED, ...STRAY_IGNORED]);
+  if (ignored.size === 1 && !hasOwnFolder) {
+    add(".dockerignore", [...DOCKER_IGNORED, ...STRAY_IGNORED]);
+  }
   for (const folder of listWrittenFolders(app).filter(isDataFolder)) {
     add(findIgnoreFile(folder.files), [folder.path]);
   }

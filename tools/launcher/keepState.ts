@@ -7,6 +7,7 @@ import { readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { isDesktopFile, removeDesktopFiles } from "../../lib/engine/strayFiles";
+import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { isPackage, project, STATE } from "../setup/paths";
 
 /**
@@ -28,7 +29,7 @@ export function keepState(folder = project): string {
     if (!existsSync(state) && existsSync(moving)) renameSync(moving, state);
     mkdirSync(state, { recursive: true });
     if (listLocks(inside).length > 0) return inside;
-    const outside = createFolder(basename(folder));
+    const outside = createFolder(readProjectFile(folder).name ?? basename(folder));
     // After this rename, no other command can change the state.
     renameSync(state, moving);
     cpSync(moving, join(outside, ".pulumi"), { recursive: true });

@@ -164,7 +164,8 @@ class Workspace {
     const file = join(this.folder, `${stack.name}.head`);
     const text = await pulumi("preview", "--diff", "--suppress-progress", "--event-log", file);
     const facts = readPreviewFacts(readEvents(file));
-    const withoutCopy = (line: string) => line.replaceAll(copy.cwd, ".");
+    const withoutCopy = (line: string) =>
+      line.replaceAll(copy.cwd, ".").replaceAll(copy.root, relative(copy.cwd, copy.root));
 
     for (const { path, isSubmodule } of this.changed) {
       if (isSubmodule) unknown[`the submodule ${path}`] = "changed";

@@ -1,6 +1,6 @@
 /** Folders of this program, of the project and of the user. */
 import { existsSync } from "node:fs";
-import { join, relative, sep } from "node:path";
+import { join, sep } from "node:path";
 import { cache } from "../../lib/engine/cache";
 import {
   findProjectFolder,
@@ -30,9 +30,6 @@ export const settingsOf = (stack: string, folder = project): string => stackFile
 
 /** The program behind `npx pulumi`. */
 export const launcher = join(programFolder, "tools/pulumi/bin/pulumi");
-
-/** The guide for a user's application, relative to the working directory. The package includes it. */
-export const GUIDE = relative("", join(programFolder, "docs/your-app.md"));
 
 /** The stack of a fresh clone. */
 export const FIRST_STACK = "dev";

@@ -5,7 +5,7 @@
 import { pathOf, type ClusterView } from "../../lib/haproxy/protocol/control";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { formatSet } from "../../lib/settings/hints";
-import { GUIDE } from "../setup/paths";
+import { pathOfPage } from "../../lib/text/pathOfPage";
 
 /** The likely cause of each HTTP status, and the setting that helps. */
 const REJECTIONS = [
@@ -23,7 +23,7 @@ const REJECTIONS = [
     placeholder: "PATH",
     advice:
       "The application's rate limit counts the checks, and probably all visitors too, under the balancer's address. " +
-      `Make the application trust the proxy: see "Behind the balancer" in ${GUIDE}. ` +
+      `Make the application trust the proxy: see "Behind the balancer" in ${pathOfPage("your-app")}. ` +
       "Then set healthPath to a page that is exempt from the limit, or increase healthInterval.",
   },
 ];

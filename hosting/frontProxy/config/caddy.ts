@@ -51,7 +51,14 @@ export function readCaddy(files: ProxyFiles, environment: Record<string, string 
     const names = words.map((address) => address.replace(/^\w+:\/\/|[:/,].*/g, ""));
     findings.push(...block.flatMap((directive) => readDirective(directive, { names, path: "" })));
   }
-  return { findings, replacement: { extras: listExtras(options, sites), headers: HEADERS } };
+  const cgiHosts = filterDirectives(flatten(top), "php_fastcgi").flatMap(({ place, words }) =>
+    words.slice(1).map((address) => parseUpstream(place, address).host),
+  );
+  return {
+    findings,
+    cgiHosts,
+    replacement: { extras: listExtras(options, sites), headers: HEADERS },
+  };
 }
 
 /** The directives of a file and of the files that it imports. The import of a snippet stays. */

@@ -48,6 +48,8 @@ export type Finding = Upstream | Obstacle;
 /** What a reader has found in a configuration. */
 export interface Reading {
   findings: Finding[];
+  /** The hosts that get requests over FastCGI, uwsgi or SCGI. */
+  cgiHosts?: string[];
   /** Absent if the balancer never replaces this kind of proxy. */
   replacement?: {
     /** The statements whose job the balancer would not do. */

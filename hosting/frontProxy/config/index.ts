@@ -23,6 +23,8 @@ export interface ProxyConfig extends Pick<Reading, "replacement"> {
   /** `service` is the service of the compose file that has the host name. */
   upstreams: (Upstream & { service?: string })[];
   obstacles: Obstacle[];
+  /** The other services that get requests over FastCGI, uwsgi or SCGI. */
+  cgiServices: string[];
 }
 
 type Reader = (files: ProxyFiles, environment: Record<string, string | null>) => Reading;
@@ -48,7 +50,7 @@ const CONFIGURATION_OPTION =
 const DISCOVERY = /(nginx-proxy|caddy-docker-proxy)$/;
 
 export function readProxyConfig(model: ComposeModel, name: string): ProxyConfig {
-  const { findings, replacement } = readOrRefuse(model, name);
+  const { cgiHosts = [], findings, replacement } = readOrRefuse(model, name);
   const upstreams: ProxyConfig["upstreams"] = [];
   const obstacles: Obstacle[] = [];
   for (const finding of findings) {
@@ -63,7 +65,25 @@ export function readProxyConfig(model: ComposeModel, name: string): ProxyConfig 
   if (obstacles.some(({ isUnread }) => isUnread)) {
     obstacles.push({ place: name, ...OBSTACLES.address });
   }
-  return { upstreams, obstacles, replacement };
+  const cgiServices = cgiHosts.flatMap((host) =>
+    host === "unix" ? listSocketPeers(model, name) : (findService(model, host) ?? []),
+  );
+  return {
+    upstreams,
+    obstacles,
+    replacement,
+    cgiServices: [...new Set(cgiServices)].filter((service) => service !== name),
+  };
+}
+
+/** The services that can have a Unix socket in common with a proxy: they are built, and share a mount with it. */
+function listSocketPeers({ services }: ComposeModel, proxy: string): string[] {
+  const sourcesOf = (name: string) =>
+    (services[name].volumes ?? []).flatMap(({ source }) => source ?? []);
+  return Object.keys(services).filter(
+    (name) =>
+      services[name].build && sourcesOf(name).some((source) => sourcesOf(proxy).includes(source)),
+  );
 }
 
 function readOrRefuse(model: ComposeModel, name: string): Reading {

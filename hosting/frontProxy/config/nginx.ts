@@ -20,6 +20,7 @@ import {
   type Finding,
   type Reading,
   type RequestScope,
+  type Upstream,
 } from "./directives";
 
 /** The configuration files, and the folders whose files count without an `include` in the project. */
@@ -53,6 +54,10 @@ export function readNginx(files: ProxyFiles, environment: Record<string, string 
   };
   return {
     findings: [...all.flatMap(checkDirective), ...readBlock(top, context)],
+    cgiHosts: all
+      .filter(({ words }) => /^(fastcgi|uwsgi|scgi)_pass$/.test(words[0]))
+      .flatMap((directive) => resolveUpstreams(directive, context))
+      .map(({ host }) => host),
     replacement: { extras: listExtras(top), headers: findHeaderRules(all) },
   };
 }
@@ -166,21 +171,31 @@ function servesFiles({ block, words }: Directive): boolean {
   return !isDenied && !has(/^(\w+_pass |internal$|stub_status)/);
 }
 
-function readProxyPass({ place, words }: Directive, context: Context): Finding[] {
-  const { groups, headers, location, scope, variables } = context;
-  const address = (words[1] ?? "").replace(/\$\w+/g, (name) => variables.get(name) ?? name);
-  const upstream = parseUpstream(place, address, scope);
+/** The address in a directive such as `proxy_pass`, with the values of its variables. */
+const readAddress = ({ words }: Directive, { variables }: Context) =>
+  (words[1] ?? "").replace(/\$\w+/g, (name) => variables.get(name) ?? name);
+
+/** The servers behind that address: several if it names an `upstream` block. */
+function resolveUpstreams(directive: Directive, context: Context): Upstream[] {
+  const { groups, scope } = context;
+  const upstream = parseUpstream(directive.place, readAddress(directive, context), scope);
   const group = groups.get(upstream.host);
-  const servers = filterDirectives(group?.block ?? [], "server").map((server) => ({
+  if (!group) return [upstream];
+  return filterDirectives(group.block, "server").map((server) => ({
     ...parseUpstream(server.place, server.words[1] ?? "", scope),
     isPlain: upstream.isPlain,
   }));
+}
+
+function readProxyPass(directive: Directive, context: Context): Finding[] {
+  const { place } = directive;
+  const { headers, location } = context;
   const sends = (header: string, value: RegExp) =>
     headers.some(({ words: [, name = "", text = ""] }) => {
       return name.toLowerCase() === header && value.test(text);
     });
-  const [, uri = ""] = /^\w+:\/\/[^/]*(\/.*)/.exec(address) ?? [];
-  const findings: Finding[] = group ? servers : [upstream];
+  const [, uri = ""] = /^\w+:\/\/[^/]*(\/.*)/.exec(readAddress(directive, context)) ?? [];
+  const findings: Finding[] = resolveUpstreams(directive, context);
   if (!sends("x-forwarded-for", /^\$(proxy_add_x_forwarded_for|remote_addr)$/)) {
     findings.push({ place, ...OBSTACLES.address });
   }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import type { Service } from "../../../hosting/compose/model";
 import { findWebPort } from "../../../hosting/compose/webService";
+import { digestFiles } from "../../../lib/engine/buildFiles";
 import init from "../../../tools/init";
 import {
   deriveSiteSettings,
@@ -66,6 +67,7 @@ test("a project with only a Dockerfile gets one node, and a pointer to the guide
     expect(readFileSync("Pulumi.dev.yaml", "utf8")).toMatch(/:nodeCount: 1$/m);
     const output = print.mock.calls.join("\n");
     expect(output).toContain("npx pulumi config set nodeCount 2");
+    expect(output).toMatch(/limited to 512 MiB[^]*config set nodeMemory/);
     expect(output).toContain("sits behind a proxy");
     expect(output).toContain("docs/your-app.md");
   } finally {
@@ -73,6 +75,55 @@ test("a project with only a Dockerfile gets one node, and a pointer to the guide
     process.chdir(before);
     rmSync(folder, { recursive: true });
   }
+});
+
+describe("in a folder below the application", () => {
+  const before = process.cwd();
+  let root: string;
+  const runInit = () => init.run({ yes: true }, [], createContextFor());
+  beforeEach(() => {
+    root = mkdtempSync(join(tmpdir(), "below-"));
+    mkdirSync(join(root, "shop/infra/node_modules"), { recursive: true });
+    process.chdir(join(root, "shop/infra"));
+    writeFileSync("../Dockerfile", "FROM debian\nEXPOSE 8000\n");
+    jest.spyOn(console, "log").mockImplementation();
+  });
+  afterEach(() => {
+    jest.restoreAllMocks();
+    process.chdir(before);
+    rmSync(root, { recursive: true });
+  });
+
+  test("the site is named after the application, whose build context stays the same", async () => {
+    const digest = () => digestFiles({ folder: "..", dockerfile: "../Dockerfile" });
+    mkdirSync("../node_modules");
+    writeFileSync("../node_modules/needed.js", "");
+    const original = digest();
+    await runInit();
+    expect(digest()).toBe(original);
+    expect(readFileSync("Pulumi.dev.yaml", "utf8")).toMatch(
+      /shop:app: \.\.\n[^]*namePrefix: shop-\n/,
+    );
+    expect(readFileSync("Pulumi.yaml", "utf8")).toContain("?metadata=skip");
+  });
+
+  test("the name in a compose file wins over the folder's", async () => {
+    writeFileSync("../compose.yaml", "name: store\nservices: { web: { build: ., expose: [80] } }");
+    await runInit();
+    expect(readFileSync("Pulumi.dev.yaml", "utf8")).toMatch(
+      /app: \.\.\/compose.yaml\n[^]*namePrefix: store-\n/,
+    );
+  });
+
+  test("a folder with source code is refused, because the image would lose it", async () => {
+    writeFileSync("main.py", "");
+    await expect(runInit()).rejects.toThrow("has no compose.yaml and no Dockerfile");
+  });
+
+  test("an application that has a site gets no second one", async () => {
+    writeFileSync("../Pulumi.yaml", "name: shop\nmain: scaling-lab.cjs\n");
+    await expect(runInit()).rejects.toThrow("Move to a separate folder");
+  });
 });
 
 test.each([
@@ -240,7 +291,10 @@ test.each<Service>([{ scale: 3 }, { deploy: { replicas: 3 } }])(
     const web = { image: "shop", expose: [80], volumes: [mount("/data")], ...replicas };
     const { notes, settings } = deriveSiteSettings({ name: "shop", services: { web } });
     expect(settings.nodeCount).toBe(3);
-    expect(notes).toEqual(["As with Docker Compose: nodeCount 3"]);
+    expect(notes).toEqual([
+      "The nodes run the service web.",
+      "As with Docker Compose: nodeCount 3",
+    ]);
   },
 );
 
