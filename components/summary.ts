@@ -9,11 +9,16 @@ import { nameArguments } from "../lib/settings/siteArguments";
 import { LabComponent } from "../plugins/labResource";
 import { awaitOutputs, isKnown } from "../plugins/outputs";
 import { splitIntoGroups } from "../rollout/groups";
-import { listContainerEffects, type Fate, type SiteChange } from "../summary/containers";
+import { BRIEFLY, listContainerEffects, type Fate, type SiteChange } from "../summary/containers";
 import { mergeEffects, type Effects } from "../summary/effects";
 import { listChangedFiles, readFileSources, type SourceFolder } from "../summary/files";
 import { formatSummary } from "../summary/format";
-import { findRecordedSources, listRecordedContainers, readRecordedConfig } from "../summary/state";
+import {
+  findRecordedSources,
+  isRecordedAsStopped,
+  listRecordedContainers,
+  readRecordedConfig,
+} from "../summary/state";
 import { listChangedSources, mergeSources, readSettingSources } from "../summary/sources";
 import type { SettingSources } from "../summary/sources";
 import type { HaproxyConfig } from "./haproxyConfig";
@@ -100,7 +105,7 @@ async function observeSite(args: SummaryArgs): Promise<SiteChange> {
       fate = recorded.includes(name) ? "replace" : "add";
       if (isRecreated(containerName, existing.generations, state)) fate = "recreate";
     }
-    return { name, fate };
+    return { name, fate, wasStopped: isRecordedAsStopped(state, containerName) };
   };
 
   const isSwarm = config.orchestrator === "swarm";
@@ -125,7 +130,7 @@ async function observeSite(args: SummaryArgs): Promise<SiteChange> {
     services: await Promise.all(plan.backends.map(observeService)),
     balancer: (await observe(topology.balancer)).fate,
     isBalancerImageUnknown: await isUnknown(images.ha),
-    balancerOutage: args.balancerOutage ?? "nobody can open the site for a few seconds",
+    balancerOutage: args.balancerOutage ?? `nobody can open the site ${BRIEFLY}`,
     collector: topology.collector && (await observe(topology.collector)),
     removed: recorded.filter((name) => !declared.includes(name)),
     isNetworkReplaced: recorded.length > 0 && (await isUnknown(args.network.id)),

@@ -21,9 +21,13 @@ export type AppService = Pick<Backend, "config" | "app">;
  * Reads the configured application: first the web service, then the services in `routes`. Among the routed services,
  * dependencies come before their dependents, because an update replaces them first.
  *
+ * @param deployedProject see {@link openComposeFile}
  * @throws pulumi.RunError if the application's folder has no Dockerfile, or if its compose file cannot be used
  */
-export function readApps(config: LabConfig): [main: AppService, ...others: AppService[]] {
+export function readApps(
+  config: LabConfig,
+  deployedProject?: string,
+): [main: AppService, ...others: AppService[]] {
   const file = findComposeFile(config.app);
   const names = Object.keys(config.routes);
   if (!file && names.length > 0) {
@@ -36,7 +40,7 @@ export function readApps(config: LabConfig): [main: AppService, ...others: AppSe
     );
   }
   if (!file) return [{ config, app: addNodeModel(config, readApp(config)) }];
-  const opened = openComposeFile(file, config.appProject);
+  const opened = openComposeFile(file, config.appProject, deployedProject);
   const { services } = opened.model;
   const main = { config, app: buildServiceApp(config, opened, false) };
   const { frontProxies = {}, service } = main.app.compose!;

@@ -2,6 +2,8 @@
 import type { Host } from "../lib/checks/host";
 import type { StackState, RecordedResource } from "../lib/plan/stackState";
 import type { ImagesByService } from "../lib/settings/version";
+import { EMPTY_VALUE } from "../summary/sources";
+import { findRecordedSources } from "../summary/state";
 import { imageOf, type Service } from "./compose/model";
 import { LAB_NETWORK } from "./compose/nodeModel";
 import { readRecordedServices, type RecordedServices } from "./compose/stopped";
@@ -63,6 +65,12 @@ export function readHostingState(recorded: StackState): HostingState {
     services,
     externalVolumes: project?.externalVolumes ?? [],
   };
+}
+
+/** Name of the Compose project that the stack has deployed, unless that was a copy with `appProject`. */
+export function findDeployedProject(recorded: StackState): string | undefined {
+  const { appProject = EMPTY_VALUE } = findRecordedSources(recorded)?.settings.shown ?? {};
+  return appProject === EMPTY_VALUE ? readHostingState(recorded).composeProject : undefined;
 }
 
 /** The images that the program has built, and the images that Docker Compose has pulled. */

@@ -10,6 +10,8 @@ export interface ContainerChange {
   /** Such as `s1`, without the site's prefix. */
   name: string;
   fate: Fate;
+  /** Whether the state records the container as stopped, which makes Pulumi replace it. */
+  wasStopped?: boolean;
 }
 
 /** The nodes of one service. */
@@ -41,6 +43,9 @@ export interface SiteChange {
   /** Whether haproxy.cfg changes in more than its list of servers. */
   hasNewRules: boolean;
 }
+
+/** How long it takes until another container serves a port. */
+export const BRIEFLY = "for a few seconds, or 10 s and more on a busy machine";
 
 const namesWith = (wanted: Fate, containers: ContainerChange[]) =>
   containers.filter(({ fate }) => fate === wanted).map(({ name }) => name);
@@ -108,7 +113,7 @@ function addMigration(effects: Effects, { originalContainers, service }: Service
   if (originalContainers.length === 0) return;
   effects.actions.push(`Stops ${formatList(originalContainers)} once the nodes are healthy.`);
   effects.interruptions.push(
-    service ? `calls to ${service} fail for a few seconds` : "the site is down for a few seconds",
+    service ? `calls to ${service} fail ${BRIEFLY}` : `the site is down ${BRIEFLY}`,
   );
 }
 
@@ -117,17 +122,27 @@ function addRollout(effects: Effects, service: ServiceChange): void {
   const replaced = namesWith("replace", nodes);
   if (replaced.length === 0) return;
   const names = formatList(replaced);
+  const stopped = namesWith(
+    "replace",
+    nodes.filter(({ wasStopped }) => wasStopped),
+  );
+  if (stopped.length > 0) {
+    effects.notes.push(
+      `A refresh found ${formatList(stopped)} stopped. Such a node is replaced even without a change.`,
+    );
+  }
+  const successor = stopped.length === replaced.length ? "replacement" : "new version";
   // Without spare nodes, only the other groups can serve meanwhile.
   const hasSpares = spares !== undefined && !spares.inPlace;
   const staying = nodes.filter(({ fate }) => fate === "keep" || fate === "replace");
   if (hasSpares || (groupCount > 1 && staying.length > 1)) {
     effects.actions.push(`Replaces ${names} in a rolling update.`);
     if (spares?.names.length) {
-      effects.notes.push(`The new version is checked on ${formatList(spares.names)} first.`);
+      effects.notes.push(`The ${successor} is checked on ${formatList(spares.names)} first.`);
     }
     if (spares?.warning) effects.notes.push(`Note: ${spares.warning}.`);
   } else {
-    effects.actions.push(`Stops ${names}, and then starts the new version.`);
+    effects.actions.push(`Stops ${names}, and then starts the ${successor}.`);
     effects.interruptions.push(spares?.warning ?? "no node serves until the new version does");
   }
   if (service.isImageUnknown) effects.notes.push(DEPENDS_ON_IMAGE);

@@ -13,7 +13,12 @@ export interface SettingSources {
   shown: Record<string, string>;
   /** Digests of all other values, by name. */
   hidden: Record<string, string>;
+  /** The digests that an older state has for the same values, where they differ from `hidden`. */
+  older?: Record<string, string>;
 }
+
+/** How a summary shows an empty value. */
+export const EMPTY_VALUE = '""';
 
 /** A longer value would not fit into a summary. */
 const MAX_SHOWN_LENGTH = 60;
@@ -42,7 +47,7 @@ export function readSettingSources(config: LabConfig): SettingSources {
     } else if (isSecret || String(value).length > MAX_SHOWN_LENGTH) {
       addHidden(name, value);
     } else {
-      sources.shown[name] = value === "" ? '""' : String(value);
+      sources.shown[name] = value === "" ? EMPTY_VALUE : String(value);
     }
   }
   for (const [service, values] of Object.entries(config.services ?? {})) {
@@ -54,6 +59,7 @@ export function readSettingSources(config: LabConfig): SettingSources {
 export const mergeSources = (a: SettingSources, b?: SettingSources): SettingSources => ({
   shown: { ...a.shown, ...b?.shown },
   hidden: { ...a.hidden, ...b?.hidden },
+  older: b?.older,
 });
 
 /** Such as `nodeCount 2 → 3` and `appEnv.LANGUAGE`. */
@@ -64,7 +70,10 @@ export function listChangedSources(last: SettingSources, next: SettingSources): 
     const before = last.shown[name] ?? value;
     if (before !== value) changes.push(`${name} ${before} → ${value}`);
   }
-  return [...changes, ...listDifferentKeys(last.hidden, next.hidden)];
+  const isOlderDigest = (name: string) =>
+    name in last.hidden && last.hidden[name] === next.older?.[name];
+  const hidden = listDifferentKeys(last.hidden, next.hidden).filter((name) => !isOlderDigest(name));
+  return [...changes, ...hidden];
 }
 
 export const listDifferentKeys = (a: Record<string, string>, b: Record<string, string>): string[] =>

@@ -21,6 +21,13 @@ export function listRecordedContainers({ resources, site }: StackState): string[
     .sort(compareNames);
 }
 
+/** A refresh marks a stopped container: the Docker provider in `mustRun`, and `ComposeNode` in `state`. */
+export function isRecordedAsStopped({ resources }: StackState, containerName: string): boolean {
+  const container = resources.find(({ outputs }) => outputs?.name === containerName);
+  const { mustRun, state } = (container?.outputs ?? {}) as { mustRun?: boolean; state?: string };
+  return mustRun === false || Boolean(state);
+}
+
 export const readRecordedConfig = ({ resources }: StackState): string | undefined =>
   resources.find(({ type }) => type.endsWith("HaproxyConfig"))?.outputs?.text;
 

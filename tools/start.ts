@@ -27,7 +27,7 @@ import { CodedError } from "../plugins/failureCode";
 /**
  * Formats the summary that `start` prints at the end.
  *
- * @param access hints on how other computers reach the URL
+ * @param access further addresses, and hints on how other computers reach the URL
  * @param option ` --stack NAME` if the stack is not the selected one
  * @param unconfirmed why it is not known that visitors reach the balancer through the proxies in front of it
  */
@@ -84,9 +84,10 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
   if (kind === "program") await requireOnlySite(stack);
   if (isVerbose) await stack.up({ inTerminal: true });
   else await stack.up({ onEvent: createStepReporter(console.log) }).catch(explainFailure(stack));
-  const { url } = await stack.readAddresses();
+  const { httpsUrl, url } = await stack.readAddresses();
   const server = findServer() ?? detectThisComputer();
   const access = listAccessHints(url, stack.readSetting("publishAddress"), server);
+  if (httpsUrl) access.unshift(`With HTTPS: ${styleText("green", httpsUrl)}`);
   const option = isDefault ? "" : ` --stack ${stack.name}`;
   const unconfirmed = await listUnconfirmedPaths(stack);
   console.log(`\n${formatStartSummary(await readModel(stack), url, access, option, unconfirmed)}`);
@@ -103,8 +104,9 @@ const explainFailure = (stack: Stack) => async (error: Error) => {
     : `The update failed:\n  ${error.message.replaceAll("\n", "\n  ")}`;
   const hint = isInterrupted ? "To continue, run" : "Fix the error, then run";
   const state = names ? `These nodes still serve: ${names}.` : "No node serves.";
-  // The error of a failed rollout already says what serves, which can also be an original Compose container.
-  const stateNote = error instanceof CodedError ? "" : `${state} `;
+  // The error of a failed rollout already says what serves, which can also be an original Compose container. Without
+  // a model, nothing is known: the state may only lack a site that serves.
+  const stateNote = error instanceof CodedError || !model ? "" : `${state} `;
   throw new Error(`${summary}\n\n${stateNote}${hint}: ${PROGRAM} start`, { cause: error });
 };
 

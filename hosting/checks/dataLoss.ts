@@ -43,6 +43,9 @@ export function listImageVolumeWarnings({ topology }: DeclaredLab, { containers 
 /** Folders and files that typically hold user data. */
 const USER_DATA_PATH = /^.*?\/(attachments|files|media|uploads?)(?=\/.)|^.*\.(db|sqlite3?)$/i;
 
+/** Python writes compiled files beside the sources, also in packages with such names. */
+const LIBRARY_PATH = /\/((site|dist)-packages|__pycache__)(\/|$)/;
+
 /** Warns about data in a container's writable layer, which no other container can use. */
 export async function listWritableLayerWarnings(container: string): Promise<string[]> {
   const changes: unknown = await connectDocker().getContainer(container).changes();
@@ -51,7 +54,7 @@ export async function listWritableLayerWarnings(container: string): Promise<stri
     ? (changes as { Path: string }[]).map((change) => change.Path)
     : [];
   const [path] = paths.flatMap((path) =>
-    isScratch(path) ? [] : (USER_DATA_PATH.exec(path)?.[0] ?? []),
+    isScratch(path) || LIBRARY_PATH.test(path) ? [] : (USER_DATA_PATH.exec(path)?.[0] ?? []),
   );
   if (path === undefined) return [];
   return [

@@ -1,7 +1,11 @@
 import { existsSync } from "node:fs";
+import { relative, resolve } from "node:path";
 import type Docker from "dockerode";
 import type { BackendFindings, Check } from "../../lib/checks/host";
 import { nodeOf } from "../compose/containers";
+import { listSharedMounts } from "../compose/sharedData";
+import { listRecordedParts } from "../compose/stopped";
+import { asOriginal } from "../../lib/text/asOriginal";
 import { findLostMount } from "../../lib/engine/mounts";
 import type { Sources } from "../compose/buildContexts";
 
@@ -37,6 +41,31 @@ export const checkMounts: Check = ({ topology }, { engine, missing = [] }) =>
         `app: ${name} mounts ${path}, which is on this computer, but not on the server ${engine.address}; ` +
         "copy it into the image with COPY in the Dockerfile, or use a volume",
     );
+
+/**
+ * Refuses to take a service away from the data in a bind mount, such as `./data`, only because the update runs in
+ * another clone. If the old path is gone, the user has moved the project with its data.
+ */
+export const checkMovedData: Check = ({ topology }, { engine, recorded }) => {
+  const { folder, model } = asOriginal(topology.app.compose!);
+  const problems: string[] = [];
+  for (const part of listRecordedParts(recorded.resources)) {
+    if (part.__project !== model.name) continue;
+    for (const [name, deployed] of Object.entries(part.services)) {
+      const declared = (model.services[name]?.volumes ?? []).map(({ source }) => source);
+      for (const { source, type } of listSharedMounts(deployed)) {
+        const here = resolve(folder, relative(part.__folder, source));
+        const isMoved = type === "bind" && here !== source && declared.includes(here);
+        if (!isMoved || !(engine.server || existsSync(source))) continue;
+        problems.push(
+          `app: ${name} writes to ${source}, but from this folder it would get ${here}; deploy from ${part.__folder}, ` +
+            "or write the absolute path into the compose file. If you have copied the data, rename the original",
+        );
+      }
+    }
+  }
+  return problems;
+};
 
 /**
  * Warns if a failed update could not restore a node. Without spare nodes, the old version stops before the new one is

@@ -29,6 +29,9 @@ export interface ComposeServicesArgs {
   existing: Pick<Existing, "buildArgs" | "outdated" | "stopped" | "volumeRecords">;
 }
 
+/** The inputs that a rollback keeps. It can run in another clone than the last update, so the folder is not among them. */
+type FileInputs = Omit<Args<ComposeServicesInputs>, "__folder">;
+
 /** Everything in a compose file except the nodes, run by Docker Compose. */
 export class ComposeServices extends LabComponent {
   /** Images of the nodes, by service. The outputs resolve once the nodes' dependencies are running. */
@@ -118,14 +121,14 @@ export class ComposeServices extends LabComponent {
   }
 
   /** The inputs that come from the compose file. */
-  private buildInputs(group: ComposeModel): Args<ComposeServicesInputs> {
-    const { folder, model, service: web } = this.args.compose;
+  private buildInputs(group: ComposeModel): FileInputs {
+    const { model, service: web } = this.args.compose;
     const images: Record<string, pulumi.Output<string>> = {};
     for (const service of Object.keys(group.services)) {
       const id = this.findBuilt(service);
       if (id) images[service] = id;
     }
-    const inputs: Args<ComposeServicesInputs> = {
+    const inputs: FileInputs = {
       services: mapValues(group.services, hideValues),
       networks: hideOptions(group.networks),
       volumes: hideOptions(group.volumes),
@@ -133,7 +136,6 @@ export class ComposeServices extends LabComponent {
       configs: group.configs && pulumi.secret(group.configs),
       images,
       __project: model.name,
-      __folder: folder,
       __web: web,
       __all: Object.keys(model.services),
     };
@@ -146,12 +148,16 @@ export class ComposeServices extends LabComponent {
   private declareGroup(
     name: string,
     group: ComposeModel,
-    fromFile: Args<ComposeServicesInputs>,
+    fromFile: FileInputs,
     dependsOn: pulumi.Resource[],
   ): ServiceGroup {
-    const { existing, isRollback } = this.args;
+    const { compose, existing, isRollback } = this.args;
     // The provider counts the restarts. Without a value here, a preview of an older state would show them as unknown.
-    const inputs: Args<ComposeServicesInputs> = { ...fromFile, __restarts: {} };
+    const inputs: Args<ComposeServicesInputs> = {
+      ...fromFile,
+      __folder: compose.folder,
+      __restarts: {},
+    };
     if (this.routed.length > 0) inputs.__others = this.routed;
 
     const unattended = readUnattended();

@@ -1,5 +1,6 @@
 /** Turns a compose file into the application that the nodes run. */
 import { statSync } from "node:fs";
+import { isNamedAfterClone } from "./clones";
 import { listReadOnlyFileWarnings, isolateCopy } from "./copy";
 import { isSet, type LabConfig } from "../../lib/settings/labConfig";
 import { refuse, refuseIfAny } from "../../lib/settings/refuseIfAny";
@@ -46,10 +47,25 @@ export interface ComposeApp {
   warnings: string[];
 }
 
-/** @throws pulumi.RunError with Compose's own reason, for example a line that it cannot read */
-export function openComposeFile(file: ComposeFile, project: string) {
+/**
+ * @param appProject the setting
+ * @param deployedProject the name under which the stack has deployed the project, and under which its volumes are
+ * @throws pulumi.RunError with Compose's own reason, for example a line that it cannot read
+ */
+export function openComposeFile(file: ComposeFile, appProject: string, deployedProject?: string) {
   try {
-    return { file, ...readCompose(file, project) };
+    const opened = readCompose(file, appProject);
+    const { name } = opened.model;
+    const isRenamed =
+      appProject === "" && deployedProject !== undefined && deployedProject !== name;
+    if (!isRenamed || !isNamedAfterClone(name, file.folder)) return { file, ...opened };
+
+    const { model, warnings } = readCompose(file, deployedProject);
+    warnings.push(
+      `app: the site keeps the project ${deployedProject} and its volumes, but \`docker compose\` in this folder would use ${name}; ` +
+        `to make them agree, write this line into the compose file: name: ${deployedProject}`,
+    );
+    return { file, model, warnings };
   } catch (error) {
     return refuse(`app: ${(error as Error).message}`);
   }

@@ -1,6 +1,6 @@
 /** Changes to the compose file that Docker Compose does not apply by itself. */
 import { isDeepStrictEqual } from "node:util";
-import type { ComposeModel, NamedPart, Service } from "./model";
+import { omit, type ComposeModel, type NamedPart, type Service } from "./model";
 import { listChangedNetworks, listMembers, listNetworksOf } from "./networks";
 
 /** Names of the volumes whose settings have changed. Compose does not recreate them, because that would lose data. */
@@ -44,12 +44,16 @@ export interface Replaceable extends Pick<ComposeModel, "services" | "networks">
   __restarts?: Restarts;
 }
 
+/** `build` affects a container only through its image, and has other paths in each clone of a project. */
+export const hasSameSettings = (a: Service = {}, b: Service = {}): boolean =>
+  isDeepStrictEqual(omit(a, "build"), omit(b, "build"));
+
 /** Whether the image, the settings or a network of a service differ. */
 export const isServiceChanged = (name: string, last: Replaceable, news: Replaceable): boolean =>
   last.images[name] !== news.images[name] ||
   listMembers(news, listChangedNetworks(last, news)).includes(name) ||
   !isDeepStrictEqual(listNetworksOf(last, name), listNetworksOf(news, name)) ||
-  !isDeepStrictEqual(last.services[name], news.services[name]);
+  !hasSameSettings(last.services[name], news.services[name]);
 
 /**
  * Counts how often Compose has replaced or started each dependency that has `restart: true` in the `depends_on` of a

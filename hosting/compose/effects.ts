@@ -58,7 +58,7 @@ function getsNewContainer(name: string, last: ProjectPart, next: ProjectPart): b
   const withComparedKeys = (part: ProjectPart) => ({
     ...part,
     services: mapValues(part.services, (service) =>
-      omit(service, "build", "depends_on", "profiles", "pull_policy"),
+      omit(service, "depends_on", "profiles", "pull_policy"),
     ),
   });
   const isOutdated = next.outdated?.includes(name) ?? false;

@@ -1,6 +1,6 @@
-import { isDeepStrictEqual } from "node:util";
 import { connectDocker } from "../../lib/engine/connect";
 import { LOGGING } from "../../lib/engine/containerPlan";
+import { hasSameSettings } from "./changes";
 import { buildProjectFilter, serviceOf } from "./containers";
 import { mapValues, type ComposeModel, type Service } from "./model";
 
@@ -31,7 +31,7 @@ export async function limitLogs(
     if (options?.["max-size"] !== LOGGING.options["max-size"]) unlimited.add(name);
   }
   return mapValues(services, (service, name) =>
-    unlimited.has(name) && isDeepStrictEqual(service, last[name] ?? service)
+    unlimited.has(name) && hasSameSettings(service, last[name] ?? service)
       ? service
       : addLimit(service),
   );

@@ -1,14 +1,35 @@
 /** A compose file as a cause of updates; see summary/sources.ts. */
+import { relative, resolve } from "node:path";
 import { digestValue, type SettingSources } from "../../summary/sources";
-import { omit, type ComposeModel } from "./model";
+import type { ComposeApp } from "./app";
+import { mapBuildPaths, toRelativeBuild } from "./clones";
+import { omit } from "./model";
 
-/** Has an entry for each key of a service, such as `db.environment`, and for each volume, network and so on. */
-export function readComposeSources(model: ComposeModel): SettingSources {
-  const sources: SettingSources = { shown: { "the project's name": model.name }, hidden: {} };
-  for (const [name, service] of Object.entries(model.services)) {
-    for (const [key, value] of Object.entries(service)) {
-      if (key === "image") sources.shown[`${name}.image`] = service.image!;
-      else if (value !== null) sources.hidden[`${name}.${key}`] = digestValue(value);
+/**
+ * Has an entry for each key of a service, such as `db.environment`, and for each volume, network and so on.
+ *
+ * @param deployedFolder where the compose file was in the last update. Older states have digests of absolute paths.
+ */
+export function readComposeSources(
+  { folder, model }: Pick<ComposeApp, "folder" | "model">,
+  deployedFolder = folder,
+): SettingSources {
+  const sources: Required<SettingSources> = {
+    shown: { "the project's name": model.name },
+    hidden: {},
+    older: {},
+  };
+  const asDeployed = (path: string) => resolve(deployedFolder, relative(folder, path));
+  for (const [name, { build, develop, image, ...others }] of Object.entries(model.services)) {
+    if (image) sources.shown[`${name}.image`] = image;
+    if (build) {
+      sources.hidden[`${name}.build`] = digestValue(toRelativeBuild(build, folder));
+      sources.older[`${name}.build`] = digestValue(mapBuildPaths(build, asDeployed));
+    }
+    // Only `docker compose watch` uses these paths.
+    if (develop) sources.older[`${name}.develop`] = digestValue(develop);
+    for (const [key, value] of Object.entries(others)) {
+      if (value !== null) sources.hidden[`${name}.${key}`] = digestValue(value);
     }
   }
   for (const [section, parts] of Object.entries(omit(model, "name", "services"))) {

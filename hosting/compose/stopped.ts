@@ -78,13 +78,18 @@ export async function listCompletedServices(project: string): Promise<string[]> 
     .flatMap((container) => serviceOf(container, project) ?? []);
 }
 
-/** @param resources of Pulumi's state */
-export function readRecordedServices(
-  resources: { type: string; outputs?: object }[],
-): RecordedServices | undefined {
-  const ofType = <T>(type: string) =>
-    resources.filter((resource) => resource.type === type).map(({ outputs }) => outputs as T);
-  const parts = ofType<RecordedPart>("lab:index:ComposeServices");
+/** The resources of Pulumi's state. */
+type Resources = { type: string; outputs?: object }[];
+
+const listOutputs = <T>(resources: Resources, type: string) =>
+  resources.filter((resource) => resource.type === type).map(({ outputs }) => outputs as T);
+
+/** The services that start before the nodes, and those that start after them. */
+export const listRecordedParts = (resources: Resources) =>
+  listOutputs<RecordedPart>(resources, "lab:index:ComposeServices");
+
+export function readRecordedServices(resources: Resources): RecordedServices | undefined {
+  const parts = listRecordedParts(resources);
   if (parts.length === 0) return undefined;
   return {
     project: parts[0].__project,
@@ -92,7 +97,7 @@ export function readRecordedServices(
     web: parts[0].__web,
     others: parts[0].__others,
     services: Object.assign({}, ...parts.map(({ services }) => services)) as Services,
-    ended: ofType<{ ended?: string[] } | undefined>("lab:index:Compose")[0]?.ended,
+    ended: listOutputs<{ ended?: string[] } | undefined>(resources, "lab:index:Compose")[0]?.ended,
   };
 }
 

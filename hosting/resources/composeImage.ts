@@ -3,7 +3,8 @@ import { relative, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { listBasesOf } from "../compose/bases";
 import { readLocalImageId } from "../compose/outdated";
-import type { ComposeModel, Service } from "../compose/model";
+import { toRelativeBuild } from "../compose/clones";
+import { mapValues, type ComposeModel, type Service } from "../compose/model";
 import { runCompose } from "../compose/run";
 import { pullAgain } from "../../lib/engine/baseImages";
 import { connectDocker } from "../../lib/engine/connect";
@@ -50,7 +51,7 @@ export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string
     const { contextDigest, args, target } = last.build!;
     const current = [news.files![0], news.build!.args, news.build!.target];
     if (contextDigest && isDeepStrictEqual([contextDigest, args, target], current)) return {};
-    return diffParts(PARTS, last, news);
+    return diffParts(PARTS, withRelativePaths(last), withRelativePaths(news));
   },
 
   bookkeeping: { inputs: ["files", "bases"], action: "build the image again" },
@@ -59,6 +60,18 @@ export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string
 
   // No `delete`: other stacks and containers can use the image.
 };
+
+/** The inputs as every clone of the project has them. Those from the Docker provider have no folder. */
+function withRelativePaths({ __folder: folder = "", ...inputs }: ComposeImageInputs) {
+  const secrets = mapValues(inputs.secrets ?? {}, (secret) =>
+    secret.file ? { ...secret, file: relative(folder, secret.file) } : secret,
+  );
+  return {
+    ...inputs,
+    build: toRelativeBuild(inputs.build!, folder),
+    secrets: inputs.secrets && secrets,
+  };
+}
 
 async function build(
   inputs: ComposeImageInputs,

@@ -1,11 +1,11 @@
 import { randomUUID } from "node:crypto";
 import { connectDocker } from "../../lib/engine/connect";
 import { diffParts } from "../../plugins/diff";
-import type { Context, ResourceType } from "../../plugins/resourceType";
+import type { Changes, Context, ResourceType } from "../../plugins/resourceType";
 import type { Effects } from "../../summary/effects";
 import { countRestarts, listVolumeWarnings } from "../compose/changes";
 import { listServiceEffects } from "../compose/effects";
-import { imageOf } from "../compose/model";
+import { imageOf, mapValues, omit } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
 import { runCompose } from "../compose/run";
@@ -40,7 +40,6 @@ const PARTS = [
   "configs",
   "images",
   "others",
-  "__folder",
   "__web",
   "__others",
 ] as const;
@@ -59,7 +58,7 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   },
 
   diff(last, news) {
-    const changes = diffParts(PARTS, last, news);
+    const changes = diffFile(last, news);
     if (news.stopped) changes.stopped = "add";
     if (news.outdated) changes.outdated = "add";
     if (listRemoved(last, news).length > 0) changes.services = "update";
@@ -195,8 +194,22 @@ function listKnownImages(inputs: ComposeServicesInputs): Partial<Outputs> {
   return { ...known, otherImages };
 }
 
+/** What has changed in the compose file. The paths of builds and of `develop` differ between clones of a project. */
+function diffFile(last: ComposeServicesInputs, news: ComposeServicesInputs): Changes {
+  const comparable = (inputs: ComposeServicesInputs) => {
+    // A changed build shows in `images`. Compose compares `develop` for the containers that it runs itself.
+    const services = mapValues(inputs.services, (service, name) =>
+      listNodeServices(inputs).includes(name)
+        ? omit(service, "build", "develop")
+        : omit(service, "build"),
+    );
+    return { ...inputs, services };
+  };
+  return diffParts(PARTS, comparable(last), comparable(news));
+}
+
 const hasChanged = (last: ComposeServicesInputs, news: ComposeServicesInputs) =>
-  Object.keys(diffParts(PARTS, last, news)).length > 0;
+  Object.keys(diffFile(last, news)).length > 0;
 
 function predictEffects(next: ComposeServicesInputs, last?: ComposeServicesInputs): Effects {
   return listServiceEffects({

@@ -11,14 +11,22 @@ import type { Check } from "./host";
  */
 export const listAddressWarnings: Check = (
   { config, topology },
-  { containers, engine, networks },
+  { containers, engine, networks, recorded },
 ) => {
   const { server } = engine;
   const { domain, httpPort, httpsPort, publishAddress, stack } = config;
   const { containerName, ports } = topology.balancer;
   const currentPorts =
     containers.find(({ name, own }) => own && name === containerName)?.ports ?? [];
-  const wasOnLoopback = currentPorts.some(({ ip, port }) => port === httpsPort && isLoopback(ip));
+  // A site that shares its ports has them on the shared proxy.
+  const sharedPorts = containers
+    .filter(
+      ({ sharedProxyVersion }) => sharedProxyVersion !== undefined && recorded.proxy?.entrance,
+    )
+    .flatMap((container) => container.ports);
+  const wasOnLoopback = [...currentPorts, ...sharedPorts].some(
+    ({ ip, port }) => port === httpsPort && isLoopback(ip),
+  );
   const isOnLoopback = listVisitorPorts(ports, "http").every(({ ip }) => isLoopback(ip));
   const leavesDefaultPort =
     httpPort !== DEFAULTS.httpPort && currentPorts.some(({ port }) => port === DEFAULTS.httpPort);

@@ -8,6 +8,7 @@ import { checkConflicts } from "./checkConflicts";
 import { checkDockerProvider } from "./checkDockerProvider";
 import { checkEngine } from "./checkEngine";
 import { checkManualNodes } from "./checkManualNodes";
+import { checkMissingState } from "./checkMissingState";
 import { listAddressWarnings } from "./addressWarnings";
 import { checkTemplate } from "./checkTemplate";
 import { planImageGenerations } from "./generations";
@@ -29,6 +30,7 @@ import { listLostImages } from "./userImages";
 /** The common checks, in the order of their messages. */
 const CHECKS: Check[] = [
   checkEngine,
+  checkMissingState,
   checkConflicts,
   checkRoutes,
   checkManualNodes,

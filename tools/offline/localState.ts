@@ -2,10 +2,10 @@
  * Pulumi starts a provider without telling it the stack, so this file locates the state the same way as Pulumi. If no
  * state is found, as with a cloud backend, lib/checks/checkDockerProvider.ts still protects the stack.
  */
-import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { readLocalStack } from "../../lib/plan/localStack";
 import type { RecordedResource } from "../../lib/plan/stackState";
 import {
   findProjectFolder,
@@ -14,23 +14,17 @@ import {
   readSelectedStack,
 } from "../../lib/settings/pulumiFiles";
 
-interface Checkpoint {
-  checkpoint?: { latest?: { resources?: RecordedResource[] } };
-}
-
 /** The resources of the stack on which a Pulumi command works. Empty unless the state is in a local folder. */
 export function readLocalState(command: string[]): RecordedResource[] {
   const project = findProjectFolder(process.cwd());
   if (project === undefined) return [];
-  const { name, backend } = readProjectFile(project);
+  const { backend } = readProjectFile(project);
   const url = process.env.PULUMI_BACKEND_URL || backend?.url || readLogin();
   if (!url?.startsWith("file://")) return [];
-  const stack = findStack(command, project, url)?.split("/").at(-1);
+  const stack = findStack(command, project, url);
   const path = decodeURIComponent(url.slice("file://".length).split("?")[0]);
   const folder = resolve(project, path.replace(/^~/, homedir()));
-  const file = join(folder, ".pulumi/stacks", name, `${stack}.json`);
-  if (!existsSync(file)) return [];
-  return (JSON.parse(readFileSync(file, "utf8")) as Checkpoint).checkpoint?.latest?.resources ?? [];
+  return stack ? readLocalStack(project, stack, folder) : [];
 }
 
 function findStack(command: string[], project: string, backend: string): string | undefined {

@@ -1,8 +1,9 @@
 /** Which stack a command works on. */
 import { existsSync } from "node:fs";
 import type { StackSummary } from "@pulumi/pulumi/automation";
+import { explainUnmovedState } from "../../lib/plan/localStack";
 import { UsageError } from "../cli/usageError";
-import { FIRST_STACK, settingsOf } from "../setup/paths";
+import { FIRST_STACK, project, settingsOf } from "../setup/paths";
 import { runPulumi } from "./runPulumi";
 import { Stack } from "./stack";
 
@@ -59,6 +60,8 @@ export class StackChooser {
     const { stack, exists, existing } = await this.find();
     const hasFile = stack.name === FIRST_STACK || existsSync(settingsOf(stack.name));
     if (exists || (canCreate && hasFile)) return stack;
+    const unmoved = explainUnmovedState(project, stack.name);
+    if (unmoved) throw new Error(unmoved);
     const names = existing.join(", ") || "none";
     throw new UsageError(
       `--stack: got ${stack.name}, expected one of the existing stacks: ${names}`,

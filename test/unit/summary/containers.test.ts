@@ -107,7 +107,7 @@ test.each<[string, Partial<SiteChange>, string[]]>([
     { ...withWeb({ nodes: nodes("add"), originalContainers: ["shop-web-1"] }), balancer: "add" },
     [
       "Creates the site, with the balancer and s1. Stops shop-web-1 once the nodes are healthy.",
-      "Interruption: the site is down for a few seconds.",
+      "Interruption: the site is down for a few seconds, or 10 s and more on a busy machine.",
     ],
   ],
 ])("the summary of %s", (_what, change, lines) => {

@@ -280,6 +280,11 @@ test.each<[string, { appProject?: string; folder?: string; volumes?: string[] },
 test.each([
   ["uploads", ["/app", "/app/uploads", "/app/uploads/2024/cat.png"], "/app/uploads"],
   ["a small database", ["/app", "/app/db.sqlite3"], "/app/db.sqlite3"],
+  [
+    "compiled Python",
+    ["/usr/lib/python3/dist-packages/jupyter_server/files/__pycache__"],
+    undefined,
+  ],
   ["nothing", null, undefined],
   [
     "what programs write when they start",

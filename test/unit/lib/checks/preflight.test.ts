@@ -214,6 +214,8 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
     { httpPort: 8090, statsPort: 8091, nodePorts: 0 },
     ofOtherCheckout(deployed),
     [
+      "x-ha exists, but the state of stack test does not record it. If it is this project's site, remove nothing: " +
+        'its state is in another folder or backend, or needs to be restored; read "The state" in docs/pulumi.md',
       'subnet: got "10.20.30.0/24", expected a subnet that no other Docker network overlaps ' +
         "(network x-heig of another checkout's stack test has 10.20.30.0/24)",
       'namePrefix: got "x-", expected a prefix that nothing else uses, or remove what uses it ' +
