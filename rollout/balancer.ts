@@ -88,8 +88,11 @@ export async function retryUntilDone(
     const reason = "refused" in outcome ? outcome.refused : `${timedOut}: ${outcome.unavailable}`;
     const cause = watch.explain();
     if (cause) throw new NodeFailure(`${cause}\n${reason}`);
-    if ("refused" in outcome && outcome.code === "node-failed") throw new NodeFailure(reason);
-    throw new Error(reason);
+    // Every released balancer reports its deadline with these words.
+    const hints = reason.startsWith("not serving ") ? await watch.explainTimeout() : [];
+    const message = [reason, ...hints].join("\n");
+    if ("refused" in outcome && outcome.code === "node-failed") throw new NodeFailure(message);
+    throw new Error(message);
   } finally {
     finished.abort();
   }

@@ -8,6 +8,7 @@ import { stopAndRemoveContainer } from "../lib/engine/remove";
 import { suffixOf } from "../lib/settings/nodeName";
 import { toWarnOptions, type Context } from "../plugins/resourceType";
 import { containerNameOf, type TrialInputs, type StepProperties } from "./inputs";
+import { saveRejectedLog } from "./rejectedLog";
 import type { NodeStarter } from "./starter";
 import type { Containers, ContainerIds } from "./stage";
 
@@ -78,6 +79,9 @@ export function connectContainers(
     }),
 
     removeDrained: forEach((node) => stopAndRemoveContainer(current(node), options)),
+
+    saveLogs: (nodes) =>
+      saveRejectedLog(step.__labId, Object.fromEntries(nodes.map((node) => [node, current(node)]))),
 
     park: forEach(async (node) => {
       const info = await current(node).inspect().catch(ignoreNotFound);

@@ -58,7 +58,7 @@ async function runPhases(
   first: Phase | StageResult,
   failure?: Failure,
 ): Promise<Resume | undefined> {
-  const problems: string[] = [];
+  const details: string[] = [];
   let phase = first;
   while (phase !== "done" && phase !== "failed") {
     if (isForPulumi(phase)) return resumeAfter(phase, rollout, connect);
@@ -69,8 +69,12 @@ async function runPhases(
       await PHASES[phase](rollout, connect(phaseSignal), failure?.isInterruption ?? false);
     } catch (error) {
       outcome = phaseSignal.aborted ? "interruption" : "failure";
-      if (failure) problems.push(`The phase "${phase}" failed too: ${(error as Error).message}`);
-      else failure = { phase, error: error as Error, isInterruption: phaseSignal.aborted };
+      if (failure) {
+        details.push(`The phase "${phase}" failed too: ${(error as Error).message}`);
+      } else {
+        failure = { phase, error: error as Error, isInterruption: phaseSignal.aborted };
+        details.push(...(await saveLogsIfRejected(rollout, connect, failure)));
+      }
     }
     phase = nextPhase(rollout.stage, phase, outcome);
   }
@@ -78,7 +82,7 @@ async function runPhases(
   const versions = await reportVersions(rollout, connect(UNCANCELLABLE));
   const lines = [
     failure.error.message,
-    ...problems,
+    ...details,
     `The rollout stopped in the phase "${failure.phase}". ${versions.text}`,
     ...listHints(rollout, failure),
   ];
@@ -86,6 +90,22 @@ async function runPhases(
   const isVersionToBlame = versions.isPreviousServing && isFaultOfNodes(failure);
   const code = isVersionToBlame ? "version-failed" : "rollout-stopped";
   throw new CodedError(code, lines.join("\n"), { cause: failure.error });
+}
+
+/** Runs before the recovery removes the containers of the new version. @returns a line for the error message */
+async function saveLogsIfRejected(
+  { arriving, stage }: StageState,
+  connect: Connect,
+  failure: Failure,
+): Promise<string[]> {
+  if (!isFirstStage(stage) || failure.isInterruption || !isFaultOfNodes(failure)) return [];
+  try {
+    const file = await connect(UNCANCELLABLE).containers.saveLogs(namesOf(arriving));
+    return file ? [`The full log of the new version: ${file}`] : [];
+  } catch (error) {
+    // A full disk or a log driver that cannot be read must not prevent the recovery.
+    return [`The log of the new version could not be saved: ${(error as Error).message}`];
+  }
 }
 
 /** Whether a phase has failed because of the nodes with the new version. */

@@ -78,6 +78,8 @@ export interface Containers {
   remove(nodes: string[]): Promise<void>;
   /** Like `remove`, for containers that the checks have attributed to the site. The oldest ones have no such label. */
   removeDrained(nodes: string[]): Promise<void>;
+  /** @returns the file with the logs; undefined if they are empty */
+  saveLogs(nodes: string[]): Promise<string | undefined>;
   park(nodes: string[]): Promise<void>;
   /** Does nothing for a node without a parked container. */
   unpark(nodes: string[]): Promise<void>;

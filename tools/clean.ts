@@ -1,3 +1,4 @@
+import { rmSync } from "node:fs";
 import type Docker from "dockerode";
 import { imageOf, listExternalVolumes } from "../hosting/compose/model";
 import { readLocalImageId } from "../hosting/compose/outdated";
@@ -27,6 +28,7 @@ import { findComposeFileOf } from "./stack/kind";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import type { Stack } from "./stack/stack";
 import { writeStackConfig } from "./stack/stackConfig";
+import { rejectedLogOf } from "../rollout/rejectedLog";
 import { listRecordedTags } from "../rollout/release";
 
 type Print = (line: string) => void;
@@ -75,6 +77,7 @@ export async function clean(
   const remaining = data.length > 0 ? await listContainers(project!) : [];
   if (remaining.length > 0 && remaining.every(({ State }) => State !== "running"))
     await runCompose({ project: project!, folder: "/" }, "down");
+  if (labId) rmSync(rejectedLogOf(labId), { force: true });
   // The pinned version is among the images that are removed next.
   if (stack.readSetting("rollback")) writeStackConfig(stack.name, "rollback", undefined);
   const { base, ha } = imageNames({ namePrefix: "", stack: stack.name });

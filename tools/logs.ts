@@ -1,3 +1,4 @@
+import { statSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { styleText } from "node:util";
 import type Docker from "dockerode";
@@ -8,6 +9,7 @@ import { readTimedLines } from "../lib/engine/logs";
 import { suffixOf } from "../lib/settings/nodeName";
 import { readObject } from "../lib/settings/settingKinds";
 import { formatSet } from "../lib/settings/hints";
+import { rejectedLogOf } from "../rollout/rejectedLog";
 import { command, STACK, type Values } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import type { CommandContext } from "./cli/context";
@@ -53,6 +55,25 @@ export function parseSince(text: string, now = Date.now()): number {
   }
   const seconds = { s: 1, m: 60, h: 3600, d: 86_400 }[unit as "s" | "m" | "h" | "d"];
   return Math.floor(now / 1000) - Number(amount) * seconds;
+}
+
+/** Which lines of each container are shown. */
+interface Range {
+  /** Unix time in seconds. */
+  since: number;
+  count: number;
+}
+
+/** @throws UsageError for an invalid value */
+export function parseRange({ since, tail }: { since?: string; tail?: string }): Range {
+  tail ??= since === undefined ? String(LINES) : "all";
+  if (!/^(\d{1,9}|all)$/.test(tail)) {
+    throw new UsageError(`--tail: got ${tail}, expected a number of lines, or all`);
+  }
+  return {
+    since: since === undefined ? 0 : parseSince(since),
+    count: tail === "all" ? Infinity : Number(tail),
+  };
 }
 
 /**
@@ -106,12 +127,11 @@ export function parseCentralLines(output: string): LogLine[] {
 /**
  * The collected lines of all containers, also of removed ones.
  *
- * @param since Unix time in seconds; if absent, only the last lines of each container are read
  * @throws Error with the command that helps, if the collector cannot be read
  */
 async function readCentralLines(
   { stack, collector }: SiteInventory,
-  since?: number,
+  { count, since }: Range,
 ): Promise<LogLine[]> {
   if (collector === undefined) {
     throw new Error(
@@ -126,9 +146,9 @@ async function readCentralLines(
   if (state !== "running") {
     throw new Error(`the log collector ${formatStoppedHint(containerName, state, stack)}`);
   }
-  const command = ["sh", "-c", READ_CENTRAL, "sh", since === undefined ? String(LINES) : "+1"];
+  const command = ["sh", "-c", READ_CENTRAL, "sh", count === Infinity ? "+1" : String(count)];
   const { stdout } = await runInContainer(connectDocker().getContainer(id), command);
-  const first = new Date((since ?? 0) * 1000).toISOString();
+  const first = new Date(since * 1000).toISOString();
   return parseCentralLines(stdout).filter(({ time }) => time >= first);
 }
 
@@ -138,47 +158,53 @@ async function readCentralLines(
  */
 async function readLines(
   container: LogSource,
-  since: number | undefined,
+  { count, since }: Range,
   isWanted: (line: LogLine) => boolean,
 ): Promise<LogLine[]> {
-  for (let tail = LINES; ; tail *= 8) {
+  for (let tail = count; ; tail *= 8) {
     const unfiltered: LogLine[] = [];
     const collect = (line: string) => unfiltered.push(parseLine(container.name, line));
     await readTimedLines(
       findSource(container),
-      since === undefined ? { tail } : { since },
+      tail === Infinity ? { since } : { since, tail },
       collect,
     );
     const lines = unfiltered.filter(isWanted);
-    if (since !== undefined) return lines;
-    if (lines.length >= LINES || unfiltered.length < tail) return lines.slice(-LINES);
+    if (lines.length >= count || unfiltered.length < tail) return lines.slice(-count);
   }
 }
 
-/** Whether `--node` selects a container. The name of a service in `routes` selects all its nodes. */
-const isChosen = (name: string, nodes?: string[]) =>
-  nodes?.some((node) => node === name || `.${node}` === suffixOf(name)) ?? true;
+/** Whether the user has asked for the container with this name. */
+type Selection = (name: string) => boolean;
 
-/** @throws UsageError if the site has no node of this name */
-function chooseSources(lab: SiteInventory, nodes: string[] | undefined): LogSource[] {
-  const sources = listSources(lab);
-  const names = sources.map(({ name }) => name);
-  const unknown = nodes?.find((node) => !names.some((name) => isChosen(name, [node])));
+/** The names of the web service's nodes. Those of a service in `routes` contain the service's name. */
+const WEB_NODE = /^(s|spare)\d+$/;
+
+/** @param wanted names of containers and services; none for all. A service selects all its nodes. */
+export function createSelection(wanted: string[], web?: string): Selection {
+  const matches = (word: string, name: string) =>
+    word === name || `.${word}` === suffixOf(name) || (word === web && WEB_NODE.test(name));
+  return (name) => wanted.length === 0 || wanted.some((word) => matches(word, name));
+}
+
+/** @throws UsageError if the site has no container or service of this name */
+function requireKnown(lab: SiteInventory, wanted: string[]): void {
+  const names = listSources(lab).map(({ name }) => name);
+  if (lab.web) names.unshift(lab.web);
+  const unknown = wanted.find((word) => !names.some(createSelection([word])));
   if (unknown) {
-    throw new UsageError(`--node: got ${unknown}, expected one of: ${names.join(", ")}`);
+    throw new UsageError(`SERVICE, --node: got ${unknown}, expected one of: ${names.join(", ")}`);
   }
-  return sources.filter(({ id, name }) => id !== "" && isChosen(name, nodes));
 }
 
 /**
  * Shows new lines until the signal aborts, also of containers that start later.
  *
- * @param nodes the values of `--node`; undefined for all containers
  * @param lastTimes time of the last line of each container, by container id
  */
 async function follow(
   stack: Stack,
-  nodes: string[] | undefined,
+  isChosen: Selection,
   lastTimes: Map<string, string>,
   onLine: (line: LogLine) => void,
   signal: AbortSignal,
@@ -204,22 +230,27 @@ async function follow(
     const lab = await findLab(stack).catch(() => undefined);
     for (const source of lab ? listSources(lab) : []) {
       const isNew = source.state === "running" && !followed.has(source.id);
-      if (isNew && isChosen(source.name, nodes)) void listen(source);
+      if (isNew && isChosen(source.name)) void listen(source);
     }
     await delay(DISCOVER_EVERY_MS, undefined, { signal }).catch(() => undefined);
   }
 }
 
 const OPTIONS = {
-  follow: { about: "also show new lines, until Ctrl-C" },
+  follow: { short: "f", about: "also show new lines, until Ctrl-C" },
   node: {
     value: "NAME",
     isRepeated: true,
-    about: "only this node, such as s2, ha for the balancer, or a service of a compose file",
+    about: "the same as SERVICE",
   },
   since: {
     value: "TIME",
-    about: `all lines of the last seconds, minutes, hours or days: 30s, 5m, 2h, 1d; by default at most ${LINES} lines of each container`,
+    about: "only the last seconds, minutes, hours or days: 30s, 5m, 2h, 1d",
+  },
+  tail: {
+    short: "n",
+    value: "LINES",
+    about: `number of lines of each container, or all; by default ${LINES}, or all with --since`,
   },
   central: {
     about:
@@ -235,14 +266,19 @@ function byTime(a: LogLine, b: LogLine): number {
 
 async function showLogs(
   values: Values<typeof OPTIONS>,
+  services: string[],
   { chooser, catchInterruptions }: CommandContext,
 ): Promise<void> {
-  const since = values.since === undefined ? undefined : parseSince(values.since);
+  const range = parseRange(values);
   const stack = await chooser.choose();
   const lab = await findLab(stack);
   if (values.central && values.follow) {
     throw new UsageError("--central shows only existing lines; use it without --follow");
   }
+  const wanted = [...services, ...(values.node ?? [])];
+  // The collector also has the lines of removed containers.
+  if (!values.central) requireKnown(lab, wanted);
+  const isChosen = createSelection(wanted, lab.web);
   // Each service can have a separate health path, such as `healthPath.api`.
   const setting = stack.readSetting("healthPath");
   const byService = readObject(setting);
@@ -254,29 +290,36 @@ async function showLogs(
 
   const lastTimes = new Map<string, string>();
   const read = async (source: LogSource) => {
-    const lines = await readLines(source, since, isWanted);
+    const lines = await readLines(source, range, isWanted);
     lastTimes.set(source.id, lines.at(-1)?.time ?? new Date().toISOString());
     return lines;
   };
+  const sources = listSources(lab).filter(({ id, name }) => id !== "" && isChosen(name));
   const lines = values.central
-    ? (await readCentralLines(lab, since)).filter(({ name }) => isChosen(name, values.node))
-    : (await Promise.all(chooseSources(lab, values.node).map(read))).flat();
+    ? (await readCentralLines(lab, range)).filter(({ name }) => isChosen(name))
+    : (await Promise.all(sources.map(read))).flat();
   const names = new Set([...lines, ...listSources(lab)].map(({ name }) => name));
   const width = Math.max(...[...names].map((name) => name.length));
   const show = (line: LogLine) => {
     if (isWanted(line)) console.log(format(line, width));
   };
   lines.sort(byTime).forEach(show);
+  const rejected = rejectedLogOf(lab.id);
+  if (statSync(rejected, { throwIfNoEntry: false })?.size) {
+    console.error(`The log of the last rejected version: ${rejected}`);
+  }
   if (values.follow) {
-    await follow(stack, values.node, lastTimes, show, catchInterruptions(["SIGINT"]));
+    await follow(stack, isChosen, lastTimes, show, catchInterruptions(["SIGINT"]));
   }
 }
 
 export default command({
   about: "Shows the last log lines of all containers, ordered by time.",
-  details: "Lines about health checks are left out.",
+  details:
+    "SERVICE is a service of the compose file, a node such as s2, or ha for the balancer. Lines about health checks are left out.",
   supports: EVERY_KIND,
   touches: [],
+  operands: "[SERVICE…]",
   options: OPTIONS,
-  run: (values, _operands, context) => showLogs(values, context),
+  run: showLogs,
 });

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { command, STACK } from "./cli/command";
+import { command, PROGRAM, STACK } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import { EVERY_KIND } from "./cli/scope";
 import { readCluster } from "../lib/checks/readCluster";
@@ -9,20 +9,24 @@ import { suffixOf } from "../lib/settings/nodeName";
 import type { SiteInventory } from "./site/inventory";
 import { isServing } from "../lib/haproxy/serverStatus";
 
+type Site = Pick<SiteInventory, "containers" | "services" | "web">;
+
+/** The names of the services in the compose file, with the web service first. */
+function listServices({ containers, services = [], web = "" }: Site): string[] {
+  const routed = containers.map(({ name }) => suffixOf(name).slice(1));
+  return [...new Set([web, ...routed, ...services.map(({ name }) => name)])].filter(Boolean);
+}
+
 /**
  * The suffix of the names of a service's nodes.
  *
  * @param service by default the web service
- * @throws UsageError if no nodes run this service
+ * @throws UsageError if there is no such service
  */
-export function findSuffix(
-  { containers, web }: Pick<SiteInventory, "containers" | "web">,
-  service = web,
-) {
-  if (service === web) return "";
-  const suffixes = new Set(containers.map(({ name }) => suffixOf(name)).filter(Boolean));
-  if (suffixes.has(`.${service}`)) return `.${service}`;
-  const names = [...(web ? [web] : []), ...[...suffixes].map((suffix) => suffix.slice(1))];
+export function findSuffix(site: Site, service = site.web): string {
+  if (service === site.web) return "";
+  const names = listServices(site);
+  if (names.includes(service!)) return `.${service}`;
   const expected = names.join(" or ") || "nothing without a compose file";
   throw new UsageError(`--service: got ${service}, expected ${expected}`);
 }
@@ -46,6 +50,20 @@ async function findServing(lab: SiteInventory, service?: string): Promise<string
   );
 }
 
+/** @throws Error with the command that helps, if the service has no container that can run a command */
+async function findContainer(lab: SiteInventory, service?: string): Promise<string> {
+  const others = (lab.services ?? []).filter(({ name }) => name === service);
+  if (others.length === 0) return findServing(lab, service);
+  const running = others.find(({ state }) => state === "running");
+  if (running) return running.id;
+  throw new Error(
+    `${service} is not running; to use a new container, run: docker compose run --rm --no-deps ${service} COMMAND`,
+  );
+}
+
+/** The exit codes of `docker exec` if it cannot start the program. */
+const NOT_STARTED = [126, 127];
+
 export default command({
   about: "Runs a command, such as a migration or a console, in a serving node.",
   details:
@@ -56,18 +74,26 @@ export default command({
   operands: "COMMAND…",
   endsWithCommand: true,
   options: {
-    service: { value: "SERVICE", about: "a service in `routes`; by default the web service" },
+    service: {
+      value: "SERVICE",
+      about: "a service of the compose file; by default the web service",
+    },
     stack: STACK,
   },
   async run({ service }, words, { chooser }) {
     if (words.length === 0) throw new UsageError("expected a command, such as: sh");
-    const node = await findServing(await findLab(await chooser.choose()), service);
+    const lab = await findLab(await chooser.choose());
+    const container = await findContainer(lab, service);
     const terminal = process.stdin.isTTY && process.stdout.isTTY ? ["--tty"] : [];
-    const args = ["exec", "--interactive", ...terminal, node, ...words];
+    const args = ["exec", "--interactive", ...terminal, container, ...words];
     const { status } = spawnSync("docker", args, {
       env: withSharedLogin(process.env),
       stdio: "inherit",
     });
+    // Compose takes the service as the first word, but a program can have the same name, such as `node`.
+    if (NOT_STARTED.includes(status ?? 1) && listServices(lab).includes(words[0])) {
+      console.error(`To run a command in a service: ${PROGRAM} run --service ${words[0]} COMMAND`);
+    }
     return status ?? 1;
   },
 });

@@ -5,7 +5,7 @@ import { cliPlugins } from "./setup/cliPlugins";
 import { dockerEngine } from "./setup/dockerEngine";
 import { provideDockerProvider } from "./setup/dockerProvider";
 import { prebuildImages } from "./setup/earlyImages";
-import { pulumiCli } from "./setup/pulumiCli";
+import { pulumiCli, replaceFallbackCli } from "./setup/pulumiCli";
 import { completeSetupStep, type SetupStep } from "./setup/step";
 
 /**
@@ -25,7 +25,9 @@ export async function setUp(stack?: string): Promise<void> {
     stack !== undefined && !findCli() ? () => prebuildImages(stack) : undefined;
   const results = await Promise.allSettled([
     inOrder(dockerEngine, baseImage, cliPlugins).then(buildImagesEarly),
-    inOrder(pulumiCli).then(provideDockerProvider),
+    replaceFallbackCli()
+      .then(() => inOrder(pulumiCli))
+      .then(provideDockerProvider),
   ]);
   const failures = results.filter((result) => result.status === "rejected");
   if (failures.length === 0) return;

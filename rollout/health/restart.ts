@@ -71,7 +71,7 @@ export async function restartFailing(
       // with each crash.
       if (!State.Restarting && age < unchangedFor + 1) continue;
       candidates.delete(name);
-      log("info", `restarts ${name}, because it no longer responds`);
+      log("info", `restarts ${name}, because it fails its health check`);
       restarting.add(container.id);
       await restartContainer(container, toWarnOptions({ log })).finally(() =>
         restarting.delete(container.id),

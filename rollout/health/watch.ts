@@ -57,6 +57,7 @@ export class StartupWatcher {
   /** Why the balancer cannot reach a node's port, by node name. */
   private readonly portProblems = new Map<string, string | undefined>();
   private lastLine = "";
+  private readonly startedAt = Date.now();
 
   constructor(
     private readonly targets: WatchTargets,
@@ -97,6 +98,18 @@ export class StartupWatcher {
     const { waitingFor = [] } = this.targets;
     const causes = [this.crashes, this.portProblems];
     return causes.flatMap((byNode) => waitingFor.flatMap((name) => byNode.get(name) ?? []))[0];
+  }
+
+  /** Lines for a wait that has timed out without a known cause. The application may only be slow to start. */
+  async explainTimeout(): Promise<string[]> {
+    const { names, waitingFor = [] } = this.targets;
+    if (waitingFor.length === 0) return [];
+    const seconds = Math.round((Date.now() - this.startedAt) / 1000);
+    const hint = `The update has waited ${seconds} s. If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`;
+    const id = Object.keys(names).find((candidate) => waitingFor.includes(names[candidate]));
+    const lines = id ? await readLastLines(connectDocker().getContainer(id)) : [];
+    if (lines.length === 0) return [hint];
+    return [`The log of ${names[id!]} ends with:`, ...lines.map((line) => `  ${line}`), hint];
   }
 
   private async checkState(info: Docker.ContainerInfo): Promise<void> {

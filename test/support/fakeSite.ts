@@ -121,6 +121,7 @@ export class FakeSite {
       removeDrained: async (names) => names.forEach((name) => containers.delete(name)),
       park: async (names) => move(names, containers, parked, false),
       unpark: async (names) => move(names, parked, containers, true),
+      saveLogs: async () => undefined,
       discardParked: async (names) => names.forEach((name) => parked.delete(name)),
     };
   }

@@ -4,7 +4,7 @@
  */
 import { once } from "node:events";
 import { createInterface } from "node:readline/promises";
-import { parseArgs } from "node:util";
+import { parseArgs, type ParseArgsConfig } from "node:util";
 import type { CommandContext } from "./context";
 import { formatScope, type Scope } from "./scope";
 import { formatTable } from "./table";
@@ -15,6 +15,8 @@ export interface Option {
   about: string;
   /** Placeholder for the value in the usage, such as `NAME`. */
   value?: string;
+  /** A letter that stands for the option, such as `f` for `-f`. */
+  short?: string;
   /** Whether the option can be given more than once. */
   isRepeated?: boolean;
 }
@@ -70,8 +72,8 @@ export const PROGRAM = "npx scaling-lab";
 /** The text of `--help`. */
 export function formatCommandUsage(name: string, declaration: Command): string {
   const { about, details = "", operands = "", options } = declaration;
-  const rows = Object.entries(options).map(([option, { value = "", about, isRepeated }]) => [
-    `  --${option} ${value}`,
+  const rows = Object.entries(options).map(([option, { value = "", about, isRepeated, short }]) => [
+    `  ${short ? `-${short}, ` : ""}--${option} ${value}`,
     isRepeated ? `${about}; can be repeated` : about,
   ]);
   const usage = `usage: ${PROGRAM} ${name} ${rows.length > 0 ? "[OPTIONS] " : ""}${operands}`;
@@ -90,14 +92,14 @@ export function readArguments(
   declaration: Command,
   args: string[],
 ): { values: Values<Options>; operands: string[] } {
-  const options = Object.fromEntries(
-    Object.entries(declaration.options).map(([option, { value, isRepeated = false }]) => [
-      option,
+  const options: ParseArgsConfig["options"] = {};
+  for (const [name, { value, isRepeated = false, short }] of Object.entries(declaration.options)) {
+    options[name] =
       value === undefined
-        ? { type: "boolean" as const, default: false }
-        : { type: "string" as const, multiple: isRepeated },
-    ]),
-  );
+        ? { type: "boolean", default: false }
+        : { type: "string", multiple: isRepeated };
+    if (short) options[name].short = short;
+  }
   try {
     const allowPositionals = declaration.operands !== undefined;
     const parse = (args: string[]) => parseArgs({ args, options, allowPositionals });

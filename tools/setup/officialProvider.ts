@@ -1,21 +1,18 @@
 /** Finds and installs Pulumi's official Docker provider. */
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
-import { cache } from "../../lib/engine/cache";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
-import { Interruption, spawnAsync } from "../../lib/engine/spawnAsync";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { readProviderVersion } from "../../lib/plan/dockerProvider";
 import { pulumiHome } from "../../lib/settings/pulumiFiles";
+import { hasFailedRecently, tryDownload } from "./download";
 
 const version = readProviderVersion();
 
 const PROGRAM = "pulumi-resource-docker";
-
-/** Without a network, Pulumi tries a download for 10 s. After a failure, commands skip the download for an hour. */
-const RETRY_AFTER_MS = 60 * 60 * 1000;
-const FAILED_DOWNLOAD = join(cache, `docker-provider-${version}.failed`);
+const DOWNLOAD = `docker-provider-${version}`;
 
 /** Looks where Pulumi does: on the PATH, and then among the installed plugins. */
 export function findOfficialProvider(): string | undefined {
@@ -30,8 +27,7 @@ export function findOfficialProvider(): string | undefined {
 /** False if the user has disabled downloads, or if a download has failed recently. */
 export function mayDownload(): boolean {
   const isOff = /^(1|true)$/i.test(process.env.PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION ?? "");
-  const failedAt = statSync(FAILED_DOWNLOAD, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  return !isOff && Date.now() >= failedAt + RETRY_AFTER_MS;
+  return !isOff && !hasFailedRecently(DOWNLOAD);
 }
 
 /**
@@ -40,14 +36,10 @@ export function mayDownload(): boolean {
  */
 export async function downloadOfficialProvider(cli: string): Promise<string | undefined> {
   if (!mayDownload()) return;
-  try {
-    // In the project's folder, Pulumi would mistake the entry in Pulumi.yaml for an installed provider.
-    await spawnAsync([cli, "plugin", "install", "resource", "docker", version], { cwd: "/" });
-  } catch (error) {
-    if (error instanceof Interruption) throw error;
-    mkdirSync(cache, { recursive: true });
-    writeFileSync(FAILED_DOWNLOAD, (error as Error).message);
-  }
+  // In the project's folder, Pulumi would mistake the entry in Pulumi.yaml for an installed provider.
+  await tryDownload(DOWNLOAD, () =>
+    spawnAsync([cli, "plugin", "install", "resource", "docker", version], { cwd: "/" }),
+  );
   return findOfficialProvider();
 }
 

@@ -1,17 +1,36 @@
+import { dirname } from "node:path";
 import { runCommand } from "../cli/command";
-import { CLI_VERSION, findCli, INSTALL_CLI_COMMAND } from "../launcher/findCli";
+import { CLI_VERSION, findCli, INSTALL_CLI_COMMAND, OFFLINE_CLI_FOLDER } from "../launcher/findCli";
+import { hasFailedRecently, tryDownload } from "./download";
+import { progress } from "./progress";
 import { findOnPath, run } from "./programs";
 import { compileCli } from "../offline/compileCli";
 import { completeSetupStep, type SetupStep, type InstallMethod } from "./step";
 
+// With pipefail, a failed download fails the whole pipeline.
+const downloadCli = () => run(["bash", "-o", "pipefail", "-c", INSTALL_CLI_COMMAND]);
+
+const usesFallback = () => dirname(findCli() ?? "") === OFFLINE_CLI_FOLDER;
+
+/** Tries again to get the official CLI, which then takes precedence over the compiled one. */
+export async function replaceFallbackCli(): Promise<void> {
+  const name = `pulumi-${CLI_VERSION}`;
+  if (!usesFallback() || hasFailedRecently(name)) return;
+  await progress.during("Pulumi CLI", "try the download again", () =>
+    tryDownload(name, downloadCli),
+  );
+}
+
 export const pulumiCli: SetupStep = {
   name: "Pulumi CLI",
-  check: async () => (findCli() ? CLI_VERSION : undefined),
+  async check() {
+    if (usesFallback()) return `${CLI_VERSION}, compiled without cloud support`;
+    return findCli() ? CLI_VERSION : undefined;
+  },
   async methods() {
     const download: InstallMethod = {
       description: `download ${CLI_VERSION}`,
-      // With pipefail, a failed download fails the whole pipeline.
-      run: () => run(["bash", "-o", "pipefail", "-c", INSTALL_CLI_COMMAND]),
+      run: downloadCli,
     };
     const compile: InstallMethod = {
       description: "compile it without cloud support, because the download failed",

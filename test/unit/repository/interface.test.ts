@@ -24,7 +24,9 @@ test("commands keep their options and exit codes, and have an npm script", () =>
     // `npm run init` would be useless, because this checkout is already a project.
     if (name !== "init") expect(scripts[name]).toMatch(new RegExp(` ${name}$`));
     const declared = loadCommand(name);
-    const options = formatCommandUsage(name, declared).matchAll(/^ +(--[a-z-]+(?: [A-Z]+)?)/gm);
+    const options = formatCommandUsage(name, declared).matchAll(
+      /(?<=^ +|^ +-\w, )(--?[a-z-]+(?: [A-Z]+)?)/gm,
+    );
     const codes = /Exit codes: (.*)/.exec(declared.details ?? "")?.[1].matchAll(/\b\d\b/g) ?? [];
     return [
       `command ${name}`,

@@ -1,4 +1,11 @@
-import { isHealthCheck, parseCentralLines, parseLine, parseSince } from "../../../tools/logs";
+import {
+  createSelection,
+  isHealthCheck,
+  parseCentralLines,
+  parseLine,
+  parseRange,
+  parseSince,
+} from "../../../tools/logs";
 
 test("the time that s6 wrote is removed, because Docker adds the same time", () => {
   const time = "2026-01-02T03:04:05.123456789Z";
@@ -37,3 +44,25 @@ test.each([
 ])("whether %s is a health check, if the health path is %s: %s", (text, path, isCheck) =>
   expect(isHealthCheck({ name: "s1", time: "", text }, path)).toBe(isCheck),
 );
+
+test.each([
+  [[], "ha s1 spare1 api.1 worker"],
+  [["web"], "s1 spare1"],
+  [["api", "worker"], "api.1 worker"],
+  [["s1"], "s1"],
+])("logs %j shows %s", (wanted, shown) => {
+  const names = ["ha", "s1", "spare1", "api.1", "worker"];
+  expect(names.filter(createSelection(wanted, "web")).join(" ")).toBe(shown);
+});
+
+test("--tail limits the lines, also together with --since", () => {
+  const options = [{}, { tail: "0" }, { tail: "all" }, { since: "1h" }, { since: "1h", tail: "5" }];
+  expect(options.map((values) => parseRange(values).count)).toEqual([
+    200,
+    0,
+    Infinity,
+    Infinity,
+    5,
+  ]);
+  expect(() => parseRange({ tail: "ten" })).toThrow("--tail: got ten, expected a number");
+});
