@@ -27,6 +27,9 @@ const SKIPPED = [
   "git pull",
   // The copy's node_modules is a link to this checkout's, whose packages an installation would remove.
   "npm install",
+  "mkdir infra",
+  // The lab has no compose file.
+  "npx pulumi config set appProject",
   "npx dynamic-scaling-lab",
   "npx scaling-lab init",
 ];

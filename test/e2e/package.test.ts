@@ -1,4 +1,7 @@
-/** The package, installed in a user's project. Runs the commands of the manual exactly as they are written there. */
+/**
+ * The package, installed beside a user's compose file, as in older projects. Runs the other commands of the manual as
+ * they are written there. nodeProject.test.ts installs it in a separate folder.
+ */
 import { appendFileSync, readdirSync } from "node:fs";
 import { get } from "node:https";
 import { join, resolve } from "node:path";
@@ -14,10 +17,10 @@ import { pathWithCli } from "../support/userEnvironment";
 import { UserProject } from "../support/userProject";
 
 const checkout = resolve(__dirname, "../..");
-const [first, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
+const [first, init, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
   commandsIn(join(checkout, "docs", page)),
 );
-const [install, init] = first.split(" && ");
+const install = first.split(" && ").at(-1)!;
 
 /**
  * The server is in Perl, which Debian's base image includes. `/` comes from the database, all other files from the
@@ -56,6 +59,7 @@ let archive: string;
 const fill = (command: string) =>
   command
     .replace("git+URL", `"${archive}"`)
+    .replace("~/", "")
     .replace("scaling-lab rollback", "$& --yes")
     .replace(/.* appSecrets\.database$/, "echo a secret | $&");
 const list = async (name = "") => {

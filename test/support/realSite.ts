@@ -3,7 +3,7 @@ import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePorts";
 import { readLogs } from "../../lib/engine/logs";
-import { engine } from "./checkout";
+import { engine, listImagesNamed } from "./checkout";
 import { copyInstalledPackage } from "./installedPackage";
 import { eventually, get } from "./observe";
 import { UserProject } from "./userProject";
@@ -131,7 +131,7 @@ export class RealSite {
 }
 
 /** Removes what Compose and the program have created for a project, in any state of the site. */
-async function removeByPrefix(project: string): Promise<void> {
+export async function removeByPrefix(project: string): Promise<void> {
   const isOfProject = (name: string) => new RegExp(`^/?${project}[-_]`).test(name);
   for (const { Id, Names } of await engine.listContainers({ all: true })) {
     if (Names.some(isOfProject)) await engine.getContainer(Id).remove({ force: true, v: true });
@@ -142,6 +142,7 @@ async function removeByPrefix(project: string): Promise<void> {
   for (const { Name } of (await engine.listVolumes()).Volumes ?? []) {
     if (isOfProject(Name)) await engine.getVolume(Name).remove();
   }
-  const tags = (await engine.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);
+  const images = await listImagesNamed(engine, `${project}*`);
+  const tags = images.flatMap(({ RepoTags }) => RepoTags ?? []);
   for (const tag of tags.filter(isOfProject)) await engine.getImage(tag).remove({ noprune: true });
 }

@@ -1,8 +1,8 @@
 /** Follows docs/your-app.md: migrates from Docker Compose, adds HTTPS, and migrates back. The data must survive. */
 import { execFile } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { findFreePorts } from "../../../lib/checks/freePorts";
 import { engine } from "../../support/checkout";
@@ -42,7 +42,9 @@ async function run(command: string): Promise<string> {
     PULUMI_SKIP_CONFIRMATIONS: "true",
     XDG_STATE_HOME: join(home, "state"),
   };
-  const options = { cwd: join(home, NAME), env, maxBuffer: 2 ** 26 };
+  // The first command of the page creates this folder.
+  const infra = join(home, NAME, "infra");
+  const options = { cwd: existsSync(infra) ? infra : dirname(infra), env, maxBuffer: 2 ** 26 };
   return (await promisify(execFile)("bash", ["-ec", adapted], options)).stdout;
 }
 

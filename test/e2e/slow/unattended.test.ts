@@ -216,7 +216,7 @@ test("a node that hangs is restarted, also while a setting is not deployed", asy
   await eventually(async () => expect((await runningServers(lab)).s2).toContain("DOWN"));
   await delay(serverTimeout);
   const touched = await listTouched(async () => {
-    expect(await update()).toContain("restarts s2, because it no longer responds");
+    expect(await update()).toContain("restarts s2, because it fails its health check");
   });
   expect(touched).toEqual(["s2"]);
   expect((await runningServers(lab)).s2).toContain("UP");

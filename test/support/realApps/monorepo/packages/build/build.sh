@@ -1,0 +1,2 @@
+#!/bin/sh
+mkdir dist && cp main.mjs dist
