@@ -202,6 +202,36 @@ test("Secrets and custom certificates: the application's user reads the secret, 
   expect(await site.type(`curl -skv ${url}`)).toMatch(/own-certificate[^]*orders=2/);
 });
 
+test("When the site breaks: the webhook gets an alert, and visitors the owner's page", async () => {
+  const webhook = `require("http").createServer((request, response) => request.on("data", (text) => console.log(String(text))).on("end", () => response.end())).listen(80)`;
+  site.write({ "infra/PAGE.html": "<h1>Sorry</h1>" });
+  await site.type(
+    `docker run -d --name shop-hook --network shop-heig --entrypoint node shop-lab-ha:dev -e '${webhook}'`,
+    "npx scaling-lab passphrase",
+  );
+  await setAndDeploy("set --secret alertUrl http://shop-hook");
+  await site.type("npx scaling-lab close --if-down PAGE.html");
+  const nodes = "$(docker ps -aqf 'name=shop-s[0-9]')";
+  await site.type(`docker stop ${nodes}`);
+  await eventually(async () =>
+    expect(await site.get()).toEqual({ status: 503, body: "<h1>Sorry</h1>" }),
+  );
+  await eventually(async () => expect(await site.type("docker logs shop-hook")).toMatch(/No node/));
+  await site.type(
+    `docker start ${nodes}`,
+    "docker rm --force shop-hook",
+    "npx pulumi config rm alertUrl",
+  );
+  await eventually(expectData);
+});
+
+test("Central logs: the collector has the balancer's lines", async () => {
+  const commands = commandsIn("docs/reference.md", "Images with a gossip agent").slice(-3);
+  await site.type(...commands);
+  await eventually(async () => expect(await site.type(commands[2])).toMatch(/^\S+ ha /m));
+  await expectData();
+});
+
 test("A test site: only visitors with the password get in", async () => {
   await site.follow("your-app", "A test site");
   expect((await site.get()).status).toBe(401);

@@ -194,7 +194,9 @@ test("the command of the timer runs in its working directory", async () => {
   const [, directory] = /^WorkingDirectory=\/home\/me\/(.*)/m.exec(unit)!;
   const [, command] = /^ExecStart=(.*)/m.exec(unit)!;
   const database = await site.startTimeOf("db-1");
-  expect(await runCommand(`ssh me@server 'cd ${directory} && ${command}'`)).toContain("TODO");
+  expect(await runCommand(`ssh me@server 'cd ${directory} && ${command}'`)).toContain(
+    "No newer images",
+  );
   expect(await site.startTimeOf("db-1")).toBe(database);
 });
 
