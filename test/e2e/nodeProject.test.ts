@@ -16,19 +16,21 @@ describe("with the guide's commands", () => {
   beforeAll(() => createMonorepo(user));
   afterAll(() => user.removeSite());
 
-  test("the node runs the same image as Docker Compose did", async () => {
-    const readLayers = (container: string) =>
+  test("the image has the same files as before", async () => {
+    // The ids of the layers would depend on the build cache.
+    const listFiles = (container: string) =>
       user.type(
-        `docker inspect -f '{{.RootFS.Layers}}' "$(docker inspect -f '{{.Image}}' ${container})"`,
+        `docker exec ${container} find /repo -printf '%p %m\\n' -type f -exec sha256sum {} ';' | sort`,
       );
     user.write({ ".dockerignore": ".dockerignore\n.git\n" });
     await user.commit();
     await user.type("docker compose up -d --build");
-    const before = await readLayers("shop-api-1");
+    const before = await listFiles("shop-api-1");
+    expect(before).toContain("/repo/apps/api/dist/main.mjs");
     await user.type(install);
     expect(await user.init()).not.toContain("warning");
     expect(await user.type(...start)).toMatch(/v1$/);
-    expect(await readLayers("shop-s1")).toBe(before);
+    expect(await listFiles("shop-s1")).toBe(before);
     expect(await user.run("git status --short")).toBe(" M .dockerignore\n?? infra/\n");
   });
 
