@@ -15,6 +15,7 @@ import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import type Docker from "dockerode";
 import { STACK_LABEL } from "../../lib/engine/labels";
+import { removeUnlessInUse } from "../../lib/engine/remove";
 import { connectDocker } from "../../lib/engine/connect";
 import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePorts";
 import { isOpenToLocalNetwork, type EngineKind } from "../../lib/checks/localNetwork";
@@ -264,7 +265,7 @@ export async function removeObjects(engine: Docker, stack: string): Promise<void
   // The image of a user's application has no label. Other stacks can use it too, so only the tag is removed.
   for (const image of await listImagesNamed(engine, `${stack}-*`)) {
     for (const tag of image.RepoTags ?? []) {
-      if (tag.startsWith(`${stack}-`)) await engine.getImage(tag).remove();
+      if (tag.startsWith(`${stack}-`)) await removeUnlessInUse(engine.getImage(tag));
     }
   }
 }

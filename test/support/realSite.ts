@@ -3,6 +3,7 @@ import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePorts";
 import { readLogs } from "../../lib/engine/logs";
+import { removeUnlessInUse } from "../../lib/engine/remove";
 import { engine, listImagesNamed } from "./checkout";
 import { copyInstalledPackage } from "./installedPackage";
 import { eventually, get } from "./observe";
@@ -144,5 +145,8 @@ export async function removeByPrefix(project: string): Promise<void> {
   }
   const images = await listImagesNamed(engine, `${project}*`);
   const tags = images.flatMap(({ RepoTags }) => RepoTags ?? []);
-  for (const tag of tags.filter(isOfProject)) await engine.getImage(tag).remove({ noprune: true });
+  // Equal builds yield one image, so this can be the last tag of an image that another test's container runs.
+  for (const tag of tags.filter(isOfProject)) {
+    await removeUnlessInUse({ remove: () => engine.getImage(tag).remove({ noprune: true }) });
+  }
 }
