@@ -6,7 +6,7 @@ import { EMPTY_VALUE } from "../summary/sources";
 import { findRecordedSources } from "../summary/state";
 import { imageOf, type Service } from "./compose/model";
 import { LAB_NETWORK } from "./compose/nodeModel";
-import { readRecordedServices, type RecordedServices } from "./compose/stopped";
+import { listOutputs, readRecordedServices, type RecordedServices } from "./compose/stopped";
 import type { RelayVersion } from "./relayOrder";
 
 export interface HostingState extends StackState {
@@ -42,8 +42,7 @@ export type HostingResource = RecordedResource & {
 
 export function readHostingState(recorded: StackState): HostingState {
   const resources: HostingResource[] = recorded.resources;
-  const outputsOf = (resourceType: string) =>
-    resources.filter(({ type }) => type === resourceType).map(({ outputs }) => outputs);
+  const outputsOf = (type: string) => listOutputs<HostingResource["outputs"]>(resources, type);
   const [project] = outputsOf("lab:index:ComposeProject");
   const services = readRecordedServices(resources);
   return {

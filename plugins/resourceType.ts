@@ -41,6 +41,13 @@ export interface Context {
    * @returns a function that unregisters it
    */
   onExit: (work: () => Promise<unknown>) => () => void;
+  /**
+   * Registers a handler that runs once, when this call or a later one for any resource fails or is cancelled. Pulumi
+   * waits for it, and shows the lines that it returns below the error.
+   *
+   * @returns a function that unregisters it
+   */
+  onFailure: (recover: () => Promise<string[]>) => () => void;
 }
 
 /** Options for lib/engine/lifecycle.ts that show a failed hook as a warning of the resource. */

@@ -66,7 +66,7 @@ const listRecorded = (last: ReleaseState): Version[] => [
 const listImages = (version: Version) => Object.values(imagesOf(version));
 
 /** Puts the versions older than `current` first, so that a second rollback does not restore the one just abandoned. */
-export function orderFrom(current: Version, versions: Version[]): Version[] {
+function orderFrom(current: Version, versions: Version[]): Version[] {
   const isSame = (version: Version) =>
     listChanged(imagesOf(current), imagesOf(version)).length === 0;
   const index = versions.findIndex(isSame);

@@ -3,82 +3,101 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
-import { imagesOf, listChanged, type ImagesByService, type Version } from "../lib/settings/version";
+import { imagesOf, type Version } from "../lib/settings/version";
 import { formatUnset } from "../lib/settings/hints";
 import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { toShortId } from "./site/inventory";
+import { inspectLab, toShortId, type SiteInventory } from "./site/inventory";
 import type { Stack } from "./stack/stack";
 import { changeSettings, writeStackConfig } from "./stack/stackConfig";
-import { connectDocker } from "../lib/engine/connect";
-import { listEarlierVersions, orderFrom } from "../rollout/release";
+import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
+import { hasProcesses } from "../lib/engine/containerState";
+import { suffixOf } from "../lib/settings/nodeName";
+import { listEarlierVersions } from "../rollout/release";
 import { formatTable } from "./cli/table";
 
-/** A change of a service's image. `service` is empty for the web service if nodes run no other service. */
+/** A change of a service's image. `service` is empty for an application without a compose file. */
 interface Change {
   service: string;
+  /** Short id. */
   from: string;
   to: string;
 }
 
-/**
- * The versions that have served and are not currently deployed, newest first. After a failed update, the first one is
- * the version from before that update.
- *
- * @param pinned the version of an earlier rollback that is still in effect
- */
-function listVersions({ deployed, release, services }: HostingState, pinned?: Version) {
-  if (!release) return [];
-  const last: Version = { ...release.__settings, image: release.image };
-  const current: ImagesByService = {
-    ...imagesOf(last),
-    ...deployed,
-    ...(pinned && imagesOf(pinned)),
-  };
-  const web = last.services ? services!.web : "";
-  const history = [last, ...listEarlierVersions(release)];
-  return (pinned ? orderFrom(pinned, history) : history).flatMap((version) => {
-    const images = imagesOf(version);
-    const changes = listChanged(current, images).map((name): Change => ({
-      service: name || web,
-      from: current[name],
-      to: images[name],
-    }));
-    // A service that was added after this version keeps its image.
-    const allServices = last.services && { services: { ...last.services, ...version.services } };
-    return changes.length > 0 ? { version: { ...version, ...allServices }, changes } : [];
-  });
+interface Choice {
+  version: Version;
+  changes: Change[];
 }
 
-type Choice = ReturnType<typeof listVersions>[number];
+/** The short ids of the images that a service runs, in nodes or as a worker. The web service has the empty name. */
+function listRunningImages(service: string, site?: SiteInventory): string[] {
+  const nodes = (site?.containers ?? []).filter(
+    ({ isSpare, name, origin, role }) =>
+      role === "backend" && (origin === "pulumi" || isSpare) && suffixOf(name).slice(1) === service,
+  );
+  const workers = (site?.services ?? []).filter(({ name }) => name === service);
+  return [...nodes, ...workers]
+    .filter(({ state }) => hasProcesses(state))
+    .flatMap(({ image }) => image ?? []);
+}
+
+/**
+ * The released versions that differ from what runs, in rollback order. The engine says what runs, because the state
+ * also has the images of a rejected version.
+ */
+function listChoices({ release, services }: HostingState, site?: SiteInventory): Choice[] {
+  if (!release) return [];
+  const last: Version = { ...release.__settings, image: release.image };
+  const choices: Choice[] = [];
+  for (const version of [last, ...listEarlierVersions(release)]) {
+    const changes: Change[] = [];
+    for (const [name, to] of Object.entries(imagesOf(version))) {
+      const running = listRunningImages(name, site);
+      const current = running.length > 0 ? running : [toShortId(imagesOf(last)[name])];
+      const from = current.find((id) => id !== toShortId(to));
+      if (from) changes.push({ service: name || (services?.web ?? ""), from, to });
+    }
+    // A service that was added after this version keeps its image.
+    const routed = last.services && { ...last.services, ...version.services };
+    if (changes.length > 0) choices.push({ version: { ...version, services: routed }, changes });
+  }
+  return choices;
+}
+
+/** Such as `3f1c09a2b7d4 (built 1/2/2026, 3:04:05 PM)`. On a Swarm, only the registry may have the image. */
+async function formatVersion(id: string): Promise<string> {
+  const image = await connectDocker().getImage(id).inspect().catch(ignoreNotFound);
+  const built = image ? ` (built ${new Date(image.Created).toLocaleString()})` : "";
+  return (toShortId(id) ?? id) + built;
+}
 
 /** Lets the user choose one of several versions. The default is the newest. */
 async function choose(versions: Choice[]): Promise<Choice> {
   const rows = versions.flatMap(({ changes }, i) =>
-    changes.map(async ({ service, to }, j) => {
-      const image = await connectDocker()
-        .getImage(to)
-        .inspect()
-        .catch(() => undefined);
-      const built = image ? `built ${new Date(image.Created).toLocaleString()}` : "";
-      const name = [...(service ? [service] : []), toShortId(to) ?? to].join(" ");
-      return [j === 0 ? String(i + 1) : "", name, built];
-    }),
+    changes.map(async ({ service, to }, j) => [
+      j === 0 ? String(i + 1) : "",
+      `${service} ${await formatVersion(to)}`.trim(),
+    ]),
   );
-  console.log(formatTable(["", "version", ""], await Promise.all(rows)).join("\n"));
+  console.log(formatTable(["", "version"], await Promise.all(rows)).join("\n"));
   const answer = (await promptUser("Roll back to which version? [1] ")) || "1";
   const chosen = versions[Number(answer) - 1];
   if (chosen) return chosen;
   throw new Error(`got ${answer}, expected a number from 1 to ${versions.length}`);
 }
 
-/** Runs a preview with a temporary stack file, because the real one changes only after the user has confirmed. */
-async function previewWith(stack: Stack, settings: string): Promise<void> {
+/** Runs Pulumi with a temporary stack file, so that a rollback that fails or is killed leaves no setting behind. */
+async function runWithPin(stack: Stack, pin: string, ...args: string[]): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "rollback-"));
   const file = join(folder, "settings.yaml");
   try {
-    writeFileSync(file, settings);
-    await stack.run(["preview", "--diff", "--config-file", file], { inTerminal: true });
+    writeFileSync(file, changeSettings(stack.name, "rollback", pin));
+    await stack.run([...args, "--config-file", file], { inTerminal: true });
+  } catch (error) {
+    console.error(
+      `\nThe rollback is not complete, and no setting was changed. To see what runs:\n\n  npx scaling-lab status --stack ${stack.name}\n`,
+    );
+    throw error;
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -86,45 +105,41 @@ async function previewWith(stack: Stack, settings: string): Promise<void> {
 
 async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   const state = await stack.readState();
-  const pinned = stack.readSetting("rollback") || undefined;
-  if (pinned && typeof pinned !== "object") {
-    const hint = commandToLeaveRollback(stack.name);
+  const choices = listChoices(state, await inspectLab(stack.name, state));
+  if (choices.length === 0) {
     throw new Error(
-      `rollback: got ${JSON.stringify(pinned)}, expected what this command records; run: ${hint}`,
+      `stack ${stack.name} has no previous version: only one version has served, and the nodes still have its image`,
     );
   }
-  const versions = listVersions(state, pinned);
-  if (versions.length === 0) {
-    throw new Error(`stack ${stack.name} has no previous version: only one version has served`);
-  }
-  const hasChoice = versions.length > 1 && !isConfirmed && process.stdin.isTTY;
-  const { version, changes } = hasChoice ? await choose(versions) : versions[0];
+  const hasChoice = choices.length > 1 && !isConfirmed && process.stdin.isTTY;
+  const { version, changes } = hasChoice ? await choose(choices) : choices[0];
   const pin = JSON.stringify(version);
-  await previewWith(stack, changeSettings(stack.name, "rollback", pin));
-  const summaries = changes.map(({ service, from, to }) => {
-    const prefix = service ? `${service} ` : "";
-    return `${prefix}from version ${toShortId(from)} to ${toShortId(to)}`;
-  });
-  if (!isConfirmed && !(await confirm(`Roll back ${summaries.join(", ")}?`))) {
+  let summary = "";
+  for (const { service, from, to } of changes) {
+    summary += `\n  ${service || "the nodes"} from ${from} to ${await formatVersion(to)}`;
+  }
+
+  await runWithPin(stack, pin, "preview", "--diff");
+  console.log(`\nThis rolls back:${summary}\n`);
+  if (!isConfirmed && !(await confirm("Roll back?"))) {
     console.log(
       "Nothing was changed. To roll back without confirmation: npx scaling-lab rollback --yes",
     );
     return 1;
   }
+  await runWithPin(stack, pin, "up", "--yes", "--skip-preview", "--suppress-outputs");
   writeStackConfig(stack.name, "rollback", pin);
-  await stack.run(["up", "--yes", "--skip-preview", "--suppress-outputs"], { inTerminal: true });
   const hint = commandToLeaveRollback(stack.name);
-  console.log(
-    `\nThe site stays on this version. To deploy the application again, run:\n\n  ${hint}`,
-  );
+  console.log(`\nRolled back:${summary}`);
+  console.log(`The site stays on this version. To deploy the application again, run:\n\n  ${hint}`);
   return 0;
 }
 
 export default command({
   about: "Rolls back to one of the last five versions of the application.",
   details:
-    "Lets you choose in a terminal; with --yes, it takes the previous one. Shows a preview and asks first. Environment " +
-    "variables and secrets stay as they are configured now. The site keeps this version until you run: " +
+    "Lets you choose in a terminal; with --yes, it takes the one before the version that serves. Shows a preview and asks first. " +
+    "Restores the images of the nodes and the workers, but no variables or data. Builds nothing, and runs no job. The site keeps this version until you run: " +
     formatUnset("rollback", { deploys: true }),
   supports: {
     ...EVERY_KIND,

@@ -23,6 +23,8 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
+          # The cache would call pnpm before Corepack has provided it.
+          package-manager-cache: false
       - name: Review
         id: review
         run: |

@@ -8,7 +8,7 @@ import { LabResource, type Args } from "../../plugins/labResource";
 import type { ComposeImageInputs } from "../resources/composeImage";
 import { hideValues } from "./hideValues";
 
-class ComposeImage extends LabResource<ComposeImageInputs> {
+export class ComposeImage extends LabResource<ComposeImageInputs> {
   /** Id of the image. */
   declare readonly repoDigest: pulumi.Output<string>;
 
@@ -21,41 +21,44 @@ class ComposeImage extends LabResource<ComposeImageInputs> {
 
 export interface ComposeImagesArgs {
   compose: ComposeApp;
-  /** Whether the nodes of a service run an earlier image, so that the service needs no build. */
-  isRolledBack: (service: string) => boolean;
+  /** Whether a rollback needs no build of a service. */
+  isFrozen: (service: string) => boolean;
   existing: Pick<Existing, "buildArgs">;
 }
 
 /**
  * Declares an image for each service with `build`, after the images on which it is based.
  *
- * @returns the ids by image name
+ * @returns the images by name
  */
 export function buildImages(
-  { compose, isRolledBack, existing }: ComposeImagesArgs,
+  { compose, isFrozen, existing }: ComposeImagesArgs,
   parent: pulumi.Resource,
-): Record<string, pulumi.Output<string>> {
+): Record<string, ComposeImage> {
   const { folder, model, service: web } = compose;
-  const ids: Record<string, pulumi.Output<string>> = {};
+  const images: Record<string, ComposeImage> = {};
   /** The service that builds each image, by image name. */
   const undeclared = new Map<string, string>();
   for (const [key, service] of Object.entries(model.services)) {
-    if (service.build && !isRolledBack(key)) undeclared.set(imageOf(model, key, service), key);
+    const imageName = imageOf(model, key, service);
+    // An image that left the state would be built again after the rollback, which could replace a database.
+    const isNeeded = !isFrozen(key) || existing.buildArgs.has(imageName);
+    if (service.build && isNeeded) undeclared.set(imageName, key);
   }
 
-  /** @returns the image's id; undefined if no service builds it */
-  function declareImage(imageName: string): pulumi.Output<string> | undefined {
+  /** @returns undefined if no service builds it */
+  function declareImage(imageName: string): ComposeImage | undefined {
     const key = undeclared.get(imageName);
-    if (key === undefined) return ids[imageName];
+    if (key === undefined) return images[imageName];
     undeclared.delete(imageName);
     const service = model.services[key];
     const build = resolveServiceContexts(service.build!, model);
 
     const bases: pulumi.Output<string>[] = [];
-    for (const base of listBasesOf(build)) {
+    for (const base of isFrozen(key) ? [] : listBasesOf(build)) {
       const untagged = base.replace(/:latest$/, "");
-      const id = declareImage(untagged) ?? declareImage(`${untagged}:latest`);
-      if (id) bases.push(id);
+      const image = declareImage(untagged) ?? declareImage(`${untagged}:latest`);
+      if (image) bases.push(image.repoDigest);
     }
 
     const inputs: Args<ComposeImageInputs> = {
@@ -69,11 +72,12 @@ export function buildImages(
     if (bases.length > 0) inputs.bases = bases;
     if (build.secrets) inputs.secrets = pulumi.secret(model.secrets);
     if (existing.buildArgs.has(imageName)) inputs.__isRecorded = true;
+    if (isFrozen(key)) inputs.__isFrozen = true;
     const name = key === web ? "webapp" : `service-${key}`;
-    ids[imageName] = new ComposeImage(name, inputs, parent).repoDigest;
-    return ids[imageName];
+    images[imageName] = new ComposeImage(name, inputs, parent);
+    return images[imageName];
   }
 
   for (const imageName of [...undeclared.keys()]) declareImage(imageName);
-  return ids;
+  return images;
 }

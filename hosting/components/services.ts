@@ -3,20 +3,26 @@ import type { Existing, FoundBackend } from "../../lib/checks/planSite";
 import { readUnattended } from "../../lib/plan/unattended";
 import { LabComponent, LabResource, type Args } from "../../plugins/labResource";
 import type { Effects } from "../../summary/effects";
+import { listMountedFileWarnings } from "../checks/mountedFiles";
 import type { ComposeApp } from "../compose/app";
 import type { Restarts } from "../compose/changes";
+import { listRollbackEffects } from "../compose/effects";
 import {
   imageOf,
   listExternalVolumes,
   mapValues,
+  omit,
   pickOtherSections,
   type ComposeModel,
 } from "../compose/model";
 import { splitProject } from "../compose/split";
 import { listCompletedServices } from "../compose/stopped";
+import type { ProjectChange } from "../release/project";
+import { findWorkers } from "../release/workers";
 import type { ComposeProjectInputs } from "../resources/composeProject";
+import type { ComposeReleaseInputs } from "../resources/composeRelease";
 import type { ComposeServicesInputs } from "../resources/servicesInputs";
-import { buildImages } from "./composeImages";
+import { buildImages, type ComposeImage } from "./composeImages";
 import { hideOptions, hideValues } from "./hideValues";
 
 export interface ComposeServicesArgs {
@@ -26,13 +32,13 @@ export interface ComposeServicesArgs {
   /** Name of the balancer's container. */
   balancer: string;
   isRollback: boolean;
-  existing: Pick<Existing, "buildArgs" | "outdated" | "stopped" | "volumeRecords">;
+  existing: Existing;
 }
 
 /** The inputs that a rollback keeps. It can run in another clone than the last update, so the folder is not among them. */
 type FileInputs = Omit<Args<ComposeServicesInputs>, "__folder">;
 
-/** Everything in a compose file except the nodes, run by Docker Compose. */
+/** Everything in a compose file except the nodes, run by Docker Compose in the order of hosting/release/order.ts. */
 export class ComposeServices extends LabComponent {
   /** Images of the nodes, by service. The outputs resolve once the nodes' dependencies are running. */
   readonly images: Record<string, pulumi.Output<string>>;
@@ -42,13 +48,16 @@ export class ComposeServices extends LabComponent {
   readonly changes: pulumi.Output<string | undefined>;
   /** Ids of the images that Docker Compose built. */
   readonly built: pulumi.Output<string>[];
-  /** What a preview does to the services. Complete after {@link startDependents}. */
+  /** What a preview does to the services. Complete after {@link finish}. */
   readonly effects: pulumi.Output<Effects | undefined>[] = [];
 
-  private readonly builtByName: Record<string, pulumi.Output<string>>;
+  private readonly builtByName: Record<string, ComposeImage>;
   private readonly routed: string[];
   private readonly project: pulumi.Resource;
   private readonly dependents?: ComposeModel;
+  private readonly change: ProjectChange;
+  /** Whether this is a rollback, which neither runs a job nor applies a change of the compose file to a service. */
+  private readonly keepsServices: boolean;
 
   constructor(
     name: string,
@@ -61,9 +70,16 @@ export class ComposeServices extends LabComponent {
     const rollbackImages = new Map(backends.map(({ app }) => [app.compose!.service, app.image]));
     this.routed = [...rollbackImages.keys()].filter((service) => service !== web);
 
-    const isRolledBack = (service: string) => rollbackImages.get(service) !== undefined;
-    this.builtByName = buildImages({ compose, isRolledBack, existing }, this);
-    this.built = Object.values(this.builtByName);
+    const previous = existing.deployed?.released;
+    const declared = { model, nodeServices: [web, ...this.routed] };
+    // Without a deployed project, as after `destroy`, even a rollback has to create the services from the file.
+    this.keepsServices = args.isRollback && previous !== undefined;
+    this.change = { previous, next: this.keepsServices ? omit(previous!, "images") : declared };
+
+    const isFrozen = (service: string) =>
+      rollbackImages.has(service) ? rollbackImages.get(service) !== undefined : this.keepsServices;
+    this.builtByName = buildImages({ compose, isFrozen, existing }, this);
+    this.built = Object.values(this.builtByName).map(({ repoDigest }) => repoDigest);
 
     const project: ComposeProjectInputs = { name: model.name, __web: web };
     const externalVolumes = listExternalVolumes(model);
@@ -75,12 +91,18 @@ export class ComposeServices extends LabComponent {
       deleteBeforeReplace: false,
     });
 
-    const { before, after } = splitProject(model, [web, ...this.routed]);
+    const { before, after } = splitProject(model, declared.nodeServices);
     const inputs = this.buildInputs(before);
     const shareable = listShareablePaths(backends);
     if (Object.keys(shareable).length > 0) inputs.__shareable = shareable;
-    const services = this.declareGroup("services", before, inputs, []);
-    this.dependents = after;
+    if (existing.removals?.length) inputs.__removals = existing.removals;
+    if (!this.keepsServices) {
+      inputs.__change = pulumi.secret(this.change);
+      if (existing.deployed?.isUnfinished) inputs.__isRetry = true;
+    }
+    // No service changes before all builds have succeeded, including those of the dependents.
+    const services = this.declareGroup("services", before, inputs, Object.values(this.builtByName));
+    if (!this.keepsServices || existing.deployed!.hasDependents) this.dependents = after;
     this.changes = services.done;
     this.restarts = services.__restarts;
 
@@ -95,8 +117,12 @@ export class ComposeServices extends LabComponent {
     }
   }
 
-  /** Starts the services that depend on the nodes, such as a worker or a proxy, once they can call the nodes. */
-  startDependents(haproxyConfig: pulumi.CustomResource, relays: pulumi.Resource[]): void {
+  /**
+   * Declares the steps after the rollout: the services that depend on the nodes, such as a proxy, and the removals.
+   *
+   * @returns the image ids of the workers; undefined if the project has none
+   */
+  finish(haproxyConfig: pulumi.CustomResource, relays: pulumi.Resource[]) {
     const { balancer, compose, existing } = this.args;
     let dependents: ServiceGroup | undefined;
     if (this.dependents) {
@@ -104,6 +130,15 @@ export class ComposeServices extends LabComponent {
       const dependsOn = [haproxyConfig, ...relays];
       dependents = this.declareGroup("dependents", this.dependents, inputs, dependsOn);
     }
+
+    const release = this.declareRelease(haproxyConfig, dependents);
+    // An update checks at its end, when the containers that it has replaced have the new files.
+    const isPreview = pulumi.runtime.isDryRun();
+    pulumi.output(isPreview ? "" : release.id).apply(async () => {
+      for (const warning of await listMountedFileWarnings(compose, pulumi.getStack(), isPreview)) {
+        await pulumi.log.warn(warning, this);
+      }
+    });
 
     // The state records the services that have completed, so that the next update does not run them again. An unattended
     // update leaves stopped services alone, and these have not completed, whatever their exit code.
@@ -113,11 +148,38 @@ export class ComposeServices extends LabComponent {
       .apply(() => listCompletedServices(compose.model.name))
       .apply((names) => names.filter((name) => !leftStopped.includes(name)));
     this.registerOutputs({ ended });
+    return Object.keys(findWorkers(this.change.next)).length > 0 ? release.workerImages : undefined;
+  }
+
+  private declareRelease(serving: pulumi.Resource, dependents?: ServiceGroup): ComposeRelease {
+    const { compose, existing } = this.args;
+    const { removals = [], restored = {} } = existing;
+    // A rollback completes no update of the services, so the next deployment does.
+    const updates: pulumi.Input<string | undefined>[] = this.keepsServices
+      ? []
+      : [this.changes, dependents?.done];
+    const inputs: Args<ComposeReleaseInputs> = {
+      __change: pulumi.secret(this.change),
+      __workers: findWorkers(this.change.next),
+      __parts: pulumi.all(updates).apply((parts) => parts.map((done) => done ?? "")),
+      __folder: compose.folder,
+    };
+    if (removals.length > 0) inputs.removed = removals.map(({ name }) => name);
+    if (Object.keys(restored).length > 0) {
+      inputs.restored = restored;
+      this.effects.push(pulumi.output(listRollbackEffects(Object.keys(restored))));
+    }
+    const opts = {
+      parent: this,
+      dependsOn: dependents ? [serving, dependents] : serving,
+      outputs: ["workerImages"],
+    };
+    return new ComposeRelease("ComposeRelease", "cleanup", inputs, opts);
   }
 
   private findBuilt(service: string): pulumi.Output<string> | undefined {
     const { model } = this.args.compose;
-    return this.builtByName[imageOf(model, service, model.services[service])];
+    return this.builtByName[imageOf(model, service, model.services[service])]?.repoDigest;
   }
 
   /** The inputs that come from the compose file. */
@@ -151,7 +213,7 @@ export class ComposeServices extends LabComponent {
     fromFile: FileInputs,
     dependsOn: pulumi.Resource[],
   ): ServiceGroup {
-    const { compose, existing, isRollback } = this.args;
+    const { compose, existing } = this.args;
     // The provider counts the restarts. Without a value here, a preview of an older state would show them as unknown.
     const inputs: Args<ComposeServicesInputs> = {
       ...fromFile,
@@ -166,16 +228,20 @@ export class ComposeServices extends LabComponent {
     const stopped = inGroup(existing.stopped);
     const outdated = inGroup(unattended?.outdated ?? existing.outdated);
     if (stopped.length > 0 && !unattended) inputs.stopped = stopped;
-    if (outdated.length > 0 && !isRollback) inputs.outdated = outdated;
+    if (outdated.length > 0) inputs.outdated = outdated;
     if (unattended) inputs.__selected = inGroup(unattended.selected);
+    const withVolumes = inGroup(existing.withAnonymousVolumes);
+    if (withVolumes.length > 0) inputs.__withAnonymousVolumes = withVolumes;
+    if (this.keepsServices) inputs.__isRollback = true;
+    else inputs.__workers = findWorkers(this.change.next);
 
     const outputs = ["webImage", "otherImages", "done", "__effects"];
     const declared = new ServiceGroup("ComposeServices", name, inputs, {
       parent: this,
       dependsOn: [this.project, ...dependsOn],
       outputs,
-      // A rollback must neither run migrations again nor change other services. Only the list of routed services may change.
-      ignoreChanges: isRollback ? [...Object.keys(fromFile), ...outputs, "__restarts"] : [],
+      // In a rollback, only the list of routed services may change.
+      ignoreChanges: this.keepsServices ? [...Object.keys(fromFile), ...outputs, "__restarts"] : [],
     });
     this.effects.push(declared.__effects);
     return declared;
@@ -200,4 +266,8 @@ class ServiceGroup extends LabResource<ComposeServicesInputs> {
   declare readonly __effects: pulumi.Output<Effects | undefined>;
   /** Undefined in older states. */
   declare readonly done: pulumi.Output<string | undefined>;
+}
+
+class ComposeRelease extends LabResource<ComposeReleaseInputs> {
+  declare readonly workerImages: pulumi.Output<Record<string, string>>;
 }

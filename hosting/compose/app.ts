@@ -14,6 +14,7 @@ import {
   type Replaced,
 } from "../frontProxy/detect";
 import { readCompose, readVariables, type ComposeFile } from "./read";
+import { findDatabaseFolder } from "./sharedData";
 import { chooseWebService, findWebPort, isTcp, isTls, listOtherPorts } from "./webService";
 
 // The lab's plan passes these fields on without reading them.
@@ -252,13 +253,3 @@ function readSecretVariables(
   }
   return { secretValues, missing };
 }
-
-/** Folders in which databases keep their files. */
-const DATABASE_FOLDER =
-  /^\/(var\/lib\/(mysql|postgresql|mongodb|neo4j|cassandra|elasticsearch)|data\/db|bitnami\/(mysql|mariadb|postgresql|mongodb))(\/|$)/;
-
-/** The database folder that a service mounts writable, if any. Several containers would corrupt it. */
-export const findDatabaseFolder = ({ services }: ComposeModel, name: string): string | undefined =>
-  services[name].volumes?.find(
-    ({ target, read_only }) => !read_only && DATABASE_FOLDER.test(`${target}/`),
-  )?.target;

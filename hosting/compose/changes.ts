@@ -55,6 +55,23 @@ export const isServiceChanged = (name: string, last: Replaceable, news: Replacea
   !isDeepStrictEqual(listNetworksOf(last, name), listNetworksOf(news, name)) ||
   !hasSameSettings(last.services[name], news.services[name]);
 
+/** The dependencies with `restart: true`. */
+const listRestarting = ({ depends_on = {} }: Service = {}) =>
+  Object.keys(depends_on).filter((name) => depends_on[name].restart);
+
+/** The dependencies that restart a service in this update, because Compose replaces or starts them. */
+export function listRestartCauses(
+  service: Service | undefined,
+  news: Replaceable,
+  last?: Replaceable,
+) {
+  if (last === undefined) return [];
+  const repaired = [...(news.stopped ?? []), ...(news.outdated ?? [])];
+  return listRestarting(service).filter(
+    (name) => repaired.includes(name) || isServiceChanged(name, last, news),
+  );
+}
+
 /**
  * Counts how often Compose has replaced or started each dependency that has `restart: true` in the `depends_on` of a
  * service on nodes. A higher count restarts the nodes. Without a change, the counts stay the same.
@@ -66,14 +83,11 @@ export function countRestarts(
   news: Replaceable,
   last?: Replaceable,
 ): Restarts {
-  const isReplaced = (name: string) =>
-    last !== undefined &&
-    ([news.stopped, news.outdated].some((names) => names?.includes(name)) ||
-      isServiceChanged(name, last, news));
-  const needs = nodeServices.flatMap((service) => Object.entries(service?.depends_on ?? {}));
-  const restarting = needs.filter(([name, { restart }]) => restart && name in news.services);
-  const counts = [...new Set(restarting.map(([name]) => name))]
-    .map((name) => [name, (last?.__restarts?.[name] ?? 0) + Number(isReplaced(name))] as const)
+  const causes = nodeServices.flatMap((service) => listRestartCauses(service, news, last));
+  const counts = nodeServices
+    .flatMap((service) => listRestarting(service))
+    .filter((name) => name in news.services)
+    .map((name) => [name, (last?.__restarts?.[name] ?? 0) + Number(causes.includes(name))] as const)
     .filter(([, count]) => count > 0);
   return Object.fromEntries(counts);
 }

@@ -2,13 +2,17 @@
 import { formatList } from "../../lib/text/formatList";
 import { isUnknown } from "../../plugins/resourceType";
 import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../summary/effects";
+import type { Removal } from "../release/order";
+import type { Workers } from "../release/workers";
 import { isServiceChanged, type Replaceable } from "./changes";
 import { mapValues, omit, type ComposeModel, type Service } from "./model";
 import { isScratch, listSharedMounts } from "./sharedData";
+import { isDataStore } from "./webService";
 
 /** One of the two parts of a project; see split.ts. */
 export interface ProjectPart extends Replaceable, Pick<ComposeModel, "volumes"> {
   __folder: string;
+  __withAnonymousVolumes?: string[];
 }
 
 export interface PartChange {
@@ -18,13 +22,14 @@ export interface PartChange {
   /** The services that run as nodes, before and after the update. */
   onNodes: { last: string[]; next: string[] };
   /** The services that are no longer in the compose file. */
-  removed: string[];
+  removed: Removal[];
+  workers: Workers;
   /** The services that exit when they have done their work. No request waits for them. */
   jobs: string[];
 }
 
 export function listServiceEffects(change: PartChange): Effects {
-  const { last, next, onNodes, removed, jobs } = change;
+  const { last, next, onNodes, removed, jobs, workers } = change;
   const effects = noEffects();
   const added: string[] = [];
   const replaced: string[] = [];
@@ -41,17 +46,46 @@ export function listServiceEffects(change: PartChange): Effects {
     if (names.length > 0) effects.actions.push(`${verb} the ${noun} ${formatList(names)}.`);
   };
   addAction("Adds", added);
-  addAction("Removes", removed);
+  addAction(
+    "Removes",
+    removed.map(({ name }) => name),
+  );
   addAction("Starts", started);
   addAction("Replaces", replaced);
   const needed = replaced.filter((name) => !jobs.includes(name));
   if (needed.length > 0) {
     effects.interruptions.push(`requests that need ${formatList(needed)} can fail meanwhile`);
   }
+  for (const { name, conflict } of removed) {
+    if (conflict) {
+      effects.interruptions.push(
+        `${name} goes before the rollout, because ${conflict}; requests that need ${name} fail until the new version serves`,
+      );
+    } else {
+      effects.notes.push(`${name} stays until the new version serves.`);
+    }
+  }
+  const replacedWorkers = formatList(replaced.filter((name) => name in workers));
+  if (replacedWorkers && onNodes.next.length > 0) {
+    effects.notes.push(
+      `The update replaces ${replacedWorkers} before the nodes, and undoes that if they reject the release.`,
+    );
+  } else if (replacedWorkers) {
+    effects.notes.push(
+      `Because of depends_on, a new image stops ${replacedWorkers} until the nodes have it.`,
+    );
+  }
   if (replaced.some((name) => isUnknown(next.images[name]))) effects.notes.push(DEPENDS_ON_IMAGE);
   if (last) effects.risks.push(...listDataRisks(last, change));
   return effects;
 }
+
+/** @param workers the ones that a rollback replaces */
+export const listRollbackEffects = (workers: string[]): Effects => ({
+  ...noEffects(),
+  actions: [`Rolls back ${formatList(workers)}.`],
+  interruptions: [`requests that need ${formatList(workers)} can fail meanwhile`],
+});
 
 function getsNewContainer(name: string, last: ProjectPart, next: ProjectPart): boolean {
   // Compose does not compare these keys.
@@ -65,28 +99,48 @@ function getsNewContainer(name: string, last: ProjectPart, next: ProjectPart): b
   return isOutdated || isServiceChanged(name, withComparedKeys(last), withComparedKeys(next));
 }
 
-function listDataRisks(last: ProjectPart, { next, onNodes, removed }: PartChange): string[] {
+function listDataRisks(last: ProjectPart, change: PartChange): string[] {
+  const { next, onNodes, removed, jobs, workers } = change;
   const risks: string[] = [];
   // If the project's folder has moved, its bind mounts have moved with it.
   const hasMoved = last.__folder !== next.__folder;
   for (const [name, before] of Object.entries(last.services)) {
     const after = next.services[name] as Service | undefined;
     // The service has moved to the other part of the project.
-    if (!after && !removed.includes(name)) continue;
+    if (!after && !removed.some((removal) => removal.name === name)) continue;
     const mounts = after ? listDataMounts(after, next) : [];
+    const kept: string[] = [];
     for (const { source, target, isBind } of listDataMounts(before, last)) {
-      const isKept = mounts.some((mount) => mount.source === source && mount.target === target);
-      if (!isKept && !(isBind && hasMoved)) {
+      if (mounts.some((mount) => mount.source === source && mount.target === target)) {
+        kept.push(source!);
+      } else if (!(isBind && hasMoved)) {
         const place = isBind ? source : `the volume ${source}`;
         risks.push(`${name} no longer has ${place} at ${target}; the data is not deleted`);
-      } else if (isKept && !onNodes.next.includes(name) && before.image !== after!.image) {
-        risks.push(
-          `another image of ${name} opens the data in ${source}, which no rollback undoes`,
-        );
       }
+    }
+
+    // The application's own code changes with every release.
+    if (!after || onNodes.next.includes(name) || name in workers || jobs.includes(name)) continue;
+    const getsNewImage =
+      before.image !== after.image ||
+      last.images[name] !== next.images[name] ||
+      next.outdated?.includes(name);
+    if (!getsNewImage) continue;
+    if (hasAnonymousVolume(name, next)) kept.push("its anonymous volume");
+    for (const place of kept) {
+      risks.push(`another image of ${name} opens the data in ${place}, which no rollback undoes`);
     }
   }
   return risks;
+}
+
+/** A review has no container that shows a `VOLUME`, but most images of data stores have one. */
+function hasAnonymousVolume(name: string, part: ProjectPart): boolean {
+  const service = part.services[name];
+  const anonymous = (service.volumes ?? []).filter(({ source }) => !source);
+  if (part.__withAnonymousVolumes?.includes(name)) return true;
+  if (listSharedMounts({ volumes: anonymous }).length > 0) return true;
+  return isDataStore(service) && listDataMounts(service, part).length === 0;
 }
 
 /** The named volumes and host paths in which a service keeps data. */

@@ -27,7 +27,10 @@ export interface Service extends Hooks {
   /** The TCP ports that the image exposes, which `init` reads from the engine or the Dockerfile. */
   imagePorts?: number[];
   tmpfs?: string[];
-  networks?: Record<string, { aliases?: string[]; ipv4_address?: string } | null>;
+  networks?: Record<
+    string,
+    { aliases?: string[]; ipv4_address?: string; ipv6_address?: string } | null
+  >;
   depends_on?: Record<string, { condition: string; required: boolean; restart?: boolean }>;
   labels?: Record<string, string>;
   links?: string[];

@@ -32,3 +32,13 @@ export const listWritable = ({ volumes = [] }: Service, model: Omit<ComposeModel
   volumes
     .filter(({ source, read_only }) => source && !read_only && !source.endsWith(".sock"))
     .map(({ type, source }) => (type === "volume" ? model.volumes![source!].name : source!));
+
+/** Folders in which databases keep their files. */
+const DATABASE_FOLDER =
+  /^\/(var\/lib\/(mysql|postgresql|mongodb|neo4j|cassandra|elasticsearch)|data\/db|bitnami\/(mysql|mariadb|postgresql|mongodb))(\/|$)/;
+
+/** The database folder that a service mounts writable, if any. Several containers would corrupt it. */
+export const findDatabaseFolder = ({ services }: ComposeModel, name: string): string | undefined =>
+  services[name].volumes?.find(
+    ({ target, read_only }) => !read_only && DATABASE_FOLDER.test(`${target}/`),
+  )?.target;

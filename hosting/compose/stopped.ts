@@ -23,7 +23,7 @@ export interface RecordedServices {
 
 type ContainerSummary = Pick<Docker.ContainerInfo, "Labels" | "State" | "Status">;
 
-const hasCompleted = ({ Status }: ContainerSummary) => Status.startsWith("Exited (0)");
+export const hasCompleted = ({ Status }: ContainerSummary) => Status.startsWith("Exited (0)");
 
 /** The services that exit when they have done their work, such as a migration. */
 export function listJobs({
@@ -81,7 +81,7 @@ export async function listCompletedServices(project: string): Promise<string[]> 
 /** The resources of Pulumi's state. */
 type Resources = { type: string; outputs?: object }[];
 
-const listOutputs = <T>(resources: Resources, type: string) =>
+export const listOutputs = <T>(resources: Resources, type: string) =>
   resources.filter((resource) => resource.type === type).map(({ outputs }) => outputs as T);
 
 /** The services that start before the nodes, and those that start after them. */
@@ -101,7 +101,7 @@ export function readRecordedServices(resources: Resources): RecordedServices | u
   };
 }
 
-/** See hosting/components/services.ts. */
+/** See hosting/resources/servicesInputs.ts. */
 interface RecordedPart {
   services: Services;
   __project: string;

@@ -173,3 +173,5 @@ const listTcp = ({ ports = [] }: Service): Port[] => ports.filter(isTcp);
 
 const listWebPorts = (service: Service) =>
   listTcp(service).filter(({ target }) => !NON_WEB_PORTS.has(target));
+
+export const isDataStore = (service: Service): boolean => DATA_STORE.test(baseOf(service));

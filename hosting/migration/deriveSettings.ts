@@ -1,8 +1,7 @@
 /** Derives settings from a compose file, so that visitors find the site at the same address after the migration. */
 import { relative } from "node:path";
-import { findDatabaseFolder } from "../compose/app";
 import type { ComposeModel, Port } from "../compose/model";
-import { listSharedMounts } from "../compose/sharedData";
+import { findDatabaseFolder, listSharedMounts } from "../compose/sharedData";
 import { countReplicas } from "../compose/stopped";
 import { readProxy } from "../frontProxy/detect";
 import {

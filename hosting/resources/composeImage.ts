@@ -23,6 +23,8 @@ export interface ComposeImageInputs extends Pick<Service, "build" | "platform"> 
   secrets?: ComposeModel["secrets"];
   /** Set if the state already has this image. A create then means that the user has asked for `--replace`. */
   __isRecorded?: true;
+  /** Set in a rollback, which leaves the image as it is, whatever the files say. */
+  __isFrozen?: true;
   __service: string;
   __project: string;
   __folder: string;
@@ -31,7 +33,8 @@ export interface ComposeImageInputs extends Pick<Service, "build" | "platform"> 
 const PARTS = ["build", "imageName", "platform", "bases", "files", "secrets"] as const;
 
 export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string }> = {
-  check(news) {
+  check(news, olds) {
+    if (news.__isFrozen) return { ...news, ...olds, __isFrozen: true };
     const { context, dockerfile = "Dockerfile", dockerfile_inline, ...build } = news.build!;
     const file = dockerfile_inline === undefined ? resolve(context, dockerfile) : "/dev/null";
     const extraContexts = Object.values(build.additional_contexts ?? {});
@@ -43,6 +46,7 @@ export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string
   },
 
   async diff(last, news, _id, { repoDigest: recordedId } = {}) {
+    if (news.__isFrozen) return {};
     // The image was removed, or the state belongs to another server.
     if (!(await readLocalImageId(news.imageName))) return { imageName: "update" };
     // With the containerd image store, another build with this name deletes the recorded image.
@@ -78,6 +82,7 @@ async function build(
   { log, signal }: Context,
   last?: ComposeImageInputs,
 ) {
+  if (inputs.__isFrozen) return { repoDigest: (await readLocalImageId(inputs.imageName)) ?? "" };
   const { __service: name, __project: project, __folder: folder, secrets } = inputs;
   const { build, imageName: image, platform } = inputs;
   const model = { name: project, services: { [name]: { build, image, platform } }, secrets };

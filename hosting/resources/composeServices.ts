@@ -8,7 +8,6 @@ import { listServiceEffects } from "../compose/effects";
 import { imageOf, mapValues, omit } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
-import { runCompose } from "../compose/run";
 import { listJobs } from "../compose/stopped";
 import { checkImageVolumes, recordVolumes, returnToCompose, trimRecord } from "./composeVolumes";
 import {
@@ -17,7 +16,8 @@ import {
   startsBeforeNodes,
   type ComposeServicesInputs,
 } from "./servicesInputs";
-import { listComposeServices, placeholderOf, startServices } from "./startServices";
+import { listComposeServices, removeServices, startServices } from "./startServices";
+import { WorkerUpdate } from "./workerUpdate";
 
 interface Outputs {
   /** Id of the web service's image, if Compose has pulled it; otherwise empty. */
@@ -61,11 +61,12 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     const changes = diffFile(last, news);
     if (news.stopped) changes.stopped = "add";
     if (news.outdated) changes.outdated = "add";
-    if (listRemoved(last, news).length > 0) changes.services = "update";
+    if (news.__removals) changes.__removals = "add";
+    if (news.__isRetry) changes.__isRetry = "add";
     return changes;
   },
 
-  bookkeeping: { inputs: ["images"], action: "use the new images" },
+  bookkeeping: { inputs: ["images"], action: "prepare the services for this version" },
 
   begin(news, { log, preview }, last) {
     const networkWarnings = last ? listNetworkWarnings(last, news) : [];
@@ -75,10 +76,14 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     return known;
   },
 
-  apply(news, context, last) {
-    if (news.__selected) return updateUnattended(news, news.__selected, last, context);
-    if (last === undefined) return startAll(news, undefined, context);
-    return update(news, last, context);
+  async apply(news, context, last) {
+    const { __change: change, __folder: folder, __isRetry: isRetry = false } = news;
+    const workers = change && (await WorkerUpdate.begin(change, folder, isRetry, context));
+    const outputs = news.__selected
+      ? await updateUnattended(news, news.__selected, last, context)
+      : await update(news, last, context);
+    await workers?.stopDependents(context);
+    return outputs;
   },
 
   /** If the state belongs to another server, the networks are missing too, and the services count as new. */
@@ -103,39 +108,44 @@ async function startAll(
   last: State | undefined,
   context: Context,
 ): Promise<Outputs> {
-  await startServices(news, last, { services: listComposeServices(news), args: [] }, context);
+  await startServices(news, last, { options: [] }, context);
   return readOutputs(news);
 }
 
 async function update(
   news: ComposeServicesInputs,
-  last: State,
+  last: State | undefined,
   context: Context,
 ): Promise<Outputs> {
+  if (last === undefined) return startAll(news, last, context);
   const warnings = startsBeforeNodes(news) ? listVolumeWarnings(last.volumes, news.volumes) : [];
   for (const message of warnings) context.log("warning", message);
 
-  const removed = listRemoved(last, news);
-  if (removed.length > 0) {
-    const run = { project: news.__project, folder: news.__folder, signal: context.signal };
-    await runCompose(run, "rm", "--stop", "--force", ...removed);
-  }
+  const run = { project: news.__project, folder: news.__folder, signal: context.signal };
+  const inTheWay = (news.__removals ?? []).filter(({ conflict }) => conflict);
+  await removeServices(
+    run,
+    inTheWay.map(({ name }) => name),
+  );
 
+  if (news.__isRollback) return updateInRollback(news, last, context);
   if (news.outdated || hasChanged(last, news)) return startAll(news, last, context);
-  if (news.stopped) return restartStopped(news, news.stopped, last, context);
-  return { done: last.done, otherImages: last.otherImages, webImage: last.webImage };
+  // Without a list of services, Compose would also rerun the jobs that have completed.
+  await startServices(news, last, { names: news.stopped ?? [], options: ["--no-deps"] }, context);
+  return { done: randomUUID(), otherImages: last.otherImages, webImage: last.webImage };
 }
 
-/** Repairs a project whose file has not changed. The nodes keep their images. */
-async function restartStopped(
+/** Starts the stopped services, and those that have lost their route. */
+async function updateInRollback(
   news: ComposeServicesInputs,
-  stopped: string[],
   last: State,
   context: Context,
 ): Promise<Outputs> {
-  // Without a list of services, Compose would also rerun the jobs that have completed.
-  await startServices(news, last, { services: stopped, args: ["--no-deps", ...stopped] }, context);
-  return { done: randomUUID(), otherImages: last.otherImages, webImage: last.webImage };
+  const unrouted = listComposeServices(news).filter((name) => last.__others?.includes(name));
+  const names = [...(news.stopped ?? []), ...unrouted];
+  // A failed update may have given a database a newer image than the state records.
+  await startServices(news, last, { names, options: ["--no-deps", "--no-recreate"] }, context);
+  return readOutputs(news);
 }
 
 /** Starts only the selected services. A service that is not outdated keeps its nodes' image, even if the tag has moved. */
@@ -150,12 +160,9 @@ async function updateUnattended(
     throw new Error("the compose file has changes that are not deployed; run: npx pulumi up");
   }
   const { __others: others = [], __web: web, outdated = [] } = news;
-  const runsOnNodes = (name: string) => name === web || others.includes(name);
-  const services = selected.filter((name) => !runsOnNodes(name));
-  const placeholders = selected.filter(runsOnNodes).map(placeholderOf);
   // With `pull_policy: always`, Compose would pull an image that the nodes have already refused.
-  const args = ["--no-deps", "--pull=never", ...services, ...placeholders];
-  await startServices(news, last, { services, args }, context);
+  const options = ["--no-deps", "--pull=never"];
+  await startServices(news, last, { names: selected, options }, context);
 
   const outputs = await readOutputs(news);
   if (!outdated.includes(web)) outputs.webImage = last.webImage;
@@ -216,15 +223,11 @@ function predictEffects(next: ComposeServicesInputs, last?: ComposeServicesInput
     last,
     next,
     onNodes: { last: last ? listNodeServices(last) : [], next: listNodeServices(next) },
-    // Both parts remove the same services, so only one of them reports that.
-    removed: last && startsBeforeNodes(next) ? listRemoved(last, next) : [],
+    removed: next.__removals ?? [],
+    workers: next.__workers ?? {},
     jobs: listJobs(next),
   });
 }
-
-/** The services that are no longer in the file, from both parts: the other part cannot remove its own last service. */
-const listRemoved = (last: ComposeServicesInputs, news: ComposeServicesInputs) =>
-  last.__all.filter((name) => !news.__all.includes(name));
 
 /** Warns about the services that a changed network restarts, because the diff shows only the network. */
 function listNetworkWarnings(last: ComposeServicesInputs, news: ComposeServicesInputs): string[] {

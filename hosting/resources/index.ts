@@ -3,6 +3,7 @@ import { composeImage } from "./composeImage";
 import { composeNode } from "./composeNode";
 import { composeProject } from "./composeProject";
 import { composeRelay } from "./composeRelay";
+import { composeRelease } from "./composeRelease";
 import { composeServices } from "./composeServices";
 import { sharedProxyResource } from "./sharedProxy";
 import { siteImage } from "./siteImage";
@@ -12,6 +13,7 @@ export const HOSTING_RESOURCES = {
   "lab:index:ComposeNode": composeNode,
   "lab:index:ComposeProject": composeProject,
   "lab:index:ComposeRelay": composeRelay,
+  "lab:index:ComposeRelease": composeRelease,
   "lab:index:ComposeServices": composeServices,
   "lab:index:Entrance": sharedProxyResource,
   // Only older states have this resource.

@@ -1,13 +1,16 @@
 /** The inputs of `ComposeServices`, which runs one part of a project: the services before the nodes, or those after them. */
 import type { Restarts } from "../compose/changes";
 import type { ComposeModel } from "../compose/model";
+import type { Removal } from "../release/order";
+import type { ProjectChange } from "../release/project";
+import type { Workers } from "../release/workers";
 import type { VolumeInputs } from "./composeVolumes";
 
 /** See hosting/components/services.ts. Pulumi does not show properties that begin with two underscores. */
 export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, VolumeInputs {
   /** Services that have to be restarted; absent if there are none. */
   stopped?: string[];
-  /** Services for which the engine has a newer image; absent if there are none. */
+  /** Services whose containers do not have the declared image; absent if there are none. */
   outdated?: string[];
   /** In an unattended update, the only services that Compose may start or recreate; see lib/plan/unattended.ts. */
   __selected?: string[];
@@ -26,6 +29,17 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   __otherImages?: Record<string, string | undefined>;
   /** The balancer's container, if these services start after it. The nodes have to serve after each change. */
   __balancer?: string;
+  /** The workers of both parts. Absent in a rollback, which restores them after the nodes. */
+  __workers?: Workers;
+  /** The whole project; secret. Only the part before the nodes has it, and not in a rollback. */
+  __change?: ProjectChange;
+  /** The services of both parts that are no longer in the file; absent if there are none. */
+  __removals?: Removal[];
+  /** Set if the last update has failed after this part. */
+  __isRetry?: true;
+  __isRollback?: true;
+  /** The services whose containers have data in an anonymous volume; absent if there are none. */
+  __withAnonymousVolumes?: string[];
 }
 
 /** The services of this part that nodes run. */

@@ -9,13 +9,17 @@ import { suffixOf } from "../../lib/settings/nodeName";
 import type { Context } from "../../plugins/resourceType";
 import { awaitServing } from "../../rollout/balancer";
 import { listNodes } from "../compose/anonymousVolumes";
+import { listRestartCauses } from "../compose/changes";
 import { nodeOf, serviceOf } from "../compose/containers";
 import { limitLogs } from "../compose/logLimit";
 import { imageOf, omit, type ComposeModel } from "../compose/model";
 import { listChangedNetworks } from "../compose/networks";
-import { runCompose } from "../compose/run";
+import { readLocalImageId } from "../compose/outdated";
+import { runCompose, type ComposeRun } from "../compose/run";
 import { withoutContainers } from "../compose/split";
 import { listContainers } from "../compose/stopped";
+import { listAfterJobs } from "../release/order";
+import { isActive, listReplicas } from "../release/workers";
 import { recreateDetached, replaceNetworks } from "./composeNetworks";
 import {
   checkImageVolumes,
@@ -23,14 +27,14 @@ import {
   restoreVolumes,
   returnToCompose,
 } from "./composeVolumes";
+import { addOldNames } from "./oldNames";
 import { listNodeServices, startsBeforeNodes, type ComposeServicesInputs } from "./servicesInputs";
 
-/** What one run of `docker compose up` starts. */
+/** What `docker compose up` starts. */
 export interface Selection {
-  /** The services that get containers. */
-  services: string[];
-  /** The arguments that limit Compose to the selection. */
-  args: string[];
+  /** By default all services of the part. For a service with nodes, Compose only waits for its dependencies. */
+  names?: string[];
+  options: string[];
 }
 
 /** The services of this part that Compose runs itself. */
@@ -38,7 +42,7 @@ export const listComposeServices = (inputs: ComposeServicesInputs) =>
   Object.keys(omit(inputs.services, ...listNodeServices(inputs)));
 
 /** A placeholder needs another name than its service, or Compose would stop the containers of the user's `docker compose up`. */
-export const placeholderOf = (service: string) => `${service}-nodes`;
+const placeholderOf = (service: string) => `${service}-nodes`;
 
 /**
  * Starts the selected services and waits until the nodes may start.
@@ -52,6 +56,9 @@ export async function startServices(
   context: Context,
 ): Promise<void> {
   const { __project: project, __folder: folder, services } = inputs;
+  const { names = Object.keys(services), options } = selection;
+  if (names.length === 0) return;
+  const started = names.filter((name) => listComposeServices(inputs).includes(name));
   const { log, signal } = context;
   const model = await buildModel(inputs, last);
   const onProgress = (line: string) => log("info", line, true);
@@ -63,7 +70,8 @@ export async function startServices(
     await returnToCompose(inputs, name);
     await removeServiceNodes(project, name);
   }
-  await restoreVolumes(inputs, selection.services);
+  await restoreVolumes(inputs, started);
+  await tagWorkerImages(inputs);
 
   try {
     const changed = last ? listChangedNetworks(last, inputs) : [];
@@ -72,17 +80,63 @@ export async function startServices(
     // Compose itself recreates a service whose networks have changed, and does so only once it has all images.
     const hasSameNetworks = (name: string) =>
       isDeepStrictEqual(services[name].networks, (last?.services[name] ?? services[name]).networks);
-    await recreateDetached(run, selection.services.filter(hasSameNetworks));
-    await runCompose(run, "up", "--detach", "--no-build", ...selection.args);
+    await recreateDetached(run, started.filter(hasSameNetworks));
+
+    const up = ["up", "--detach", "--no-build", ...options];
+    const toComposeName = (name: string) => (started.includes(name) ? name : placeholderOf(name));
+    const later = await findAfterJobs(inputs, names);
+    const first = names.filter((name) => !later.includes(name)).map(toComposeName);
+    const waiting = later.map(toComposeName);
+    const firstRun = { ...run, model: withPlaceholders(model, waiting) };
+    await runCompose(firstRun, ...up, ...first, ...waiting.map(placeholderOf));
+    if (later.length > 0) {
+      // Compose sees no reason for `depends_on` with `restart`, because the first run has replaced the dependency.
+      const restarted = later.filter(
+        (name) =>
+          started.includes(name) && listRestartCauses(services[name], inputs, last).length > 0,
+      );
+      if (restarted.length > 0) await runCompose(run, "stop", ...restarted);
+      await runCompose(run, ...up, "--no-deps", ...waiting);
+    }
   } catch (error) {
     throw new Error(await appendContainerLogs(error as Error, project), { cause: error });
   } finally {
     await recordVolumes(inputs, listComposeServices(inputs));
+    if (inputs.__change) await addOldNames(inputs.__change);
   }
 
   // Compose may have just pulled an image of the nodes.
   await checkImageVolumes(inputs);
   if (inputs.__balancer) await awaitServing(inputs.__balancer, context);
+}
+
+async function findAfterJobs(inputs: ComposeServicesInputs, names: string[]): Promise<string[]> {
+  const { __project: project, __workers: workers = {} } = inputs;
+  const containers = (await listContainers(project)).filter(isActive);
+  const running = containers.flatMap((container) => serviceOf(container, project) ?? []);
+  return listAfterJobs(inputs, workers, running).filter((name) => names.includes(name));
+}
+
+/** Adds a placeholder for each of these services, for which Compose pulls the image and waits for the other services. */
+function withPlaceholders(model: ComposeModel, names: string[]): ComposeModel {
+  const services = { ...model.services };
+  for (const name of names) {
+    const service = services[name];
+    const image = imageOf(model, name, service);
+    const depends_on = omit(service.depends_on ?? {}, ...names);
+    services[placeholderOf(name)] = withoutContainers({ ...service, image, depends_on });
+  }
+  return { ...model, services };
+}
+
+/** Compose finds an image by its name, which `docker compose build` may have given to other code than that of the nodes. */
+async function tagWorkerImages(inputs: ComposeServicesInputs): Promise<void> {
+  const { __project: project, __workers: workers = {}, images, services } = inputs;
+  for (const [name, id] of Object.entries(images)) {
+    if (!(name in workers)) continue;
+    const repo = imageOf({ name: project }, name, services[name]);
+    if ((await readLocalImageId(repo)) !== id) await connectDocker().getImage(id).tag({ repo });
+  }
 }
 
 /** The model for Compose. A service that nodes run is a placeholder without containers. */
@@ -105,7 +159,15 @@ async function buildModel(
   return { name: project, services, networks, volumes, secrets, configs, ...others };
 }
 
-/** Removes the nodes of a service that returns to Compose, to release the service's host ports and any lock on its data. */
+/** Removes the containers of services that are no longer in the compose file, but no data. */
+export async function removeServices(run: ComposeRun, names: string[]): Promise<void> {
+  const containers = await listContainers(run.project);
+  const existing = names.filter((name) => listReplicas(containers, run.project, name).length > 0);
+  if (existing.length > 0) await runCompose(run, "rm", "--stop", "--force", ...existing);
+  for (const name of names) await removeServiceNodes(run.project, name);
+}
+
+/** Removes the nodes of a service, to release the service's host ports and any lock on its data. */
 async function removeServiceNodes(project: string, service: string): Promise<void> {
   const nodes = (await listNodes(project)).filter((node) => {
     const name = nodeOf(node, project) ?? "";

@@ -16,15 +16,21 @@ export const listWritableMounts = ({ Labels, Mounts }: Container): string[] =>
     )
     .filter((source) => !source.endsWith(".sock"));
 
+export const listBindMounts = ({ Labels, Mounts }: Container) =>
+  Mounts.filter(({ Type }) => Type === "bind").map(({ Destination, Source }) => ({
+    source: findDesktopSource(Destination, Labels) ?? toHostPath(Source),
+    target: Destination,
+  }));
+
 /**
  * Finds a path that a container mounts from its project folder, if that folder was moved or removed. Docker would start
  * the container with an empty folder in its place.
  */
-export function findLostMount({ Labels, Mounts }: Container): string | undefined {
-  const folder = Labels["com.docker.compose.project.working_dir"];
+export function findLostMount(container: Container): string | undefined {
+  const folder = container.Labels["com.docker.compose.project.working_dir"];
   if (!folder || existsSync(folder)) return undefined;
-  return Mounts.filter(({ Type }) => Type === "bind")
-    .map(({ Destination, Source }) => findDesktopSource(Destination, Labels) ?? toHostPath(Source))
+  return listBindMounts(container)
+    .map(({ source }) => source)
     .find((path) => `${path}/`.startsWith(`${folder}/`));
 }
 

@@ -27,13 +27,16 @@ export interface Version {
   health: HealthCheck;
   /** The versions of the services in `routes`; absent if there are none. */
   services?: Record<string, Version>;
+  /** The images of the other services that run the application's code; absent in older versions. */
+  workers?: ImagesByService;
 }
 
 /** Images by service name. The web service has the empty name. */
 export type ImagesByService = Record<string, string>;
 
-export const imagesOf = ({ image, services = {} }: Version): ImagesByService => ({
+export const imagesOf = ({ image, services = {}, workers }: Version): ImagesByService => ({
   "": image,
+  ...workers,
   ...Object.fromEntries(Object.entries(services).map(([name, version]) => [name, version.image])),
 });
 

@@ -6,6 +6,7 @@ import Sequencer from "@jest/test-sequencer";
  * Swarm are far apart, because they have to wait for each other.
  */
 const FIRST = [
+  "wholeRelease",
   "docs",
   "swarm",
   "rollout",
@@ -18,6 +19,8 @@ const FIRST = [
   "userApp",
   "userProgram",
   "swarmFaults",
+  "releaseFaults",
+  "releaseLosses",
   "recipes",
   "reviewTruth",
   "realApps",

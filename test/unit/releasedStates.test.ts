@@ -1,4 +1,5 @@
 /** The states that each release has stored; see test/states/record.ts. */
+import { readDeployedProject } from "../../hosting/release/record";
 import { composeServices } from "../../hosting/resources/composeServices";
 import type { ComposeServicesInputs } from "../../hosting/resources/servicesInputs";
 import { readHostingState } from "../../hosting/state";
@@ -64,6 +65,11 @@ test.each(SHOPS)("the provider compares the converted services of %s", async (na
   const last = upgradeInputs(type, inputs!) as ComposeServicesInputs;
   expect(last).toMatchObject(inputs!);
   expect(await composeServices.diff!(last, last)).toEqual({});
-  const withoutStore = { ...last, __all: ["web", "worker"] };
-  expect(await composeServices.diff!(last, withoutStore)).toEqual({ services: "update" });
+});
+
+test.each(SHOPS)("the services of %s count as its last release", (name) => {
+  const { isUnfinished, names, released } = readDeployedProject(open(name), "e2e-state-shop")!;
+  expect(names.sort()).toEqual(["store", "web", "worker"]);
+  expect(released.images.web).toMatch(/^sha256:/);
+  expect(isUnfinished).toBe(false);
 });

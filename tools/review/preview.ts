@@ -2,10 +2,7 @@
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { listMounts } from "../../hosting/checks/mounts";
-import type { ComposeModel } from "../../hosting/compose/model";
 import { Interruption } from "../../lib/engine/spawnAsync";
-import { formatList } from "../../lib/text/formatList";
 import { runPulumi } from "../stack/runPulumi";
 import { completeCompose } from "./composeFiles";
 import { listLockFiles, providePackages, usePlugins, type Copy } from "./copy";
@@ -18,6 +15,7 @@ import {
   resolveVersion,
 } from "./git";
 import type { ChangedFile, GitVersion } from "./git";
+import { listMountNotes } from "./mounts";
 import type { Review, StackReview } from "./result";
 import { takeSettings } from "./settings";
 import { simulateDeployment, type PulumiRunner } from "./simulate";
@@ -131,12 +129,12 @@ class Workspace {
   /** Gives a stack the settings of the version in the copy. */
   private async configure(stack: string, copy: Copy, isNew: boolean) {
     const { app, unknown, values } = takeSettings(stack, copy);
-    const { model, supplied } = completeCompose(app, copy);
-    for (const name of supplied) unknown[`${name}, which is not in git`] = "";
+    const changed = this.changed.map(({ path }) => path);
+    const compose = completeCompose(app, copy, changed);
     const pulumi = this.connect(stack, copy);
     if (isNew) await pulumi("stack", "init", "--no-select");
     await pulumi("config", "set-all", "--json", JSON.stringify(values));
-    return { model, pulumi, unknown };
+    return { model: compose.model, pulumi, unknown: { ...unknown, ...compose.unknown } };
   }
 
   private connect(stack: string, { cwd }: Copy): PulumiRunner {
@@ -163,7 +161,8 @@ class Workspace {
     const { model, pulumi, unknown } = await this.configure(stack.name, copy, !base);
     const file = join(this.folder, `${stack.name}.head`);
     const text = await pulumi("preview", "--diff", "--suppress-progress", "--event-log", file);
-    const facts = readPreviewFacts(readEvents(file));
+    const events = readEvents(file);
+    const facts = readPreviewFacts(events);
     const withoutCopy = (line: string) =>
       line.replaceAll(copy.cwd, ".").replaceAll(copy.root, relative(copy.cwd, copy.root));
 
@@ -180,22 +179,9 @@ class Workspace {
       warnings: facts.warnings.filter((line) => !base?.warnings.includes(line)).map(withoutCopy),
       text: withoutCopy(text),
     };
-    const notes = model ? this.listMountNotes(model, copy) : [];
+    const notes = model
+      ? listMountNotes(model, events, { root: copy.root, changed: this.changed, stack: stack.name })
+      : [];
     return { ...stack, preview, notes, unexamined } satisfies StackReview;
-  }
-
-  /** Pulumi does not compare mounted files, but their containers see each change. */
-  private listMountNotes(model: ComposeModel, { root }: Copy): string[] {
-    const notes = new Set<string>();
-    for (const { name, path } of listMounts({ compose: { model } })) {
-      const mounted = this.changed
-        .map((file) => file.path)
-        .filter((file) => !relative(path, join(root, file)).startsWith(".."));
-      if (mounted.length === 0) continue;
-      notes.add(
-        `${name} mounts ${formatList(mounted)}. It sees the change as soon as the server has it, without a restart or a check.`,
-      );
-    }
-    return [...notes];
   }
 }

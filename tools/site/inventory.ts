@@ -3,6 +3,7 @@ import type Docker from "dockerode";
 import { addressOn } from "../../lib/engine/address";
 import { serviceOf } from "../../hosting/compose/containers";
 import { listStopped, type RecordedServices } from "../../hosting/compose/stopped";
+import { findMismatchedWorkers } from "../../hosting/release/record";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
 import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
@@ -69,6 +70,8 @@ export interface SiteInventory {
   web?: string;
   /** Names of the services that should be running, but are not. */
   stopped?: string[];
+  /** Names of the workers that run another release than their nodes. */
+  mismatched?: string[];
   /** The newer images that `update` does not deploy, because nodes have failed with them. */
   refused?: RefusedImage[];
   /** The log collector, if `centralLogs` is set. */
@@ -113,6 +116,7 @@ export async function inspectLab(
     web: recorded?.web,
     services: others,
     stopped,
+    mismatched: findMismatchedWorkers(state, containers),
     ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),
   };
   if (network.Driver !== "overlay") return lab;

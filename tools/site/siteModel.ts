@@ -164,6 +164,10 @@ function listProblems(
     const command = state === "paused" ? `docker unpause ${containerName}` : inspect;
     report(`${name} is unhealthy: ${status}.`, command);
   }
+  for (const name of lab.mismatched ?? []) {
+    const text = `${name} runs another version than the nodes, which is normal only during an update.`;
+    report(text, `npx pulumi up --stack ${stack}`);
+  }
   for (const image of lab.refused ?? []) report(formatRefused(image), commandToRetry(stack));
   return problems;
 }

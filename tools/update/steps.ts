@@ -6,6 +6,8 @@ export function isImageStep(step: PreviewStep): boolean {
   switch (step.type) {
     case "ComposeServices":
       return changesOnly(step, "outdated");
+    case "ComposeRelease":
+      return changesOnly(step);
     case "RollingStep":
       return changesOnly(step, "versions");
     case "ComposeNode":

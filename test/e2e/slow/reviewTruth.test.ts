@@ -1,5 +1,6 @@
 /** Compares what `review` and a plain preview say about ordinary changes with what the real update then does. */
-import { appendFileSync, cpSync, mkdirSync, writeFileSync } from "node:fs";
+import { execSync } from "node:child_process";
+import { appendFileSync, cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { applyPatch } from "diff";
 import { nameOf } from "../../../lib/engine/containerName";
@@ -16,6 +17,8 @@ interface Change {
   details?: string[];
   /** Set if the review makes its statement depend on a build, and the build yields the same image. */
   isSameImage?: true;
+  /** Checks further statements of the review after the update. */
+  verify?: (statement: string) => void;
 }
 
 const STACK = "e2e-truth";
@@ -74,6 +77,19 @@ const LAB_CHANGES: Record<string, Change> = {
   },
 };
 
+const ADD_CACHE: Change = {
+  make() {
+    lab.edit(COMPOSE, "# more", 'cache: { build: ./web, expose: ["8000"] }');
+    lab.edit(COMPOSE, "VERSION:", "CALLS: cache, VERSION:");
+  },
+  headline: "Replaces s1 and s2 in a rolling update. Adds the service cache. No interruption.",
+};
+
+function removeCache(): void {
+  lab.edit(COMPOSE, /cache: .*/, "# more");
+  lab.edit(COMPOSE, "CALLS: cache, ", "");
+}
+
 const COMPOSE_CHANGES: Record<string, Change> = {
   "a file of the application": {
     make: () => append("shop/web/app.mjs", "// A new version.\n"),
@@ -91,18 +107,25 @@ const COMPOSE_CHANGES: Record<string, Change> = {
     headline: ROLLING,
     details: ["Changed: web.environment."],
   },
-  "a new service": {
-    make: () =>
-      lab.edit(
-        COMPOSE,
-        "# more",
-        "cache: { image: debian:trixie-slim, command: [sleep, 1d], init: true }",
-      ),
-    headline: "Adds the service cache. No interruption.",
+  "a new service that the web service calls": ADD_CACHE,
+  "a removed service that the old version calls": {
+    make: removeCache,
+    headline: "Replaces s1 and s2 in a rolling update. Removes the service cache. No interruption.",
   },
-  "a removed service": {
-    make: () => lab.edit(COMPOSE, /cache: .*/, ""),
-    headline: "Removes the service cache. No interruption.",
+  "the same service again": ADD_CACHE,
+  "a new route": {
+    make: () => set("routes", '{"cache":"/cache"}'),
+    headline: `Adds cache.1 and ha-relay.cache. Stops ${STACK}-cache-1 once the nodes are healthy. Reloads HAProxy with a changed haproxy.cfg.`,
+    details: ["Interruption: calls to cache fail"],
+  },
+  "a removed service with a route": {
+    make() {
+      removeCache();
+      set("routes", "{}");
+    },
+    headline:
+      "Removes cache.1 and ha-relay.cache. Replaces s1 and s2 in a rolling update. Reloads HAProxy with a changed haproxy.cfg. " +
+      "Removes the service cache. No interruption.",
   },
   "the database's volume": {
     make: () => lab.edit(COMPOSE, "data:/data", "other:/data"),
@@ -110,9 +133,21 @@ const COMPOSE_CHANGES: Record<string, Change> = {
     details: [`Data at risk: db no longer has the volume ${STACK}_data at /data`],
   },
   "a mounted file": {
-    make: () => append("shop/db.conf", "more\n"),
+    make() {
+      // An edit in place would reach the container before the merge.
+      rmSync(join(lab.folder, "shop/db.conf"));
+      append("shop/db.conf", "more\n");
+    },
     headline: "Changes mounted files.",
-    details: ["db mounts shop/db.conf."],
+    details: ["db mounts shop/db.conf.", "keeps the old content"],
+    verify(statement) {
+      const run = (command: string) =>
+        execSync(command, { cwd: join(lab.folder, "shop"), encoding: "utf8" });
+      const read = `docker exec ${STACK}-db-1 cat /etc/db.conf`;
+      expect(run(read)).toBe("");
+      run(/until you run: (.*)/.exec(statement)![1]);
+      expect(run(read)).toBe("more\n");
+    },
   },
   "one node with a volume": {
     make() {
@@ -148,11 +183,11 @@ function parseHeadline(headline: string) {
   const findNames = (verb: string) =>
     [
       ...headline.matchAll(
-        new RegExp(`${verb} (?:the services? )?(.+?)(?:\\.| in a |, and then)`, "g"),
+        new RegExp(`${verb} (?:the services? )?(.+?)(?:\\.(?: |$)| in a |, and then)`, "g"),
       ),
     ]
       .flatMap(([, names]) => names.split(/, | and /))
-      .filter((name) => name !== "no container")
+      .filter((name) => name !== "no container" && !name.includes(" once "))
       .sort();
   return {
     added: findNames("Adds"),
@@ -162,11 +197,13 @@ function parseHeadline(headline: string) {
 }
 
 async function expectTrueReview(
-  { details = [], headline, isSameImage, make }: Change,
+  { details = [], headline, isSameImage, make, verify }: Change,
   postStatus: number,
 ) {
   make();
   commitAll(lab.folder);
+  runGit(lab.folder, "reset", "--hard", "HEAD^");
+  runGit(lab.folder, "merge", "ORIG_HEAD");
   const { code, markdown } = await runReview(lab.folder, ["HEAD^", "--stack", STACK]);
   expect(readHeadlines(markdown)).toEqual({ [STACK]: headline });
   expect(code).toBe(headline === "No change." ? 0 : 1);
@@ -190,6 +227,7 @@ async function expectTrueReview(
   expect(compareContainers(containers, await readContainers())).toEqual(stated);
   const [, diff = ""] = /^haproxy\.cfg:\n\n```diff\n([^]*?\n)```$/m.exec(markdown) ?? [];
   expect(applyPatch(config, diff)).toBe(await configOnDisk(lab));
+  verify?.(statement);
 }
 
 async function deploy(): Promise<void> {

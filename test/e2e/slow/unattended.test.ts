@@ -74,6 +74,7 @@ function writeComposeFile(storeDigest: string, workerEnvironment = {}): void {
     },
     api: { image: nameOf("shop:api"), pull_policy: "always", command, expose: ["8000"] },
     migrate: { image: nameOf("shop:web"), command: ["sh", "-c", 'test -z "$$BAD_MIGRATION"'] },
+    tasks: { image: nameOf("shop:web"), command: forever },
     store: { image: `${nameOf("store:1")}@${storeDigest}`, command: forever },
     worker: { image: nameOf("worker"), command: forever, environment: workerEnvironment },
   };
@@ -140,7 +141,7 @@ test("a new image is held back while there are undeployed changes, and deployed 
   const replaced = await listTouched(async () => {
     output = await update();
   });
-  expect(replaced).toEqual(["migrate-1", "s1", "s2"]);
+  expect(replaced).toEqual(["migrate-1", "s1", "s2", "tasks-1"]);
   expect(output).toContain("worker is stopped");
   expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
   expect(await read()).toBe("web2");
@@ -189,6 +190,7 @@ test("two bad images of one repository are tried once, and reported until fixed 
   });
   expect(touched).toEqual([]);
   expect([await read(), await read("/api")]).toEqual(["web2", "api1"]);
+  expect((await inspect("tasks")).Config.Env).toContain("VERSION=web2");
   expect(await lab.run("status")).toEqual({
     code: 1,
     output: expect.stringMatching(both) as string,
@@ -201,6 +203,7 @@ test("two bad images of one repository are tried once, and reported until fixed 
   push("shop:api", "api3");
   expect(await update()).not.toContain("is refused");
   expect([await read(), await read("/api")]).toEqual(["web5", "api3"]);
+  expect((await inspect("tasks")).Config.Env).toContain("VERSION=web5");
   expect(await listMarks(site)).toEqual([]);
   for (const id of refused) expect(await readLocalImageId(id!)).toBeUndefined();
   await lab.succeed("preview", "--expect-no-changes", "--stack", STACK);

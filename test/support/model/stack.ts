@@ -62,6 +62,7 @@ const buildContext = (resource: Resource & { id?: string }): Context => ({
   signal: new AbortController().signal,
   log: () => undefined,
   onExit: () => () => undefined,
+  onFailure: () => () => undefined,
 });
 
 /** `pulumi refresh`, for the containers. */

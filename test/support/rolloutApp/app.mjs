@@ -1,5 +1,6 @@
 // The application of the rollout tests. It exits at once on SIGTERM, so only draining can save its open requests.
 import { Buffer } from "node:buffer";
+import { once } from "node:events";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import http from "node:http";
@@ -9,7 +10,7 @@ import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import { URL } from "node:url";
 
-const { FAULT, HOME_MS = "0", START_MS = "0", VERSION } = process.env;
+const { CALLS, FAULT, HOME_MS = "0", START_MS = "0", VERSION } = process.env;
 const RESPONSE_MS = 20;
 
 let isStopping = false;
@@ -43,12 +44,18 @@ async function waitWhileHeld(what) {
   while ((await readHeld()) === what) await delay(100);
 }
 
+async function callService() {
+  const [response] = await once(http.get(`http://${CALLS}:8000/`, { agent: false }), "response");
+  return response.resume().statusCode;
+}
+
 /** When the health checks arrived. */
 const checkTimes = [];
 
 const PAGES = {
   async "/"(response) {
     await delay(Number(HOME_MS));
+    if (CALLS) response.statusCode = await callService().catch(() => 500);
     response.end(VERSION);
   },
   [`/${VERSION}.js`]: (response) => response.end(),

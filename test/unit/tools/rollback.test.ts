@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { RecordedResource } from "../../../lib/plan/stackState";
 import { confirm } from "../../../tools/cli/command";
 import rollback from "../../../tools/rollback";
+import { inspectLab, type SiteInventory } from "../../../tools/site/inventory";
 import { runPulumi } from "../../../tools/stack/runPulumi";
 import { Stack } from "../../../tools/stack/stack";
 import { createContextFor } from "../../support/commandContext";
@@ -23,6 +24,13 @@ jest.mock("../../../tools/cli/command", () => ({
   confirm: jest.fn(),
 }));
 jest.mock("../../../tools/stack/runPulumi", () => ({ runPulumi: jest.fn() }));
+jest.mock("../../../tools/site/inventory", () => ({
+  ...jest.requireActual<object>("../../../tools/site/inventory"),
+  inspectLab: jest.fn(),
+}));
+jest.mock("../../../lib/engine/connect", () => ({
+  connectDocker: () => ({ getImage: () => ({ inspect: async () => undefined }) }),
+}));
 /** The images that exist after the last update, and the versions that have served. */
 let mockResources: Partial<RecordedResource>[];
 const stack = Object.assign(new Stack("dev"), {
@@ -33,84 +41,91 @@ const releaseResource = (outputs: object) => ({ type: "lab:index:Release", outpu
 
 const readSettings = () => readFileSync(file, "utf8");
 
+const id = (version: number) => `sha256:${String(version).repeat(12)}`;
+
+/** @param nodes the version of each node */
+function setRunning(nodes: Record<string, number>, worker?: number): void {
+  const toContainer = ([name, version]: [string, number]) => {
+    return {
+      name,
+      image: id(version).slice(7),
+      role: "backend",
+      origin: "pulumi",
+      state: "running",
+    };
+  };
+  const site = {
+    containers: Object.entries(nodes).map(toContainer),
+    services: worker ? [toContainer(["worker", worker])] : [],
+  };
+  jest.mocked(inspectLab).mockResolvedValue(site as unknown as SiteInventory);
+}
+
+// Version 2 is the last release, and version 3 was rejected.
 beforeEach(() => {
   mockResources = [
-    { urn: "Image::webapp", outputs: { repoDigest: "sha256:new" } },
-    releaseResource({ image: "sha256:new", __previous: { image: "sha256:old" } }),
+    { urn: "Image::webapp", outputs: { repoDigest: id(3) } },
+    releaseResource({
+      image: id(2),
+      __settings: { workers: { worker: id(2) } },
+      __previous: { image: id(1) },
+    }),
   ];
+  setRunning({ s1: 2 });
   writeFileSync(join(mockProject, "Pulumi.yaml"), "name: shop\n");
   writeFileSync(file, SETTINGS);
-  jest.spyOn(console, "log").mockImplementation();
+  jest.mocked(runPulumi).mockReset();
+  jest.spyOn(console, "log").mockImplementation().mockClear();
+  jest.spyOn(console, "error").mockImplementation();
 });
 afterAll(() => rmSync(mockProject, { recursive: true }));
 
-test("the settings change only after the confirmation, so aborting at the prompt leaves nothing", async () => {
+test("the settings change only after the update, so that not even a kill leaves the pin behind", async () => {
   const seen: Record<string, string[]> = {};
   jest.mocked(runPulumi).mockImplementation(async ([command, ...args]) => {
-    const other = args[args.indexOf("--config-file") + 1];
-    seen[command] = [readSettings(), command === "preview" ? readFileSync(other, "utf8") : ""];
+    seen[command] = [readSettings(), readFileSync(args[args.indexOf("--config-file") + 1], "utf8")];
     return "";
   });
-  jest.mocked(confirm).mockImplementation(async () => {
-    seen.question = [readSettings()];
-    return true;
-  });
-  expect(await rollback.run({ yes: false }, [], context)).toBe(0);
-  const pinned = expect.stringContaining('shop:rollback: \'{"image":"sha256:old"}\'') as string;
-  expect(seen).toEqual({ preview: [SETTINGS, pinned], question: [SETTINGS], up: [pinned, ""] });
+  expect(await rollback.run({ yes: true }, [], context)).toBe(0);
+  const pinned = `${SETTINGS}  shop:rollback: '{"image":"${id(1)}"}'\n`;
+  expect(seen).toEqual({ preview: [SETTINGS, pinned], up: [SETTINGS, pinned] });
+  expect(readSettings()).toBe(pinned);
 });
 
-test("if the user declines, the settings are unchanged", async () => {
+test("if the user declines, or the update fails, the settings are unchanged", async () => {
   jest.mocked(confirm).mockResolvedValue(false);
   expect(await rollback.run({ yes: false }, [], context)).toBe(1);
+  jest.mocked(runPulumi).mockResolvedValueOnce("").mockRejectedValueOnce(new Error("unhealthy"));
+  await expect(rollback.run({ yes: true }, [], context)).rejects.toThrow("unhealthy");
   expect(readSettings()).toBe(SETTINGS);
 });
 
-test("an invalid pin is refused with the command that removes it", async () => {
-  writeFileSync(file, `${SETTINGS}  shop:rollback: yesterday\n`);
-  await expect(rollback.run({ yes: true }, [], context)).rejects.toThrow(
-    /^rollback: got "yesterday", .* npx pulumi config rm rollback/,
-  );
+test.each<[Record<string, number>, number, string]>([
+  [{ s1: 2, s2: 2 }, 2, "the nodes from 222222222222 to 111111111111"],
+  [{}, 2, "the nodes from 222222222222 to 111111111111"],
+  [{ s1: 2, s2: 3 }, 2, "the nodes from 333333333333 to 222222222222"],
+  [{ s1: 2, s2: 2 }, 3, "worker from 333333333333 to 222222222222"],
+])("with the nodes %j and worker %d, it rolls back %s", async (nodes, worker, expected) => {
+  setRunning(nodes, worker);
+  await rollback.run({ yes: true }, [], context);
+  expect(console.log).toHaveBeenCalledWith(`\nRolled back:\n  ${expected}`);
 });
 
-test("after a failed rollback, the next one goes further back", async () => {
-  const __previous = { image: "sha256:old" };
-  const older = { image: "sha256:older" };
-  mockResources = [releaseResource({ image: "sha256:new", __previous, __older: [older] })];
-  await rollback.run({ yes: true }, [], context);
-  await rollback.run({ yes: true }, [], context);
-  expect(readSettings()).toContain('{"image":"sha256:older"}');
+test("a rejected version alone is no reason to report a rollback", async () => {
+  mockResources[1] = releaseResource({ image: id(2) });
+  await expect(rollback.run({ yes: true }, [], context)).rejects.toThrow("no previous version");
 });
 
 test("after a failed update of one service, that service is rolled back, and one without a record keeps its image", async () => {
-  const id = (name: string) => `sha256:${name.repeat(12)}`;
-  const versionOf = (web: string, api?: string) => ({
-    image: id(web),
-    ...(api && { services: { api: { image: id(api) } } }),
-  });
-  const { image, services } = versionOf("b", "c");
-  const __previous = versionOf("a");
+  const services = { api: { image: id(5) } };
   mockResources = [
-    {
-      type: "lab:index:ComposeServices",
-      outputs: {
-        __project: "shop",
-        __web: "web",
-        __others: ["api"],
-        webImage: id("b"),
-        services: { web: { image: "registry/web" }, api: {} },
-      } as object,
-    },
-    { outputs: { imageName: "shop-api", repoDigest: id("d") } },
-    releaseResource({ image, __settings: { services }, __previous }),
+    releaseResource({ image: id(2), __settings: { services }, __previous: { image: id(1) } }),
   ];
-  jest.mocked(confirm).mockResolvedValue(true);
-  await rollback.run({ yes: false }, [], context);
-  const [c, d] = ["c", "d"].map((name) => name.repeat(12));
-  expect(confirm).toHaveBeenLastCalledWith(`Roll back api from version ${d} to ${c}?`);
-  expect(readSettings()).toContain(JSON.stringify({ services, image }));
+  setRunning({ s1: 2, "api.1": 6 });
+  await rollback.run({ yes: true }, [], context);
+  expect(stack.readSetting("rollback")).toEqual({ image: id(2), services });
 
-  // The next time, only the version without a record of `api` is left.
-  await rollback.run({ yes: false }, [], context);
-  expect(readSettings()).toContain(JSON.stringify({ ...__previous, services }));
+  setRunning({ s1: 2, "api.1": 5 });
+  await rollback.run({ yes: true }, [], context);
+  expect(stack.readSetting("rollback")).toEqual({ image: id(1), services });
 });

@@ -23,6 +23,10 @@ const DB_REPLACED = {
   actions: ["Replaces the service db."],
   interruptions: ["requests that need db can fail meanwhile"],
 };
+const DB_UPGRADED = {
+  ...DB_REPLACED,
+  risks: ["another image of db opens the data in shop_data, which no rollback undoes"],
+};
 
 test.each<[string, Partial<PartChange>, Partial<Effects>]>([
   ["nothing", {}, {}],
@@ -44,18 +48,33 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
     { actions: ["Replaces the service migrate."] },
   ],
   ["a command", withServices({ db: { ...DB, command: ["x"] } }), DB_REPLACED],
-  ["a pulled image", { next: { ...LAST, outdated: ["db"] } }, DB_REPLACED],
+  ["a pulled image", { next: { ...LAST, outdated: ["db"] } }, DB_UPGRADED],
   [
     "a build",
     { next: { ...LAST, images: { db: UNKNOWN } } },
-    { ...DB_REPLACED, notes: [DEPENDS_ON_IMAGE] },
+    { ...DB_UPGRADED, notes: [DEPENDS_ON_IMAGE] },
   ],
   [
     "another version of a database",
     withServices({ db: { ...DB, image: "postgres:17" } }),
+    DB_UPGRADED,
+  ],
+  [
+    "another version of a database with only the image's VOLUME",
     {
-      ...DB_REPLACED,
-      risks: ["another image of db opens the data in shop_data, which no rollback undoes"],
+      last: withServices({ db: { image: "postgres:15" } }).next,
+      ...withServices({ db: { image: "postgres:17" } }),
+    },
+    { ...DB_REPLACED, risks: [DB_UPGRADED.risks[0].replace("shop_data", "its anonymous volume")] },
+  ],
+  [
+    "a removed service that is in the way",
+    { removed: [{ name: "old", conflict: "db needs its port 1" }] },
+    {
+      actions: ["Removes the service old."],
+      interruptions: [
+        "old goes before the rollout, because db needs its port 1; requests that need old fail until the new version serves",
+      ],
     },
   ],
   [
@@ -65,15 +84,16 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
   ],
   [
     "a removed service",
-    { next: { ...LAST, services: { web: WEB } }, removed: ["db"] },
+    { next: { ...LAST, services: { web: WEB } }, removed: [{ name: "db" }] },
     {
       actions: ["Removes the service db."],
+      notes: ["db stays until the new version serves."],
       risks: ["db no longer has the volume shop_data at /data; the data is not deleted"],
     },
   ],
 ])("the effects of %s", (_what, change, expected) => {
   const onNodes = { last: ["web"], next: ["web"] };
-  const base = { last: LAST, next: LAST, onNodes, removed: [], jobs: ["migrate"] };
+  const base = { last: LAST, next: LAST, onNodes, removed: [], jobs: ["migrate"], workers: {} };
   expect(listServiceEffects({ ...base, ...change })).toEqual({ ...noEffects(), ...expected });
 });
 
@@ -81,6 +101,13 @@ test("a mounted image holds no data", () => {
   const volumes = [...DB.volumes!, { type: "image", source: "tools:1", target: "/tools" }];
   const { next: last } = withServices({ db: { ...DB, volumes } });
   const onNodes = { last: ["web"], next: ["web"] };
-  const effects = listServiceEffects({ last, next: LAST, onNodes, removed: [], jobs: [] });
+  const effects = listServiceEffects({
+    last,
+    next: LAST,
+    onNodes,
+    removed: [],
+    jobs: [],
+    workers: {},
+  });
   expect(effects).toEqual({ ...noEffects(), ...DB_REPLACED });
 });

@@ -1,4 +1,4 @@
-import { findDatabaseFolder } from "../../../../hosting/compose/app";
+import { findDatabaseFolder } from "../../../../hosting/compose/sharedData";
 import { listReadOnlyFileWarnings, isolateCopy } from "../../../../hosting/compose/copy";
 import {
   pickOtherSections,

@@ -1,0 +1,155 @@
+/** Compares a Compose project with its last release, for the steps in hosting/release/order.ts. */
+import type Docker from "dockerode";
+import type { DeclaredLab, EngineFindings } from "../../lib/checks/host";
+import type { StackState } from "../../lib/plan/stackState";
+import { backendsOf, containersOf, type Topology } from "../../lib/plan/topology";
+import { readUnattended } from "../../lib/plan/unattended";
+import type { Version } from "../../lib/settings/version";
+import { assumeHealthy } from "../../rollout/checks/assumeHealthy";
+import { listServiceDependencies } from "../compose/model";
+import { listJobs } from "../compose/stopped";
+import { planRemovals, type Removal } from "../release/order";
+import { nameImages, readDeployedProject, type DeployedProject } from "../release/record";
+import {
+  alwaysRestarts,
+  findReleasedImage,
+  findWorkers,
+  isActive,
+  isLongRunning,
+  listActiveNodes,
+  listReplicas,
+  RESTORED_LABEL,
+  runsImage,
+} from "../release/workers";
+
+// The lab's checks pass these fields on without reading them.
+declare module "../../lib/checks/host" {
+  interface EngineFindings {
+    /** Undefined before the first deployment of the project. */
+    deployed?: DeployedProject;
+    removals?: Removal[];
+    /** In a rollback, the image ids for the workers that do not run them yet. */
+    restored?: Record<string, string>;
+    /** The services whose containers have data in an anonymous volume. */
+    withAnonymousVolumes?: string[];
+  }
+}
+
+type ServiceFindings = Pick<
+  EngineFindings,
+  "outdated" | "removals" | "restored" | "stopped" | "warnings"
+>;
+
+/**
+ * Decides what an update does to the services, besides applying the changes of the compose file.
+ *
+ * @param containers those of the project and its nodes
+ * @param found the services that are stopped, and those with a newer prebuilt image
+ */
+export async function planServices(
+  { config, topology }: DeclaredLab,
+  deployed: DeployedProject,
+  containers: Docker.ContainerInfo[],
+  { outdated, stopped }: Record<"outdated" | "stopped", string[]>,
+): Promise<ServiceFindings> {
+  if (config.rollback) return planRollback(config.rollback, deployed, containers, stopped);
+  return {
+    stopped,
+    outdated: [...new Set([...outdated, ...listDivergedWorkers(deployed, containers)])],
+    removals: findRemovals(topology, deployed, containers),
+  };
+}
+
+/** The findings of `review`, which has no engine to inspect. */
+export function assumeHosted(lab: DeclaredLab, recorded: StackState): EngineFindings {
+  const findings = assumeHealthy(lab, recorded);
+  const { compose } = lab.topology.app;
+  const deployed = compose && readDeployedProject(recorded, compose.model.name);
+  if (!deployed) return findings;
+  const { model, nodeServices } = deployed.released;
+  // Docker Compose runs a service until it gets a route.
+  const backends = backendsOf(lab.topology).map(({ app }, i) => {
+    const { service } = app.compose!;
+    if (!(service in model.services) || nodeServices.includes(service)) return findings.backends[i];
+    const original = model.services[service].container_name ?? `${model.name}-${service}-1`;
+    return { ...findings.backends[i], originalContainers: [original] };
+  });
+  const removals = lab.config.rollback ? [] : findRemovals(lab.topology, deployed);
+  return { ...findings, backends, deployed, removals };
+}
+
+/** @param containers those of the project and its nodes; undefined in a review, where every service has one */
+function findRemovals(
+  topology: Topology,
+  deployed: DeployedProject,
+  containers?: Docker.ContainerInfo[],
+): Removal[] {
+  const { model } = topology.app.compose!;
+  const { released } = deployed;
+  const exists = (name: string) =>
+    containers === undefined ||
+    listReplicas(containers, model.name, name).length > 0 ||
+    listActiveNodes(containers, released, name).length > 0;
+  // The nodes of a renamed web service are replaced in the rollout.
+  const names = deployed.names.filter(
+    (name) => !(name in model.services) && name !== released.nodeServices[0] && exists(name),
+  );
+  const ports = containersOf(topology).flatMap((container) => container.ports);
+  const sitePorts = ports.map(({ external }) => external);
+  // What a failed update has added is still new to the previous version.
+  const services = { ...pick(deployed.model.services, names), ...released.model.services };
+  return planRemovals(names, { ...deployed.model, services }, model, sitePorts);
+}
+
+const pick = <T>(values: Record<string, T>, keys: string[]) =>
+  Object.fromEntries(Object.entries(values).filter(([key]) => keys.includes(key)));
+
+/** The workers that a failed update, a rollback or `docker compose` has left in a state that Pulumi does not record. */
+function listDivergedWorkers({ released }: DeployedProject, containers: Docker.ContainerInfo[]) {
+  const { images, model } = released;
+  return Object.keys(findWorkers(released)).filter((name) =>
+    listReplicas(containers, model.name, name)
+      .filter(isActive)
+      .some(
+        ({ ImageID, Labels }) => RESTORED_LABEL in Labels || ImageID !== (images[name] ?? ImageID),
+      ),
+  );
+}
+
+/**
+ * What a rollback does besides replacing the nodes. It ignores the compose file, which can be the cause of the trouble.
+ *
+ * @param stopped the services that an ordinary update would start
+ */
+async function planRollback(
+  version: Version,
+  { model: deployed, released }: DeployedProject,
+  containers: Docker.ContainerInfo[],
+  stopped: string[],
+) {
+  const target = { ...released, images: nameImages(version, released.nodeServices[0]) };
+  const workers = findWorkers(released);
+  const restored: Record<string, string> = {};
+  const warnings: string[] = [];
+  for (const [name, leader] of Object.entries(readUnattended() ? {} : workers)) {
+    if (!(leader in target.images) || !isLongRunning(name, target, containers)) continue;
+    const image = await findReleasedImage(name, target);
+    if (!image) {
+      warnings.push(
+        `rollback: ${name} keeps its version, because the engine has no image of it from that release; ` +
+          "to restore it too, check out that release's commit, and deploy it",
+      );
+    } else if (!runsImage(listReplicas(containers, deployed.name, name), image)) {
+      restored[name] = image;
+    }
+  }
+
+  // Any other service could be a job that nothing waits for.
+  const needed = released.nodeServices.flatMap((name) => listServiceDependencies(deployed, name));
+  const jobs = listJobs(deployed);
+  const mayStart = (name: string) =>
+    name in released.model.services &&
+    !(name in workers || jobs.includes(name)) &&
+    (needed.includes(name) || alwaysRestarts(deployed.services[name]));
+  return { restored, stopped: stopped.filter(mayStart), warnings };
+}

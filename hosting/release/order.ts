@@ -1,0 +1,92 @@
+/**
+ * Assigns each service of a compose file to a step of the update; "The order of an update" in docs/updates.md has the
+ * steps as a table. The update and its summary both follow these functions.
+ *
+ * | Step                   | Decided by                | Resource                       |
+ * | ---------------------- | ------------------------- | ------------------------------ |
+ * | 1. Images              |                           | `ComposeImage`                 |
+ * | 2. Services and jobs   | `splitProject`            | `ComposeServices` "services"   |
+ * | 3. Workers             | {@link listAfterJobs}     | the same                       |
+ * | 4. Nodes               | rollout/machine.ts        | `RollingStep`, `ComposeNode`   |
+ * | 5. Dependents          | `splitProject`            | `ComposeServices` "dependents" |
+ * | 6. Removals            | {@link planRemovals}      | `ComposeRelease`               |
+ */
+import { listServiceDependencies, type ComposeModel, type Service } from "../compose/model";
+import { listSharedMounts, listWritable } from "../compose/sharedData";
+import { listJobs } from "../compose/stopped";
+import type { Workers } from "./workers";
+
+/**
+ * The services that Compose must not touch until the jobs have succeeded. It would remove their old containers first,
+ * and leave them down after a failed job. A worker waits even without `depends_on`.
+ *
+ * @param running a service that does not run has nothing to lose, and a job may need it without saying so
+ */
+export function listAfterJobs(
+  model: Pick<ComposeModel, "services">,
+  workers: Workers,
+  running: string[],
+): string[] {
+  const jobs = listJobs(model);
+  if (jobs.length === 0) return [];
+  const needsAnyOf = (name: string, others: string[]) =>
+    listServiceDependencies(model, name).some((needed) => others.includes(needed));
+  const neededByJobs = jobs.flatMap((job) => [job, ...listServiceDependencies(model, job)]);
+  const others = Object.keys(model.services).filter((name) => !neededByJobs.includes(name));
+  const waiting = others.filter(
+    (name) => running.includes(name) && (name in workers || needsAnyOf(name, jobs)),
+  );
+  return others.filter((name) => waiting.includes(name) || needsAnyOf(name, waiting));
+}
+
+/** A service that is no longer in the compose file. */
+export interface Removal {
+  name: string;
+  /** Why the service goes before the rollout instead of after it, such as `cache2 needs its port 6379`. */
+  conflict?: string;
+}
+
+/**
+ * @param running the definitions of the services that run, including the removed ones
+ * @param sitePorts the host ports of the balancer and the nodes
+ */
+export function planRemovals(
+  names: string[],
+  running: ComposeModel,
+  next: ComposeModel,
+  sitePorts: number[],
+): Removal[] {
+  return names.map((name) => {
+    const held = listClaims(running, name);
+    const port = sitePorts.find((number) => held.includes(`port ${number}`));
+    if (port) return { name, conflict: `the site needs its port ${port}` };
+    for (const other of Object.keys(next.services)) {
+      // Two services that already share a volume can go on doing so.
+      const shared = listClaims(running, other);
+      const claim = listClaims(next, other).find(
+        (wanted) => held.includes(wanted) && !shared.includes(wanted),
+      );
+      if (claim) return { name, conflict: `${other} needs its ${claim}` };
+    }
+    return { name };
+  });
+}
+
+/** What a service may need for itself alone, in the words of a message. */
+function listClaims(model: ComposeModel, name: string): string[] {
+  const service: Service = model.services[name] ?? {};
+  const { container_name, network_mode, networks = {}, ports = [], volumes = [] } = service;
+  const data = listSharedMounts({ volumes: volumes.filter(({ source }) => source) });
+  const claims = listWritable({ volumes: data }, model).map((source) => `data in ${source}`);
+  for (const { protocol, published } of ports) {
+    if (published) claims.push(`${protocol === "udp" ? "UDP " : ""}port ${published}`);
+  }
+  for (const endpoint of Object.values(networks)) {
+    for (const address of [endpoint?.ipv4_address, endpoint?.ipv6_address]) {
+      if (address) claims.push(`address ${address}`);
+    }
+  }
+  if (container_name) claims.push(`container name ${container_name}`);
+  if (network_mode === "host") claims.push("ports on the host's network");
+  return claims;
+}

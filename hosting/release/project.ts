@@ -1,0 +1,20 @@
+/** A Compose project on both sides of an update. */
+import type { ComposeModel } from "../compose/model";
+
+export interface Project {
+  model: ComposeModel;
+  /** The services that nodes run; first the web service. */
+  nodeServices: string[];
+}
+
+/** The project as the last successful update has left it. */
+export interface ReleasedProject extends Project {
+  /** Image ids of the nodes and the workers, by service. Older states have none for the workers. */
+  images: Record<string, string>;
+}
+
+export interface ProjectChange {
+  /** Absent in the first deployment. */
+  previous?: ReleasedProject;
+  next: Project;
+}

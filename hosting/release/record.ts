@@ -1,0 +1,89 @@
+/** What Pulumi's state records of the last successful update of a Compose project. */
+import type Docker from "dockerode";
+import type { StackState } from "../../lib/plan/stackState";
+import { imagesOf, type Version } from "../../lib/settings/version";
+import type { ComposeModel } from "../compose/model";
+import { listOutputs, readRecordedServices } from "../compose/stopped";
+import type { ComposeServicesInputs } from "../resources/servicesInputs";
+import type { ProjectChange, ReleasedProject } from "./project";
+import { listMismatchedWorkers, type Workers } from "./workers";
+
+/** See hosting/resources/composeRelease.ts. */
+export interface ReleaseRecord {
+  /** Secret, so only the program and the provider can read it. */
+  __change: ProjectChange;
+  __workers: Workers;
+  /** The outputs `done` of the project's parts, which change with each of their updates. */
+  __parts: string[];
+}
+
+type RecordedPart = ComposeServicesInputs & { done?: string };
+
+export interface DeployedProject {
+  released: ReleasedProject;
+  /** The definitions of all services that can have a container, also after a failed update. */
+  model: ComposeModel;
+  /** The same services, and those whose removal is still due. */
+  names: string[];
+  /** Whether an update has changed services since the release, and has then failed. */
+  isUnfinished: boolean;
+  /** Whether the state has the part that starts after the nodes. */
+  hasDependents: boolean;
+}
+
+/** @returns undefined for older states, and before the first successful update */
+const findReleaseRecord = ({ resources }: StackState): ReleaseRecord | undefined =>
+  listOutputs<ReleaseRecord>(resources, "lab:index:ComposeRelease")[0];
+
+/** The images of a version, by their services' names in the compose file. */
+export function nameImages(version: Version, web: string): Record<string, string> {
+  const { "": image, ...others } = imagesOf(version);
+  return { ...others, [web]: image };
+}
+
+const readReleasedImages = ({ release }: StackState, web: string) =>
+  release ? nameImages({ ...release.__settings, image: release.image }, web) : {};
+
+/** The workers that run another release than their nodes. Needs no secret of the state. */
+export function findMismatchedWorkers(state: StackState, containers: Docker.ContainerInfo[]) {
+  const record = findReleaseRecord(state);
+  const services = readRecordedServices(state.resources);
+  if (!record || !services) return [];
+  const { project: name, web } = services;
+  const released = { model: { name }, nodeServices: [web], images: readReleasedImages(state, web) };
+  return listMismatchedWorkers(record.__workers, released, containers);
+}
+
+/** Needs the state's secrets. @returns undefined if the state has no project with this name */
+export function readDeployedProject(state: StackState, name: string): DeployedProject | undefined {
+  const parts = listOutputs<RecordedPart>(state.resources, "lab:index:ComposeServices").filter(
+    ({ __project }) => __project === name,
+  );
+  const first = parts.find(({ services, __web }) => __web in services);
+  if (!first) return undefined;
+  const attempted = {
+    model: mergeModels(name, parts),
+    nodeServices: [first.__web, ...(first.__others ?? [])],
+  };
+  const record = findReleaseRecord(state);
+  // Without a record, the first failed update has noted what it found.
+  const candidates = [record?.__change.next, first.__change?.previous, attempted];
+  const { model, nodeServices } = candidates.find((project) => project?.model.name === name)!;
+  const all = mergeModels(name, [model, attempted.model]);
+  const due = (first.__removals ?? []).map((removal) => removal.name);
+  return {
+    released: { model, nodeServices, images: readReleasedImages(state, nodeServices[0]) },
+    model: all,
+    names: [...new Set([...Object.keys(all.services), ...(first.__all ?? []), ...due])],
+    isUnfinished: record ? record.__parts[0] !== (first.done ?? "") : "__change" in first,
+    hasDependents: parts.length > 1,
+  };
+}
+
+function mergeModels(name: string, models: Omit<ComposeModel, "name">[]): ComposeModel {
+  const sections = ["services", "networks", "volumes", "secrets", "configs"] as const;
+  const merged = sections.map((key) => {
+    return [key, Object.assign({}, ...models.map((model) => model[key])) as object] as const;
+  });
+  return { name, ...Object.fromEntries(merged) } as ComposeModel;
+}

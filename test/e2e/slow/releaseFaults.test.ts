@@ -1,0 +1,159 @@
+/** The rarer cases of wholeRelease.test.ts. Each test continues with the site of the one before. */
+import { ReleasingTeam, UP } from "../../support/releasingTeam";
+
+const site = new ReleasingTeam("e2e-faulty");
+const NO_LOSS = { requests: 0, jobs: 0 };
+const ROLLBACK = "npx scaling-lab rollback --yes";
+
+async function expectServing(version: string): Promise<void> {
+  expect(await site.readVersions()).toEqual({ web: version, worker: `${version}hello` });
+  expect(await site.type("npx scaling-lab status")).toContain("No problems");
+}
+
+/** Releases a change together with a web service that does not start. */
+async function reject(change: () => void) {
+  await site.merge(() => {
+    change();
+    site.breakWebService();
+  });
+  return site.underLoad(() => site.fail("npx pulumi up --yes"));
+}
+
+const mendWebService = () => site.merge(() => site.edit("shop/wsgi.py", /raise .*\n/, ""));
+
+const listNetworks = async (name: string) =>
+  Object.keys((await site.container(name).inspect()).NetworkSettings.Networks);
+
+// A released version deploys the site, so its state has no record of the worker.
+beforeAll(async () => {
+  await site.createProject();
+  site.edit(
+    "compose.yaml",
+    "volumes: [files:/files]",
+    "deploy: { update_config: { order: start-first } }",
+  );
+  site.edit("compose.yaml", "    depends_on: *after\n", "$&    networks: [default, other]\n");
+  site.edit("compose.yaml", /$/, "networks: { other: {} }\n");
+  site.write({ ".dockerignore": ".git\ninfra\n", "infra/package.json": "{}" });
+  await site.type("cd infra", `npm install ${site.pack("13d104ec")}`);
+  await site.init("--from ../compose.yaml");
+  await site.commit();
+  await site.type("npx scaling-lab start");
+  await site.merge(() => site.addVersion("v2"));
+  await site.type(UP, "npm install git+URL");
+});
+afterAll(() => site.removeSite());
+
+test("the first release after an upgrade is rejected twice, and the worker returns each time", async () => {
+  const { lost } = await reject(() => {
+    site.addVersion("v3");
+    site.edit("compose.yaml", "  worker:\n", "$&    environment: { GREETING: bye }\n");
+  });
+  expect(lost).toMatchObject(NO_LOSS);
+  await expectServing("v2");
+  await site.fail(UP);
+  await expectServing("v2");
+  expect(await listNetworks("worker-1")).toEqual([`${site.name}_default`, `${site.name}_other`]);
+});
+
+test("a failed rollback leaves no setting, and the worker as it is", async () => {
+  const [settings, variables] = [site.read("infra/Pulumi.dev.yaml"), site.read(".env")];
+  site.edit(".env", /$/, "GUNICORN_CMD_ARGS=--unknown\n");
+  expect(await site.fail(ROLLBACK)).toContain("no setting was changed");
+  site.write({ ".env": variables });
+  expect(site.read("infra/Pulumi.dev.yaml")).toBe(settings);
+  await expectServing("v2");
+});
+
+test("after a rejected release, a rollback leaves the version that serves, and revives the worker", async () => {
+  await site.type("docker kill shop-worker-1", ROLLBACK);
+  await expectServing("v1");
+  await site.type("npx pulumi config rm rollback");
+  await site.revert();
+  await site.type(UP);
+  await expectServing("v2");
+});
+
+test("after a kill, status names the worker, and its command helps", async () => {
+  await site.merge(() => {
+    site.addVersion("v4");
+    site.edit("shop/wsgi.py", /$/, '__import__("time").sleep(1000)\n');
+  });
+  await site.interruptUp("SIGKILL", () => site.container("spare1").inspect());
+  const report = await site.fail("npx scaling-lab status");
+  const [, command] = /^worker runs another version.*\n +(.*)/m.exec(report)!;
+  await site.revert();
+  await site.type("npx scaling-lab repair", `${command} --yes --skip-preview`);
+  await expectServing("v2");
+});
+
+test("Ctrl-C while Compose replaces the worker leaves one worker, with the version that serves", async () => {
+  // The old worker ignores its stop signal, as if it were finishing a long task.
+  await site.merge(() => site.edit("compose.yaml", "  worker:\n", "$&    stop_signal: SIGCONT\n"));
+  await site.type(UP);
+  await site.merge(() => {
+    site.addVersion("v5");
+    site.edit("compose.yaml", "    stop_signal: SIGCONT\n", "");
+  });
+  const listWorkers = () => site.type("docker ps -a -f name=shop-worker --format '{{.Names}}'");
+  await site.interruptUp("SIGINT", async () => expect(await listWorkers()).toContain("_"));
+  await expectServing("v2");
+  expect(await listWorkers()).toBe(`${site.name}-worker-1\n`);
+  await site.type(UP);
+  await expectServing("v5");
+});
+
+test("the old nodes keep a renamed network until they have stopped serving", async () => {
+  await reject(() =>
+    site.edit("compose.yaml", "other: {}", `$&, default: { name: ${site.name}_new }`),
+  );
+  await expectServing("v5");
+  await mendWebService();
+  expect((await site.underLoad(() => site.type(UP))).lost).toMatchObject(NO_LOSS);
+  expect(await listNetworks("db-1")).toEqual([`${site.name}_new`]);
+});
+
+test("a renamed worker that needs the old one's container name is announced, and a rejection undoes it", async () => {
+  await site.merge(() =>
+    site.edit("compose.yaml", "  worker:\n", `$&    container_name: ${site.name}-tasks\n`),
+  );
+  await site.type(UP);
+  const { result } = await reject(() => {
+    site.addVersion("v6");
+    site.edit("compose.yaml", "  worker:", "  celery:");
+  });
+  expect(result).toContain(
+    "Interruption: worker goes before the rollout, because celery needs its container name",
+  );
+  expect(await site.readVersions()).toEqual({ web: "v5", worker: "v5hello" });
+  await mendWebService();
+  await site.type(UP);
+  await expectServing("v6");
+});
+
+test("a worker that depends on the web service never sees a task that it does not know", async () => {
+  const { lost } = await reject(() => {
+    site.addVersion("v7");
+    site.edit("compose.yaml", "depends_on: *after", "depends_on: [web]");
+  });
+  expect(lost).toMatchObject(NO_LOSS);
+  await expectServing("v6");
+  await mendWebService();
+  expect((await site.underLoad(() => site.type(UP))).lost).toMatchObject(NO_LOSS);
+  await expectServing("v7");
+  await site.type("npx pulumi preview --expect-no-changes");
+});
+
+test("a job that nothing waits for is no worker", async () => {
+  await site.merge(() =>
+    site.edit("compose.yaml", "  db:\n", '  seed: { build: ., command: "true" }\n$&'),
+  );
+  await site.type(UP);
+  await reject(() => site.addVersion("v8"));
+  const start = await site.startTimeOf("seed-1");
+  expect(await site.type("docker cp shop-seed-1:/app/shop/__init__.py - | tar -xO")).toContain(
+    "v8",
+  );
+  await site.type(ROLLBACK);
+  expect(await site.startTimeOf("seed-1")).toBe(start);
+});
