@@ -75,8 +75,8 @@ export class ManualReader extends UserProject {
   }
 
   /** Runs `init`, which cannot know the ports and the subnet that other tests are about to use. */
-  async init(options = ""): Promise<string> {
-    const output = await this.type(`npx scaling-lab init --yes ${options}`);
+  async init(): Promise<string> {
+    const output = await this.type("npx scaling-lab init --yes");
     const settings = { ...this.ports, subnet: await findFreeSubnet(engine, this.name) };
     for (const [key, value] of Object.entries(settings)) {
       writeStackConfig("dev", key, String(value), join(this.folder, this.directory));

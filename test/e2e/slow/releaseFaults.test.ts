@@ -34,9 +34,9 @@ beforeAll(async () => {
   );
   site.edit("compose.yaml", "    depends_on: *after\n", "$&    networks: [default, other]\n");
   site.edit("compose.yaml", /$/, "networks: { other: {} }\n");
-  site.write({ ".dockerignore": ".git\ninfra\n", "infra/package.json": "{}" });
-  await site.type("cd infra", `npm install ${site.pack("13d104ec")}`);
-  await site.init("--from ../compose.yaml");
+  site.write({ ".dockerignore": ".git\npackage*.json\n", "package.json": "{}" });
+  await site.type(`npm install ${site.pack("13d104ec")}`);
+  await site.init();
   await site.commit();
   await site.type("npx scaling-lab start");
   await site.merge(() => site.addVersion("v2"));
@@ -57,11 +57,12 @@ test("the first release after an upgrade is rejected twice, and the worker retur
 });
 
 test("a failed rollback leaves no setting, and the worker as it is", async () => {
-  const [settings, variables] = [site.read("infra/Pulumi.dev.yaml"), site.read(".env")];
+  const settings = site.read("Pulumi.dev.yaml");
+  const variables = site.read(".env");
   site.edit(".env", /$/, "GUNICORN_CMD_ARGS=--unknown\n");
   expect(await site.fail(ROLLBACK)).toContain("no setting was changed");
   site.write({ ".env": variables });
-  expect(site.read("infra/Pulumi.dev.yaml")).toBe(settings);
+  expect(site.read("Pulumi.dev.yaml")).toBe(settings);
   await expectServing("v2");
 });
 
