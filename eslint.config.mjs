@@ -20,6 +20,15 @@ const UNCLEAR = [
   },
 ];
 
+const SWALLOWED = [
+  "CatchClause[param=null]",
+  "CallExpression[callee.property.name=catch] > :function[params.length=0]",
+  "CallExpression[callee.property.name=then] > :function[params.length=0]:nth-child(2)",
+].map((selector) => ({
+  selector,
+  message: "Name the error that you expect, and pass on the others; see lib/engine/errors.ts.",
+}));
+
 export default tseslint.config(
   { ignores: ["**/node_modules/", "**/dist/", ".pulumi-state/", "sdk/index.d.ts", "**/.[_#]*"] },
   eslint.configs.recommended,
@@ -31,6 +40,7 @@ export default tseslint.config(
       "one-var": ["error", "never"],
     },
   },
+  { ignores: ["test/**"], rules: { "no-restricted-syntax": ["error", ...UNCLEAR, ...SWALLOWED] } },
   {
     files: ["tools/live/page.js"],
     languageOptions: { globals: { document: false, EventSource: false } },

@@ -1,4 +1,5 @@
 /** How the lab's resources send requests to the configurator in the balancer, and how long they wait for it. */
+import { ignoreRefusal } from "../lib/engine/errors";
 import { NodeFailure, pathOf, type ControlRequest } from "../lib/haproxy/protocol/control";
 import { callConfigurator, type ControlOutcome } from "../lib/haproxy/client";
 import { formatCheckResult, isServing } from "../lib/haproxy/serverStatus";
@@ -98,6 +99,9 @@ export async function retryUntilDone(
   }
 }
 
+/** The engine refuses to start the stopped balancer, so the site is down. */
+export class BalancerCannotStart extends Error {}
+
 /**
  * Starts the balancer's container if it has stopped, because no visitor reaches a node without it.
  *
@@ -117,8 +121,8 @@ export async function startBalancer(
     await container.start();
     log("info", `started ha, which was ${info.State.Status}`);
   } catch (error) {
-    // 304 means that another request has just started the container.
-    if ((error as { statusCode?: number }).statusCode !== 304) throw error;
+    ignoreRefusal(error);
+    throw new BalancerCannotStart((error as Error).message, { cause: error });
   }
   return true;
 }

@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { nameOf } from "../lib/engine/containerName";
+import { ignoreEngineError, ignoreInCleanup } from "../lib/engine/errors";
 import { runHooks, startAgain, type Hooks, type LifecycleOptions } from "../lib/engine/lifecycle";
 import { poll } from "../lib/engine/poll";
 import { reloadProxy } from "../lib/engine/reloadProxy";
@@ -77,7 +78,7 @@ export function connectOriginals(
       await finishAll(names.filter((name) => !proxyNames.includes(name)).map(start));
       await finishAll(names.filter((name) => proxyNames.includes(name)).map(start));
       const kept = proxyNames.filter((name) => !names.includes(name));
-      await Promise.allSettled(kept.map(reloadProxy));
+      await Promise.all(kept.map((name) => reloadProxy(name, toWarnOptions(context))));
     },
 
     async listRunning(names) {
@@ -101,13 +102,13 @@ async function stop(name: string, appPort: number, options: LifecycleOptions): P
   // Kill the container soon after it closes its port, unless the compose file sets a grace period.
   if ((Config as { StopTimeout?: number }).StopTimeout === undefined) {
     const hasClosed = async () => {
-      const listeners = await readListeners(container, signal).catch(() => undefined);
+      const listeners = await readListeners(container, signal).catch(ignoreEngineError);
       return listeners !== undefined && !isReachable(listeners, appPort);
     };
     void poll(hasClosed, Boolean, { everyMs: 100, withinMs: 60_000, signal })
       .then(() => delay(FINISH_MS, undefined, { signal }))
       .then(() => container.kill())
-      .catch(() => undefined);
+      .catch(ignoreInCleanup);
   }
   await container.stop().finally(() => stopped.abort());
 }

@@ -1,4 +1,5 @@
 /** The work of each phase in machine.ts. */
+import { reportedElsewhere } from "../lib/engine/errors";
 import { poll } from "../lib/engine/poll";
 import { suffixOf } from "../lib/settings/nodeName";
 import { formatUnset } from "../lib/settings/hints";
@@ -88,7 +89,12 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
   async "switch back"({ originals: names = [] }, tools) {
     // Pulumi may have exited for a reason that has nothing to do with this service.
-    const serving = await listServing(tools).catch(() => []);
+    const serving = await listServing(tools).catch(({ message }: Error) => {
+      tools.logInfo(
+        `restores the original containers, because it is not known which nodes serve: ${message}`,
+      );
+      return [];
+    });
     if (serving.length === 0) await tools.originals.restore(names);
   },
 
@@ -97,10 +103,10 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
 /** @throws Error if nodes served before the stage, and none of them serves now */
 async function restore({ before, previousHealth: health }: StageState, tools: RolloutTools) {
-  const { containers, traffic } = tools;
+  const { traffic } = tools;
   const wanted = before.serving.length > 0 ? before.serving : namesOf(before.declared);
   const declared = namesOf((await traffic.view()).declared);
-  const { started, gone } = await startStoppedNodes(wanted, containers);
+  const { started, gone } = await startStoppedNodes(wanted, tools);
 
   const returning = before.declared.filter(
     ({ name }) => !declared.includes(name) || started.includes(name),
@@ -108,9 +114,9 @@ async function restore({ before, previousHealth: health }: StageState, tools: Ro
   const awaited = returning.filter(({ name }) => wanted.includes(name) && !gone.includes(name));
   // Also the nodes that the balancer still has: it continues an interrupted drain until the next request arrives.
   const others = before.declared.filter((node) => !awaited.includes(node));
-  // One serving node is enough, so errors are ignored here and the poll below decides.
-  await succeeds(traffic.admit(others, { health, seconds: 0 }));
-  await succeeds(traffic.admit(awaited, { health }));
+  // One serving node is enough, so the poll below decides.
+  await traffic.admit(others, { health, seconds: 0 }).catch(reportedElsewhere);
+  await succeeds(traffic.admit(awaited, { health }), tools);
 
   if (before.serving.length === 0) return;
   const isAnyServing = async () =>
@@ -121,13 +127,14 @@ async function restore({ before, previousHealth: health }: StageState, tools: Ro
 }
 
 /** @returns the nodes that had to be started, and the nodes that have no container or do not start */
-async function startStoppedNodes(names: string[], containers: RolloutTools["containers"]) {
+async function startStoppedNodes(names: string[], tools: RolloutTools) {
+  const { containers } = tools;
   const started: string[] = [];
   const gone: string[] = [];
   for (const name of names) {
     const container = await containers.inspect(name);
     if (container?.isRunning) continue;
-    const hasStarted = container && (await succeeds(containers.start(name)));
+    const hasStarted = container && (await succeeds(containers.start(name), tools));
     if (hasStarted) started.push(name);
     else gone.push(name);
   }
@@ -143,10 +150,14 @@ export async function listServing({ containers, traffic }: RolloutTools, view?: 
   );
 }
 
-const succeeds = (work: Promise<unknown>) =>
+/** A recovery continues after a failed step, and says so. */
+const succeeds = (work: Promise<unknown>, { logInfo }: RolloutTools) =>
   work.then(
     () => true,
-    () => false,
+    ({ message }: Error) => {
+      logInfo(`the recovery continues after: ${message}`);
+      return false;
+    },
   );
 
 /** How to return to Docker Compose, which can run a service again only after the site has released its ports. */

@@ -1,6 +1,6 @@
 /** Decides which stage a call from Pulumi runs, and connects it to the engine and the balancer. */
 import type { Context } from "../plugins/resourceType";
-import { startBalancer } from "./balancer";
+import { BalancerCannotStart, startBalancer } from "./balancer";
 import { connectContainers, listSpares, type TrialContainers } from "./containers";
 import { startStopped } from "./health/restart";
 import { containerNameOf, type StepProperties } from "./inputs";
@@ -31,7 +31,15 @@ export class Session {
     // In a migration, the original containers hold the balancer's ports. A failed start is not an error, because a port
     // conflict can be the very reason why this update replaces the balancer.
     const started = startBalancer(step.balancer, context, !step.__isMigration);
-    return new Session(stages, step, context, await started.catch(() => false), trial);
+    const hasBalancer = await started.catch((error: Error) => {
+      if (!(error instanceof BalancerCannotStart)) throw error;
+      context.log(
+        "warning",
+        `the balancer does not start, so it cannot check the new version first: ${error.message}`,
+      );
+      return false;
+    });
+    return new Session(stages, step, context, hasBalancer, trial);
   }
 
   readonly connect: Connect = (signal) => {

@@ -1,5 +1,6 @@
 /** Requests the site the way visitors do: through the proxies of the compose file. */
 import { connectDocker } from "../lib/engine/connect";
+import { ignoreStopped } from "../lib/engine/errors";
 import { readLogs } from "../lib/engine/logs";
 import { poll } from "../lib/engine/poll";
 import { removeContainer } from "../lib/engine/remove";
@@ -132,14 +133,20 @@ async function sendFrom(container: string, visits: Visit[], image: string): Prom
     Image: image,
     Entrypoint: ["node", "/opt/configurator/configurator.js", "visit"],
     Cmd: [JSON.stringify(visits)],
-    HostConfig: { NetworkMode: `container:${container}` },
+    // The engine's default driver may not let anyone read the log.
+    HostConfig: {
+      NetworkMode: `container:${container}`,
+      LogConfig: { Type: "json-file", Config: {} },
+    },
   });
   try {
     await sender.start();
-    await sender.wait();
-    return JSON.parse(await readLogs(sender)) as VisitResult[];
-  } catch {
-    return [];
+    const { StatusCode } = (await sender.wait()) as { StatusCode: number };
+    const output = await readLogs(sender);
+    if (StatusCode !== 0) throw new Error(`could not send a request through the proxy: ${output}`);
+    return JSON.parse(output) as VisitResult[];
+  } catch (error) {
+    return ignoreStopped(error) ?? [];
   } finally {
     await removeContainer(sender);
   }

@@ -1,6 +1,7 @@
 /** What the package exports: complete sites, for your Pulumi program. */
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
+import { reportedElsewhere } from "../lib/engine/errors";
 import {
   NOT_FOR_COMPONENTS,
   type LabArgs,
@@ -129,7 +130,7 @@ async function declareIn(
  */
 async function failUpdate(parent: pulumi.Resource, reason: string): Promise<void> {
   const { urn } = new LabResource<RefusalInputs>("Refusal", "refusal", { reason }, { parent });
-  await (urn as unknown as { promise(): Promise<string> }).promise().catch(() => undefined);
+  await (urn as unknown as { promise(): Promise<string> }).promise().catch(reportedElsewhere);
 }
 
 /** For each run of a program: the ports and subnets that are taken, with the name of the site that has each. */

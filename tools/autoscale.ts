@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { ignoreAbort } from "../lib/engine/errors";
 import { DEFAULTS } from "../lib/settings/labConfig";
 import { connectDocker } from "../lib/engine/connect";
 import { runInContainer } from "../lib/engine/exec";
@@ -122,7 +123,7 @@ export async function runAutoscaler(
       .then((lab) =>
         callConfigurator(requireBalancer(lab).id, { do: "note", text: `autoscale: ${line}` }),
       )
-      .catch(() => undefined);
+      .catch(({ message }: Error) => console.error(`not shown on the live page: ${message}`));
   };
   await checkChanges(stack, site);
   console.log(`The autoscaler starts with ${countNodes(await findLab(stack))} nodes.`);
@@ -130,12 +131,15 @@ export async function runAutoscaler(
   let lastSampleAt = Date.now();
   let retryAt = 0;
   let lastLogged = "";
+  let lastError = "";
   while (!signal.aborted) {
-    await delay(SAMPLE_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    await delay(SAMPLE_EVERY_MS, undefined, { signal }).catch(ignoreAbort);
     const at = Date.now();
-    const sample = await takeSample(at).catch((error) => {
-      // Other errors are ignored: while the engine restarts, it is unknown whether the site still exists.
+    const sample = await takeSample(at).catch((error: Error) => {
+      // Other errors are only shown: while the engine restarts, it is unknown whether the site still exists.
       if (error instanceof SiteNotRunning && at > lastSampleAt + GONE_AFTER_MS) throw error;
+      if (error.message !== lastError) console.error(`cannot read the load: ${error.message}`);
+      lastError = error.message;
     });
     if (sample === undefined) continue;
     const { load, nodes } = sample;

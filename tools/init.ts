@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { connectDocker } from "../lib/engine/connect";
+import { ignoreNoEngine } from "../lib/engine/errors";
 import { findServer } from "../lib/engine/server";
 import { OWN_FOLDER_HINT } from "../lib/engine/dockerCli";
 import { pathOfPage } from "../lib/text/pathOfPage";
@@ -143,7 +144,7 @@ async function findFreeSettings(name: string, site: DerivedSettings): Promise<De
   const isPublic = !isLoopback(String(site.publishAddress ?? ""));
   // If there is no engine, `start` installs one, which has no networks yet.
   const subnet = await findFreeSubnet(connectDocker(), name, [DEFAULTS.subnet]).catch(
-    () => DEFAULTS.subnet,
+    (error) => ignoreNoEngine(error) ?? DEFAULTS.subnet,
   );
   return {
     namePrefix: `${prefix.replace(/-$/, "")}-`,

@@ -82,7 +82,7 @@ export async function serveLive(
     if (isSending) return;
     isSending = true;
     void sendTraffic()
-      .catch(() => undefined)
+      .catch(({ message }: Error) => console.error(`the test traffic has stopped: ${message}`))
       .finally(() => {
         isSending = false;
       });

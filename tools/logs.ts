@@ -4,6 +4,7 @@ import { styleText } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker } from "../lib/engine/connect";
 import { formatStoppedHint } from "../lib/engine/containerState";
+import { ignoreAbort, ignoreCodes, ignoreEngineError } from "../lib/engine/errors";
 import { runInContainer } from "../lib/engine/exec";
 import { readTimedLines } from "../lib/engine/logs";
 import { suffixOf } from "../lib/settings/nodeName";
@@ -15,7 +16,7 @@ import { UsageError } from "./cli/usageError";
 import type { CommandContext } from "./cli/context";
 import { EVERY_KIND } from "./cli/scope";
 import type { SiteInventory, LabContainer } from "./site/inventory";
-import { findLab } from "./site/lab";
+import { findLab, findLabIfRunning } from "./site/lab";
 import type { Stack } from "./stack/stack";
 
 const LINES = 200;
@@ -223,16 +224,16 @@ async function follow(
       lastTimes.set(id, line.time);
       onLine(line);
     };
-    await readTimedLines(findSource(source), options, handleLine).catch(() => undefined);
+    await readTimedLines(findSource(source), options, handleLine).catch(ignoreEngineError);
     followed.delete(id);
   };
   while (!signal.aborted) {
-    const lab = await findLab(stack).catch(() => undefined);
+    const lab = await findLabIfRunning(stack);
     for (const source of lab ? listSources(lab) : []) {
       const isNew = source.state === "running" && !followed.has(source.id);
       if (isNew && isChosen(source.name)) void listen(source);
     }
-    await delay(DISCOVER_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    await delay(DISCOVER_EVERY_MS, undefined, { signal }).catch(ignoreAbort);
   }
 }
 
@@ -286,7 +287,7 @@ async function showLogs(
   const isWanted = (line: LogLine) =>
     !healthPaths.some((path) => isHealthCheck(line, String(path)));
   // A reader such as `head` may close the pipe early.
-  process.stdout.on("error", () => process.exit(0));
+  process.stdout.on("error", (error) => ignoreCodes("EPIPE")(error) ?? process.exit(0));
 
   const lastTimes = new Map<string, string>();
   const read = async (source: LogSource) => {

@@ -1,4 +1,5 @@
 import { styleText } from "node:util";
+import { reportedElsewhere } from "../lib/engine/errors";
 import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
@@ -95,7 +96,7 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
 
 /** Returns an error handler that adds which nodes still serve, and what to do next. */
 const explainFailure = (stack: Stack) => async (error: Error) => {
-  const model = await readModel(stack).catch(() => undefined);
+  const model = await readModel(stack).catch(reportedElsewhere);
   const serving = model?.nodes.filter(receivesRequests) ?? [];
   const names = serving.map(({ name }) => name).join(", ");
   const isInterrupted = error instanceof Interruption;

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { findFreePortRange } from "../lib/checks/freePorts";
+import { ignoreErrors } from "../lib/engine/errors";
 import { poll } from "../lib/engine/poll";
 import { spawnAsync } from "../lib/engine/spawnAsync";
 import { imageNames } from "../lib/plan/topology";
@@ -69,8 +70,12 @@ async function measure(
     const tags = new Set<string>();
     const recordTag = () =>
       fetch(url)
-        .then(async (response) => tags.add(((await response.json()) as { tag: string }).tag))
-        .catch(() => undefined);
+        .then(
+          async (response) =>
+            response.ok && tags.add(((await response.json()) as { tag: string }).tag),
+        )
+        // `fetch` reports every failed connection as a TypeError.
+        .catch(ignoreErrors(TypeError));
     const timing = { everyMs: 10, withinMs: RESPONSE_TIMEOUT_MS };
     return poll(recordTag, () => tags.size === nodes, timing);
   };

@@ -2,6 +2,7 @@ import { rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { connectDocker } from "../lib/engine/connect";
 import { chooseEndpoint } from "../lib/engine/endpoint";
+import { ignoreEngineError } from "../lib/engine/errors";
 import { BASE_IMAGE, copyImage, hasImage } from "../lib/engine/image";
 import { command } from "../tools/cli/command";
 import { UsageError } from "../tools/cli/usageError";
@@ -118,7 +119,7 @@ async function list(): Promise<void> {
     );
   }
   const manager = connectMachine(machines[0]);
-  const swarmNodes = (await manager.listNodes().catch(() => [])) as SwarmNode[];
+  const swarmNodes = ((await manager.listNodes().catch(ignoreEngineError)) ?? []) as SwarmNode[];
   const rows = machines.map(({ number, name, state, url, statsUrl, dockerHost }) => {
     const inSwarm = swarmNodes.find((node) => node.Description.Hostname === name)?.Status.State;
     const role = number === 1 ? "manager" : "worker";

@@ -8,6 +8,7 @@ import { join, relative } from "node:path";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
+import { ifAccessible, ignoreStopped } from "../../lib/engine/errors";
 import { runInContainer } from "../../lib/engine/exec";
 import { listBindMounts, listWritableMounts } from "../../lib/engine/mounts";
 import { isReviewDryRun } from "../../lib/engine/pretend";
@@ -66,7 +67,9 @@ export async function listMountedFileWarnings(
     const name = nameOf(container);
     const add = (text: string) => messages.set(text, [...(messages.get(text) ?? []), name]);
     const command = node ? commandToRestartNodes(suffixOf(node), stack) : `docker restart ${name}`;
-    const { edited, replaced } = await findChanged(container, listUserFiles).catch(ignoreStopped);
+    // A container that has stopped meanwhile gets the current files when it starts.
+    const { edited = [], replaced = [] } =
+      (await findChanged(container, listUserFiles).catch(ignoreStopped)) ?? {};
     if (replaced.length > 0) {
       add(`the old content of ${format(replaced)} is still mounted; ${condition}run: ${command}`);
     }
@@ -79,12 +82,6 @@ export async function listMountedFileWarnings(
   return [...messages].map(([text, names]) => `${formatList(names.sort())}: ${text}`);
 }
 
-/** A container that has stopped meanwhile gets the current files when it starts. */
-function ignoreStopped(error: Error & { statusCode?: number }): ChangedFiles {
-  if (error.statusCode === 404 || error.statusCode === 409) return { replaced: [], edited: [] };
-  throw error;
-}
-
 async function findChanged(
   listed: Docker.ContainerInfo,
   listUserFiles: (source: string) => string[],
@@ -95,7 +92,7 @@ async function findChanged(
   const container = connectDocker().getContainer(listed.Id);
   const started = Date.parse((await container.inspect()).State.StartedAt);
   for (const { source, target } of mounts) {
-    const stats = ifReadable(() => statSync(source));
+    const stats = ifAccessible(() => statSync(source));
     if (!stats?.isFile() && !stats?.isDirectory()) continue;
     const isCreatedSince = stats.birthtimeMs > started;
     const isComparable =
@@ -104,7 +101,8 @@ async function findChanged(
     if (differs ?? isCreatedSince) {
       changed.replaced.push(source);
     } else if (!isCreatedSince) {
-      const isEdited = (path: string) => (ifReadable(() => statSync(path).mtimeMs) ?? 0) > started;
+      const isEdited = (path: string) =>
+        (ifAccessible(() => statSync(path).mtimeMs) ?? 0) > started;
       changed.edited.push(...listUserFiles(source).filter(isEdited));
     }
   }
@@ -123,8 +121,8 @@ async function compareFile(
   { ctimeMs }: Stats,
 ) {
   const { exitCode, stdout } = await runInContainer(container, ["cat", target]);
-  const text = ifReadable(() => readFileSync(source, "utf8"));
-  const isBeingWritten = ifReadable(() => statSync(source).ctimeMs) !== ctimeMs;
+  const text = ifAccessible(() => readFileSync(source, "utf8"));
+  const isBeingWritten = ifAccessible(() => statSync(source).ctimeMs) !== ctimeMs;
   return exitCode !== 0 || text === undefined || isBeingWritten ? undefined : stdout !== text;
 }
 
@@ -158,15 +156,4 @@ function createUserFileLister(folder: string, writable: string[]) {
     const isOwnFile = isWithin(source, folder) && isReadOnly(source) && statSync(source).isFile();
     return isOwnFile ? [source] : tracked.filter((path) => isWithin(path, source));
   };
-}
-
-/** @returns undefined if the file is gone, or belongs to a container's user */
-function ifReadable<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    const { code = "" } = error as NodeJS.ErrnoException;
-    if (["ENOENT", "ENOTDIR", "ELOOP", "EACCES", "EPERM"].includes(code)) return undefined;
-    throw error;
-  }
 }

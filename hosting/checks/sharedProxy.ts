@@ -1,5 +1,6 @@
 /** Checks the ports that several sites share; see hosting/sharedProxy.ts. */
 import { connectDocker } from "../../lib/engine/connect";
+import { ignoreStopped } from "../../lib/engine/errors";
 import { runInContainer } from "../../lib/engine/exec";
 import { sharedProxyNameOf, LIST_SITES, parseSites } from "../sharedProxy";
 import { listAddresses } from "../../lib/settings/publishAddress";
@@ -40,7 +41,7 @@ async function checkProxyContainer(
     return { available: [], problems: config.sharePorts ? [problem] : [] };
   }
   const container = connectDocker().getContainer(name);
-  const { stdout } = await runInContainer(container, LIST_SITES).catch(() => ({ stdout: "" }));
+  const { stdout = "" } = (await runInContainer(container, LIST_SITES).catch(ignoreStopped)) ?? {};
   // An interrupted update may have left the entry of a site whose network is gone.
   const otherNetworks = networks.flatMap((network) => (network.own ? [] : network.name));
   const otherSites = parseSites(stdout).filter(({ network }) =>

@@ -5,6 +5,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, join, relative } from "node:path";
+import { ifAccessible } from "../../lib/engine/errors";
 import { listSharedMounts } from "../compose/sharedData";
 import { parseDockerfile, readDockerfile } from "../../lib/engine/dockerfile";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
@@ -75,12 +76,9 @@ function isTracked(folder: string): boolean {
 /** Whether a folder certainly has no source files: it is empty, or git ignores new files in it. */
 export function isDataFolder({ path, files }: WrittenFolder): boolean {
   const folder = join(files.folder, path);
-  try {
-    if (readdirSync(folder).every((name) => name.startsWith(".") || isStray(name))) return true;
-  } catch {
-    // The folder does not exist yet, or belongs to the user of a container, such as a database.
-    return true;
-  }
+  // The folder may not exist yet, or belong to the user of a container, such as a database.
+  const names = ifAccessible(() => readdirSync(folder)) ?? [];
+  if (names.every((name) => name.startsWith(".") || isStray(name))) return true;
   return git(folder, "check-ignore", "--quiet", "new-file").status === 0;
 }
 

@@ -5,7 +5,7 @@
 import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
-import { connectDocker } from "../../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { BASE_IMAGE, hasImage } from "../../lib/engine/image";
 import { PROJECT_LABEL } from "../../lib/engine/labels";
 import { nodeOf, serviceOf } from "./containers";
@@ -123,10 +123,7 @@ export async function returnVolumes(
 export async function listImageVolumes(service: Service, image: string): Promise<string[]> {
   const { tmpfs = [], volumes = [], volumes_from } = service;
   if (volumes_from) return [];
-  const details = await connectDocker()
-    .getImage(image)
-    .inspect()
-    .catch(() => undefined);
+  const details = await connectDocker().getImage(image).inspect().catch(ignoreNotFound);
   const paths = [
     ...volumes.map(({ target }) => target),
     ...tmpfs.map((mount) => mount.split(":", 1)[0]),

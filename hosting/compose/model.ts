@@ -33,6 +33,9 @@ export interface Service extends Hooks {
   >;
   depends_on?: Record<string, { condition: string; required: boolean; restart?: boolean }>;
   labels?: Record<string, string>;
+  hostname?: string;
+  /** Such as `name=address`; older versions of Compose print a colon. */
+  extra_hosts?: string[];
   links?: string[];
   external_links?: string[];
   network_mode?: string;

@@ -84,7 +84,7 @@ export function buildSharedNodeModel(
   // Since Docker 25, a container's host name is also a DNS name. The names of the web service belong to the relay.
   const names = listNames(model, web);
   const omitted = [...SERVICE_LEVEL_KEYS];
-  if (names.includes(service.hostname as string)) omitted.push("hostname");
+  if (names.includes(service.hostname!)) omitted.push("hostname");
   const hasRelay = hasCallers(model, web);
   const common: ComposeNodeModel = {
     name: nodesProjectOf(model.name),
@@ -143,6 +143,20 @@ export function buildSingleNodeModel(
   }
   const networks = { ...model.networks, [LAB_NETWORK]: { name: network, external: true } };
   return { ...model, service: node, networks };
+}
+
+/**
+ * Makes a node's host name resolve first to the address that the balancer uses, for applications that listen on that
+ * name, such as Next.js. Docker lists the addresses of the node's networks after these entries, in a random order.
+ */
+export function listExtraHosts({
+  extra_hosts: declared = [],
+  hostname,
+  networks,
+}: Service): string[] {
+  const address = networks?.[LAB_NETWORK]?.ipv4_address;
+  const isDeclared = declared.some((entry) => entry.split(/[=:]/)[0] === hostname);
+  return address && hostname && !isDeclared ? [...declared, `${hostname}:${address}`] : declared;
 }
 
 /** The hooks that run in the containers of a service; undefined if it has none. */

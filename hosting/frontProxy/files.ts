@@ -1,6 +1,7 @@
 /** The files that a project copies or mounts into the container of a proxy. Only the files that a reader asks for are read. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { posix, relative, resolve } from "node:path";
+import { ifAccessible } from "../../lib/engine/errors";
 import { isStray } from "../../lib/engine/strayFiles";
 import { decodeText } from "../../lib/text/decodeText";
 import type { ComposeModel, Service } from "../compose/model";
@@ -80,13 +81,13 @@ export class ProxyFiles {
   /** @throws Unreadable */
   read(path: string): ProxyFile {
     const { content, place, source } = this.entries.get(path)!;
-    const stats = source === undefined ? undefined : attempt(() => statSync(source));
+    const stats = source === undefined ? undefined : ifAccessible(() => statSync(source));
     // Empty files count too, so that the number of includes has a limit.
     this.bytesRead += Math.max(content?.length ?? stats?.size ?? 0, 256);
     if (this.bytesRead > READ_LIMITS.kilobytes * 1024) {
       throw new Unreadable(place, `it is larger than ${READ_LIMITS.kilobytes} kB`);
     }
-    const text = stats?.isFile() ? attempt(() => decodeText(readFileSync(source!))) : content;
+    const text = stats?.isFile() ? ifAccessible(() => decodeText(readFileSync(source!))) : content;
     if (text === undefined) throw new Unreadable(place, "this is no readable file of the project");
     this.pathsRead.add(path);
     return { path, place, text };
@@ -131,7 +132,7 @@ export class ProxyFiles {
       throw new Unreadable(entry.place, `its folders have more than ${READ_LIMITS.entries} files`);
     }
     const isOpened = this.folders.test(path) && isFolder(entry);
-    const names = isOpened ? attempt(() => readdirSync(entry.source!)) : undefined;
+    const names = isOpened ? ifAccessible(() => readdirSync(entry.source!)) : undefined;
     if (!names) this.entries.set(path, entry);
     for (const name of names ?? []) {
       if (!isStray(name)) this.add(posix.join(path, name), toEntry(resolve(entry.source!, name)));
@@ -142,13 +143,4 @@ export class ProxyFiles {
 const toEntry = (source: string): Entry => ({ place: relative("", source), source });
 
 const isFolder = ({ source }: Entry) =>
-  source !== undefined && attempt(() => statSync(source).isDirectory()) === true;
-
-/** @returns undefined if a file is missing, or belongs to another user */
-function attempt<T>(access: () => T): T | undefined {
-  try {
-    return access();
-  } catch {
-    return undefined;
-  }
-}
+  source !== undefined && ifAccessible(() => statSync(source).isDirectory()) === true;

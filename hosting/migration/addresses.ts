@@ -1,5 +1,6 @@
 /** The addresses of the host at which Docker Compose publishes the port for visitors. */
 import { isIPv6 } from "node:net";
+import { ignoreNoEngine } from "../../lib/engine/errors";
 import { buildProjectFilter } from "../compose/containers";
 import type { Port } from "../compose/model";
 import { connectDocker } from "../../lib/engine/connect";
@@ -21,8 +22,10 @@ export async function readDefaultAddress(project: string): Promise<string> {
   // Before `setup` has run, there may be no engine.
   const containers = await connectDocker()
     .listContainers({ filters: buildProjectFilter(project) })
-    .catch(() => []);
-  const addresses = containers.flatMap(({ Ports }) => Ports ?? []).flatMap(({ IP }) => IP ?? []);
+    .catch(ignoreNoEngine);
+  const addresses = (containers ?? [])
+    .flatMap(({ Ports }) => Ports ?? [])
+    .flatMap(({ IP }) => IP ?? []);
   return addresses.length === 0 || addresses.some(isIPv6) ? ALL_ADDRESSES : ALL_IPV4;
 }
 

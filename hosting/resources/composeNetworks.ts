@@ -4,6 +4,7 @@
  * and then fail because of the nodes. When they do succeed, they reconnect containers without the service aliases.
  */
 import type Docker from "dockerode";
+import { ignoreRefusal } from "../../lib/engine/errors";
 import { serviceOf } from "../compose/containers";
 import { mapValues, omit, type ComposeModel } from "../compose/model";
 import { listDetached, listMembers, listOwnNetworks } from "../compose/networks";
@@ -154,9 +155,8 @@ export async function reconnectMembers(project: string, warn: Warn): Promise<voi
 /** Recreates an old network. If a new network has taken its subnet or bridge name, the engine chooses other ones. */
 async function restore(network: Docker.NetworkCreateOptions): Promise<void> {
   const docker = connectDocker();
-  await docker
-    .createNetwork(network)
-    .catch(() => docker.createNetwork(omit(network, "IPAM", "Options")));
+  const created = await docker.createNetwork(network).catch(ignoreRefusal);
+  if (!created) await docker.createNetwork(omit(network, "IPAM", "Options"));
 }
 
 async function reconnect(name: string, { id, endpoint }: Snapshot["members"][number], warn: Warn) {
@@ -167,7 +167,7 @@ async function reconnect(name: string, { id, endpoint }: Snapshot["members"][num
     docker.getNetwork(name).connect({ Container: id, EndpointConfig });
   // A fixed address can be outside the new subnet. The update then replaces the container.
   await connect(endpoint)
-    .catch(() => connect({ ...endpoint, IPAMConfig: undefined }))
+    .catch((error) => ignoreRefusal(error) ?? connect({ ...endpoint, IPAMConfig: undefined }))
     .catch(({ message }: Error) => {
       const command = `docker network connect ${name} ${id.slice(0, 12)}`;
       warn(`a container could not join its changed network (${message}); try: ${command}`);

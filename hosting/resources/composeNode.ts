@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { omit, type ComposeModel } from "../compose/model";
 import { chooseProject, buildHookFilter } from "../compose/containers";
-import { findHooks, type ComposeNodeModel } from "../compose/nodeModel";
+import { findHooks, listExtraHosts, type ComposeNodeModel } from "../compose/nodeModel";
 import { createLogLimiter } from "../compose/logLimit";
 import { runCompose } from "../compose/run";
-import { connectDocker } from "../../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { formatHookFailure, runHook } from "../../lib/engine/lifecycle";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../../lib/engine/remove";
 import { HOOKS_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
@@ -134,7 +134,7 @@ export async function startNode(node: ComposeNodeInputs, context: Context): Prom
   batch.nodes.push(node);
   const error = await batch.finished.catch((error: Error) => error);
   const container = connectDocker().getContainer(node.name);
-  const details = await container.inspect().catch(() => undefined);
+  const details = await container.inspect().catch(ignoreNotFound);
   // If this node is running, the batch failed because of another node.
   if (error && !details?.State.Running) throw error;
   try {
@@ -195,6 +195,7 @@ async function buildCompleteModel(node: ComposeNodeInputs): Promise<Omit<Compose
     stop_grace_period: DEFAULT_GRACE_PERIOD,
     // Debian's Compose 2.26 ignores these hooks, so lifecycle.ts runs them itself, whatever the version of Compose.
     ...addLogLimit(omit(service, "post_start", "pre_stop")),
+    extra_hosts: listExtraHosts(service),
     labels: {
       ...service.labels,
       ...siteLabels,

@@ -26,7 +26,7 @@ export const composeRelay: ResourceType<ComposeRelayInputs> = {
 
   async apply(inputs, context) {
     const id = await startRelay(withOwnConfigNames(inputs), context);
-    await reloadProxies(inputs.labels, { includesNodes: await hasMoved(inputs, id) });
+    await reloadProxies(inputs.labels, await hasMoved(inputs, id), context);
     return { id };
   },
 

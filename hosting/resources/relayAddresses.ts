@@ -64,9 +64,9 @@ export async function startRelay(relay: ComposeNodeInputs, context: Context): Pr
   };
   try {
     return await startNode({ ...relay, service: { ...relay.service, depends_on } }, context);
-  } catch {
+  } catch (error) {
     // A relay that cannot start must not keep the later ones down. If the fault is in this relay, it fails again.
-    context.signal.throwIfAborted();
+    if (context.signal.aborted) throw error;
     return startNode(relay, context);
   }
 }

@@ -1,6 +1,8 @@
 import { connectDocker } from "../../lib/engine/connect";
+import { nameOf } from "../../lib/engine/containerName";
 import { PROJECT_LABEL, ROLE_LABEL, type Label } from "../../lib/engine/labels";
 import { reloadProxy } from "../../lib/engine/reloadProxy";
+import { toWarnOptions, type Context } from "../../plugins/resourceType";
 import { buildProjectFilter } from "../compose/containers";
 
 /**
@@ -8,7 +10,11 @@ import { buildProjectFilter } from "../compose/containers";
  *
  * @param includesNodes whether to reload the proxies that run in nodes too, such as an nginx that is the web service
  */
-export async function reloadProxies(labels: Label[], { includesNodes = false }): Promise<void> {
+export async function reloadProxies(
+  labels: Label[],
+  includesNodes: boolean,
+  context: Context,
+): Promise<void> {
   const project = labels.find(({ label }) => label === PROJECT_LABEL)!.value;
   const docker = connectDocker();
   const containers = await docker.listContainers({ filters: buildProjectFilter(project) });
@@ -16,5 +22,7 @@ export async function reloadProxies(labels: Label[], { includesNodes = false }):
     const label = [`${PROJECT_LABEL}=${project}`, `${ROLE_LABEL}=backend`];
     containers.push(...(await docker.listContainers({ filters: { label } })));
   }
-  await Promise.allSettled(containers.map(({ Id }) => reloadProxy(Id)));
+  await Promise.all(
+    containers.map((container) => reloadProxy(nameOf(container), toWarnOptions(context))),
+  );
 }

@@ -3,6 +3,7 @@ import type Docker from "dockerode";
 import { archiveOf } from "../../lib/engine/archive";
 import { connectDocker, isNotFound, ignoreNotFound } from "../../lib/engine/connect";
 import { LOGGING, type PublishedPort } from "../../lib/engine/containerPlan";
+import { ignoreStopped } from "../../lib/engine/errors";
 import { runInContainer } from "../../lib/engine/exec";
 import { SHARED_PROXY_LABEL, LAB_LABEL, STACK_LABEL } from "../../lib/engine/labels";
 import { poll } from "../../lib/engine/poll";
@@ -109,7 +110,7 @@ async function planReplacement(site: Inputs, olds?: Inputs): Promise<Replacement
   if (!existing) return undefined;
   const reason = await findReplacementReason(toProxyImage(existing), offered, last?.__image);
   if (!reason) return undefined;
-  const { stdout } = await runInContainer(container, LIST_SITES).catch(() => ({ stdout: "" }));
+  const { stdout = "" } = (await runInContainer(container, LIST_SITES).catch(ignoreStopped)) ?? {};
   const listed = parseSites(stdout).flatMap(({ names }) => names);
   return { reason, interrupts: [...new Set([...listed, ...site.names])] };
 }

@@ -1,4 +1,5 @@
 /** Checks a new haproxy.cfg with HAProxy itself. */
+import { ignoreStopped } from "../engine/errors";
 import { serversOf } from "../plan/topology";
 import { connectDocker } from "../engine/connect";
 import { runInContainer } from "../engine/exec";
@@ -57,7 +58,7 @@ export function isRenderedFrom(text: string, template: string, settings: ProxySe
 }
 
 /** Skips the check if the balancer has stopped in the meantime. The configurator validates the file again anyway. */
-const skipCheck = () => ({ exitCode: 0, stderr: "" });
+const skipCheck = (error: unknown) => ignoreStopped(error) ?? { exitCode: 0, stderr: "" };
 
 /** Combines HAProxy's error messages into one problem, without the closing summary. */
 export function formatHaproxyErrors(

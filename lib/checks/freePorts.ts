@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import type Docker from "dockerode";
 import { connectDocker } from "../engine/connect";
+import { ignoreNoEngine } from "../engine/errors";
 import { ALL_IPV4, ALL_IPV6 } from "../settings/publishAddress";
 import { overlaps } from "../settings/subnet";
 import { inspectMachine } from "./machine";
@@ -50,10 +51,8 @@ export async function isFree(ports: number[]): Promise<boolean> {
   const { refused } = await inspectMachine(wanted);
   if (Object.values(refused).includes("EADDRINUSE")) return false;
   // The listeners of an engine in a virtual machine are not visible here. Before `setup`, there may be no engine.
-  const containers = await connectDocker()
-    .listContainers()
-    .catch(() => []);
-  const published = containers.flatMap(({ Ports }) => Ports ?? []);
+  const containers = await connectDocker().listContainers().catch(ignoreNoEngine);
+  const published = (containers ?? []).flatMap(({ Ports }) => Ports ?? []);
   return !published.some(({ PublicPort, Type }) => Type === "tcp" && ports.includes(PublicPort));
 }
 

@@ -3,6 +3,8 @@ import type { ClusterView } from "../haproxy/protocol/control";
 
 const TIMEOUT_MS = 10_000;
 
+export class ConfiguratorUnavailable extends Error {}
+
 /**
  * The nodes as each part of a running balancer sees them.
  *
@@ -23,5 +25,7 @@ export async function readCluster({
   let reason = "a response without nodes";
   if ("unavailable" in outcome) reason = outcome.unavailable;
   else if ("refused" in outcome) reason = outcome.refused;
-  throw new Error(`the configurator in ${containerName} does not respond: ${reason}`);
+  throw new ConfiguratorUnavailable(
+    `the configurator in ${containerName} does not respond: ${reason}`,
+  );
 }

@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
+import { ifAccessible } from "../engine/errors";
 
 const UNPRIVILEGED_PORT_START = "/proc/sys/net/ipv4/ip_unprivileged_port_start";
 /** The capabilities of a program with `setcap cap_net_bind_service=ep`, as in /proc/PID/status. */
@@ -19,10 +20,4 @@ export function readLowestPort(): number {
 }
 
 /** A process can exit at any time, and its files disappear with it. */
-function readOrEmpty(file: string): string {
-  try {
-    return readFileSync(file, "utf8");
-  } catch {
-    return "";
-  }
-}
+const readOrEmpty = (file: string) => ifAccessible(() => readFileSync(file, "utf8")) ?? "";

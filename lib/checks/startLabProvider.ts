@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import * as pulumi from "@pulumi/pulumi";
+import { reportedElsewhere } from "../engine/errors";
 import { FORMAT_VERSION, START_PROVIDER } from "../plan/format";
 import type { StackState } from "../plan/stackState";
 
@@ -9,7 +10,7 @@ export async function startLabProvider({ hasCurrentFormat }: StackState, parent?
   if (!hasCurrentFormat) return;
   // If the provider does not start, its first resource reports that.
   const options = { parent, version: FORMAT_VERSION };
-  pulumi.runtime.invoke(START_PROVIDER, {}, options).catch(() => undefined);
+  pulumi.runtime.invoke(START_PROVIDER, {}, options).catch(reportedElsewhere);
   // The request has to leave before the checks keep this process busy.
   await nextTurn();
 }

@@ -4,6 +4,7 @@ import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
 import { isLoopback } from "../engine/address";
 import { withSharedLogin } from "../engine/dockerCli";
+import { ignoreNoConnection } from "../engine/errors";
 import { BASE_IMAGE } from "../engine/image";
 import { spawnAsync } from "../engine/spawnAsync";
 import { chooseHost } from "../settings/publishAddress";
@@ -27,8 +28,8 @@ export async function findListeners(ports: HostPort[]): Promise<Refused> {
     try {
       await once(socket, "connect", { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) });
       return true;
-    } catch {
-      return false;
+    } catch (error) {
+      return ignoreNoConnection(error) ?? false;
     } finally {
       socket.destroy();
     }

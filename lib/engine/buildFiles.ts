@@ -12,6 +12,7 @@ import {
 } from "node:fs";
 import { isAbsolute, join, relative } from "node:path";
 import { readIgnored, type BuildFiles } from "./dockerignore";
+import { ifAccessible } from "./errors";
 
 export interface Entry {
   /** Path inside the build context. */
@@ -89,10 +90,7 @@ export function digestFile(path: string): Buffer {
 /** Resolves a symlink. For a dangling link, returns the target as written. */
 function followLink(link: string): string {
   const target = readlinkSync(link);
-  try {
-    const file = realpathSync(link);
-    return isAbsolute(link) || isAbsolute(target) ? file : relative("", file);
-  } catch {
-    return target;
-  }
+  const file = ifAccessible(() => realpathSync(link));
+  if (file === undefined) return target;
+  return isAbsolute(link) || isAbsolute(target) ? file : relative("", file);
 }

@@ -91,8 +91,9 @@ function splitIntoWords(args: string): string[] {
   const [firstLine] = args.split("\n");
   try {
     if (firstLine.startsWith("[")) return (JSON.parse(firstLine) as unknown[]).map(String);
-  } catch {
+  } catch (error) {
     // Docker reads invalid JSON as the shell form.
+    if ((error as Error).name !== "SyntaxError") throw error;
   }
   return (firstLine.match(/\S+/g) ?? []).map(removeQuotes);
 }

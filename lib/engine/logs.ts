@@ -1,5 +1,6 @@
 /** Reads container logs, as `docker logs` does. */
 import type Docker from "dockerode";
+import { ignoreEngineError } from "./errors";
 import { Lines, readOutputChunks } from "./output";
 
 interface LogOptions {
@@ -67,7 +68,7 @@ export async function readLastLines(
   container: Docker.Container,
   process: Process = "app",
 ): Promise<string[]> {
-  const log = await readLogs(container, { tail: READ_LINES }).catch(() => "");
+  const log = (await readLogs(container, { tail: READ_LINES }).catch(ignoreEngineError)) ?? "";
   const lines = log.split("\n");
   const hasNames = lines.some((line) => PREFIX.test(line));
   return lines

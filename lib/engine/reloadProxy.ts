@@ -1,6 +1,7 @@
 /** Makes a proxy in a container resolve the names of its upstreams again. */
 import { basename } from "node:path";
 import { connectDocker } from "./connect";
+import { ignoreStopped } from "./errors";
 import { runInContainer } from "./exec";
 
 /** Reload commands for proxies that resolve host names only when they load their configuration. */
@@ -27,9 +28,21 @@ export function chooseReloads({ Processes }: Top): string[][] {
   return [...RELOADS].filter(([name]) => programs.includes(name)).map(([, command]) => command);
 }
 
-export async function reloadProxy(id: string): Promise<void> {
-  const container = connectDocker().getContainer(id);
+/** A failure is only a warning, because the proxy may work without the reload. A stopped one needs none. */
+export async function reloadProxy(name: string, { warn }: { warn: (message: string) => void }) {
+  await runReloads(name)
+    .catch(ignoreStopped)
+    .catch(({ message }: Error) => {
+      warn(
+        `could not reload the proxy in ${name}: ${message}; if it returns 502, run: docker restart ${name}`,
+      );
+    });
+}
+
+async function runReloads(name: string): Promise<void> {
+  const container = connectDocker().getContainer(name);
   for (const command of chooseReloads((await container.top()) as Top)) {
-    await runInContainer(container, command);
+    const { exitCode, stderr } = await runInContainer(container, command);
+    if (exitCode !== 0) throw new Error(stderr.trim() || `exit code ${exitCode}`);
   }
 }

@@ -2,6 +2,7 @@
 import { spawn, type SpawnOptions } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
+import { ProgramFailed } from "./errors";
 
 /** Ctrl-C, a termination request from another program, and a closed terminal. */
 export const INTERRUPTIONS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -63,7 +64,7 @@ export async function spawnAsync(
     signal?.throwIfAborted();
     if (isInterrupted) throw new Interruption();
     if (code === 0) return stdout;
-    throw new Error(output.trimEnd() || `${program} exited with ${code}`);
+    throw new ProgramFailed(output.trimEnd() || `${program} exited with ${code}`);
   } finally {
     signal?.removeEventListener("abort", interrupt);
     for (const name of forwardedSignals) process.off(name, interrupt);

@@ -1,6 +1,7 @@
 /** Files that file managers and editors leave in the folders that they open. Such files are not part of a project. */
 import { readdirSync, readFileSync, rmSync, type Dirent } from "node:fs";
 import { join, sep } from "node:path";
+import { ignoreInaccessible } from "./errors";
 
 /** From Finder, archives created on a Mac, Windows Explorer, and downloads that Windows copies into WSL. */
 const DESKTOP_FILES = [".DS_Store", "._*", "Thumbs.db", "desktop.ini", "*:Zone.Identifier"];
@@ -37,8 +38,9 @@ export function removeDesktopFiles(folder: string): void {
         rmSync(join(entry.parentPath, entry.name), { force: true });
       }
     }
-  } catch {
+  } catch (error) {
     // The folder does not exist yet, or belongs to another user. The program that needs it reports the problem.
+    ignoreInaccessible(error);
   }
 }
 

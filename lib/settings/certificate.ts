@@ -39,7 +39,8 @@ export function orderCertificate(text: string): string {
       );
     }
     return [...chain.map(String), key.export({ type: "pkcs8", format: "pem" })].join("");
-  } catch {
+  } catch (error) {
+    ignoreInvalidPem(error);
     return text;
   }
 }
@@ -56,7 +57,8 @@ export function expectCertificate(text: string): string | undefined {
     }
     if (parsed.key === undefined) return `the certificate's private key too; ${hint}`;
     return parsed.leaf ? undefined : "the private key of the certificate";
-  } catch {
+  } catch (error) {
+    ignoreInvalidPem(error);
     return /ENCRYPTED/.test(text)
       ? "a private key without a password; remove it with: openssl pkey -in key.pem -out plain.pem"
       : "complete and valid parts in PEM format";
@@ -67,8 +69,9 @@ export function expectCertificate(text: string): string | undefined {
 export function expectRoot(text: string): string | undefined {
   try {
     if (parse(text).certificates.length > 0) return undefined;
-  } catch {
+  } catch (error) {
     // A damaged block gets the same message as a missing one.
+    ignoreInvalidPem(error);
   }
   return "a certificate in PEM format";
 }
@@ -81,3 +84,10 @@ export const certificateVolume = (namePrefix: string) => `${namePrefix}heig-cert
 
 /** The time after which browsers refuse the certificate. */
 export const findExpiry = (text: string): Date => new Date(parse(text).leaf!.validTo);
+
+function ignoreInvalidPem(error: unknown): void {
+  const { code = "", message } = error as NodeJS.ErrnoException;
+  // Some of OpenSSL's errors have no code, but their messages begin with its own.
+  if (!/^ERR_(OSSL|CRYPTO|MISSING_PASSPHRASE)/.test(code) && !/^error:\w+:/.test(message))
+    throw error;
+}

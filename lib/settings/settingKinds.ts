@@ -165,7 +165,8 @@ const isObject = (value: unknown): value is object =>
 function readJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
-  } catch {
+  } catch (error) {
+    if ((error as Error).name !== "SyntaxError") throw error;
     return text;
   }
 }

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import type Docker from "dockerode";
 import { archiveOf } from "../../lib/engine/archive";
 import { connectDocker } from "../../lib/engine/connect";
+import { ignoreRefusal } from "../../lib/engine/errors";
 import { readLastLoggedError } from "../../lib/engine/logs";
 import { poll } from "../../lib/engine/poll";
 import { removeContainer } from "../../lib/engine/remove";
@@ -52,7 +53,7 @@ export const container: ResourceType<Inputs> = {
   async delete({ destroyGraceSeconds = 0, removeVolumes }, { id }) {
     const target = connectDocker().getContainer(id);
     // A container that cannot be stopped is removed anyway.
-    await target.stop({ t: destroyGraceSeconds }).catch(() => undefined);
+    await target.stop({ t: destroyGraceSeconds }).catch(ignoreRefusal);
     await removeContainer(target, removeVolumes);
   },
 };

@@ -1,6 +1,7 @@
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
+import { ProgramFailed, ignoreCodes, ignoreErrors } from "../../lib/engine/errors";
 import { NETWORK_NAME } from "../../lib/plan/topology";
 import { hasProcesses } from "../../lib/engine/containerState";
 import { isManuallyAdded } from "../../lib/engine/manualNodes";
@@ -93,10 +94,10 @@ const KNOWN_LABEL = /^(dynamic-scaling-lab|com\.docker\.swarm)\./;
 
 /** Ids of a stack's resources; empty on an error. A provider sees only its own resource, so this runs the CLI. */
 async function readRecordedIds(stack: string): Promise<(string | undefined)[]> {
-  const exported = await spawnAsync(["pulumi", "stack", "export", "--stack", stack]).catch(
-    () => "{}",
-  );
-  return parseStackExport(exported).resources.map(({ id }) => id);
+  const exported = await spawnAsync(["pulumi", "stack", "export", "--stack", stack])
+    .catch(ignoreErrors(ProgramFailed))
+    .catch(ignoreCodes("ENOENT"));
+  return parseStackExport(exported ?? "{}").resources.map(({ id }) => id);
 }
 
 async function checkForeignContainers(

@@ -32,8 +32,8 @@ export async function probeNodes(
       if (StatusCode === PROBE_EXIT.healthy) return undefined;
       const reason = (await readLogs(container)).trim();
       return StatusCode === PROBE_EXIT.hopeless ? { refused: reason } : { unavailable: reason };
-    } catch {
-      return { unavailable: `${first.name} (it does not run at this moment)` };
+    } catch (error) {
+      return { unavailable: `${first.name} (not checked: ${(error as Error).message})` };
     } finally {
       await removeContainer(container);
     }

@@ -5,6 +5,7 @@ import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
 import { formatStoppedHint, STOPPED_STATES } from "../../lib/engine/containerState";
+import { ignoreEngineError, ignoreRefusal } from "../../lib/engine/errors";
 import { runInContainer } from "../../lib/engine/exec";
 import { PROCESSES, readLastLines, type Process } from "../../lib/engine/logs";
 import { MEBIBYTE } from "../../lib/engine/units";
@@ -74,8 +75,8 @@ export class StartupWatcher {
       const { names, waitingFor = [] } = this.targets;
       const containers = await connectDocker()
         .listContainers({ all: true })
-        .catch(() => []);
-      const awaited = containers.filter(({ Id }) => Id in names);
+        .catch(ignoreEngineError);
+      const awaited = (containers ?? []).filter(({ Id }) => Id in names);
       for (const container of awaited) await this.checkState(container);
       const notServing = awaited.filter(
         ({ Id, State }) => State === "running" && waitingFor.includes(names[Id]),
@@ -149,7 +150,7 @@ export class StartupWatcher {
     // Only images built on the lab's base image have s6. With other images, the output is an error message.
     const command = ["sh", "-c", LIST_EXITS];
     const result = await runInContainer(container, command, { user: "root", signal }).catch(
-      () => undefined,
+      ignoreEngineError,
     );
     const latest = result?.stdout.match(/^.* (exitcode|signal) .*$/gm)?.at(-1) ?? "";
     const records = this.exitRecords.get(Id) ?? [latest];
@@ -160,7 +161,7 @@ export class StartupWatcher {
       await this.recordCrash(info, exit, process as Process);
       this.failIfCrashLooping(name, records.length - 1);
     }
-    const listeners = (await readListeners(container, signal).catch(() => undefined)) ?? [];
+    const listeners = (await readListeners(container, signal).catch(ignoreEngineError)) ?? [];
     const { appPort, ports } = this.targets;
     const problem = explainPort(listeners, ports?.[name] ?? appPort, name);
     this.portProblems.set(name, problem && `${name}'s application ${problem}`);
@@ -203,8 +204,8 @@ async function findWindowsScript(container: Docker.Container): Promise<string | 
   const folders = [Config.WorkingDir || "/", "/usr/local/bin"];
   const scripts = words.flatMap((word) => folders.map((folder) => resolve(folder, word)));
   for (const path of [...scripts, "/etc/s6/app/run"]) {
-    const archive = await container.getArchive({ path }).catch(() => []);
-    for await (const part of archive) {
+    const archive = await container.getArchive({ path }).catch(ignoreRefusal);
+    for await (const part of archive ?? []) {
       // Skip the tar header, which has 512 bytes.
       if (/^#!.*\r\n/.test(String(part).slice(512))) return path;
       break;

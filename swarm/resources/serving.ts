@@ -1,3 +1,4 @@
+import { ignoreEngineError } from "../../lib/engine/errors";
 import { findLocalTaskContainer, readServices } from "../tasks";
 import { callConfigurator } from "../../lib/haproxy/client";
 import { isServing } from "../../lib/haproxy/serverStatus";
@@ -68,7 +69,9 @@ export const swarmServing: ResourceType<ServingInputs> = {
       const services = await readServices([balancer, ...names.map(idOf)]);
       const find = (wanted: string) => services.find(({ id, name }) => [id, name].includes(wanted));
       const nodes = Object.fromEntries(names.map((name) => [name, find(idOf(name))]));
-      const localReply = await queryLocalBalancer(balancer, context.signal).catch(() => undefined);
+      const localReply = await queryLocalBalancer(balancer, context.signal).catch(
+        ignoreEngineError,
+      );
       const failing = localReply?.cluster?.servers?.filter((server) => !isServing(server)) ?? [];
       const localTaskOf = (name: string) =>
         nodes[name]?.tasks.find((task) => task.isHere && isUp(task));

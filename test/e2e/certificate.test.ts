@@ -3,6 +3,7 @@ import { get, type RequestOptions } from "node:https";
 import { request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
+import { readLogs } from "../../lib/engine/logs";
 import { LabCheckout } from "../support/checkout";
 import { underLoad } from "../support/load";
 import { eventually, inContainer, portOf } from "../support/observe";
@@ -104,8 +105,11 @@ test("while the certificate authority is down, destroy and up keep the certifica
 test("private keys never leave the balancer, and `clean --certificates` removes them", async () => {
   const { Config, HostConfig } = await lab.container("ha").inspect();
   const state = await lab.succeed("stack", "export", "--show-secrets", "--stack", lab.stack);
-  const logs = await inContainer(lab, "ha", "sh", "-c", "cat /proc/[0-9]*/cmdline");
-  expect(JSON.stringify({ Config, HostConfig }) + state + logs).not.toContain("PRIVATE KEY");
+  const logs = await readLogs(lab.container("ha"));
+  const commands = await inContainer(lab, "ha", "sh", "-c", "cat /proc/[0-9]*/cmdline");
+  expect(JSON.stringify({ Config, HostConfig }) + state + logs + commands).not.toContain(
+    "PRIVATE KEY",
+  );
   await pebble.leave();
   const { output } = await lab.run("clean", "--yes", "--certificates");
   expect(output).toContain("private keys in volume e2e-certificate-heig-certificates");

@@ -35,6 +35,7 @@ const CLOSED = 503;
 const RELAY_PORTS: Record<string, number> = { web: 10_000, api: 10_001 };
 const APP = `frontend app
   bind :${NODE.port}
+  http-request return status 200 content-type text/plain lf-string %[req.hdrs] if { path /headers }
   http-request return status 200
 frontend page
   bind :${PROXY_PORTS.closed}
@@ -234,6 +235,15 @@ test("with a longer `timeout connect`, a burst waits for a node whose accept que
   const sendAfter = (ms: number) => delay(ms).then(() => get(port));
   const responses = await Promise.all([0, 100, 200, 300, 400].map(sendAfter));
   expect(responses.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
+});
+
+test("the application of a public site never sees a forged X-Forwarded-For", async () => {
+  await start({ domain: "shop.test" });
+  const headers = { host: "shop.test", "x-forwarded-for": "203.0.113.9" };
+  const { body } = await get(await findPublishedPort(PROXY_PORTS.http), "/headers", headers);
+  expect(body.match(/^x-forwarded-for: .*/gm)).toEqual([
+    `x-forwarded-for: ${planAddresses(subnet).gateway}`,
+  ]);
 });
 
 describe("a public site", () => {

@@ -3,7 +3,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
+import { BASE_IMAGE } from "../../lib/engine/image";
 import { readLogs } from "../../lib/engine/logs";
+import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { readStateFile } from "../support/balancer";
 import { engine, LabCheckout } from "../support/checkout";
 import { expectAgreement, pauseNode } from "../support/cluster";
@@ -92,6 +94,25 @@ test.each(SERVICES)("in %s, user %s: process %s restarts after kill -9", async (
     expect(after.user).toBe(user);
   });
   expect(await identity(lab, container)).toEqual(before.container);
+});
+
+test("the balancer's container restarts after a kill, and serves without an update", async () => {
+  const { Pid, StartedAt } = (await lab.container("ha").inspect()).State;
+  // Docker takes `docker kill` for a deliberate stop, and process 1 ignores signals from inside its container.
+  await spawnAsync([
+    "docker",
+    "run",
+    "--rm",
+    "--pid=host",
+    BASE_IMAGE,
+    "sh",
+    "-c",
+    `kill -9 ${Pid}`,
+  ]);
+  await eventually(async () => {
+    expect((await identity(lab, "ha")).StartedAt).not.toBe(StartedAt);
+    expect(await listRespondingNodes(lab, 3)).toEqual(names(3));
+  });
 });
 
 test("after these kills, the lab serves as before", async () => {

@@ -6,7 +6,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../lib/engine/logs";
 import { writeStackConfig } from "../../tools/stack/stackConfig";
 import { LabCheckout } from "../support/checkout";
-import { eventually, get, identity, inContainer, runningServers } from "../support/observe";
+import {
+  eventually,
+  get,
+  identity,
+  inContainer,
+  runHaproxyCommand,
+  runningServers,
+} from "../support/observe";
 import { RolloutSite } from "../support/rolloutSite";
 import { openPage, sendLong, whileVisiting } from "../support/visitors";
 import { pauseNode } from "../support/cluster";
@@ -89,15 +96,21 @@ test("a killed node loses no GET, and the first request that misses it takes it 
   // No regular check is due during this test.
   await site.lab.configure("healthInterval", 3600);
   await site.lab.up();
-  await site.lab.container("s2").kill();
+  const inFlight = (await listCookies()).map((cookie) =>
+    send("/slow?seconds=10", { headers: { cookie } }),
+  );
   const awaitDown = async () => {
+    await eventually(async () =>
+      expect(await runHaproxyCommand(site.lab, "show sess")).toMatch(/ srv=s2 .* age=[1-9]/),
+    );
+    await site.lab.container("s2").kill();
     await eventually(async () => expect((await runningServers(site.lab)).s2).toMatch(/^DOWN/));
     return {};
   };
-  // A connection that stayed open would, after the next reload, lead to a worker for which s2 is still down.
-  const visit = async () => (await get(site.port, "/checkout")).status;
+  const visit = () => openPage(site.port, "/checkout");
   const { visits } = await whileVisiting(visit, 100, awaitDown);
   expect(new Set(visits)).toEqual(new Set([200]));
+  expect((await Promise.all(inFlight)).map(({ status }) => status)).toEqual([200, 200]);
 });
 
 describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => {

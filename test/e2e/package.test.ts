@@ -43,7 +43,8 @@ const FILES = {
   "docs/README.md": "# Shop\n",
   "server.pl": SERVER,
   "database.pl": DATABASE,
-  Dockerfile: 'FROM debian:trixie-slim\nCOPY *.pl /\nEXPOSE 8000\nCMD ["perl", "/server.pl"]\n',
+  Dockerfile:
+    'FROM debian:trixie-slim\nRUN date +%s%N >/built\nCOPY *.pl /\nEXPOSE 8000\nCMD ["perl", "/server.pl"]\n',
   "compose.yaml": `services:
   web: { build: ., ports: ["8000"], volumes: [".:/site"], depends_on: [db] }
   db: { build: ., command: perl /database.pl }
@@ -100,10 +101,13 @@ test("the manual's command rebuilds the images without the cache", async () => {
     return (await engine.getImage(Image).inspect()).RootFS.Layers![2];
   };
   const before = await readLayer();
+  const readBuildTime = () => run("docker exec e2e-shop-s1 cat /built");
+  const built = await readBuildTime();
   // The rollback below needs a previous version.
   appendFileSync(join(folder, "Dockerfile"), "ENV VERSION=2\n");
   await run(others[rebuildAt]);
   expect(await readLayer()).not.toBe(before);
+  expect(await readBuildTime()).not.toBe(built);
 });
 
 test.each(others.slice(rebuildAt + 1))("%s", (command) => run(fill(command)));

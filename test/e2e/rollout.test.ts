@@ -148,7 +148,10 @@ describe("the canary check", () => {
 
   test.each<[Fault, RegExp]>([
     ["missing", /GET \/checkout: \d+ of \d+ requests returned 4xx, and 0 of/],
-    ["hangs", /GET \/checkout: \d+ of \d+ requests got no response within 5 s, and 0 of/],
+    [
+      "hangs",
+      /is too slow\s+GET \/checkout: \d+ of \d+ requests got no response within 5 s, and 0 of/,
+    ],
     ["resets", /GET \/checkout: \d+ of \d+ requests lost their connection, and 0 of/],
     ["truncates", /truncated responses: \d+ of \d+ requests lost their connection/],
   ])("fails for the fault %s", async (fault, line) => {

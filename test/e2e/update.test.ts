@@ -1,6 +1,6 @@
 /** Upgrades from the latest and the oldest release, each with its own packages. */
 import { createTestCertificate } from "../support/certificate";
-import { LabCheckout } from "../support/checkout";
+import { engine, LabCheckout } from "../support/checkout";
 import { compareInterface, listPaths } from "../support/interface";
 import { identity, get, listRespondingNodes, portOf } from "../support/observe";
 import {
@@ -9,6 +9,7 @@ import {
   expectNoLossUnlessBalancerReplaced,
   RELEASES,
 } from "../support/release";
+import { Shop } from "../support/shop";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -70,5 +71,37 @@ test("this version takes over a lab of the oldest release, including a manually 
     expect((await get(portOf(old, "statsPort"))).status).toBe(401);
   } finally {
     await old.remove();
+  }
+});
+
+test("an upgrade interrupts a compose site with a relay once, and restarts no other service", async () => {
+  const site = await LabCheckout.create("e2e-upgraded");
+  const shop = new Shop(`${site.stack}-shop`, {
+    nodeCount: 2,
+    isBuilt: true,
+    store: "started",
+    worker: "after",
+  });
+  const readStart = async () =>
+    (await engine.getContainer(shop.containerOf("worker")).inspect()).State.StartedAt;
+  try {
+    await site.configure("app", shop.compose);
+    // Each page calls the store through its relay.
+    await site.succeed("config", "set", "--path", "routes.store", "/store", "--stack", site.stack);
+    await asReleased(site, RELEASES.at(-1)!).up();
+    const started = await readStart();
+    const relay = await identity(site, "ha-relay.store");
+    site.edit("images/ha/Dockerfile", /$/, "LABEL upgraded=1\n");
+    expect(await site.succeed("preview", "--stack", site.stack)).toContain("Interruption:");
+    await expectNoLossUnlessBalancerReplaced(site, () => site.up(), {
+      expectedStatuses: { GET: 200, POST: 200 },
+      rate: 5,
+      postRate: 1,
+    });
+    expect((await identity(site, "ha-relay.store")).Id).not.toBe(relay.Id);
+    expect(await readStart()).toBe(started);
+  } finally {
+    await site.remove(shop.name);
+    shop.remove();
   }
 });

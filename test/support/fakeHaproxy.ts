@@ -19,6 +19,7 @@ export interface FakeServer extends ProxyNode {
   check: string;
   /** Open requests; 0 if absent. */
   sessions?: number;
+  successes?: number;
   /** Value of the server's sticky cookie; empty if absent. */
   cookie?: string;
 }
@@ -109,7 +110,7 @@ export class FakeHaproxy {
       ["nodes", name, { MAINT: 1, DRAIN: 8 }[status] ?? 0, 6, 1, 1].join(" "),
     );
     const columns = "be_name srv_name srv_admin_state srv_check_state srv_uweight srv_iweight";
-    return [`# ${columns}`, ...rows].join("\n");
+    return ["1", `# ${columns}`, ...rows].join("\n");
   }
 
   private reload(): string {
@@ -117,13 +118,16 @@ export class FakeHaproxy {
   }
 
   private runInWorker(command: string): string {
-    if (this.servers === undefined) return "There is no worker.";
+    if (this.servers === undefined) return "Can't find the target PID matching the prefix '@1'";
     if (command === "show info") return `Pid: ${this.pid}\nStart_time_sec: 1`;
     if (command.startsWith("show stat -1 4")) return this.showStat();
     if (command.startsWith("show stat -1 2")) return this.showTotals();
     if (command === "show servers state") return this.showStates();
-    if (/^(add|clear) map |^show (table |sess)/.test(command)) return "";
-    if (command === "dump stats-file") return "frontends\n\nbackends";
+    if (command.startsWith("show stat -1 1")) return "# pxname,svname,status,scur";
+    if (command === "show proc") return "#<PID> <type>";
+    if (command.startsWith("show table ")) return "# table: any";
+    if (/^(add|clear) map |^show sess/.test(command)) return "";
+    if (command === "dump stats-file") return "#fe guid\n\n#be guid";
     const [, verb, name, rest] = /^(.*) nodes\/(\S+) ?(.*)$/.exec(command) ?? [];
     const server = this.servers.get(name);
     if (verb === "add server") {
@@ -133,7 +137,10 @@ export class FakeHaproxy {
       return "New server registered.";
     }
     if (server === undefined) return "No such server.";
-    if (verb === "del server") this.servers.delete(name);
+    if (verb === "del server") {
+      this.servers.delete(name);
+      return "Server deleted.";
+    }
     const moved = /^addr (\S+) port (\d+)$/.exec(rest);
     if (moved) {
       const before = server.address;
@@ -150,10 +157,11 @@ export class FakeHaproxy {
 
   private showStat(): string {
     const rows = [...this.servers!.values()].map(
-      ({ name, address, port, status, check, sessions = 0, cookie = "" }) =>
-        `nodes,${name},${status},${address}:${port},${sessions},${check},503,,${cookie}`,
+      ({ name, address, port, status, check, sessions = 0, successes = 0, cookie = "" }) =>
+        `nodes,${name},${status},${address}:${port},${sessions},${check},503,,${cookie},${successes}`,
     );
-    const header = "# pxname,svname,status,addr,scur,check_status,check_code,last_chk,cookie";
+    const header =
+      "# pxname,svname,status,addr,scur,check_status,check_code,last_chk,cookie,hrsp_2xx";
     return [header, ...rows].join("\n");
   }
 

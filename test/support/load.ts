@@ -3,11 +3,12 @@
  * connections, the others use a new connection each. No request is sent twice.
  */
 import { randomUUID } from "node:crypto";
-import { once } from "node:events";
+import { once, setMaxListeners } from "node:events";
 import * as http from "node:http";
 import * as https from "node:https";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
+import { ignoreAbort } from "../../lib/engine/errors";
 import { readLogs } from "../../lib/engine/logs";
 import { quantile, repeat, type Exchange as Result } from "../../tools/live/load";
 import type { LabCheckout } from "./checkout";
@@ -24,6 +25,7 @@ export const TIMEOUT_MS = 10_000;
 const MAX_LOAD_MS = 600_000;
 /** Minimum number of keep-alive connections. */
 const MIN_CONNECTIONS = 20;
+const IDLE_CONNECTIONS = 100;
 /** The work starts when each shape has sent this number of GETs. */
 const WARM_UP_GETS = 30;
 const CLOSING_GETS = 3;
@@ -40,6 +42,8 @@ export interface LoadOptions extends LoadLimits {
   rate?: number;
   /** POSTs per second for each shape; 0 for none. */
   postRate?: number;
+  /** Adds connections that stay idle between two requests, as a browser's do: each for another time, up to this many ms. */
+  idleMs?: number;
   /** While this many requests to a port are open, no further one is due. By default, the rate is constant. */
   maxOpen?: number;
   /** After the work, the load continues until each shape has sent this number of GETs. */
@@ -269,8 +273,9 @@ class Load {
   private open = 0;
   /** Uses its connections in turn, so the load also tests connections that the server closes while they are idle. */
   private readonly keepAliveAgent: http.Agent;
-  /** The first requests, which are concurrent so that each opens a keep-alive connection. */
+  /** The first requests, which are concurrent so that each opens a keep-alive connection; and the idle connections. */
   private readonly connecting: Promise<void>[];
+  private readonly closed = new AbortController();
 
   constructor(
     private readonly port: number,
@@ -281,6 +286,29 @@ class Load {
     this.connecting = Array.from({ length: MIN_CONNECTIONS }, () =>
       this.send("keep-alive", "GET", AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS)),
     );
+    setMaxListeners(0, this.closed.signal);
+    for (let i = 1; options.idleMs && i <= IDLE_CONNECTIONS; i++) {
+      const agent = new Agent({ keepAlive: true });
+      this.connecting.push(this.browse(agent, (options.idleMs * i) / IDLE_CONNECTIONS));
+    }
+  }
+
+  /** Uses one connection after each pause, and a last time when the load ends. */
+  private async browse(agent: http.Agent, pauseMs: number): Promise<void> {
+    const { signal } = this.closed;
+    const send = () =>
+      this.send(
+        "keep-alive",
+        "GET",
+        AbortSignal.timeout(this.options.timeoutMs ?? TIMEOUT_MS),
+        agent,
+      );
+    await send();
+    while (!signal.aborted) {
+      await delay(pauseMs, undefined, { signal }).catch(ignoreAbort);
+      await send();
+    }
+    agent.destroy();
   }
 
   /** Number of GETs that each shape has sent at least. */
@@ -297,6 +325,7 @@ class Load {
   }
 
   async close(): Promise<void> {
+    this.closed.abort();
     await Promise.all(this.connecting);
     this.keepAliveAgent.destroy();
   }
@@ -314,7 +343,12 @@ class Load {
     };
   }
 
-  private async send(shape: Shape, method: Exchange["method"], signal: AbortSignal): Promise<void> {
+  private async send(
+    shape: Shape,
+    method: Exchange["method"],
+    signal: AbortSignal,
+    agent = this.keepAliveAgent,
+  ): Promise<void> {
     if (this.open === this.options.maxOpen) return;
     this.open++;
     const exchange: Exchange = { shape, method, at: performance.now() - this.began, took: 0 };
@@ -331,7 +365,7 @@ class Load {
         path: id ? `/?id=${id}` : "/",
         servername: place?.headers.host,
         rejectUnauthorized: false,
-        agent: shape === "fresh" ? false : this.keepAliveAgent,
+        agent: shape === "fresh" ? false : agent,
         headers: { "content-type": "application/json", ...place?.headers },
         signal,
       });

@@ -23,7 +23,7 @@ export interface Disturbance {
    * Keeps the phase open until `act` has finished: open requests or streams keep a drain open, a node does not start, or
    * the original container does not stop.
    */
-  hold?: "requests" | "streams" | "spare1" | "s1" | "stop";
+  hold?: "requests" | "streams" | "spare1" | "s1" | "s3" | "stop";
   /** @param pid the id of the update's process group */
   act: (pid: number) => unknown;
 }
@@ -42,6 +42,7 @@ export class RolloutSite {
   private versionCount = 0;
   /** Additional keys of the web service. */
   service: object = {};
+  variables: Record<string, string> = {};
 
   /** More options for the next update, such as `--replace`. */
   flags: string[] = [];
@@ -86,6 +87,7 @@ export class RolloutSite {
         FAULT: fault ?? "",
         START_MS: String(startMs),
         HOME_MS: String(homeMs),
+        ...this.variables,
       },
       ports: [`127.0.0.1:${this.port}:8000`],
       restart: "always",
@@ -94,7 +96,7 @@ export class RolloutSite {
     };
     writeFileSync(
       join(this.folder, "compose.yaml"),
-      stringify({ name: this.project, services: { web } }),
+      stringify({ name: this.project, services: { web }, networks: { a: {}, b: {} } }),
     );
   }
 

@@ -7,6 +7,7 @@ import Sequencer from "@jest/test-sequencer";
  */
 const FIRST = [
   "wholeRelease",
+  "lastNode",
   "docs",
   "swarm",
   "rollout",

@@ -2,6 +2,7 @@
 import { readDockerfileOf } from "../../hosting/compose/bases";
 import { imageOf, type ComposeModel } from "../../hosting/compose/model";
 import { isLabelled } from "../../hosting/compose/webService";
+import { ignoreEngineError } from "../../lib/engine/errors";
 import { listImagePorts } from "../../lib/engine/image";
 import { listExposed } from "./files";
 import { promptUser, PROGRAM } from "../cli/command";
@@ -47,6 +48,6 @@ export async function promptForWebService(
 async function readImagePorts(model: ComposeModel, name: string): Promise<number[]> {
   const service = model.services[name];
   // `init` also works without an engine.
-  const ports = await listImagePorts(imageOf(model, name, service)).catch(() => undefined);
+  const ports = await listImagePorts(imageOf(model, name, service)).catch(ignoreEngineError);
   return ports ?? (service.build ? listExposed(readDockerfileOf(service.build)) : []);
 }

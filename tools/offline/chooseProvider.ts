@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connectDocker } from "../../lib/engine/connect";
+import { reportedElsewhere } from "../../lib/engine/errors";
 import { hasContainerdStore } from "../../lib/engine/imageStore";
 import { FALLBACK_REASON, findStateWriter } from "../../lib/plan/dockerProvider";
 import { readLocalState } from "./localState";
@@ -33,7 +34,7 @@ async function choose(command: string[]): Promise<ProviderCommand> {
     return fallBack("the official Docker provider is not installed and could not be downloaded");
   }
   // If the engine does not respond, the program's checks report that.
-  if (writer === undefined && !(await canBuildWithOfficial().catch(() => true))) {
+  if (writer === undefined && (await canBuildWithOfficial().catch(reportedElsewhere)) === false) {
     return fallBack(
       "with the containerd image store, the official Docker provider needs Docker 28.3 or newer",
     );

@@ -157,7 +157,8 @@ function isReadByCompose(path: string, file: ComposeFile): boolean {
   try {
     readCompose(file);
     return false;
-  } catch {
+  } catch (error) {
+    if (!/yaml[: ]/.test((error as Error).message)) throw error;
     return true;
   } finally {
     renameSync(aside, path);

@@ -3,6 +3,7 @@ import { lstatSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { isOlder, isTooOld, parseVersion, readVersion } from "../../hosting/compose/version";
+import { ignoreInCleanup } from "../../lib/engine/errors";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { findSystem, type System } from "../../lib/engine/system";
 import { run } from "./programs";
@@ -118,6 +119,6 @@ async function copyFromDebian(plugins: Plugin[]): Promise<void> {
     }
   } finally {
     rmSync(temporary, { force: true });
-    await run(["docker", "rm", "--force", container]).catch(() => undefined);
+    await run(["docker", "rm", "--force", container]).catch(ignoreInCleanup);
   }
 }

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { contextOf, prepareBuildContexts } from "../../images/buildContexts";
+import { reportedElsewhere } from "../../lib/engine/errors";
 import { imageNames } from "../../lib/plan/topology";
 import { buildImage } from "../../lib/engine/build";
 import { readSetting } from "../stack/stackConfig";
@@ -10,7 +11,7 @@ import { progress } from "./progress";
  * their layers in the build cache. Errors are ignored here, because that update reports them.
  */
 export const prebuildImages = (stack: string): Promise<void> =>
-  progress.during("Images", "build", () => buildAll(stack)).catch(() => undefined);
+  progress.during("Images", "build", () => buildAll(stack)).catch(reportedElsewhere);
 
 async function buildAll(stack: string): Promise<void> {
   prepareBuildContexts();

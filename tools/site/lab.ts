@@ -1,5 +1,7 @@
 /** Finds the running site of a stack. */
 import { formatStoppedHint } from "../../lib/engine/containerState";
+import { ProgramFailed, ignoreEngineError, ignoreErrors } from "../../lib/engine/errors";
+import { Interruption } from "../../lib/engine/spawnAsync";
 import { inspectLab, type SiteInventory, type LabContainer } from "./inventory";
 import type { Stack } from "../stack/stack";
 
@@ -43,3 +45,9 @@ export function requireBalancer({ stack, containers }: SiteInventory): LabContai
     `the balancer of stack ${stack} ${formatStoppedHint(containerName, state, stack)}`,
   );
 }
+
+/** For commands that keep running: undefined while an update replaces the site or the engine restarts. */
+export const findLabIfRunning = (stack: Stack): Promise<SiteInventory | undefined> =>
+  findLab(stack)
+    .catch(ignoreErrors(SiteNotRunning, ProgramFailed, Interruption))
+    .catch(ignoreEngineError);

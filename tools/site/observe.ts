@@ -1,11 +1,12 @@
 /** Reads the running site, once or continuously, and builds its model. */
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker } from "../../lib/engine/connect";
+import { ignoreAbort, reportedElsewhere } from "../../lib/engine/errors";
 import { readLastLoggedError } from "../../lib/engine/logs";
 import { watchConfigurator } from "../../lib/haproxy/client";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { readCluster } from "../../lib/checks/readCluster";
-import { findLab, requireBalancer } from "./lab";
+import { findLab, findLabIfRunning, requireBalancer } from "./lab";
 import { followTimes } from "../live/containerTimes";
 import { HISTORY_MS, Recorder, type LiveSnapshot } from "../live/recorder";
 import { buildSiteModel, listUnexplained, type LabModel } from "./siteModel";
@@ -35,11 +36,11 @@ export async function followLab(
 ): Promise<void> {
   let lab = await findLab(stack);
   const recorder = new Recorder();
-  const pause = (ms: number) => delay(ms, undefined, { signal }).catch(() => undefined);
+  const pause = (ms: number) => delay(ms, undefined, { signal }).catch(ignoreAbort);
   /** Reconnects after the balancer or the engine has restarted. Errors are ignored, because the snapshot shows them. */
   const keepListening = async (listen: () => Promise<unknown>) => {
     while (!signal.aborted) {
-      await listen().catch(() => undefined);
+      await listen().catch(reportedElsewhere);
       await pause(RECONNECT_AFTER_MS);
     }
   };
@@ -57,7 +58,7 @@ export async function followLab(
   while (!signal.aborted) {
     // The containers are read after the balancer's view, so that each node in the view has its container.
     const cluster = recorder.readCluster();
-    lab = await findLab(stack).catch(() => ({ ...lab, containers: [] }));
+    lab = (await findLabIfRunning(stack)) ?? { ...lab, containers: [] };
     if (!recorder.isConnecting()) {
       onSnapshot(recorder.buildSnapshot(await buildModelWithLogs(lab, cluster), findTime));
     }

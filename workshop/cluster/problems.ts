@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
+import { ignoreNoConnection } from "../../lib/engine/errors";
 import { formatOutputTail, type Cluster, type ClusterContainer } from "./cluster";
 import { isSteady } from "../../lib/haproxy/serverStatus";
 
@@ -28,8 +29,10 @@ export async function fetchText(url: string): Promise<string | undefined> {
     request.on("error", () => undefined);
     const body = await text(response);
     return response.statusCode === 200 ? body : undefined;
-  } catch {
-    return undefined;
+  } catch (error) {
+    // A student's server can also send invalid HTTP.
+    if ((error as NodeJS.ErrnoException).code?.startsWith("HPE_")) return undefined;
+    return ignoreNoConnection(error);
   }
 }
 

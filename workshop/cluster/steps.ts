@@ -4,6 +4,7 @@
  */
 import { once } from "node:events";
 import { connect } from "node:net";
+import { ignoreNoConnection } from "../../lib/engine/errors";
 import { NotYet } from "../exercises/notYet";
 import { Cluster, printAction, type ClusterContainer } from "./cluster";
 import { Evidence, type StepName } from "./evidence";
@@ -199,7 +200,7 @@ async function keepRequestOpen(url: string, work: () => Promise<void>): Promise<
   const socket = connect(Number(port), hostname);
   let response = "";
   socket.on("data", (data) => (response += data.toString()));
-  const closed = once(socket, "close").catch(() => undefined);
+  const closed = once(socket, "close").catch(ignoreNoConnection);
   socket.on("error", () => socket.destroy());
   socket.write("GET / HTTP/1.1\r\nhost: ha\r\nconnection: close\r\nx-slow: ");
   const timer = setInterval(() => socket.write("."), 250);

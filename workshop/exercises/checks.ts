@@ -36,6 +36,7 @@ async function checkDatabase(site: RunningSite): Promise<string> {
 
 /** @param ms how long to watch the service: long enough for s6 to restart it if it is broken */
 const checkService = (service: string, ms: number) => async (site: RunningSite) => {
+  // Without the service there is no output, which fails the check below.
   const query = `s6-svstat -o up,pid /etc/s6/${service} || true`;
   const read = () => Promise.all(site.nodes.map(({ name }) => site.run(name, "sh", "-c", query)));
   const before = await read();

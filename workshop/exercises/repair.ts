@@ -1,4 +1,5 @@
 /** A repair begins with a fault in the student's files, so neither an update nor a restart removes it. */
+import { ProgramFailed, ignoreErrors } from "../../lib/engine/errors";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { confirm } from "../../tools/cli/command";
 import { programFolder } from "../../tools/setup/paths";
@@ -11,10 +12,13 @@ const git = (args: string[], input?: string) =>
 
 async function applyFault(diff: string): Promise<void> {
   // After an interruption, the fault may already be applied.
-  await git(["apply", "--reverse", "--check"], diff).catch(() => git(["apply"], diff));
+  const applied = await git(["apply", "--reverse", "--check"], diff).catch(
+    ignoreErrors(ProgramFailed),
+  );
+  if (applied === undefined) await git(["apply"], diff);
   // Stage the fault, so that `git diff` does not give it away. Outside a repository, both commands fail.
   const files = [...diff.matchAll(/^\+\+\+ b\/(.+)$/gm)].map(([, file]) => file);
-  await git(["add", "--", ...files]).catch(() => undefined);
+  await git(["add", "--", ...files]).catch(ignoreErrors(ProgramFailed));
 }
 
 export async function beginRepair({ id, diff, task }: Exercise, stack: Stack): Promise<void> {

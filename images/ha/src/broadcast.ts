@@ -50,7 +50,7 @@ export class Broadcast {
     let lastViews = "";
     while (this.watchers.has(send)) {
       const [views, sample] = await Promise.all([
-        this.readViews().catch(() => undefined),
+        this.readViews().catch(({ message }: Error) => this.reportProblem(message)),
         readTraffic(),
       ]);
       const text = JSON.stringify(views);

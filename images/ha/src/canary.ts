@@ -1,7 +1,10 @@
 /** The canary check: sends some requests to the new version, and compares their outcomes with those of the rest. */
 import { setTimeout as delay } from "node:timers/promises";
-import { reportDown, reportPass, reportHigherErrorRate, type CanaryResult } from "./canaryReport";
-import { tallyBefore, tallyPages } from "./canaryRounds";
+import { poll } from "../../../lib/engine/poll";
+import { formatSet } from "../../../lib/settings/hints";
+import { reportDown, reportPass, reportWorse, type CanaryResult } from "./canaryReport";
+import { tallyBefore, tallyPages, type CanaryRounds } from "./canaryRounds";
+import { HaproxyError, sendCommands, tolerate } from "./haproxyCli";
 import { backendOf, readStickTable, readWorker, type Worker } from "./haproxyProcess";
 import {
   countErrors,
@@ -14,7 +17,7 @@ import {
   type Tally,
 } from "./judgeCanary";
 import type { NodeWaitOptions } from "./readiness";
-import { sendCommands, setState } from "./servers";
+import { setState } from "./servers";
 import { PAGE_LOAD_MS, pairNodes, type Move, type Routing, type Successors } from "./successors";
 import { isDown, isUp } from "../../../lib/haproxy/serverStatus";
 
@@ -25,6 +28,8 @@ const IDLE_S = 5;
 const MAX_DOWN_POLLS = 6;
 /** If the new version gets no request within this time, the chosen clients are inactive, and more are sent to it. */
 const WIDEN_AFTER_MS = 2000;
+/** As long as HAProxy holds a request during a switch. */
+const BACKLOG_S = 30;
 const MAX_ATTEMPTS = 3;
 /** Time that HAProxy needs to restart and get requests again. */
 const RESTART_MS = 2000;
@@ -42,8 +47,11 @@ interface CanaryCheck {
   seconds: number;
 }
 
-export const readPagesBefore = async (backend: string) =>
-  tallyBefore(await readStickTable("rollout-pages"), backend);
+/** A new worker has no counts. If the template lacks the table, the check itself fails. */
+export async function readPagesBefore(backend: string) {
+  const table = await readStickTable("rollout-pages").catch(tolerate("unavailable", "undeclared"));
+  return tallyBefore(table ?? [], backend);
+}
 
 /**
  * Chooses the requests for the new version. The current version keeps some clients, as the control group.
@@ -81,11 +89,19 @@ export async function runCanary(
 ): Promise<CanaryResult> {
   // A new worker has lost the counters and the maps. That must not let a version pass unchecked.
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
-    const result = await compare(check, successors, wait);
+    const result = await compare(check, successors, wait)
+      .catch(tolerate("unavailable"))
+      .catch(explainRefusal);
     if (result) return result;
     await delay(RESTART_MS, undefined, { signal: wait.signal });
   }
   throw new Error("HAProxy keeps restarting during the canary check");
+}
+
+function explainRefusal(error: unknown): never {
+  if (!(error instanceof HaproxyError)) throw error;
+  const hint = `to update without it: ${formatSet("compareSeconds", 0)}`;
+  throw new Error(`the canary check could not run: ${error.message}\n${hint}`, { cause: error });
 }
 
 /** @returns undefined if HAProxy restarted or reloaded during the comparison */
@@ -142,17 +158,19 @@ async function compare(
       const latest = await readWorker();
       if (latest?.id !== start.id) return undefined;
       worker = latest;
-      const pages = tallyPages(table, { backend, before, canaries, rounds });
+      const trial = { backend, before, canaries, rounds };
+      const pages = tallyPages(table, trial);
       pages.push(tallyTruncated(check, pages, start, worker));
 
       const isAnyDown = (names: string[]) => serversOf(worker, names).some(isDown);
       if (hasControl && isAnyDown(canaries) && !isAnyDown(current)) downPolls++;
       if (downPolls > MAX_DOWN_POLLS) return reportDown();
       const verdict = judgeCanary(pages, before, roundEnds.size);
-      if (verdict === "fail") return reportHigherErrorRate(pages);
+      if (verdict === "fail") return reportWorse(pages);
       // If a canary has been down, the check runs for its full duration.
       if (verdict === "pass" && (downPolls === 0 || roundEnds.size >= ROUNDS)) {
-        return reportPass(pages);
+        const mayBeBacklog = current.length === 0 && isAnyHanging(pages);
+        return reportPass(mayBeBacklog ? await awaitBacklog(trial, { onProgress, signal }) : pages);
       }
 
       const isUnused = totalErrors(pages, "canary").requests === 0;
@@ -162,11 +180,27 @@ async function compare(
       }
     }
   } finally {
-    await successors.beginRound(canaries[0]).catch(() => undefined);
-    await setCanaries("ready").catch(() => undefined);
-    await successors.route(canaries[0], { moves: [] }, 0);
+    await setCanaries("ready").catch(tolerate("unavailable", "gone"));
+    await successors.beginRound(canaries[0]).catch(tolerate("unavailable", "undeclared"));
+    await successors.reset(canaries[0]);
   }
 }
+
+/**
+ * After a switch, the new nodes get all held requests at once, and later requests wait behind them. Only time tells this
+ * backlog from a page that hangs.
+ */
+async function awaitBacklog(
+  trial: CanaryRounds,
+  { onProgress, signal }: Omit<NodeWaitOptions, "deadline">,
+) {
+  onProgress(`canary check: waiting at most ${BACKLOG_S} s for slow responses`, []);
+  const readPages = async () => tallyPages(await readStickTable("rollout-pages"), trial);
+  const options = { everyMs: POLL_EVERY_MS, withinMs: 1000 * BACKLOG_S, signal };
+  return poll(readPages, (pages) => !isAnyHanging(pages), options);
+}
+
+const isAnyHanging = (pages: Page[]) => pages.some(({ canary }) => canary.hanging > 0);
 
 /**
  * Counts the responses that break off after their headers, as if they were one more page. HAProxy counts them only per

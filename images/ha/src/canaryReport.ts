@@ -27,25 +27,40 @@ const fail = (lines: string[]): CanaryResult => ({
 
 export const reportDown = () => fail(["the new version stopped passing its health check"]);
 
-export const reportHigherErrorRate = (pages: Page[]) =>
-  fail(["the new version has a higher error rate", ...formatPages(listWorsePages(pages))]);
+/** The same pages as if every slow request had succeeded. */
+function withoutHangs(pages: Page[]): Page[] {
+  const asOk = (tally: Tally) => ({ ...tally, ok: tally.ok + tally.hanging, hanging: 0 });
+  return pages.map(({ before, canary, current, name }) => {
+    return { name, before: asOk(before), canary: asOk(canary), current: asOk(current) };
+  });
+}
+
+export function reportWorse(pages: Page[]): CanaryResult {
+  const hasErrors = listWorsePages(withoutHangs(pages)).length > 0;
+  const verdict = hasErrors ? "has a higher error rate" : "is too slow";
+  return fail([`the new version ${verdict}`, ...formatPages(listWorsePages(pages))]);
+}
 
 export function reportPass(allPages: Page[]): CanaryResult {
   const pages = allPages.filter(({ name }) => name !== TRUNCATED);
-  const canary = totalErrors(pages, "canary");
-  const current = totalErrors(pages, "current");
+  const errors = withoutHangs(pages);
+  const canary = totalErrors(errors, "canary");
+  const current = totalErrors(errors, "current");
   if (canary.requests === 0) {
     return { notes: ["canary check: the new version got no requests"], warnings: [] };
   }
   const rate = `${percent(canary)} of ${canary.requests} requests to the new version failed`;
+  const hanging = pages.reduce((sum, page) => sum + page.canary.hanging, 0);
+  const slow =
+    hanging > 0 ? `; ${hanging} were slow, with no response within ${HANGS_AFTER_S} s` : "";
   if (hasUnexplainedErrors(pages)) {
     const warning =
-      `${rate}, and ${percent(totalErrors(pages, "before"))} before the update. The previous version got too few requests to tell ` +
+      `${rate}, and ${percent(totalErrors(errors, "before"))} before the update${slow}. The previous version got too few requests to tell ` +
       "whether the cause is the release or, for example, a database. If it is the release, run: npx scaling-lab rollback";
     return { notes: [], warnings: [warning] };
   }
   const other = current.requests > 0 ? `, and ${percent(current)} to the previous one` : "";
-  return { notes: [`canary check: ${rate}${other}`], warnings: [] };
+  return { notes: [`canary check: ${rate}${other}${slow}`], warnings: [] };
 }
 
 const FAILURES: [keyof Tally, string][] = [

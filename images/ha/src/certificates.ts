@@ -7,6 +7,7 @@ import { createHash, X509Certificate } from "node:crypto";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
+import { reportedElsewhere } from "../../../lib/engine/errors";
 import { expectCertificate } from "../../../lib/settings/certificate";
 import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
 import { readFileIfExists, writeFileAtomically } from "./files";
@@ -54,7 +55,7 @@ export class Certificates {
   }
 
   private renew(): Promise<void> {
-    this.queue = this.queue.catch(() => undefined).then(() => this.renewNow());
+    this.queue = this.queue.catch(reportedElsewhere).then(() => this.renewNow());
     return this.queue;
   }
 

@@ -4,9 +4,10 @@ import { createServer } from "node:http";
 import { statSync } from "node:fs";
 import { MAX_OUTAGE_BYTES, type ControlRequest } from "../../../lib/haproxy/protocol/control";
 import { readFileIfExists, writeFileAtomically } from "./files";
+import { sendCommands, tolerate } from "./haproxyCli";
 import { readWorker } from "./haproxyProcess";
+import { listWorkers } from "./oldWorkers";
 import { paths } from "./paths";
-import { sendCommands } from "./servers";
 
 /** Responds to every request with the maintenance page. */
 export const pageServer = createServer((_request, response) => {
@@ -50,7 +51,11 @@ async function writeMap(entry?: string): Promise<void> {
   await writeFileAtomically(paths.closed, entry ? `${entry}\n` : "", 0o600);
   if (!(await readWorker())) return;
   const add = entry ? [`add map ${paths.closed} ${entry}`] : [];
-  await sendCommands([`clear map ${paths.closed}`, ...add]);
+  const commands = [`clear map ${paths.closed}`, ...add];
+  const [current, ...old] = await listWorkers();
+  await sendCommands(commands, current);
+  for (const prefix of old)
+    await sendCommands(commands, prefix).catch(tolerate("unavailable", "undeclared"));
 }
 
 /** When the site was closed, as a timestamp in ms; undefined if it is open. */

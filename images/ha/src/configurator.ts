@@ -1,5 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { reportedElsewhere } from "../../../lib/engine/errors";
 import { healthOf, renderHaproxyConfig, type ProxyNode } from "../../../lib/haproxy/render";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
@@ -85,17 +86,21 @@ export class Configurator {
       } catch (error) {
         if (previous) {
           await writePushed(previous);
-          await this.reconciler.reconcile("the push that failed", "push").catch(() => undefined);
+          await this.reconciler
+            .reconcile("the push that failed", "push")
+            .catch(({ message }: Error) => this.broadcast.reportProblem(message));
         }
         throw error;
       }
-      await waitUntilServing(pushed, worker, wait);
+      await waitUntilServing(pushed, worker, wait, this.switches.catchingUp);
       await waitUntilDrained(this.reconciler.removals, pushed.drainTimeout, wait);
       if (declaration.settings.acmeServer) onProgress("waiting for the certificates", []);
       const timeout = delay(wait.deadline - Date.now(), undefined, { ref: false });
       await Promise.race([this.certificates.order(), timeout]);
       const { notes, warnings } = reportDrains(this.reconciler.removals, pushed.drainTimeout);
-      return { notes, warnings: [...warnings, ...(await this.switches.end(pushed.nodes))] };
+      warnings.push(...(await this.switches.end(pushed.nodes)));
+      this.switches.catchingUp.clear();
+      return { notes, warnings };
     });
   }
 
@@ -121,7 +126,7 @@ export class Configurator {
     this.currentRequest.abort(new Error("a newer update has begun"));
     this.currentRequest = new AbortController();
     const { signal } = this.currentRequest;
-    const previous = this.queue.catch(() => undefined);
+    const previous = this.queue.catch(reportedElsewhere);
     const done = previous.then(() => {
       signal.throwIfAborted();
       this.reconciler.removals.cutRequests.clear();

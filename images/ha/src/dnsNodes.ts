@@ -39,7 +39,9 @@ export class DnsNodes {
   async follow(): Promise<never> {
     for (; ; await delay(POLL_EVERY_MS)) {
       // The resolver of Node.js would cache the result for ten minutes, so this uses the system's.
-      const records = await lookup(MEMBERS_ALIAS, { all: true, family: 4 }).catch(() => undefined);
+      const records = await lookup(MEMBERS_ALIAS, { all: true, family: 4 }).catch(
+        ignoreFailedLookup,
+      );
       // If the lookup fails, the nodes stay as they are.
       if (records === undefined) continue;
       const before = this.addresses;
@@ -57,7 +59,7 @@ export class DnsNodes {
   private async add(address: string): Promise<void> {
     const { settings, handMade } = this.declaration;
     const { port } = handMade;
-    const entry = await lookupService(address, port).catch(() => undefined);
+    const entry = await lookupService(address, port).catch(ignoreFailedLookup);
     if (entry === undefined) {
       // The next poll then treats the address as new and retries.
       this.addresses.delete(address);
@@ -92,4 +94,8 @@ export function joinMembers(gossip: readonly Member[], dns: readonly Member[]): 
       (member) => member.name === name && (member.status === "alive" || member.address === address),
     );
   return [...gossip, ...dns.filter((node) => !isInGossip(node))];
+}
+
+function ignoreFailedLookup(error: NodeJS.ErrnoException): undefined {
+  if (error.syscall !== "getaddrinfo" && error.syscall !== "getnameinfo") throw error;
 }

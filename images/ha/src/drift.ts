@@ -1,5 +1,6 @@
 import type { ProxyNode } from "../../../lib/haproxy/render";
-import { sendToWorker, isNodeBackend, parseTable } from "./haproxyProcess";
+import { sendCommands, tolerate } from "./haproxyCli";
+import { isNodeBackend, parseTable, SHOW_FRONTENDS } from "./haproxyProcess";
 import { DISABLED_DRIFT } from "../../../lib/haproxy/protocol/control";
 
 /** Bits of srv_admin_state and srv_check_state; management.txt, "show servers state". */
@@ -13,8 +14,10 @@ const CHECK = { configured: 0x02, enabled: 0x04 };
  * @returns a line for each difference; none if no worker runs
  */
 export async function readDrift(nodes: readonly ProxyNode[]): Promise<string[]> {
-  const responses = sendToWorker("show stat -1 1 -1", "show servers state");
-  return responses.then(([stat, states]) => listDrift(stat, states, nodes)).catch(() => []);
+  const responses = await sendCommands([SHOW_FRONTENDS, "show servers state"]).catch(
+    tolerate("unavailable"),
+  );
+  return responses ? listDrift(responses[0], responses[1], nodes) : [];
 }
 
 /**

@@ -1,15 +1,10 @@
 import { execFile } from "node:child_process";
-import { createConnection } from "node:net";
 import type { Counters, Sample } from "../../../lib/haproxy/protocol/watch";
 import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import { writeFileAtomically } from "./files";
+import { MASTER, sendCommands, tolerate } from "./haproxyCli";
 import { paths } from "./paths";
-
-const CLI_TIMEOUT_MS = 20_000;
-
-/** `dump stats-file` prints the frontends and then the backends. Each part ends with an empty line. */
-const STATS_SECTIONS = 2;
 
 /** The backend of the main service, which visitors open. */
 const BACKEND = "nodes";
@@ -18,14 +13,17 @@ export const isNodeBackend = (proxy: string) => /^nodes(\.|$)/.test(proxy);
 export const backendOf = (node: string) => BACKEND + suffixOf(node);
 /** A node's server in commands of the Runtime API. */
 export const serverOf = (node: string) => `${backendOf(node)}/${node}`;
+export const SHOW_FRONTENDS = "show stat -1 1 -1";
 export const SHOW_SERVERS = "show stat -1 4 -1";
 /** The proxy that receives the requests of clients. */
-const FRONTEND = "localnodes";
+export const FRONTEND = "localnodes";
 
 /** A server with its open requests. */
 export interface BusyServer extends ServerStatus, Counters {
   /** Requests whose connection the node closed before the end of the response. */
   aborts: number;
+  /** Responses with 2xx or 3xx. */
+  successes: number;
 }
 
 interface BackendCounters extends Counters {
@@ -61,102 +59,64 @@ export function checkWithHaproxy(path: string): Promise<string | undefined> {
 }
 
 /**
- * Sends commands to the master CLI, on one connection.
- *
- * @param parts number of parts in the response; each ends with an empty line. Most commands have one part
- */
-export function sendToMaster(commands: string[], parts = commands.length): Promise<string[]> {
-  return new Promise((resolve, reject) => {
-    const socket = createConnection(paths.master);
-    let text = "";
-    socket.setEncoding("utf8").setTimeout(CLI_TIMEOUT_MS, () => {
-      socket.destroy(
-        new Error(`haproxy did not respond to "${commands[0]}" within ${CLI_TIMEOUT_MS} ms`),
-      );
-    });
-    // Keep the connection open until the response is complete. Otherwise, the master truncates a long response.
-    socket.on("connect", () => socket.write(`${commands.join("; ")}\n`));
-    socket.on("data", (chunk: string) => {
-      text += chunk;
-      if (chunk.endsWith("\n") && splitResponses(text).length >= parts) socket.end();
-    });
-    socket.on("error", reject);
-    socket.on("close", () => {
-      const responses = splitResponses(text);
-      if (responses.length >= parts) resolve(responses);
-      else reject(new Error(`haproxy closed the connection during "${commands[0]}"`));
-    });
-  });
-}
-
-/**
- * Splits the CLI's output into responses. Each response ends with an empty line; see management.txt, 9.3. The error
- * for a worker that has exited lacks this line.
- */
-function splitResponses(text: string): string[] {
-  const responses = text.replace(/^Can't find the target PID .*\n(?!\n)/gm, "$&\n");
-  return responses.split(/^\n/m).slice(0, -1);
-}
-
-/**
- * Sends Runtime API commands to the current worker. The commands go through the master, so that they cannot reach an
- * old worker.
- */
-export function sendToWorker(...commands: string[]): Promise<string[]> {
-  return sendToMaster(commands.map((command) => `@1 ${command}`));
-}
-
-/**
  * Reloads haproxy.cfg and waits until the new worker has taken over. The new worker inherits the old one's counters.
  *
  * @throws Error with HAProxy's messages if the reload fails; the old worker then keeps running
  */
 export async function reload(): Promise<void> {
-  const counters = await sendToMaster(["@1 dump stats-file"], STATS_SECTIONS);
-  await writeFileAtomically(paths.statsFile, counters.join("\n"));
-  const [response] = await sendToMaster(["reload"]);
-  if (!response.startsWith("Success=1"))
-    throw new Error(`haproxy did not reload: ${response.trim()}`);
+  const [counters] = await sendCommands(["dump stats-file"]);
+  await writeFileAtomically(paths.statsFile, counters);
+  await sendCommands(["reload"], MASTER);
 }
 
 /** The current worker and its servers in the backend; undefined if no worker runs. */
 export async function readWorker(): Promise<Worker | undefined> {
-  try {
-    const [info, stat, totals] = await sendToWorker("show info", SHOW_SERVERS, "show stat -1 2 -1");
-    const field = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(info)?.[1];
-    // Without a worker, the master responds with an error message.
-    if (field("Pid") === undefined) return undefined;
-    const id = `${field("Pid")} ${field("Start_time_sec")}`;
-    const backends = parseTable(totals, ",").map((cell) => {
-      const idleSeconds = Number(cell("lastsess"));
-      const refused = Number(cell("econ"));
-      return [cell("pxname"), { ...parseCounters(cell, "req_tot"), idleSeconds, refused }] as const;
-    });
-    const services = Object.fromEntries(backends);
-    return { id, servers: parseServers(stat), services, load: services[BACKEND]?.sessions };
-  } catch {
-    return undefined;
-  }
+  const commands = ["show info", SHOW_SERVERS, "show stat -1 2 -1"];
+  const responses = await sendCommands(commands).catch(tolerate("unavailable"));
+  if (!responses) return undefined;
+  const [info, stat, totals] = responses;
+  const field = (name: string) => new RegExp(`^${name}: (.*)$`, "m").exec(info)?.[1];
+  const id = `${field("Pid")} ${field("Start_time_sec")}`;
+  const backends = parseTable(totals, ",").map((cell) => {
+    const idleSeconds = Number(cell("lastsess"));
+    const refused = Number(cell("econ"));
+    return [cell("pxname"), { ...parseCounters(cell, "req_tot"), idleSeconds, refused }] as const;
+  });
+  const services = Object.fromEntries(backends);
+  return { id, servers: parseServers(stat), services, load: services[BACKEND]?.sessions };
 }
 
-/** A worker that a reload has replaced. It still serves the connections that it had. */
-export interface OldWorker {
-  /** Directs a command of the master CLI to this worker. */
-  prefix: string;
-  servers: BusyServer[];
+/** An open request or stream. */
+export interface Session {
+  id: string;
+  /** Address and port of the client's connection. */
+  client: string;
+  frontend: string;
+  server: string;
+  /** Such as `0s` or `1m5s`. */
+  age: string;
 }
 
-export async function readOldWorkers(): Promise<OldWorker[]> {
-  const [processes] = await sendToMaster(["show proc"]);
-  const [, old = ""] = /^# old workers\n((?:\d.*\n?)*)/m.exec(processes) ?? [];
-  const prefixes = [...old.matchAll(/^\d+/gm)].map(([pid]) => `@!${pid}`);
-  const read = async (prefix: string) => {
-    const [stat] = await sendToMaster([`${prefix} ${SHOW_SERVERS}`]);
-    return { prefix, servers: parseServers(stat) };
-  };
-  // An old worker can exit at any time.
-  const workers = await Promise.allSettled(prefixes.map(read));
-  return workers.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+/** @param prefix of a worker. One that has exited has no sessions. */
+export async function readSessions(prefix: string): Promise<Session[]> {
+  const [text = ""] =
+    (await sendCommands(["show sess"], prefix).catch(tolerate("unavailable"))) ?? [];
+  const lines = text.matchAll(/^(\w+): .*? src=(\S+) fe=(\S+) .*? srv=(\S+) .*? age=(\S+)/gm);
+  return [...lines].map(([, id, client, frontend, server, age]) => ({
+    id,
+    client,
+    frontend,
+    server,
+    age,
+  }));
+}
+
+/** The WebSockets and event streams of a worker, by node. Without the table, they count as ordinary requests. */
+export async function readStreams(prefix: string): Promise<Map<string, number>> {
+  const table = await readStickTable("rollout-streams", prefix).catch(
+    tolerate("unavailable", "undeclared"),
+  );
+  return new Map(table?.map(({ key, counters }) => [key, counters.conn_cur]));
 }
 
 /** An entry of a stick table: its key, and its counters by name, such as `gpc0`. */
@@ -165,13 +125,9 @@ export interface TableEntry {
   counters: Record<string, number>;
 }
 
-/**
- * Reads a stick table. The result is empty if the template has no such table, or if the worker has exited.
- *
- * @param prefix directs the command to a worker
- */
-export async function readStickTable(name: string, prefix = "@1"): Promise<TableEntry[]> {
-  const [text] = await sendToMaster([`${prefix} show table ${name}`]).catch(() => [""]);
+/** @param prefix directs the command to a worker */
+export async function readStickTable(name: string, prefix?: string): Promise<TableEntry[]> {
+  const [text] = await sendCommands([`show table ${name}`], prefix);
   return [...text.matchAll(/^\S+ key=((?:\\.|[^ \\])*) (.*)$/gm)].map(([, key, fields]) => {
     // The name of a rate ends with its period in parentheses.
     const pairs = [...fields.matchAll(/(\w+)(?:\(\d+\))?=(\d+)/g)];
@@ -184,25 +140,33 @@ export async function readStickTable(name: string, prefix = "@1"): Promise<Table
 
 /** Reads the counters of the frontend and of each server. Without a worker, there are none. */
 export async function readTraffic(): Promise<Sample> {
-  const responses = sendToWorker(`show stat ${FRONTEND} 1 -1`, SHOW_SERVERS);
-  const [frontend, servers] = await responses.catch(() => ["", ""]);
+  const responses = await sendCommands([SHOW_FRONTENDS, SHOW_SERVERS]).catch(
+    tolerate("unavailable"),
+  );
+  const [frontends, servers] = responses ?? ["", ""];
   const at = Date.now();
-  const times = await readStickTable(BACKEND);
+  const times = (await readStickTable(BACKEND).catch(tolerate("unavailable", "undeclared"))) ?? [];
   return {
     at,
-    frontend: parseTable(frontend, ",").map((cell) => parseCounters(cell, "req_tot"))[0],
+    frontend: parseFrontend(frontends),
     servers: parseServers(servers),
     times: Object.fromEntries(times.map(({ key, counters }) => [key, counters.http_req_cnt])),
   };
 }
 
-const parseServers = (stat: string): BusyServer[] =>
+export const parseFrontend = (stat: string): Counters | undefined =>
+  parseTable(stat, ",")
+    .filter((cell) => cell("pxname") === FRONTEND)
+    .map((cell) => parseCounters(cell, "req_tot"))[0];
+
+export const parseServers = (stat: string): BusyServer[] =>
   parseTable(stat, ",")
     .filter((cell) => isNodeBackend(cell("pxname")))
     .map((cell) => ({
       ...parseServer(cell),
       ...parseCounters(cell, "stot"),
       aborts: Number(cell("srv_abrt")),
+      successes: Number(cell("hrsp_2xx")) + Number(cell("hrsp_3xx")),
     }));
 
 /** Returns the cell of a row in this column. */

@@ -48,14 +48,16 @@ interface Waiting extends Failure {
  * Waits until each node has passed a new health check, and HAProxy sends it requests.
  *
  * @param before the worker before the change
+ * @param catchingUp nodes whose check may time out behind a backlog, as long as they complete requests; see Switches
  * @throws Error as {@link waitForNodes} does
  */
 export async function waitUntilServing(
   { nodes, settings }: Declaration,
   before: Worker | undefined,
   wait: NodeWaitOptions,
+  catchingUp: ReadonlySet<string> = new Set(),
 ): Promise<void> {
-  const oldNames = new Set(before?.servers.map(({ name }) => name));
+  const oldServers = new Map(before?.servers.map((server) => [server.name, server]));
   const checkNow = paceChecks(wait.signal);
   const lastFailures = new Map<string, Failure>();
 
@@ -68,7 +70,7 @@ export async function waitUntilServing(
       // A failing node leaves the cluster when it is restarted, and its last check still names the cause.
       return last?.check && last.check !== "INI" ? last : { reason: NOT_APPLIED };
     }
-    const isOld = worker.id === before?.id && oldNames.has(name);
+    const isOld = worker.id === before?.id && oldServers.has(name);
     // The result of an old server can date from a whole interval ago.
     if (isServing(server)) return isOld ? checkNow(node, health) : undefined;
     if (hasReturned(server)) return (await checkNow(node, health)) ?? { reason: "not checked yet" };
@@ -89,7 +91,11 @@ export async function waitUntilServing(
     );
     return nodes.flatMap((node, i) => {
       const failure = failures[i];
-      if (!failure) {
+      const isOnlyBusy =
+        failure?.check === "L7TOUT" &&
+        catchingUp.has(node.name) &&
+        (servers.get(node.name)?.successes ?? 0) > (oldServers.get(node.name)?.successes ?? 0);
+      if (!failure || isOnlyBusy) {
         lastFailures.delete(node.name);
         return [];
       }

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { ignoreAbort, reportedElsewhere } from "../../../lib/engine/errors";
 import {
   renderHaproxyConfig,
   renderUsers,
@@ -13,6 +14,7 @@ import { DnsNodes, joinMembers } from "./dnsNodes";
 import { readOutagePage } from "./closed";
 import { readDrift } from "./drift";
 import { readFileIfExists, writeChanged } from "./files";
+import { tolerate } from "./haproxyCli";
 import { readWorker, type Worker } from "./haproxyProcess";
 import { decideNodes, listDown } from "./membership";
 import { readNodes, writeNodes } from "./nodesFolder";
@@ -23,7 +25,7 @@ import { readPushed, type Pushed } from "./pushed";
 import { followSerf, readMembers } from "./serf";
 import { Removals } from "./removals";
 import { checkReturned } from "./returnedServers";
-import { listServers } from "./servers";
+import { listServers, SingleServers } from "./servers";
 import { formatBalancerView } from "./views";
 import { listDifferences, type Broadcast } from "./broadcast";
 
@@ -50,6 +52,7 @@ export class Reconciler {
   /** Time until the next regular run. */
   private pauseMs = RECONCILE_EVERY_MS;
   private readonly running = new RunningConfig();
+  private readonly singleServers = new SingleServers();
   /** Servers of nodes that are gone. */
   readonly removals = new Removals();
   readonly changes = new ChangeTimes();
@@ -70,7 +73,7 @@ export class Reconciler {
         this.broadcast.reportProblem(error.message),
       );
       await delay(COLLECT_MS);
-      await delay(this.pauseMs, undefined, { signal }).catch(() => undefined);
+      await delay(this.pauseMs, undefined, { signal }).catch(ignoreAbort);
     }
   }
 
@@ -115,7 +118,7 @@ export class Reconciler {
 
   /** Waits for the runs that were requested before. */
   async finish(): Promise<void> {
-    await this.queue.catch(() => undefined);
+    await this.queue.catch(reportedElsewhere);
   }
 
   private async reconcileNow(reason: string, cause: ApplyCause): Promise<void> {
@@ -176,8 +179,10 @@ export class Reconciler {
       this.broadcast.publish({ what: "apply", way: method, ms, reason, cause, change, diff });
     }
     const currentWorker = applied ? await readWorker() : worker;
-    if (currentWorker)
+    if (currentWorker) {
+      await this.singleServers.update(currentWorker).catch(tolerate("unavailable"));
       await this.removals.proceed(currentWorker, new Set(nodes.map(({ name }) => name)), pushed);
+    }
     checkReturned(currentWorker?.servers ?? [], settings);
     // Serf responds to queries with these files; see images/ha/rootfs/etc/serf/balancer.json.
     await writeChanged(paths.load, String(currentWorker?.load ?? 0));

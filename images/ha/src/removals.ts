@@ -1,14 +1,7 @@
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
-import {
-  sendToMaster,
-  readOldWorkers,
-  readStickTable,
-  serverOf,
-  type OldWorker,
-  type Worker,
-} from "./haproxyProcess";
-import { setState } from "./servers";
-import { isInMaintenance } from "../../../lib/haproxy/serverStatus";
+import { CURRENT_WORKER, sendCommands, tolerate } from "./haproxyCli";
+import { readSessions, readStreams, serverOf, type Worker } from "./haproxyProcess";
+import { readOldWorkers } from "./oldWorkers";
 
 /** A number of connections for each node, by the node's name. */
 export type Connections = Map<string, number>;
@@ -41,8 +34,7 @@ export function decideDrain(
 /**
  * Removes the servers of nodes that are gone. They get no new requests, and disappear after their last connection.
  *
- * After a reload, an old worker keeps its open connections and the servers of its own haproxy.cfg. Old workers are
- * therefore updated too. Otherwise, they would send the next request on such a connection to a removed node.
+ * The connections of old workers count too; see oldWorkers.ts.
  */
 export class Removals {
   /** For each removed server with connections: when its drain began, and when HAProxy closes them. Timestamps, ms. */
@@ -70,7 +62,7 @@ export class Removals {
     { settings, ...limits }: Limits & Pick<Declaration, "settings">,
   ): Promise<void> {
     const oldWorkers = await readOldWorkers();
-    const removed = [{ prefix: "@1", servers: current.servers }, ...oldWorkers].flatMap(
+    const removed = [{ prefix: CURRENT_WORKER, servers: current.servers }, ...oldWorkers].flatMap(
       ({ prefix, servers }) =>
         servers.filter(({ name }) => !wanted.has(name)).map((server) => ({ ...server, prefix })),
     );
@@ -78,18 +70,18 @@ export class Removals {
     this.advance(await countOpen(busy), limits);
     const isOverdue = (name: string) => Date.now() >= (this.drains.get(name)!.closeAt ?? Infinity);
 
-    const commands = [
-      ...oldWorkers.flatMap((worker) => alignWithCurrent(worker, current, wanted)),
-      ...busy
-        .filter(({ name }) => isOverdue(name))
-        .map(({ name, prefix }) => `${prefix} shutdown sessions server ${serverOf(name)}`),
-      // HAProxy cannot delete a server with a host name. It stays without requests until the next reload.
-      ...removed
-        .filter(({ prefix, sessions }) => prefix === "@1" && sessions === 0 && !settings.byName)
-        .map(({ name }) => `@1 del server ${serverOf(name)}`),
-    ];
-    // An old worker can exit at any time, and a server can get a new connection. The next step retries what failed.
-    for (const command of commands) await sendToMaster([command]).catch(() => undefined);
+    for (const { name, prefix } of busy) {
+      if (isOverdue(name)) await closeSessions(name, prefix).catch(tolerate("unavailable"));
+    }
+    // HAProxy cannot delete a server with a host name. It stays without requests until the next reload.
+    if (settings.byName) return;
+    for (const { name, prefix, sessions } of removed) {
+      if (prefix !== CURRENT_WORKER || sessions > 0) continue;
+      // The server can still have idle connections. The next step tries again.
+      await sendCommands([`del server ${serverOf(name)}`]).catch(
+        tolerate("unavailable", "gone", "in use"),
+      );
+    }
   }
 
   private advance(servers: Map<string, OpenConnections>, limits: Limits): void {
@@ -119,10 +111,9 @@ export class Removals {
 async function countOpen(servers: { name: string; prefix: string; sessions: number }[]) {
   const open = new Map<string, OpenConnections>();
   for (const worker of new Set(servers.map(({ prefix }) => prefix))) {
-    const table = await readStickTable("rollout-streams", worker);
+    const counted = await readStreams(worker);
     for (const { name, sessions } of servers.filter(({ prefix }) => prefix === worker)) {
-      const counted = table.find(({ key }) => key === name)?.counters.conn_cur ?? 0;
-      const streams = Math.min(counted, sessions);
+      const streams = Math.min(counted.get(name) ?? 0, sessions);
       const sum = open.get(name) ?? { requests: 0, streams: 0 };
       open.set(name, {
         requests: sum.requests + sessions - streams,
@@ -133,16 +124,14 @@ async function countOpen(servers: { name: string; prefix: string; sessions: numb
   return open;
 }
 
-/** Builds the commands that make an old worker use only the servers that the current worker uses. */
-function alignWithCurrent(
-  { prefix, servers }: OldWorker,
-  current: Worker,
-  wanted: ReadonlySet<string>,
-): string[] {
-  const isUsed = (name: string) =>
-    wanted.has(name) &&
-    current.servers.some((server) => server.name === name && !isInMaintenance(server));
-  return servers
-    .filter((server) => isInMaintenance(server) === isUsed(server.name))
-    .map(({ name }) => `${prefix} ${setState(name, isUsed(name) ? "ready" : "maint")}`);
+export async function closeSessions(node: string, prefix: string): Promise<void> {
+  if (prefix === CURRENT_WORKER) {
+    await sendCommands([`shutdown sessions server ${serverOf(node)}`]);
+    return;
+  }
+  // An old worker refuses every command that names a server.
+  for (const { id, server } of await readSessions(prefix)) {
+    if (server === node)
+      await sendCommands([`shutdown session ${id}`], prefix).catch(tolerate("gone"));
+  }
 }

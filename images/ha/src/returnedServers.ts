@@ -22,7 +22,7 @@ export function checkReturned(servers: readonly ServerStatus[], settings: ProxyS
     checking.add(name);
     void checkHealth(server, healthOf(settings, name))
       .then((failure) => (failure ? undefined : markHealthy([name])))
-      .catch(() => undefined)
+      .catch(({ message }: Error) => console.error(message))
       .finally(() => checking.delete(name));
   }
 }

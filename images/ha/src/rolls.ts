@@ -10,8 +10,10 @@ import type { HealthCheck } from "../../../lib/settings/version";
 import { isVisited, readPagesBefore, runCanary } from "./canary";
 import { reportDown, type CanaryResult } from "./canaryReport";
 import { listFailing } from "./checkHealth";
+import { sendCommands, tolerate } from "./haproxyCli";
 import { backendOf, readWorker } from "./haproxyProcess";
 import { countErrors, type Tally } from "./judgeCanary";
+import { waitForIdleConnections } from "./oldWorkers";
 import { listOperations, type Admit, type Canary, type Drain, type Operation } from "./operations";
 import { writePushed, type Pushed } from "./pushed";
 import {
@@ -24,7 +26,7 @@ import {
   type Report,
 } from "./readiness";
 import { readConfigured, type Reconciler } from "./reconciler";
-import { disableChecks, markHealthy, sendCommands, setState } from "./servers";
+import { disableChecks, markHealthy, setState } from "./servers";
 import { PAGE_LOAD_MS, pairNodes, Successors } from "./successors";
 import { waitForLastRequests, waitForQuietMoment, type Switches } from "./switchover";
 
@@ -124,7 +126,7 @@ export class Rolls {
     } else {
       const worker = await readWorker();
       await this.declare(pushed, "replaced nodes");
-      await waitUntilServing({ ...pushed, nodes }, worker, wait);
+      await waitUntilServing({ ...pushed, nodes }, worker, wait, this.switches.catchingUp);
     }
     return { notes: [], warnings: await this.switches.end(nodes) };
   }
@@ -182,8 +184,10 @@ export class Rolls {
   private async removeAfterVisits({ leaving, successors }: Drain, roll: Roll): Promise<Report> {
     const { node, pushed, wait } = roll;
     if (await isSwitch(leaving)) {
+      const idle = await waitForIdleConnections(leaving, wait);
       await waitForQuietMoment(leaving, pushed, wait);
-      return this.remove(leaving, successors, roll);
+      const { notes, warnings } = await this.remove(leaving, successors, roll);
+      return { notes, warnings: [...idle, ...warnings] };
     }
     const worker = await readWorker();
     const isSticky = pushed.settings.stickySessions && worker && isVisited(worker, backendOf(node));
@@ -200,8 +204,10 @@ export class Rolls {
       return await this.remove(leaving, successors, roll);
     } finally {
       const remaining = namesOf(await readConfigured()).filter((name) => closing.includes(name));
-      await sendCommands(remaining.map((name) => setState(name, "ready"))).catch(() => undefined);
       this.paused = [];
+      await sendCommands(remaining.map((name) => setState(name, "ready"))).catch(
+        tolerate("unavailable", "gone"),
+      );
     }
   }
 
@@ -210,13 +216,22 @@ export class Rolls {
     const { deadlineMs, node, pushed, wait } = roll;
     const { removals } = this.reconciler;
     const moves = pairNodes(gone, staying);
-    if (moves.length > 0) await this.successors.route(node, { moves }, deadlineMs);
+    if (moves.length > 0) {
+      // Without the maps, the load balancing chooses the clients' next node.
+      await this.successors
+        .route(node, { moves }, deadlineMs)
+        .catch(tolerate("unavailable", "undeclared"));
+    }
     const nodes = pushed.nodes.filter(({ name }) => !gone.includes(name));
     const reason = `the replacement of ${gone.join(", ")}`;
     if (!(await isSwitch(gone))) {
       await this.declare({ ...pushed, nodes }, reason);
+      const idle = await waitForIdleConnections(gone, wait);
+      // The drain has to see the requests that the idle connections have just sent.
+      await this.reconciler.reconcile(reason, "roll");
       await waitUntilDrained(removals, pushed.drainTimeout, wait);
-      return reportDrains(removals, pushed.drainTimeout);
+      const { notes, warnings } = reportDrains(removals, pushed.drainTimeout);
+      return { notes, warnings: [...idle, ...warnings] };
     }
     await this.switches.begin(node, deadlineMs);
     // The streams have had their time while the nodes still served.

@@ -1,5 +1,5 @@
 /** Talks to the Serf agent in this container, through the command `serf`. */
-import { execFile, spawn } from "node:child_process";
+import { execFile, spawn, type ExecFileException } from "node:child_process";
 import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -45,7 +45,7 @@ interface SerfMember {
 
 /** The members that the agent knows; undefined if it does not respond within 2 s. */
 export async function readMembers(): Promise<Member[] | undefined> {
-  const output = await runSerf<{ members: SerfMember[] }>("members").catch(() => undefined);
+  const output = await runSerf<{ members: SerfMember[] }>("members").catch(ignoreNoAgent);
   return output?.members.map(({ name, addr, status, tags }) => {
     const { role = "", origin = "" } = tags ?? {};
     return { name, address: addr.split(":")[0], status, role, origin };
@@ -67,4 +67,9 @@ async function runSerf<Output>(command: string, ...options: string[]): Promise<O
   const args = [command, "-format=json", ...options];
   const { stdout } = await promisify(execFile)("serf", args, limits);
   return JSON.parse(stdout) as Output;
+}
+
+/** `serf` exits with 1 without an agent, and is killed at its timeout. Other errors must not stop the configurator either. */
+function ignoreNoAgent({ code, killed, message }: ExecFileException): undefined {
+  if (code !== 1 && !killed) console.error(message);
 }

@@ -7,10 +7,8 @@ import {
   isSetToMaintenance,
   type ServerStatus,
 } from "../../../lib/haproxy/serverStatus";
-import { sendToWorker, backendOf, isNodeBackend, serverOf } from "./haproxyProcess";
-
-/** HAProxy reads one line of at most 16 kB at a time. */
-const COMMANDS_AT_ONCE = 40;
+import { sendCommands, tolerate } from "./haproxyCli";
+import { backendOf, isNodeBackend, serverOf, type Worker } from "./haproxyProcess";
 
 /** A haproxy.cfg, split into the server lines of the nodes and everything else. */
 interface SplitConfig {
@@ -81,9 +79,6 @@ export function hasServers(actual: readonly ServerStatus[], wanted: readonly Pro
   );
 }
 
-/** HAProxy's responses to commands that succeed. */
-const SUCCESS_RESPONSES = ["", "New server registered."];
-
 /**
  * Moves the current worker from one haproxy.cfg to another through the Runtime API, without a reload. Removed servers
  * get no new requests; removals.ts deletes them later.
@@ -122,15 +117,19 @@ export async function changeServers(
   await sendCommands(commands);
 }
 
-/** @throws Error with HAProxy's message when it refuses a command */
-export async function sendCommands(commands: string[]): Promise<void> {
-  for (let start = 0; start < commands.length; start += COMMANDS_AT_ONCE) {
-    const batch = commands.slice(start, start + COMMANDS_AT_ONCE);
-    const responses = await sendToWorker(...batch);
-    batch.forEach((command, i) => {
-      const response = responses[i].trim();
-      if (!SUCCESS_RESPONSES.includes(response)) throw new Error(`${command}: ${response}`);
-    });
+/** The backends with exactly one server, which HAProxy has to retry even if it is down; see parts/noHealthyNode.hbs. */
+export class SingleServers {
+  private written = "";
+
+  async update({ id, servers }: Worker): Promise<void> {
+    const backends = servers.map(({ name }) => backendOf(name));
+    const single = backends.filter((name) => backends.indexOf(name) === backends.lastIndexOf(name));
+    // A new worker starts with an empty map.
+    const wanted = [id, ...single].join();
+    if (wanted === this.written) return;
+    const entries = single.map((name) => `add map virt@single ${name} yes`);
+    await sendCommands(["clear map virt@single", ...entries]).catch(tolerate("undeclared"));
+    this.written = wanted;
   }
 }
 

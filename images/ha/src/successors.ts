@@ -1,6 +1,6 @@
 import { suffixOf } from "../../../lib/settings/nodeName";
-import { sendToWorker, parseTable, SHOW_SERVERS } from "./haproxyProcess";
-import { sendCommands } from "./servers";
+import { sendCommands, tolerate } from "./haproxyCli";
+import { parseTable, SHOW_SERVERS } from "./haproxyProcess";
 
 /** haproxy.cfg draws one of this many numbers for a request without a sticky cookie. */
 const SLOTS = 100;
@@ -43,15 +43,21 @@ export class Successors {
   async route(node: string, routing: Routing, forMs: number): Promise<void> {
     const suffix = suffixOf(node);
     clearTimeout(this.resetTimers.get(suffix));
+    const reset = () => void this.reset(node).catch(({ message }: Error) => console.error(message));
+    this.resetTimers.set(suffix, setTimeout(reset, forMs).unref());
     await writeMaps(suffix, routing);
-    const timer = setTimeout(() => void writeMaps(suffix, { moves: [] }), forMs).unref();
-    this.resetTimers.set(suffix, timer);
+  }
+
+  /** Leaves all requests to the load balancing again. A new worker starts with empty maps anyway. */
+  async reset(node: string): Promise<void> {
+    clearTimeout(this.resetTimers.get(suffixOf(node)));
+    await writeMaps(suffixOf(node), { moves: [] }).catch(tolerate("unavailable", "undeclared"));
   }
 
   /** Makes HAProxy count the following requests of a service under this round. Without a round, the check is over. */
   async beginRound(node: string, round?: string): Promise<void> {
     const map = `virt@round${suffixOf(node)}`;
-    await sendToWorker(`clear map ${map}`, ...(round ? [`add map ${map} name ${round}`] : []));
+    await sendCommands([`clear map ${map}`, ...(round ? [`add map ${map} name ${round}`] : [])]);
   }
 }
 
@@ -64,24 +70,22 @@ async function writeMaps(suffix: string, { marksNew, moves, sample }: Routing): 
     const { nodes } = sample!;
     return `add map ${successors} ${slot} ${nodes[slot % nodes.length]}`;
   });
-  try {
-    const [stat] = await sendToWorker(SHOW_SERVERS);
-    const cookieOf = new Map(parseTable(stat, ",").map((cell) => [cell("svname"), cell("cookie")]));
-    // Without sticky sessions, no server has a cookie.
-    const sticky = moves.filter(({ from, to }) => cookieOf.get(from) && cookieOf.get(to));
-    const targets = new Set(sticky.map(({ to }) => to));
-    // Without sticky sessions, this map does not exist, and the responses are ignored.
-    await sendToWorker(marksNew ? `add map ${marks} on yes` : `clear map ${marks}`);
-    await sendCommands([
-      `clear map ${successors}`,
-      ...(targets.size > 0 ? [`clear map ${cookies}`] : []),
-      ...[...targets].map((to) => `add map ${cookies} ${to} ${cookieOf.get(to)}`),
-      ...sticky.flatMap(({ from, to, groups = CLIENT_GROUPS }) =>
-        groups.map((group) => `add map ${successors} ${cookieOf.get(from)}/${group} ${to}`),
-      ),
-      ...slots,
-    ]);
-  } catch {
-    // A rollout also works with a template that lacks the maps.
-  }
+  const [stat] = await sendCommands([SHOW_SERVERS]);
+  const cookieOf = new Map(parseTable(stat, ",").map((cell) => [cell("svname"), cell("cookie")]));
+  // Without sticky sessions, no server has a cookie.
+  const sticky = moves.filter(({ from, to }) => cookieOf.get(from) && cookieOf.get(to));
+  const targets = new Set(sticky.map(({ to }) => to));
+  // Without sticky sessions, this map does not exist.
+  await sendCommands([marksNew ? `add map ${marks} on yes` : `clear map ${marks}`]).catch(
+    tolerate("undeclared"),
+  );
+  await sendCommands([
+    `clear map ${successors}`,
+    ...(targets.size > 0 ? [`clear map ${cookies}`] : []),
+    ...[...targets].map((to) => `add map ${cookies} ${to} ${cookieOf.get(to)}`),
+    ...sticky.flatMap(({ from, to, groups = CLIENT_GROUPS }) =>
+      groups.map((group) => `add map ${successors} ${cookieOf.get(from)}/${group} ${to}`),
+    ),
+    ...slots,
+  ]);
 }

@@ -6,14 +6,9 @@ import { poll } from "../../../lib/engine/poll";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import { formatSet } from "../../../lib/settings/hints";
-import {
-  backendOf,
-  readOldWorkers,
-  readStickTable,
-  readWorker,
-  sendToMaster,
-  sendToWorker,
-} from "./haproxyProcess";
+import { sendCommands, tolerate } from "./haproxyCli";
+import { backendOf, readSessions, readStreams, readWorker } from "./haproxyProcess";
+import { listWorkers } from "./oldWorkers";
 import { listConnections, type NodeWaitOptions } from "./readiness";
 import { decideDrain, type OpenConnections, type Removals } from "./removals";
 
@@ -23,25 +18,15 @@ const LAST_DRAIN_S = 3;
 /** The switch map outlasts the request by this much, which covers the stop of the old node. */
 const STOP_WITHIN_MS = 60_000;
 
-/**
- * Counts the connections of these nodes that have been open for at least a second.
- *
- * @param sessions the response to `show sess`, in which a younger connection has `age=0s`
- */
-function countSlow(sessions: string, names: readonly string[]): number {
-  return [...sessions.matchAll(/ srv=(\S+) .*? age=(\S+)/g)].filter(
-    ([, name, age]) => names.includes(name) && age !== "0s",
-  ).length;
-}
-
+/** Counts the connections of these nodes that have been open for at least a second. */
 async function readSlow(names: readonly string[]): Promise<OpenConnections> {
   const open = { requests: 0, streams: 0 };
-  for (const { prefix } of [{ prefix: "@1" }, ...(await readOldWorkers().catch(() => []))]) {
-    const [sessions] = await sendToMaster([`${prefix} show sess`]).catch(() => [""]);
-    const streams = (await readStickTable("rollout-streams", prefix))
-      .filter(({ key }) => names.includes(key))
-      .reduce((sum, { counters }) => sum + counters.conn_cur, 0);
-    open.requests += Math.max(0, countSlow(sessions, names) - streams);
+  for (const prefix of await listWorkers()) {
+    const sessions = await readSessions(prefix);
+    const slow = sessions.filter(({ age, server }) => names.includes(server) && age !== "0s");
+    const counted = await readStreams(prefix);
+    const streams = names.reduce((sum, name) => sum + (counted.get(name) ?? 0), 0);
+    open.requests += Math.max(0, slow.length - streams);
     open.streams += streams;
   }
   return open;
@@ -98,6 +83,8 @@ export async function waitForLastRequests(
 export class Switches {
   /** For each backend in a switch: its counter of refused requests when the switch began. */
   private readonly refusedBefore = new Map<string, number>();
+  /** The nodes that have passed a health check in this update, and have then got the requests that had waited. */
+  readonly catchingUp = new Set<string>();
 
   /**
    * @param node any node of the service
@@ -105,10 +92,14 @@ export class Switches {
    */
   async begin(node: string, forMs: number): Promise<void> {
     const backend = backendOf(node);
-    const map = `virt@switch${suffixOf(node)}`;
+    for (const name of this.catchingUp) {
+      if (backendOf(name) === backend) this.catchingUp.delete(name);
+    }
+    const map = switchMapOf(node);
     const until = Date.now() + forMs + STOP_WITHIN_MS;
-    // A rollout also works with a template that lacks the map.
-    await sendToWorker(`clear map ${map}`, `add map ${map} until ${until}`);
+    await sendCommands([`clear map ${map}`, `add map ${map} until ${until}`]).catch(
+      tolerate("undeclared"),
+    );
     if (!this.refusedBefore.has(backend)) {
       this.refusedBefore.set(backend, await countRefused(backend));
     }
@@ -120,9 +111,15 @@ export class Switches {
    * @returns a warning if the balancer has refused requests meanwhile
    */
   async end(nodes: readonly { name: string }[]): Promise<string[]> {
+    // Also without a record of the switch, because the configurator can have restarted since.
+    for (const map of new Set(nodes.map(({ name }) => switchMapOf(name)))) {
+      await sendCommands([`clear map ${map}`]).catch(tolerate("unavailable", "undeclared"));
+    }
     let refused = 0;
     for (const [backend, before] of this.refusedBefore) {
-      if (!nodes.some(({ name }) => backendOf(name) === backend)) continue;
+      const arrived = nodes.filter(({ name }) => backendOf(name) === backend);
+      if (arrived.length === 0) continue;
+      for (const { name } of arrived) this.catchingUp.add(name);
       this.refusedBefore.delete(backend);
       refused += Math.max(0, (await countRefused(backend)) - before);
     }
@@ -134,6 +131,8 @@ export class Switches {
     ];
   }
 }
+
+const switchMapOf = (node: string) => `virt@switch${suffixOf(node)}`;
 
 const countRefused = async (backend: string) =>
   (await readWorker())?.services[backend]?.refused || 0;

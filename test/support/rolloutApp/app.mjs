@@ -52,7 +52,16 @@ async function callService() {
 /** When the health checks arrived. */
 const checkTimes = [];
 
+/** Like a cold server with one worker, the page /queue needs a while for its first request, and all others wait. */
+let warmedUp;
+
 const PAGES = {
+  async "/queue"(response, seconds) {
+    warmedUp ??= delay(1000 * seconds);
+    await warmedUp;
+    response.end(VERSION);
+  },
+  "/crash": () => process.exit(1),
   async "/"(response) {
     await delay(Number(HOME_MS));
     if (CALLS) response.statusCode = await callService().catch(() => 500);
@@ -124,4 +133,4 @@ server.on("upgrade", (_request, socket) => {
 });
 await waitWhileHeld(`${hostname()} ${VERSION}`);
 await delay(Number(START_MS));
-server.listen(8000, "0.0.0.0");
+server.listen(8000, process.env.LISTEN_ON === "hostname" ? hostname() : "0.0.0.0");

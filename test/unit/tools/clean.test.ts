@@ -26,7 +26,8 @@ jest.mock("../../../lib/engine/connect", () => ({
     listNetworks: async () => [{ Id: "unrecorded" }, { Id: "recorded" }],
     getContainer: (name: string) => ({
       ...removable(name),
-      inspect: async () => ({ Config: { Labels: {} } }),
+      inspect: async () => ({ Config: { Labels: {} }, State: { Status: "exited" } }),
+      stop: async () => undefined,
       stop: async () => undefined,
     }),
     getNetwork: removable,

@@ -15,7 +15,7 @@ jest.mock("../../../../lib/engine/connect", () => ({
       inspect: () =>
         name === "on-the-engine"
           ? Promise.resolve({ Config: { ExposedPorts: { "53/udp": {}, "4000/tcp": {} } } })
-          : Promise.reject(new Error("no such image")),
+          : Promise.reject(Object.assign(new Error("no such image"), { statusCode: 404 })),
     }),
   }),
 }));

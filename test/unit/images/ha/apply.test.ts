@@ -36,6 +36,7 @@ describe("how a change is applied", () => {
       errors: 0,
       failed: 0,
       aborts: 0,
+      successes: 0,
     }));
   const workerOn = (text: string) => ({
     id: "7 1",
@@ -166,7 +167,7 @@ describe("applying a haproxy.cfg", () => {
     expect(await apply(otherTemplate)).toBe("reload");
     expect(state()).toEqual(settledOn(otherTemplate));
     expect(haproxy.id).not.toBe(first);
-    expect(read(paths.statsFile)).toBe("frontends\n\nbackends\n");
+    expect(read(paths.statsFile)).toBe("#fe guid\n\n#be guid\n");
   });
 
   test("a new server gets the arguments of a custom `default-server`, however it is formatted", async () => {
@@ -185,7 +186,9 @@ describe("applying a haproxy.cfg", () => {
       command.startsWith("add server") ? "No, not that." : undefined;
     expect(await apply(three)).toBe("reload");
     expect(state()).toEqual(settledOn(three));
-    expect(errors.mock.calls[0][0]).toMatch(/^reloading, because: add server .*: No, not that\.$/);
+    expect(errors.mock.calls[0][0]).toMatch(
+      /^reloading, because: haproxy refused "add server .*: No, not that\.$/,
+    );
   });
 
   test("if HAProxy refuses a command and then the file, the last good file stays", async () => {
@@ -199,7 +202,7 @@ describe("applying a haproxy.cfg", () => {
 
   test.each([
     ["that does not parse", NOT_PARSED, "haproxy -c refused the config: this does not parse"],
-    ["that does not start", NOT_STARTED, "haproxy did not reload: Success=0"],
+    ["that does not start", NOT_STARTED, 'haproxy refused "reload": Success=0'],
   ])("a haproxy.cfg %s is replaced by the last good one", async (_, line, reason) => {
     await apply(two);
     await expect(apply(`${two}  ${line}\n`)).rejects.toThrow(reason);

@@ -144,7 +144,9 @@ describe("when the last nodes leave", () => {
   test("they keep serving until no slow request is open", async () => {
     let age = "25s";
     haproxy.onCommand = (command) =>
-      command === "show sess" ? `0x1: be=nodes srv=s2 ts=00 age=${age} calls=2` : undefined;
+      command === "show sess"
+        ? `0x1: proto=tcpv4 src=10.0.0.1:9 fe=localnodes be=nodes srv=s2 ts=00 age=${age} calls=2`
+        : undefined;
     await roll([], ["s1", "s2"], {}, (line) => {
       expect(line).toContain("until no slow request is open");
       expect(haproxy.servers!.get("s2")!.status).toBe("UP");
@@ -189,7 +191,7 @@ describe("the canary check", () => {
       if (command.includes("map virt@round")) round = command.split(" ")[4];
       if (command !== "show table rollout-pages" || !round) return onCommand(command);
       onPoll();
-      return [row("spare1", failures), row("", 0)].join("\n");
+      return ["# table: rollout-pages", row("spare1", failures), row("", 0)].join("\n");
     };
   }
 

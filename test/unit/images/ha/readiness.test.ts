@@ -171,3 +171,21 @@ test("the saved declaration is read without changes", async () => {
   await writePushed(declaration);
   expect(await readPushed()).toEqual(declaration);
 });
+
+test.each([
+  ["works off the backlog of a switch", ["s1"], 1, true],
+  ["completes no request after a switch", ["s1"], 0, false],
+  ["has passed no check in this update", [], 1, false],
+])("a node whose check times out, and that %s", async (_, catchingUp, successes, isAccepted) => {
+  const worker = await readWorker();
+  set("s1", { status: "DOWN", check: "L7TOUT", successes });
+  const options = {
+    deadline: Date.now() + 300,
+    onProgress: () => undefined,
+    signal: new AbortController().signal,
+  };
+  const [{ status }] = await Promise.allSettled([
+    waitUntilServing(pushed, worker, options, new Set(catchingUp)),
+  ]);
+  expect(status === "fulfilled").toBe(isAccepted);
+});

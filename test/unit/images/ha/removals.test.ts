@@ -22,8 +22,7 @@ const OLD_WORKER = `#<PID> <type> <reloads> <uptime> <version>
 7 worker 0 0d00h00m09s 3.0.11
 # old workers
 6 worker 1 0d00h01m09s 3.0.11
-# programs
-`;
+# programs`;
 /** The master's response for a worker that is exiting. The master then closes the connection. */
 const EXITING = "Can't connect to the target CLI!";
 
@@ -101,7 +100,7 @@ test("a request in an old worker keeps the drain open, although the current one 
       return "# table: streams\n0x7f: key=s2 use=2 exp=1 shard=0 conn_cur=2";
     if (command.startsWith("@!6 show stat"))
       return `# pxname,svname,status,addr,scur\nnodes,s2,MAINT,10.20.30.12:8000,${sessions}`;
-    return undefined;
+    return command.startsWith("@!6 show table") ? "# table: streams" : undefined;
   };
   set("s2", { status: "MAINT", sessions: 2 });
   const removals = new Removals();
@@ -127,15 +126,12 @@ test("on a Swarm, a removal ends with the last request, because HAProxy cannot d
 });
 
 test("an old worker that exits during a removal causes no error", async () => {
-  const stat = "# pxname,svname,status,addr,scur\nnodes,s2,UP,10.20.30.12:8000,1\n";
+  const stat = "# pxname,svname,status,addr,scur\nnodes,s2,UP,10.20.30.12:8000,1";
   haproxy.onCommand = (command) => {
     if (command === "show proc") return OLD_WORKER;
     if (command.startsWith("@!6 show stat")) return stat;
     return command.startsWith("@!6 ") ? { last: EXITING } : undefined;
   };
   set("s2", { status: "MAINT" });
-  expect(await proceed(new Removals())).toEqual([
-    "@!6 set server nodes/s2 state maint",
-    "del server nodes/s2",
-  ]);
+  expect(await proceed(new Removals())).toEqual(["del server nodes/s2"]);
 });

@@ -31,7 +31,7 @@ jest.mock("../../../../lib/engine/connect", () => ({
         Buffer.from("2026-12-23 02:44:01.7  serf: ==> Error decoding a file\nWed Dec 23\n"),
       getArchive: async ({ path }: { path: string }) => {
         if (path in mockFiles) return [await buffer(archiveOf(path, mockFiles[path]))];
-        throw new Error("no such file");
+        throw Object.assign(new Error("no such file"), { statusCode: 404 });
       },
     }),
   }),

@@ -36,6 +36,7 @@ const original = join(__dirname, "../../../..");
 /** The files that the launcher needs. */
 const FILES = [
   "lib/engine/cache.ts",
+  "lib/engine/errors.ts",
   "lib/engine/strayFiles.ts",
   "lib/settings/pulumiFiles.ts",
   "lib/text/decodeText.ts",

@@ -1,0 +1,116 @@
+/** A site with one node, as `init` creates it, has no other node to hide a fault. */
+import { setTimeout as delay } from "node:timers/promises";
+import { LabCheckout } from "../support/checkout";
+import { underLoad } from "../support/load";
+import { eventually, get, identity, inContainer, runningServers } from "../support/observe";
+import { RolloutSite } from "../support/rolloutSite";
+import { whileVisiting } from "../support/visitors";
+
+const expectedStatuses = { GET: 200, POST: 200 };
+const WAITS_FOR_IDLE = "for idle connections from before its last reload";
+
+let site: RolloutSite;
+beforeAll(async () => {
+  site = await RolloutSite.create(await LabCheckout.create("e2e-last"));
+  await site.lab.configure("healthPath", "/health");
+  await site.lab.configure("healthInterval", 3600);
+  await site.lab.up();
+});
+afterAll(() => site.remove());
+
+test("after a reload, scaling down and a rollout lose no request on connections that are idle for up to a minute", async () => {
+  let output = "";
+  const work = async () => {
+    await site.lab.configure("serverTimeout", 500_000);
+    await site.lab.up();
+    await site.lab.configure("nodeCount", 1);
+    output = await site.lab.up();
+    await site.lab.configure("serverTimeout", 400_000);
+    await site.lab.up();
+    site.change(undefined, 8000);
+    output += await site.lab.up();
+  };
+  const { lost } = await underLoad(site.lab, work, { expectedStatuses, rate: 5, idleMs: 60_000 });
+  expect(lost).toEqual([]);
+  expect(output).toContain(WAITS_FOR_IDLE);
+});
+
+test("without a recent reload, a rollout does not wait for idle connections", async () => {
+  site.change(undefined, 1000);
+  const { code, load, output } = await site.updateUnderLoad(undefined, { rate: 5, idleMs: 60_000 });
+  expect({ code, lost: load.lost }).toEqual({ code: 0, lost: [] });
+  expect(output).not.toContain(WAITS_FOR_IDLE);
+});
+
+test.each(["GET", "POST"])(
+  "the %s that discovers the crash of the only node waits for its restart",
+  async (method) => {
+    const send = (path: string, init: RequestInit) =>
+      fetch(`http://127.0.0.1:${site.port}${path}`, init);
+    await eventually(async () => expect(await runningServers(site.lab)).toEqual({ s1: "UP L7OK" }));
+    const before = await identity(site.lab, "s1");
+    // This request bypasses the balancer, which must not learn of the crash from it.
+    await inContainer(
+      site.lab,
+      "ha",
+      "node",
+      "-e",
+      `require("http").get("http://${site.lab.config.namePrefix}s1:8000/crash").on("error", () => 0)`,
+    );
+    expect((await send("/checkout", { method })).status).toBe(200);
+    expect(await identity(site.lab, "s1")).not.toEqual(before);
+  },
+);
+
+test("an application that listens on its host name is reachable after each restart, with several networks", async () => {
+  site.variables = { LISTEN_ON: "hostname" };
+  site.service = { networks: ["default", "a", "b"] };
+  site.change();
+  await site.lab.up();
+  for (let restarts = 0; restarts < 8; restarts++) {
+    await site.lab.container("s1").restart();
+    await eventually(async () => expect((await get(site.port)).status).toBe(200));
+  }
+});
+
+describe("stop-first", () => {
+  beforeAll(() => site.lab.configure("updateOrder", "stop-first"));
+
+  test("a backlog is not reported as a failure of the release", async () => {
+    await get(site.port, "/queue");
+    site.change();
+    const visit = async () =>
+      (await fetch(`http://127.0.0.1:${site.port}/queue?seconds=25`)).status;
+    const { code, output, visits } = await whileVisiting(visit, 200, () => site.update(), {
+      timeoutMs: 90_000,
+    });
+    expect({ code, statuses: new Set(visits) }).toEqual({ code: 0, statuses: new Set([200]) });
+    expect(output).toMatch(/canary check: 0\.0 % of \d+ requests to the new version failed/);
+    expect(output).not.toContain("scaling-lab rollback");
+  });
+
+  test("right after the update, a node that fails only its health check still gets requests", async () => {
+    await inContainer(site.lab, "s1", "sh", "-c", "echo 503 >/tmp/status");
+    // A 5xx triggers a health check.
+    await get(site.port, "/always-broken");
+    await eventually(async () =>
+      expect(await runningServers(site.lab)).toEqual({ s1: "DOWN L7STS" }),
+    );
+    expect(await get(site.port, "/checkout")).toEqual({ status: 200, body: site.version });
+  });
+});
+
+test("up returns only when the last of several nodes is healthy", async () => {
+  await inContainer(site.lab, "s1", "rm", "-f", "/tmp/status");
+  await site.lab.configure("nodeCount", 3);
+  const expectWaiting = async (pid: number) => {
+    await eventually(async () =>
+      expect(await runningServers(site.lab)).toMatchObject({ s1: "UP L7OK", s2: "UP L7OK" }),
+    );
+    await delay(5000);
+    expect(process.kill(pid, 0)).toBe(true);
+  };
+  const { code } = await site.update({ after: /waiting for .*s3/, hold: "s3", act: expectWaiting });
+  expect(code).toBe(0);
+  expect(Object.values(await runningServers(site.lab))).toEqual(Array(3).fill("UP L7OK"));
+});
