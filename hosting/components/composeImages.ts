@@ -15,7 +15,11 @@ export class ComposeImage extends LabResource<ComposeImageInputs> {
   constructor(name: string, args: Args<ComposeImageInputs>, parent: pulumi.Resource) {
     // In older states, the Docker provider manages the images.
     const aliases = [{ type: "docker:index/image:Image" }];
-    super("ComposeImage", name, args, { parent, aliases, outputs: ["repoDigest"] });
+    // The state keeps describing the image that exists, so that the next deployment sees what has changed.
+    const ignoreChanges = args.__isFrozen
+      ? ["bases", "build", "imageName", "platform", "secrets", "__folder"]
+      : [];
+    super("ComposeImage", name, args, { parent, aliases, ignoreChanges, outputs: ["repoDigest"] });
   }
 }
 

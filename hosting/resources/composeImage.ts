@@ -34,7 +34,7 @@ const PARTS = ["build", "imageName", "platform", "bases", "files", "secrets"] as
 
 export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string }> = {
   check(news, olds) {
-    if (news.__isFrozen) return { ...news, ...olds, __isFrozen: true };
+    if (news.__isFrozen) return { ...news, files: olds?.files };
     const { context, dockerfile = "Dockerfile", dockerfile_inline, ...build } = news.build!;
     const file = dockerfile_inline === undefined ? resolve(context, dockerfile) : "/dev/null";
     const extraContexts = Object.values(build.additional_contexts ?? {});

@@ -141,8 +141,9 @@ async function updateInRollback(
   last: State,
   context: Context,
 ): Promise<Outputs> {
-  const unrouted = listComposeServices(news).filter((name) => last.__others?.includes(name));
-  const names = [...(news.stopped ?? []), ...unrouted];
+  const names = listComposeServices(news).filter(
+    (name) => news.stopped?.includes(name) || last.__others?.includes(name),
+  );
   // A failed update may have given a database a newer image than the state records.
   await startServices(news, last, { names, options: ["--no-deps", "--no-recreate"] }, context);
   return readOutputs(news);
