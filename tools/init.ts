@@ -62,7 +62,8 @@ async function init({
         `build a package with npm pack, and install it there: npm install --save-dev PACKAGE`,
     );
   }
-  const hasOwnFolder = isInOwnFolder();
+  // With `--from`, the clone's settings say where the application is.
+  const hasOwnFolder = from === undefined && isInOwnFolder();
   const appFolder = hasOwnFolder ? ".." : ".";
   refuseExistingProject(appFolder);
   if (appService !== undefined && (from !== undefined || !findFileName(appFolder))) {

@@ -164,7 +164,8 @@ export class StartupWatcher {
     const listeners = (await readListeners(container, signal).catch(ignoreEngineError)) ?? [];
     const { appPort, ports } = this.targets;
     const problem = explainPort(listeners, ports?.[name] ?? appPort, name);
-    this.portProblems.set(name, problem && `${name}'s application ${problem}`);
+    const ifSlow = `If it is still starting: ${formatSet("readyTimeout", "SECONDS")}`;
+    this.portProblems.set(name, problem && `${name}'s application ${problem}\n${ifSlow}`);
   }
 
   /** @param exit as s6 reports it: `exitcode 1` or `signal SIGKILL` */

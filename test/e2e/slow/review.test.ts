@@ -94,7 +94,8 @@ const CHANGES: Record<string, Change> = {
     base: "shop",
     change: ["README.md", "# scaling-lab", "# Another title"],
     headline: "No change in what was examined.",
-    detail: "Not examined: shop/web.env, which is not in git; $DB_PASSWORD, which is not in git.",
+    detail:
+      "Not examined: shop/.env, which is not in git; shop/web.env, which is not in git; $DB_PASSWORD, which is not in git.",
   },
   "a prebuilt image": {
     base: "shop",
