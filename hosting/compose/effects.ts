@@ -112,7 +112,7 @@ function listDataRisks(last: ProjectPart, change: PartChange): string[] {
     const kept: string[] = [];
     for (const { source, target, isBind } of listDataMounts(before, last)) {
       if (mounts.some((mount) => mount.source === source && mount.target === target)) {
-        kept.push(source!);
+        kept.push(source);
       } else if (!(isBind && hasMoved)) {
         const place = isBind ? source : `the volume ${source}`;
         risks.push(`${name} no longer has ${place} at ${target}; the data is not deleted`);

@@ -1,4 +1,5 @@
 /** The versions of Docker Compose and the other plugins of Docker's CLI. */
+import { ignoreErrors, ignoreInaccessible, ProgramFailed } from "../../lib/engine/errors";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { composeEnv } from "./read";
 
@@ -30,8 +31,11 @@ export function checkComposeVersion(version: string): string[] {
 }
 
 /** @returns the version of a plugin; empty if Docker's CLI does not find it */
-export function readVersion(plugin: "compose" | "buildx" = "compose"): Promise<string> {
+export async function readVersion(plugin: "compose" | "buildx" = "compose"): Promise<string> {
   const command = ["docker", plugin, "version"];
   // Ctrl-C must stop this process too: an interrupted plugin would count as missing.
-  return spawnAsync(command, { env: composeEnv(), detached: false }).then(parseVersion, () => "");
+  const output = await spawnAsync(command, { env: composeEnv(), detached: false })
+    .catch(ignoreErrors(ProgramFailed))
+    .catch(ignoreInaccessible);
+  return output === undefined ? "" : parseVersion(output);
 }

@@ -13,8 +13,8 @@ export async function addOldNames(change: ProjectChange): Promise<void> {
   for (const { service, network, names } of listOldNames(change)) {
     for (const { Id } of await findContainers(change, service)) {
       const { Networks } = (await docker.getContainer(Id).inspect()).NetworkSettings;
-      const { Aliases, DriverOpts, IPAMConfig, Links }: Docker.EndpointSettings =
-        Networks[network] ?? {};
+      const { Aliases, DriverOpts, IPAMConfig, Links } = (Networks[network] ??
+        {}) as Docker.EndpointSettings;
       const missing = names.filter((name) => !Aliases?.includes(name));
       if (missing.length === 0) continue;
       // The engine cannot add a name to an existing connection.

@@ -7,6 +7,7 @@ import {
   isSetToMaintenance,
   type ServerStatus,
 } from "../../../lib/haproxy/serverStatus";
+import { suffixOf } from "../../../lib/settings/nodeName";
 import { sendCommands, tolerate } from "./haproxyCli";
 import { backendOf, isNodeBackend, serverOf, type Worker } from "./haproxyProcess";
 
@@ -122,13 +123,16 @@ export class SingleServers {
   private written = "";
 
   async update({ id, servers }: Worker): Promise<void> {
-    const backends = servers.map(({ name }) => backendOf(name));
-    const single = backends.filter((name) => backends.indexOf(name) === backends.lastIndexOf(name));
-    // A new worker starts with an empty map.
-    const wanted = [id, ...single].join();
+    const suffixes = servers.map(({ name }) => suffixOf(name));
+    const commands = [...new Set(suffixes)].flatMap((suffix) => {
+      const map = `virt@single${suffix}`;
+      const isSingle = suffixes.indexOf(suffix) === suffixes.lastIndexOf(suffix);
+      return [`clear map ${map}`, ...(isSingle ? [`add map ${map} on yes`] : [])];
+    });
+    // A new worker starts with empty maps.
+    const wanted = [id, ...commands].join();
     if (wanted === this.written) return;
-    const entries = single.map((name) => `add map virt@single ${name} yes`);
-    await sendCommands(["clear map virt@single", ...entries]).catch(tolerate("undeclared"));
+    await sendCommands(commands).catch(tolerate("undeclared"));
     this.written = wanted;
   }
 }

@@ -4,6 +4,7 @@ import type { NetworkArgs, SecretArgs, ServiceConfigArgs, VolumeArgs } from "@pu
 import type { Unwrap } from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker, isNotFound } from "../../../lib/engine/connect";
+import { ignoreRefusal } from "../../../lib/engine/errors";
 import type { Label } from "../../../lib/engine/labels";
 import { poll } from "../../../lib/engine/poll";
 import type { ResourceType } from "../../../plugins/resourceType";
@@ -44,8 +45,8 @@ function define<Inputs extends { name?: string; labels?: Label[] }>(
       const options = Object.assign(toApi(inputs, table) as InspectInfo, { CheckDuplicate: true });
       await docker[`create${kind}`](options).catch(async (error: Error) => {
         // An interrupted update can have created this Swarm secret or config. Its name has a digest of its content.
-        const info = await inspect(inputs.name!).catch((): InspectInfo => ({}));
-        if (!options.Labels || !isDeepStrictEqual(info.Spec?.Labels, options.Labels)) throw error;
+        const info = await inspect(inputs.name!).catch(ignoreRefusal);
+        if (!options.Labels || !isDeepStrictEqual(info?.Spec?.Labels, options.Labels)) throw error;
       });
       const info = await inspect(inputs.name!);
       return { ...toOutputs(info as never), id: info.ID ?? info.Id ?? info.Name };
