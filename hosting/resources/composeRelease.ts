@@ -5,7 +5,7 @@ import type { ResourceType } from "../../plugins/resourceType";
 import { listContainers } from "../compose/stopped";
 import type { ReleaseRecord } from "../release/record";
 import { isActive, listReplicas } from "../release/workers";
-import { leaveOldNetworks } from "./oldNames";
+import { listOldNetworkWarnings } from "./oldNames";
 import { removeServices } from "./startServices";
 import { restoreWorkers } from "./workerContainers";
 import { WorkerUpdate } from "./workerUpdate";
@@ -38,13 +38,13 @@ export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
 
   bookkeeping: { inputs: [], action: "record the services of this release" },
 
-  async apply(news, { signal }) {
+  async apply(news, { log, signal }) {
     const { __change: change, __folder: folder, __workers: workers } = news;
     const project = change.next.model.name;
     await WorkerUpdate.finish(project, signal);
     await restoreWorkers(change.next, news.restored ?? {}, { folder, signal });
     await removeServices({ project, folder, signal }, news.removed ?? []);
-    await leaveOldNetworks(change);
+    for (const warning of await listOldNetworkWarnings(change)) log("warning", warning);
 
     const containers = await listContainers(project);
     const workerImages: Outputs["workerImages"] = {};

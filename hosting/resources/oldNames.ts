@@ -1,11 +1,12 @@
 /** Keeps the services reachable for the previous version while it serves; see hosting/release/oldNames.ts. */
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { nameOf } from "../../lib/engine/containerName";
 import { listNetworksOf } from "../compose/networks";
 import { listContainers } from "../compose/stopped";
 import { listOldNames } from "../release/oldNames";
 import type { ProjectChange } from "../release/project";
-import { listReplicas } from "../release/workers";
+import { isActive, listReplicas } from "../release/workers";
 
 /** Gives the containers that Compose has recreated their old names, in their old networks. */
 export async function addOldNames(change: ProjectChange): Promise<void> {
@@ -30,17 +31,29 @@ export async function addOldNames(change: ProjectChange): Promise<void> {
   }
 }
 
-/** An old name in a declared network stays with its container, because removing it would break open connections. */
-export async function leaveOldNetworks(change: ProjectChange): Promise<void> {
+/**
+ * The old names and networks stay with their containers. A disconnect would cut open connections without closing them,
+ * and a worker would wait on such a connection forever.
+ */
+export async function listOldNetworkWarnings(change: ProjectChange): Promise<string[]> {
+  const members = new Map<string, Set<string>>();
   for (const { service, network } of listOldNames(change)) {
     if (listNetworksOf(change.next.model, service).includes(network)) continue;
-    for (const { Id, NetworkSettings } of await findContainers(change, service)) {
-      if (!(network in NetworkSettings.Networks)) continue;
-      await connectDocker().getNetwork(network).disconnect({ Container: Id });
+    for (const container of await findContainers(change, service)) {
+      if (!(network in container.NetworkSettings.Networks)) continue;
+      members.set(network, (members.get(network) ?? new Set<string>()).add(nameOf(container)));
     }
   }
+  return [...members].map(([network, containers]) => {
+    const names = [...containers].join(" ");
+    const disconnect = `for c in ${names}; do docker network disconnect ${network} $c; done`;
+    return (
+      `services stay in the network ${network}, in which the previous version called them, until they are replaced; ` +
+      `to take them out now, with an interruption, run: docker stop ${names} && ${disconnect} && npx pulumi up`
+    );
+  });
 }
 
 async function findContainers({ next: { model } }: ProjectChange, service: string) {
-  return listReplicas(await listContainers(model.name), model.name, service);
+  return listReplicas(await listContainers(model.name), model.name, service).filter(isActive);
 }

@@ -8,6 +8,7 @@ import { readCompose } from "../../hosting/compose/read";
 import { nameRecord } from "../../hosting/compose/volumeRecord";
 import { connectDocker } from "../../lib/engine/connect";
 import { composeServices } from "../../hosting/resources/composeServices";
+import type { ComposeServicesInputs } from "../../hosting/resources/servicesInputs";
 import type { Context } from "../../plugins/resourceType";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { completeSetupStep } from "../../tools/setup/step";
@@ -53,7 +54,7 @@ function write(network: object, overrides: object = {}): void {
  *
  * @param cancelAt the line of Compose's output at which the user presses Ctrl-C
  */
-async function update(extraInputs: { stopped?: string[] } = {}, cancelAt?: RegExp) {
+async function update(extraInputs: Partial<ComposeServicesInputs> = {}, cancelAt?: RegExp) {
   const { model } = readCompose({ folder });
   const { networks, services, volumes } = model;
   const inputs = {
@@ -73,6 +74,7 @@ async function update(extraInputs: { stopped?: string[] } = {}, cancelAt?: RegEx
     if (cancelAt?.test(message)) cancellation.abort(new Error("cancelled"));
   };
   const context = { log, signal: cancellation.signal } as Context;
+  context.onFailure = context.onExit = () => () => undefined;
   const outputs = await composeServices.apply!(inputs, context, state);
   state = { ...inputs, ...outputs! };
 }
@@ -204,4 +206,15 @@ test("the database moves to a renamed network with its aliases and its data", as
   docker("network", "disconnect", NETWORK, NODE);
   expectConnected();
   expect((await inspect(CACHE)).Id).toBe(Id);
+});
+
+test.each([
+  ["a renamed network", { name: RENAMED }, {}],
+  ["a dropped alias", {}, { db: { ...IDLE, volumes: ["/data"] } }],
+])("the old node still reaches the database after %s", async (_what, network, services) => {
+  const readProject = () => ({ model: readCompose({ folder }).model, nodeServices: ["web"] });
+  const previous = { ...readProject(), images: {} };
+  write(network, services);
+  await update({ __change: { previous, next: readProject() } });
+  expectConnected();
 });

@@ -105,13 +105,17 @@ test("Ctrl-C while Compose replaces the worker leaves one worker, with the versi
 });
 
 test("the old nodes keep a renamed network until they have stopped serving", async () => {
+  const { web: version } = await site.readVersions();
   await reject(() =>
     site.edit("compose.yaml", "other: {}", `$&, default: { name: ${site.name}_new }`),
   );
-  await expectServing("v5");
+  await expectServing(version);
   await mendWebService();
-  expect((await site.underLoad(() => site.type(UP))).lost).toMatchObject(NO_LOSS);
+  const { lost, result } = await site.underLoad(() => site.type(UP));
+  expect(lost).toMatchObject(NO_LOSS);
+  await site.type(`${/to take them out now.*run: (.*)/.exec(result)![1]} --yes --skip-preview`);
   expect(await listNetworks("db-1")).toEqual([`${site.name}_new`]);
+  await expectServing(version);
 });
 
 test("a renamed worker that needs the old one's container name is announced, and a rejection undoes it", async () => {
@@ -152,9 +156,9 @@ test("a job that nothing waits for is no worker", async () => {
   await site.type(UP);
   await reject(() => site.addVersion("v8"));
   const start = await site.startTimeOf("seed-1");
-  expect(await site.type("docker cp shop-seed-1:/app/shop/__init__.py - | tar -xO")).toContain(
-    "v8",
-  );
+  expect(
+    await site.run(`docker cp ${site.name}-seed-1:/app/shop/__init__.py - | tar -xO`),
+  ).toContain("v8");
   await site.type(ROLLBACK);
   expect(await site.startTimeOf("seed-1")).toBe(start);
 });
