@@ -53,6 +53,23 @@ const awaitStates = (...states: string[]) =>
     expect(Object.values(await runningServers(site.lab)).sort()).toEqual(states),
   );
 
+/**
+ * Deploys new health checks. They apply only to the new worker, so this sends each idle connection its last request,
+ * which must succeed too.
+ */
+async function deployHealthChecks(): Promise<void> {
+  await site.lab.up();
+  const statuses = new Set<number>();
+  await eventually(async () => {
+    const pages = Array.from({ length: 50 }, () => openPage(site.port, "/checkout"));
+    for (const status of await Promise.all(pages)) statuses.add(status);
+    const programs = await inContainer(site.lab, "ha", "sh", "-c", "cat /proc/[0-9]*/comm");
+    // The master and one worker.
+    expect(programs.match(/^haproxy$/gm)).toHaveLength(2);
+  });
+  expect(statuses).toEqual(new Set([200]));
+}
+
 describe("with the default health check", () => {
   test("a node at rest gets a check every 30 s", async () => {
     const [cookie] = await listCookies();
@@ -95,7 +112,7 @@ describe("with the default health check", () => {
 test("a killed node loses no GET, and the first request that misses it takes it out", async () => {
   // No regular check is due during this test.
   await site.lab.configure("healthInterval", 3600);
-  await site.lab.up();
+  await deployHealthChecks();
   const inFlight = (await listCookies()).map((cookie) =>
     send("/slow?seconds=10", { headers: { cookie } }),
   );
@@ -123,7 +140,7 @@ describe("with healthPath, and 1 s for healthInterval and healthTimeout", () => 
     await site.lab.configure("healthPath", "/health");
     await site.lab.configure("healthInterval", 1);
     await site.lab.configure("healthTimeout", 1);
-    await site.lab.up();
+    await deployHealthChecks();
   });
 
   test("a hung node beside a healthy one gets no requests", async () => {
@@ -216,7 +233,8 @@ describe("stop-first with one node", () => {
     // A 404 on the home page passes the default health check.
     writeStackConfig(site.lab.stack, "healthPath", undefined, site.lab.folder);
     await site.lab.configure("updateOrder", "stop-first");
-    await site.lab.scale(1);
+    await site.lab.configure("nodeCount", 1);
+    await deployHealthChecks();
   });
 
   test("an export finishes, and locks nobody out", async () => {
