@@ -60,8 +60,6 @@ export type GroupProperties = pulumi.Unwrap<RollingStepInputs>;
 export interface SpareNodesInputs extends StepInputs {
   /** Names of the spare nodes that an interrupted update has left behind. */
   left: string[];
-  /** Names of the nodes of removed services, which the old nodes could call until now; absent if there are none. */
-  retired?: string[];
   /** Names of the containers that run the service for the user's `docker compose up`; absent if there are none. */
   former?: string[];
   /** The balancer's image, which runs the health checks of a migration. */

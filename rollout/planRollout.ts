@@ -3,7 +3,6 @@ import type { BackendFindings, ContainerNames } from "../lib/checks/host";
 import type { FoundBackend, PlannedSite } from "../lib/checks/planSite";
 import type { App } from "../lib/plan/app";
 import { planHealthCheck } from "../lib/plan/healthCheck";
-import { suffixOf } from "../lib/settings/nodeName";
 import { readySeconds } from "./readySeconds";
 
 export interface RolloutPlan extends Pick<
@@ -18,8 +17,6 @@ export interface RolloutPlan extends Pick<
   balancer: string;
   /** Nodes that have a container, but are no longer declared. */
   surplus: ContainerNames;
-  /** Names of the nodes whose whole service is no longer declared. */
-  retired: string[];
   /** Nodes that serve, but are missing from a stale state. */
   unrecorded: string[];
   /** Whether any service of the site still runs in the original containers of `docker compose up`. */
@@ -39,17 +36,14 @@ export function planRollout(
   backend: FoundBackend = backends.at(-1)!,
 ): RolloutPlan {
   const { app, existing, originalContainers, service, spares, surplus } = backend;
-  const suffix = service && `.${service}`;
-  const isOfService = (name: string) => suffixOf(name) === suffix;
   return {
-    suffix,
+    suffix: service && `.${service}`,
     app: { ...app, health: planHealthCheck(backend.config, app) },
     balancer: topology.balancer.containerName,
     originalContainers,
     existing,
     spares,
-    surplus: Object.fromEntries(Object.entries(surplus).filter(([name]) => isOfService(name))),
-    retired: Object.keys(surplus).filter((name) => !isOfService(name)),
+    surplus,
     unrecorded: site.unrecorded,
     isMigration: backends.some((other) => other.originalContainers.length > 0),
     rollingSteps: config.rollingSteps,

@@ -68,7 +68,6 @@ export const defineSpareNodes = (
     const changes: Changes = {};
     if (hasStepRun(last.__steps, news.__steps)) changes.__steps = "update";
     if (news.left.length > 0) changes.left = "update";
-    if (news.retired) changes.retired = "add";
     if (news.former) changes.former = "update";
     return changes;
   },
@@ -77,14 +76,9 @@ export const defineSpareNodes = (
 
   async apply(news, context) {
     const isInProgress = stages.find(news) !== undefined || (await listSpares(news)).length > 0;
-    if (!isInProgress && !news.former && !news.retired) return;
+    if (!isInProgress && !news.former) return;
     const session = await Session.open(stages, news, context);
     if (isInProgress) await session.finish();
-    if (news.retired) {
-      const { containers, traffic } = session.connect(context.signal);
-      await traffic.drain(news.retired);
-      await containers.removeDrained(news.retired);
-    }
     if (news.former) await session.migrate(news.former);
   },
 });

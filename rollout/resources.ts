@@ -118,7 +118,6 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
   const inputs: SpareNodesInputs = {
     ...buildStepInputs(nodes, containerIds, args),
     left: spares.leftovers,
-    ...(rollout.retired.length > 0 && { retired: rollout.retired }),
     ...(originalContainers.length > 0 && {
       former: originalContainers,
       __probeImage: factory.probeImage,

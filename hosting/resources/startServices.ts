@@ -81,23 +81,7 @@ export async function startServices(
     const hasSameNetworks = (name: string) =>
       isDeepStrictEqual(services[name].networks, (last?.services[name] ?? services[name]).networks);
     await recreateDetached(run, started.filter(hasSameNetworks));
-
-    const up = ["up", "--detach", "--no-build", ...options];
-    const toComposeName = (name: string) => (started.includes(name) ? name : placeholderOf(name));
-    const later = await findAfterJobs(inputs, names);
-    const first = names.filter((name) => !later.includes(name)).map(toComposeName);
-    const waiting = later.map(toComposeName);
-    const firstRun = { ...run, model: withPlaceholders(model, waiting) };
-    await runCompose(firstRun, ...up, ...first, ...waiting.map(placeholderOf));
-    if (later.length > 0) {
-      // Compose sees no reason for `depends_on` with `restart`, because the first run has replaced the dependency.
-      const restarted = later.filter(
-        (name) =>
-          started.includes(name) && listRestartCauses(services[name], inputs, last).length > 0,
-      );
-      if (restarted.length > 0) await runCompose(run, "stop", ...restarted);
-      await runCompose(run, ...up, "--no-deps", ...waiting);
-    }
+    await startJobsFirst(run, inputs, last, { names, options });
   } catch (error) {
     throw new Error(await appendContainerLogs(error as Error, project), { cause: error });
   } finally {
@@ -108,6 +92,32 @@ export async function startServices(
   // Compose may have just pulled an image of the nodes.
   await checkImageVolumes(inputs);
   if (inputs.__balancer) await awaitServing(inputs.__balancer, context);
+}
+
+/** Runs Compose twice if services have to wait for a job; see {@link listAfterJobs}. */
+async function startJobsFirst(
+  run: ComposeRun & { model: ComposeModel },
+  inputs: ComposeServicesInputs,
+  last: ComposeServicesInputs | undefined,
+  { names, options }: Required<Selection>,
+): Promise<void> {
+  const up = ["up", "--detach", "--no-build", ...options];
+  const onNodes = listNodeServices(inputs);
+  const toComposeName = (name: string) => (onNodes.includes(name) ? placeholderOf(name) : name);
+  const later = await findAfterJobs(inputs, names);
+  const first = names.filter((name) => !later.includes(name)).map(toComposeName);
+  const second = later.map(toComposeName);
+  const model = withPlaceholders(run.model, second);
+  await runCompose({ ...run, model }, ...up, ...first, ...second.map(placeholderOf));
+  if (later.length === 0) return;
+
+  // Compose would miss `depends_on` with `restart`, because the first run has replaced the dependency.
+  const restarted = later.filter(
+    (name) =>
+      !onNodes.includes(name) && listRestartCauses(inputs.services[name], inputs, last).length > 0,
+  );
+  if (restarted.length > 0) await runCompose(run, "stop", ...restarted);
+  await runCompose(run, ...up, "--no-deps", ...second);
 }
 
 async function findAfterJobs(inputs: ComposeServicesInputs, names: string[]): Promise<string[]> {
