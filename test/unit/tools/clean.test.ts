@@ -28,7 +28,6 @@ jest.mock("../../../lib/engine/connect", () => ({
       ...removable(name),
       inspect: async () => ({ Config: { Labels: {} }, State: { Status: "exited" } }),
       stop: async () => undefined,
-      stop: async () => undefined,
     }),
     getNetwork: removable,
     listImages: async () => [],

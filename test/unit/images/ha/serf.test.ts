@@ -14,7 +14,10 @@ jest.mock("node:child_process", () => ({
     _args: string[],
     _limits: object,
     done: (...result: unknown[]) => void,
-  ) => (serf.members ? done(null, { stdout: serf.members }) : done(new Error("no agent"))),
+  ) =>
+    serf.members
+      ? done(null, { stdout: serf.members })
+      : done(Object.assign(new Error("no agent"), { code: 1 })),
 }));
 
 test("members are read with their addresses and tags; without an agent, there are none", async () => {
