@@ -29,7 +29,10 @@ interface Version {
 	health: HealthCheck;
 	/** The versions of the services in `routes`; absent if there are none. */
 	services?: Record<string, Version>;
+	/** The images of the other services that run the application's code; absent in older versions. */
+	workers?: ImagesByService;
 }
+type ImagesByService = Record<string, string>;
 interface Setting<T> {
 	type: "string" | "integer" | "boolean" | "object";
 	default: T;
