@@ -6,6 +6,7 @@ import { backendsOf, containersOf, type Topology } from "../../lib/plan/topology
 import { readUnattended } from "../../lib/plan/unattended";
 import type { Version } from "../../lib/settings/version";
 import { assumeHealthy } from "../../rollout/checks/assumeHealthy";
+import { listReplicas } from "../compose/containers";
 import { listServiceDependencies } from "../compose/model";
 import { listJobs } from "../compose/stopped";
 import { planRemovals, type Removal } from "../release/order";
@@ -17,7 +18,6 @@ import {
   isActive,
   isLongRunning,
   listActiveNodes,
-  listReplicas,
   RESTORED_LABEL,
   runsImage,
 } from "../release/workers";

@@ -8,7 +8,7 @@ import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { BASE_IMAGE, hasImage } from "../../lib/engine/image";
 import { PROJECT_LABEL } from "../../lib/engine/labels";
-import { nodeOf, serviceOf } from "./containers";
+import { listReplicas, nodeOf, serviceOf } from "./containers";
 import type { ComposeModel, Service, Volume } from "./model";
 import { toExternal } from "./nodeModel";
 import { runCompose } from "./run";
@@ -74,7 +74,7 @@ export async function listProjectVolumes(
 /** The original container of a service: its first replica in the user's Compose project. */
 export function findOriginal(containers: Docker.ContainerInfo[], project: string, service: string) {
   const numberOf = ({ Labels }: Docker.ContainerInfo) => Number(Labels[NUMBER_LABEL]);
-  const replicas = containers.filter((container) => serviceOf(container, project) === service);
+  const replicas = listReplicas(containers, project, service);
   return replicas.sort((a, b) => numberOf(a) - numberOf(b)).at(0);
 }
 

@@ -35,6 +35,13 @@ export const serviceOf = (
     ? Labels[COMPOSE_SERVICE_LABEL]
     : undefined;
 
+/** The containers of one service. */
+export const listReplicas = <T extends Pick<Docker.ContainerInfo, "Labels">>(
+  containers: T[],
+  project: string,
+  service: string,
+): T[] => containers.filter((container) => serviceOf(container, project) === service);
+
 /** The second project for nodes; see {@link chooseProject}. */
 const alternateOf = (nodesProject: string) => `${nodesProject}-alternate`;
 

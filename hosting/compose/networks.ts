@@ -1,7 +1,7 @@
 /** Decides what a change of the networks in a compose file means for its services. */
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
-import { serviceOf } from "./containers";
+import { listReplicas } from "./containers";
 import type { ComposeModel, NamedPart } from "./model";
 
 type Networks = Pick<ComposeModel, "networks">;
@@ -55,10 +55,8 @@ export function listDetached(
   // External networks are skipped, because the model can refer to them by id instead of by name.
   const withOwnNetworks = { ...model, networks: listOwnNetworks(model) };
   return Object.keys(model.services).filter((service) =>
-    containers
-      .filter((container) => serviceOf(container, model.name) === service)
-      .some(({ NetworkSettings }) =>
-        listNetworksOf(withOwnNetworks, service).some((name) => !NetworkSettings.Networks?.[name]),
-      ),
+    listReplicas(containers, model.name, service).some(({ NetworkSettings }) =>
+      listNetworksOf(withOwnNetworks, service).some((name) => !NetworkSettings.Networks?.[name]),
+    ),
   );
 }

@@ -3,7 +3,7 @@ import type Docker from "dockerode";
 import { connectDocker, connectTo, ignoreNotFound } from "../../lib/engine/connect";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
 import { isReviewDryRun } from "../../lib/engine/pretend";
-import { serviceOf } from "./containers";
+import { listReplicas } from "./containers";
 import { imageOf, mapValues, type ComposeModel } from "./model";
 
 /** Compose's label with the id of a container's image. */
@@ -37,8 +37,7 @@ export function listOutdated(
 ): string[] {
   return Object.entries(listPrebuiltImages(model)).flatMap(([name, image]) => {
     const current = digests[image] ?? [];
-    const replicas =
-      nodes[name] ?? containers.filter((container) => serviceOf(container, model.name) === name);
+    const replicas = nodes[name] ?? listReplicas(containers, model.name, name);
     // Compose compares only its own label, and would never replace a container whose label is current.
     const isOld = ({ ImageID, Labels }: ContainerSummary) =>
       !current.includes(ImageID) && !current.includes(Labels[IMAGE_LABEL]);

@@ -1,7 +1,7 @@
 /** Finds the services of a compose file that should be running but are not, for updates and for `status`. */
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
-import { serviceOf } from "./containers";
+import { listReplicas, serviceOf } from "./containers";
 import type { ComposeModel, Service } from "./model";
 import { COMPOSE_LABEL } from "./nodeModel";
 
@@ -52,7 +52,7 @@ export function listStopped(recorded: RecordedServices, containers: ContainerSum
     .filter((name) => name !== web && !others.includes(name))
     .filter((name) => services[name].provider === undefined)
     .filter((name) => {
-      const replicas = containers.filter((container) => serviceOf(container, project) === name);
+      const replicas = listReplicas(containers, project, name);
       // `docker container prune` also removes the containers of jobs.
       if (replicas.length === 0) return !jobs.has(name) && countReplicas(services[name]) !== 0;
       return replicas.some((container) => isStopped(container, jobs.has(name)));

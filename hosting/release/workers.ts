@@ -6,7 +6,7 @@ import { hasProcesses } from "../../lib/engine/containerState";
 import { hasImage } from "../../lib/engine/image";
 import { ROLE_LABEL } from "../../lib/engine/labels";
 import { suffixOf } from "../../lib/settings/nodeName";
-import { nodeOf, serviceOf } from "../compose/containers";
+import { listReplicas, nodeOf } from "../compose/containers";
 import { imageOf, type ComposeModel, type Service } from "../compose/model";
 import { findDatabaseFolder } from "../compose/sharedData";
 import { countReplicas, hasCompleted, listJobs } from "../compose/stopped";
@@ -71,9 +71,6 @@ export function isLongRunning(name: string, released: ReleasedProject, container
   // The release has recorded the service as running, and it has crashed since.
   return name in images && replicas.length > 0 && !replicas.some(hasCompleted);
 }
-
-export const listReplicas = <T extends Container>(containers: T[], project: string, name: string) =>
-  containers.filter((container) => serviceOf(container, project) === name);
 
 /** The nodes of a service that are not stopped, including spare nodes. */
 export function listActiveNodes<T extends Container>(

@@ -2,11 +2,12 @@
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
+import { listReplicas } from "../compose/containers";
 import { listNetworksOf } from "../compose/networks";
 import { listContainers } from "../compose/stopped";
 import { listOldNames } from "../release/oldNames";
 import type { ProjectChange } from "../release/project";
-import { isActive, listReplicas } from "../release/workers";
+import { isActive } from "../release/workers";
 
 /** Gives the containers that Compose has recreated their old names, in their old networks. */
 export async function addOldNames(change: ProjectChange): Promise<void> {

@@ -10,7 +10,7 @@ import type { Context } from "../../plugins/resourceType";
 import { awaitServing } from "../../rollout/balancer";
 import { listNodes } from "../compose/anonymousVolumes";
 import { listRestartCauses } from "../compose/changes";
-import { nodeOf, serviceOf } from "../compose/containers";
+import { listReplicas, nodeOf, serviceOf } from "../compose/containers";
 import { limitLogs } from "../compose/logLimit";
 import { imageOf, omit, type ComposeModel } from "../compose/model";
 import { listChangedNetworks } from "../compose/networks";
@@ -19,7 +19,7 @@ import { runCompose, type ComposeRun } from "../compose/run";
 import { withoutContainers } from "../compose/split";
 import { listContainers } from "../compose/stopped";
 import { listAfterJobs } from "../release/order";
-import { isActive, listReplicas } from "../release/workers";
+import { isActive } from "../release/workers";
 import { recreateDetached, replaceNetworks } from "./composeNetworks";
 import {
   checkImageVolumes,
@@ -171,6 +171,7 @@ async function buildModel(
 
 /** Removes the containers of services that are no longer in the compose file, but no data. */
 export async function removeServices(run: ComposeRun, names: string[]): Promise<void> {
+  if (names.length === 0) return;
   const containers = await listContainers(run.project);
   const existing = names.filter((name) => listReplicas(containers, run.project, name).length > 0);
   if (existing.length > 0) await runCompose(run, "rm", "--stop", "--force", ...existing);

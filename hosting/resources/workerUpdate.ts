@@ -8,6 +8,7 @@ import { readUnattended } from "../../lib/plan/unattended";
 import { formatList } from "../../lib/text/formatList";
 import type { Context } from "../../plugins/resourceType";
 import { hasSameSettings } from "../compose/changes";
+import { listReplicas } from "../compose/containers";
 import { imageOf } from "../compose/model";
 import { readLocalImageId } from "../compose/outdated";
 import { runCompose } from "../compose/run";
@@ -19,7 +20,6 @@ import {
   isActive,
   isLongRunning,
   listActiveNodes,
-  listReplicas,
   runsImage,
 } from "../release/workers";
 import { removeServices } from "./startServices";

@@ -1,6 +1,6 @@
 /** Decides which services get a newer image, and which ones Docker Compose may touch for that. */
 import type Docker from "dockerode";
-import { serviceOf } from "../../hosting/compose/containers";
+import { listReplicas, serviceOf } from "../../hosting/compose/containers";
 import { listServiceDependencies } from "../../hosting/compose/model";
 import { listOutdated, listPrebuiltImages } from "../../hosting/compose/outdated";
 import { listJobs, listStopped, type RecordedServices } from "../../hosting/compose/stopped";
@@ -14,9 +14,7 @@ export function listStoppedByOwner(site: RecordedServices, containers: Listed[])
   const jobs = listJobs(site);
   const stopped = listStopped(site, containers);
   return Object.keys(site.services).filter((name) => {
-    const serviceContainers = containers.filter(
-      (container) => serviceOf(container, site.project) === name,
-    );
+    const serviceContainers = listReplicas(containers, site.project, name);
     if (serviceContainers.some(({ State }) => State === "paused")) return true;
     if (jobs.includes(name) || !stopped.includes(name)) return false;
     // A container that keeps crashing, or that an update could not start, may be fixed by a newer image.
@@ -91,9 +89,7 @@ export function planImageUpdate(site: RecordedServices, facts: ImageUpdateFacts)
   const outdated = listOutdated({ name: project, services }, { containers, nodes: {} }, digests);
   const jobs = listJobs(site);
   const newer = watched.filter((name) => {
-    const serviceContainers = containers.filter(
-      (container) => serviceOf(container, project) === name,
-    );
+    const serviceContainers = listReplicas(containers, project, name);
     // As in a rollback, an older migration must not run on data that a newer one has changed.
     if (jobs.includes(name) && serviceContainers.some(({ ImageID }) => refused.includes(ImageID)))
       return false;
