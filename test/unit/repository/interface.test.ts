@@ -1,19 +1,54 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
+import { relative } from "node:path";
+import { contextOf } from "../../../images/buildContexts";
 import { SETTINGS } from "../../../lib/settings/settings";
 import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
 import { formatCommandUsage } from "../../../tools/cli/command";
 import { compareInterface } from "../../support/interface";
 
-/** Files that users edit or keep. */
-const FILES = ["Pulumi.yaml", "Pulumi.dev.yaml", "lib/haproxy/haproxy.cfg.hbs"];
+/** Paths that something outside of this version names. */
+const FILES = [
+  // Users and students edit these.
+  "Pulumi.yaml",
+  "Pulumi.dev.yaml",
+  "index.ts",
+  "lib/haproxy/haproxy.cfg.hbs",
+  "workshop/start/compose.yaml",
+  // Pulumi.yaml, the files from `init`, and commands from the manual.
+  "plugins/docker-auto/pulumi-resource-docker",
+  "plugins/docker/pulumi-resource-docker",
+  "plugins/lab/pulumi-resource-lab",
+  "program.cjs",
+  "tools/init/deploy",
+  "tools/init/preview",
+  "tools/server/deploy",
+  "typescript.cjs",
+  // A deployment script that upgrades the package continues with the scripts of the new version.
+  "tools/server/preview",
+  "tools/server/restricted",
+  "tools/server/update",
+  // The links in node_modules/.bin.
+  "tools/pulumi/bin/pulumi",
+  "tools/pulumi/bin/scaling-lab",
+  "tools/pulumi/pulumi",
+  "tools/pulumi/scaling-lab.cjs",
+  // Compiled fallback CLIs.
+  "tools/launcher/languageHost.ts",
+  // `review` of another version recognizes by this file that the plugins have a dry-run mode.
+  "lib/engine/pretend.ts",
+];
 
 test("config keys keep their types and defaults, and files keep their paths", () => {
   const keys = Object.entries(SETTINGS).map(([key, { type, default: value }]) =>
     type === "object" ? `config ${key} object` : `config ${key} ${type} ${JSON.stringify(value)}`,
   );
   const files = FILES.filter((file) => existsSync(file)).map((file) => `file ${file}`);
-  compareInterface(["config", "file"], [...keys, ...files]);
+  // States name the build contexts.
+  const contexts = ["base", "ha", "webapp"].map(
+    (image) => `file ${relative("", contextOf(image))}`,
+  );
+  compareInterface(["config", "file"], [...keys, ...files, ...contexts]);
 });
 
 test("commands keep their options and exit codes, and have an npm script", () => {
