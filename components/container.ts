@@ -1,7 +1,7 @@
 /** The arguments and options of `docker.Container` that the nodes, the balancer and the log collector share. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import type { Existing } from "../lib/checks/planSite";
+import type { Existing } from "../lib/site/planSite";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { GENERATION_LABEL } from "../lib/engine/labels";
 import type { App } from "../lib/plan/app";

@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Existing } from "../lib/checks/planSite";
+import type { Existing } from "../lib/site/planSite";
 import type { Declaration } from "../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../lib/haproxy/render";
 import { hashPassword } from "../lib/haproxy/statsPassword";
-import type { HaproxyConfigInputs } from "../plugins/lab/haproxyConfig";
-import { LabResource, type Args } from "../plugins/labResource";
-import type { DeclaredNodes } from "../rollout/resources";
+import type { HaproxyConfigInputs } from "../resources/haproxyConfig";
+import { LabResource, type Args } from "../lib/site/labResource";
+import type { DeclaredNodes } from "../rollout/components/rollout";
 import type { SiteIdentity } from "./identity";
 import type { LoadBalancer } from "./loadBalancer";
 

@@ -1,13 +1,13 @@
 /** Resource hooks that prepare the engine just before Pulumi creates a Docker resource. A preview runs no hooks. */
 import type { types } from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import { isMocked } from "../lib/checks/isMocked";
+import { isMocked } from "../lib/pulumi/isMocked";
 import { buildImage } from "../lib/engine/build";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { LAB_LABEL, toLabelMap, type Label } from "../lib/engine/labels";
 import { isReviewDryRun } from "../lib/engine/pretend";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
-import { awaitOutputs } from "../plugins/outputs";
+import { awaitOutputs } from "../lib/pulumi/outputs";
 
 export type Mount = types.input.ContainerMount;
 

@@ -1,7 +1,7 @@
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
-import { resourceName } from "../plugins/labResource";
+import { resourceName } from "../lib/site/labResource";
 import { buildContainerArgs, buildContainerOptions, type LabContainerArgs } from "./container";
 
 export interface LogCollectorArgs extends Omit<LabContainerArgs, "app" | "mounts"> {

@@ -1,13 +1,13 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { planSite } from "../lib/checks/planSite";
+import { planSite } from "../lib/site/planSite";
 import { buildDeclaration } from "../lib/plan/declaration";
 import { planTopology } from "../lib/plan/planTopology";
-import type { StackState } from "../lib/plan/stackState";
+import type { StackState } from "../lib/state/stackState";
 import { serversOf } from "../lib/plan/topology";
 import type { LabConfig } from "../lib/settings/labConfig";
 import { assumeHealthy } from "../rollout/checks/assumeHealthy";
 import { inspectEngine } from "../rollout/checks/inspectEngine";
-import { planRollout } from "../rollout/planRollout";
+import { planRollout } from "../rollout/plan";
 
 /**
  * Turns the config into the plain data from which index.ts declares the lab.

@@ -1,9 +1,9 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { App } from "../lib/plan/app";
 import type { Topology } from "../lib/plan/topology";
-import type { ManualNodesInputs } from "../plugins/lab/manualNodes";
-import { LabResource, siteNameOf, type Args } from "../plugins/labResource";
-import type { ReleaseInputs } from "../rollout/release";
+import type { ManualNodesInputs } from "../resources/manualNodes";
+import { LabResource, siteNameOf, type Args } from "../lib/site/labResource";
+import type { ReleaseInputs } from "../rollout/resources/release";
 import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";
 

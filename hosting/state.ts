@@ -1,6 +1,6 @@
 /** What Pulumi's state records about a site's compose file and its shared proxy. */
 import type { Host } from "../lib/checks/host";
-import type { StackState, RecordedResource } from "../lib/plan/stackState";
+import type { StackState, RecordedResource } from "../lib/state/stackState";
 import type { ImagesByService } from "../lib/settings/version";
 import { EMPTY_VALUE } from "../summary/sources";
 import { findRecordedSources } from "../summary/state";

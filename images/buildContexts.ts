@@ -11,7 +11,7 @@ import {
 } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { buildSync, type BuildOptions } from "esbuild";
-import { isInline } from "../lib/checks/isInline";
+import { isInline } from "../lib/pulumi/isInline";
 import { digestFiles, listEntries } from "../lib/engine/buildFiles";
 import type { Ignored } from "../lib/engine/dockerignore";
 import { isStray } from "../lib/engine/strayFiles";

@@ -14,9 +14,9 @@ import type { ExternalInputs } from "../hosting/components/nodeInputs";
 import { mapValues } from "../hosting/compose/model";
 import type { SiteImageInputs } from "../hosting/resources/siteImage";
 import main from "../index";
-import { readStackState } from "../lib/checks/readStackState";
-import { isInline } from "../lib/checks/isInline";
-import { isMocked } from "../lib/checks/isMocked";
+import { readStackState } from "../lib/state/readStackState";
+import { isInline } from "../lib/pulumi/isInline";
+import { isMocked } from "../lib/pulumi/isMocked";
 import { checkKeys } from "../lib/settings/configKeys";
 import {
   DEFAULTS,
@@ -26,12 +26,12 @@ import {
   type LabConfig,
 } from "../lib/settings/labConfig";
 import { validateLabConfig } from "../lib/settings/readConfig";
-import { awaitOutputs, isKnown } from "../plugins/outputs";
+import { awaitOutputs, isKnown } from "../lib/pulumi/outputs";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArguments } from "../lib/settings/siteArguments";
-import type { RefusalInputs } from "../plugins/lab/refusal";
-import { LabResource, registerSite } from "../plugins/labResource";
+import type { RefusalInputs } from "../resources/refusal";
+import { LabResource, registerSite } from "../lib/site/labResource";
 
 export type { LabArgs, LoadBalancedSiteArgs, SiteArgs, SiteSettings } from "./siteArgs";
 

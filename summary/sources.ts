@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { KEYS, type LabConfig } from "../lib/settings/labConfig";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArgument } from "../lib/settings/siteArguments";
-import { asOriginal } from "../lib/text/asOriginal";
+import { asOriginal } from "../lib/pulumi/asOriginal";
 
 export interface SettingSources {
   /** The values that a preview may show, by name. */

@@ -28,8 +28,8 @@ import { findComposeFileOf } from "./stack/kind";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import type { Stack } from "./stack/stack";
 import { writeStackConfig } from "./stack/stackConfig";
-import { rejectedLogOf } from "../rollout/rejectedLog";
-import { listRecordedTags } from "../rollout/release";
+import { rejectedLogOf } from "../rollout/resources/rejectedLog";
+import { listRecordedTags } from "../rollout/resources/release";
 
 type Print = (line: string) => void;
 

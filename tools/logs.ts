@@ -10,7 +10,7 @@ import { readTimedLines } from "../lib/engine/logs";
 import { suffixOf } from "../lib/settings/nodeName";
 import { readObject } from "../lib/settings/settingKinds";
 import { formatSet } from "../lib/settings/hints";
-import { rejectedLogOf } from "../rollout/rejectedLog";
+import { rejectedLogOf } from "../rollout/resources/rejectedLog";
 import { command, STACK, type Values } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import type { CommandContext } from "./cli/context";

@@ -13,7 +13,7 @@ import { changeSettings, writeStackConfig } from "./stack/stackConfig";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { hasProcesses } from "../lib/engine/containerState";
 import { suffixOf } from "../lib/settings/nodeName";
-import { listEarlierVersions } from "../rollout/release";
+import { listEarlierVersions } from "../rollout/resources/release";
 import { formatTable } from "./cli/table";
 
 /** A change of a service's image. `service` is empty for an application without a compose file. */

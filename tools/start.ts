@@ -23,7 +23,7 @@ import { EVERY_KIND } from "./cli/scope";
 import { createStack } from "./stack/createStack";
 import { createStepReporter } from "./stack/events";
 import type { Stack } from "./stack/stack";
-import { CodedError } from "../plugins/failureCode";
+import { CodedError } from "../lib/provider/failureCode";
 
 /**
  * Formats the summary that `start` prints at the end.

@@ -5,7 +5,7 @@ import type { BackendFindings, Check } from "../../lib/checks/host";
 import { nodeOf } from "../compose/containers";
 import { listSharedMounts } from "../compose/sharedData";
 import { listRecordedParts } from "../compose/stopped";
-import { asOriginal } from "../../lib/text/asOriginal";
+import { asOriginal } from "../../lib/pulumi/asOriginal";
 import { findLostMount } from "../../lib/engine/mounts";
 import type { Sources } from "../compose/buildContexts";
 

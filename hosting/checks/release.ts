@@ -1,9 +1,9 @@
 /** Compares a Compose project with its last release, for the steps in hosting/release/order.ts. */
 import type Docker from "dockerode";
 import type { DeclaredLab, EngineFindings } from "../../lib/checks/host";
-import type { StackState } from "../../lib/plan/stackState";
+import type { StackState } from "../../lib/state/stackState";
 import { backendsOf, containersOf, type Topology } from "../../lib/plan/topology";
-import { readUnattended } from "../../lib/plan/unattended";
+import { readUnattended } from "../../lib/pulumi/unattended";
 import type { Version } from "../../lib/settings/version";
 import { assumeHealthy } from "../../rollout/checks/assumeHealthy";
 import { listReplicas } from "../compose/containers";

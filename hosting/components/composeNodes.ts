@@ -1,13 +1,13 @@
 /** Declares the nodes that Docker Compose starts, on behalf of the rollout. */
 import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
-import type { FoundBackend } from "../../lib/checks/planSite";
+import type { FoundBackend } from "../../lib/site/planSite";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { planHealthCheck } from "../../lib/plan/healthCheck";
 import type { Topology } from "../../lib/plan/topology";
-import { LabResource, type LabResourceOptions } from "../../plugins/labResource";
+import { LabResource, type LabResourceOptions } from "../../lib/site/labResource";
 import { readySeconds } from "../../rollout/readySeconds";
-import type { NodeFactory, NodeOptions } from "../../rollout/resources";
+import type { NodeFactory, NodeOptions } from "../../rollout/components/rollout";
 import { listImageVolumes } from "../compose/anonymousVolumes";
 import type { Restarts } from "../compose/changes";
 import { mapValues, omit } from "../compose/model";

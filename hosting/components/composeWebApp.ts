@@ -1,8 +1,8 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { LabNetwork } from "../../components/network";
-import { LabComponent } from "../../plugins/labResource";
-import type { RolloutPlan } from "../../rollout/planRollout";
-import { declareRollout, type DeclaredNodes } from "../../rollout/resources";
+import { LabComponent } from "../../lib/site/labResource";
+import type { RolloutPlan } from "../../rollout/plan";
+import { declareRollout, type DeclaredNodes } from "../../rollout/components/rollout";
 import { createComposeFactory, type ComposeNodesArgs } from "./composeNodes";
 import { createRelay, isReplacedWithBalancer, type RelayArgs } from "./relay";
 

@@ -1,6 +1,6 @@
 /** Marks the values of a compose file as secrets, which previews hide and the state encrypts. Only the keys listed here are shown. */
 import * as pulumi from "@pulumi/pulumi";
-import type { Args } from "../../plugins/labResource";
+import type { Args } from "../../lib/site/labResource";
 import { mapValues, type NamedPart, type Service } from "../compose/model";
 
 /** What a preview shows of an object, by key: `true` for the complete value. `*` stands for all other keys. */

@@ -4,7 +4,7 @@ import type { SiteIdentity } from "../../components/identity";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { PROJECT_LABEL, ROLE_LABEL, type Label } from "../../lib/engine/labels";
 import type { Topology } from "../../lib/plan/topology";
-import type { Args } from "../../plugins/labResource";
+import type { Args } from "../../lib/site/labResource";
 import { mapValues, type Service } from "../compose/model";
 import { buildSingleNodeModel, type ComposeNodeModel } from "../compose/nodeModel";
 import { isLabelled } from "../compose/webService";

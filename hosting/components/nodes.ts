@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { WebApp } from "../../components/webapp";
-import type { Existing } from "../../lib/checks/planSite";
-import type { DeclaredNodes } from "../../rollout/resources";
+import type { Existing } from "../../lib/site/planSite";
+import type { DeclaredNodes } from "../../rollout/components/rollout";
 import { ComposeWebApp, type ComposeWebAppArgs } from "./composeWebApp";
 
 type PerBackend = "backend" | "image" | "rollout";

@@ -7,7 +7,7 @@ import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { listImagePorts } from "../../lib/engine/image";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import type { Backend, Topology } from "../../lib/plan/topology";
-import { LabResource, type Args } from "../../plugins/labResource";
+import { LabResource, type Args } from "../../lib/site/labResource";
 import { canWaitForBalancer, type RelayVersion } from "../relayOrder";
 import type { ComposeRelayInputs } from "../resources/composeRelay";
 import { buildComposeNodeInputs } from "./nodeInputs";

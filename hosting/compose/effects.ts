@@ -1,6 +1,6 @@
 /** What an update does to the services that Docker Compose runs, and to the data of all services. Pure functions. */
 import { formatList } from "../../lib/text/formatList";
-import { isUnknown } from "../../plugins/resourceType";
+import { isUnknown } from "../../lib/provider/resourceType";
 import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../summary/effects";
 import type { Removal } from "../release/order";
 import type { Workers } from "../release/workers";

@@ -7,7 +7,7 @@
  * | 1. Images              |                           | `ComposeImage`                 |
  * | 2. Services and jobs   | `splitProject`            | `ComposeServices` "services"   |
  * | 3. Workers             | {@link listAfterJobs}     | the same                       |
- * | 4. Nodes               | rollout/machine.ts        | `RollingStep`, `ComposeNode`   |
+ * | 4. Nodes               | rollout/resources/machine.ts        | `RollingStep`, `ComposeNode`   |
  * | 5. Dependents          | `splitProject`            | `ComposeServices` "dependents" |
  * | 6. Removals            | {@link planRemovals}      | `ComposeRelease`               |
  */

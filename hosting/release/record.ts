@@ -1,6 +1,6 @@
 /** What Pulumi's state records of the last successful update of a Compose project. */
 import type Docker from "dockerode";
-import type { StackState } from "../../lib/plan/stackState";
+import type { StackState } from "../../lib/state/stackState";
 import { imagesOf, type Version } from "../../lib/settings/version";
 import type { ComposeModel } from "../compose/model";
 import { listOutputs, readRecordedServices } from "../compose/stopped";

@@ -10,8 +10,8 @@ import { pullAgain } from "../../lib/engine/baseImages";
 import { connectDocker } from "../../lib/engine/connect";
 import { digestFiles } from "../../lib/engine/buildFiles";
 import { keepImageIfUnchanged } from "../../lib/engine/imageStore";
-import type { Context, ResourceType } from "../../plugins/resourceType";
-import { diffParts } from "../../plugins/diff";
+import type { Context, ResourceType } from "../../lib/provider/resourceType";
+import { diffParts } from "../../lib/provider/diff";
 
 /** See hosting/components/composeImages.ts. Pulumi does not show properties that begin with two underscores. */
 export interface ComposeImageInputs extends Pick<Service, "build" | "platform"> {

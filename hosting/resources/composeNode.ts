@@ -17,11 +17,11 @@ import {
   type Context,
   type DiffKind,
   type ResourceType,
-} from "../../plugins/resourceType";
-import { diffParts } from "../../plugins/diff";
+} from "../../lib/provider/resourceType";
+import { diffParts } from "../../lib/provider/diff";
 import { findTrialContainer, isGone } from "./existingContainers";
 import { nameVolumes } from "./nodeVolumes";
-import { probeNodes } from "../../rollout/health/probe";
+import { probeNodes } from "../../rollout/resources/health/probe";
 
 interface FirstCheck {
   address: string;

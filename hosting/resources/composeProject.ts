@@ -3,9 +3,9 @@ import { listContainers } from "../compose/stopped";
 import { listProjectVolumes, listAnonymousVolumes } from "../compose/anonymousVolumes";
 import { runCompose } from "../compose/run";
 import { readVolumes, writeRecord, type VolumeRecords } from "../compose/volumeRecord";
-import type { ResourceType } from "../../plugins/resourceType";
+import type { ResourceType } from "../../lib/provider/resourceType";
 import { reconnectMembers } from "./composeNetworks";
-import { diffParts } from "../../plugins/diff";
+import { diffParts } from "../../lib/provider/diff";
 
 /** The inputs, which are also the state; see hosting/components/services.ts. */
 export interface ComposeProjectInputs {

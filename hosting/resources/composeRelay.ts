@@ -1,6 +1,6 @@
 import { renderConfigs, type RelayPlan } from "../compose/relay";
 import { listImagePorts } from "../../lib/engine/image";
-import { isUnknown, type ResourceType } from "../../plugins/resourceType";
+import { isUnknown, type ResourceType } from "../../lib/provider/resourceType";
 import { composeNode, type ComposeNodeInputs } from "./composeNode";
 import { hasMoved, removeRelay, startRelay } from "./relayAddresses";
 import { reloadProxies } from "./reloadProxies";

@@ -1,7 +1,7 @@
 import { connectDocker } from "../../lib/engine/connect";
 import { hasImage } from "../../lib/engine/image";
-import { diffParts } from "../../plugins/diff";
-import type { ResourceType } from "../../plugins/resourceType";
+import { diffParts } from "../../lib/provider/diff";
+import type { ResourceType } from "../../lib/provider/resourceType";
 import { listReplicas } from "../compose/containers";
 import { listContainers } from "../compose/stopped";
 import type { ReleaseRecord } from "../release/record";

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { connectDocker } from "../../lib/engine/connect";
-import { diffParts } from "../../plugins/diff";
-import type { Changes, Context, ResourceType } from "../../plugins/resourceType";
+import { diffParts } from "../../lib/provider/diff";
+import type { Changes, Context, ResourceType } from "../../lib/provider/resourceType";
 import type { Effects } from "../../summary/effects";
 import { countRestarts, listVolumeWarnings } from "../compose/changes";
 import { listServiceEffects } from "../compose/effects";

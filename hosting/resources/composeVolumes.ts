@@ -11,7 +11,7 @@ import {
   toMountPath,
 } from "../compose/anonymousVolumes";
 import { firstNodeOf, readVolumes, writeRecord } from "../compose/volumeRecord";
-import { isUnknown } from "../../plugins/resourceType";
+import { isUnknown } from "../../lib/provider/resourceType";
 import { formatSet } from "../../lib/settings/hints";
 
 /** The inputs of `ComposeServices` that matter here. */

@@ -24,7 +24,7 @@ export async function isGone(...idsOrNames: (string | undefined)[]): Promise<boo
 }
 
 /**
- * Finds the container in which a stop-first stage has tried a node's new version. rollout/guard.ts has removed any other
+ * Finds the container in which a stop-first stage has tried a node's new version. rollout/resources/guard.ts has removed any other
  * container of the node.
  *
  * @returns its id

@@ -7,7 +7,7 @@ import { ip2long } from "netmask";
 import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import { stopAndRemoveContainer } from "../../lib/engine/remove";
-import type { Context } from "../../plugins/resourceType";
+import type { Context } from "../../lib/provider/resourceType";
 import { LAB_NETWORK } from "../compose/nodeModel";
 import { startNode, type ComposeNodeInputs } from "./composeNode";
 

@@ -2,7 +2,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
 import { PROJECT_LABEL, ROLE_LABEL, type Label } from "../../lib/engine/labels";
 import { reloadProxy } from "../../lib/engine/reloadProxy";
-import { toWarnOptions, type Context } from "../../plugins/resourceType";
+import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
 import { buildProjectFilter } from "../compose/containers";
 
 /**

@@ -12,7 +12,7 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   stopped?: string[];
   /** Services whose containers do not have the declared image; absent if there are none. */
   outdated?: string[];
-  /** In an unattended update, the only services that Compose may start or recreate; see lib/plan/unattended.ts. */
+  /** In an unattended update, the only services that Compose may start or recreate; see lib/pulumi/unattended.ts. */
   __selected?: string[];
   /** Other parts of the file that the services use, such as `models`; absent if there are none. */
   others?: object;

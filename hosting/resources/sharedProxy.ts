@@ -18,9 +18,9 @@ import {
   SITES_FOLDER,
   type SharedSite,
 } from "../sharedProxy";
-import type { ResourceType } from "../../plugins/resourceType";
+import type { ResourceType } from "../../lib/provider/resourceType";
 import { noEffects, type Effects } from "../../summary/effects";
-import { diffParts } from "../../plugins/diff";
+import { diffParts } from "../../lib/provider/diff";
 import {
   findReplacementReason,
   formatReplacement,

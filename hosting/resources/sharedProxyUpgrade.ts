@@ -5,7 +5,7 @@
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { SHARED_PROXY_LABEL } from "../../lib/engine/labels";
-import { isUnknown } from "../../plugins/resourceType";
+import { isUnknown } from "../../lib/provider/resourceType";
 
 /** Why an update replaces the shared proxy. A preview cannot know the packages of an image that is not built yet. */
 export type ReplacementReason = "newer version" | "newer packages" | "depends on the build";

@@ -1,8 +1,8 @@
 import { readLocalImageId } from "../compose/outdated";
 import { isImageId } from "../../lib/engine/image";
-import { isUnknown, type ResourceType } from "../../plugins/resourceType";
-import { pullMissing } from "../../plugins/containers/remoteImage";
-import { diffParts } from "../../plugins/diff";
+import { isUnknown, type ResourceType } from "../../lib/provider/resourceType";
+import { pullMissing } from "../../lib/provider/containers/remoteImage";
+import { diffParts } from "../../lib/provider/diff";
 
 export interface SiteImageInputs {
   /** Name or id. */

@@ -1,4 +1,4 @@
-import { dockerStarter, type NodeStarter } from "../../rollout/starter";
+import { dockerStarter, type NodeStarter } from "../../rollout/resources/starter";
 import { startNode, type ComposeNodeInputs } from "./composeNode";
 
 const isComposeNode = (inputs: object): inputs is ComposeNodeInputs => "service" in inputs;

@@ -2,7 +2,7 @@
 import { classifyRules, listIneffective, listRuleDependencies } from "../haproxy/customRules";
 import { formatGaps, type HiddenRequestPart } from "../haproxy/accessGaps";
 import type { ProxySettings } from "../haproxy/proxySettings";
-import type { StackState } from "../plan/stackState";
+import type { StackState } from "../state/stackState";
 import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 
 const DEPENDENCY_NAMES: Record<HiddenRequestPart, string> = {

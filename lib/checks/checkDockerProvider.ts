@@ -8,7 +8,7 @@ import {
   SWITCH_TO_OFFICIAL,
   type DockerProvider,
   type FallbackIdentity,
-} from "../plan/dockerProvider";
+} from "../state/dockerProvider";
 import { findPluginPath, readProjectFile } from "../settings/pulumiFiles";
 
 /** The sockets that the official provider tries if the default socket does not respond. */

@@ -1,4 +1,4 @@
-import { explainUnmovedState } from "../plan/localStack";
+import { explainUnmovedState } from "../state/localStack";
 import { pathOfPage } from "../text/pathOfPage";
 import type { Check } from "./host";
 

@@ -6,7 +6,7 @@
 import { connectDocker } from "../engine/connect";
 import { hasImage, isLostImage } from "../engine/image";
 import { GENERATION_LABEL, PREVIOUS, type Label } from "../engine/labels";
-import type { StackState } from "../plan/stackState";
+import type { StackState } from "../state/stackState";
 import { containersOf, type Topology } from "../plan/topology";
 import type { Host } from "./host";
 

@@ -7,7 +7,7 @@ import type { ContainerPlan } from "../engine/containerPlan";
 import type { DeclaredLab, Topology } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
 import { ALL_IPV4, ALL_IPV6, formatHostPort } from "../settings/publishAddress";
-import type { StackState } from "../plan/stackState";
+import type { StackState } from "../state/stackState";
 
 export type { DeclaredLab };
 

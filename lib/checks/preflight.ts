@@ -19,10 +19,10 @@ import {
   type EngineFindings,
   type SitePlanner,
 } from "./host";
-import type { StackState } from "../plan/stackState";
+import type { StackState } from "../state/stackState";
 import { inspectHost } from "./inspectHost";
 import { lacksIpv6, listIpv6Warnings } from "./ipv6";
-import { isMocked } from "./isMocked";
+import { isMocked } from "../pulumi/isMocked";
 import { checkNeighbours } from "./neighbours";
 import { checkRoutes, listHiddenRoutes } from "./hostRoutes";
 import { listLostImages } from "./userImages";

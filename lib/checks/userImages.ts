@@ -1,6 +1,6 @@
 import { connectDocker } from "../engine/connect";
 import { isLostImage } from "../engine/image";
-import type { StackState } from "../plan/stackState";
+import type { StackState } from "../state/stackState";
 
 /**
  * Warns about each `docker.Image` of your Pulumi program that is missing from the engine. No Docker provider notices

@@ -1,5 +1,5 @@
 import { NO_FINDINGS, type DeclaredLab, type EngineFindings } from "../../lib/checks/host";
-import type { StackState } from "../../lib/plan/stackState";
+import type { StackState } from "../../lib/state/stackState";
 import { backendsOf, type Backend } from "../../lib/plan/topology";
 import { listExistingNodes, listRunningNodes } from "./nodes";
 import { findOrder, planSpares } from "./planSpares";

@@ -1,7 +1,7 @@
 import { connectDocker } from "../../lib/engine/connect";
 import { hasImage } from "../../lib/engine/image";
 import { backendsOf } from "../../lib/plan/topology";
-import { readUnattended } from "../../lib/plan/unattended";
+import { readUnattended } from "../../lib/pulumi/unattended";
 import { commandToLeaveRollback } from "../../lib/settings/labConfig";
 import { planContainerGenerations } from "../../lib/checks/generations";
 import {
@@ -13,7 +13,7 @@ import {
 import { checkPorts } from "../../lib/checks/checkPorts";
 import { listExistingNodes, listRunningNodes } from "./nodes";
 import { planSpares } from "./planSpares";
-import { findWaiting } from "./waiting";
+import { findWaiting } from "./repairs";
 
 /**
  * Compares the declared lab with what the engine runs.

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { ImageIds } from "../../components/images";
-import { LabResource, type Args } from "../../plugins/labResource";
+import { LabResource, type Args } from "../../lib/site/labResource";
 import type { SwarmImagesInputs } from "../resources/images";
 import type { SwarmContext } from "./service";
 

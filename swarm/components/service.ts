@@ -9,7 +9,7 @@ import type { ContainerPlan, Role } from "../../lib/engine/containerPlan";
 import { MEBIBYTE } from "../../lib/engine/units";
 import { aliasesOf, buildContainerSettings, KEY_FILE } from "../../lib/plan/containerSettings";
 import type { LabConfig } from "../../lib/settings/labConfig";
-import { LabResource, type Args, type DeepInput } from "../../plugins/labResource";
+import { LabResource, type Args, type DeepInput } from "../../lib/site/labResource";
 import type { SwarmServiceInputs, ServiceSpec } from "../resources/service";
 import { secretFile } from "./secret";
 

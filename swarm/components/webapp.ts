@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { SECRETS } from "../../lib/plan/containerSettings";
-import { LabComponent, LabResource } from "../../plugins/labResource";
+import { LabComponent, LabResource } from "../../lib/site/labResource";
 import { splitIntoGroups } from "../../rollout/groups";
 import type { ServingInputs } from "../resources/serving";
 import { createSecret, secretFile } from "./secret";

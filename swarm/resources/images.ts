@@ -5,8 +5,8 @@ import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import { readServices, type Task } from "../tasks";
 import { LAB_LABEL } from "../../lib/engine/labels";
-import type { Context, ResourceType } from "../../plugins/resourceType";
-import { diffParts } from "../../plugins/diff";
+import type { Context, ResourceType } from "../../lib/provider/resourceType";
+import { diffParts } from "../../lib/provider/diff";
 import type { SwarmServiceInputs } from "./service";
 
 const IMAGES = ["base", "ha", "webapp"] as const;

@@ -4,9 +4,9 @@ import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import { SERVICE_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
-import { compareInputs, LABELS } from "../../plugins/containers/inputs";
-import { diffParts } from "../../plugins/diff";
-import { UNKNOWN, type ResourceType } from "../../plugins/resourceType";
+import { compareInputs, LABELS } from "../../lib/provider/containers/inputs";
+import { diffParts } from "../../lib/provider/diff";
+import { UNKNOWN, type ResourceType } from "../../lib/provider/resourceType";
 
 /** Time in which a Swarm removes the container of a task that has exited. */
 const REMOVAL_MS = 10_000;

@@ -5,12 +5,12 @@ import { isServing } from "../../lib/haproxy/serverStatus";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import type { ContainerNames } from "../../lib/checks/host";
 import type { ProxySettings } from "../../lib/haproxy/proxySettings";
-import type { ResourceType } from "../../plugins/resourceType";
-import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/balancer";
-import { diffParts, diffReplacedNodes, listReplaced } from "../../plugins/diff";
-import { formatOutcome } from "../../summary/outcome";
+import type { ResourceType } from "../../lib/provider/resourceType";
+import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/resources/balancer";
+import { diffParts, diffReplacedNodes, listReplaced } from "../../lib/provider/diff";
+import { formatOutcome } from "../../resources/outcome";
 import { isUp, listWaiting } from "./waiting";
-import type { WatchTargets } from "../../rollout/health/watch";
+import type { WatchTargets } from "../../rollout/resources/health/watch";
 
 /**
  * The inputs of the two `lab` resources that wait on a Swarm. `SwarmNodesReady` completes one step of a rolling update

@@ -9,7 +9,7 @@ import { nameRecord } from "../../hosting/compose/volumeRecord";
 import { connectDocker } from "../../lib/engine/connect";
 import { composeServices } from "../../hosting/resources/composeServices";
 import type { ComposeServicesInputs } from "../../hosting/resources/servicesInputs";
-import type { Context } from "../../plugins/resourceType";
+import type { Context } from "../../lib/provider/resourceType";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { completeSetupStep } from "../../tools/setup/step";
 

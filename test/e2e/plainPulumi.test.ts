@@ -1,8 +1,8 @@
 /** The lab with plain `pulumi`, on the Docker provider that this machine has. No test may depend on the launcher. */
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { findStateWriter } from "../../lib/plan/dockerProvider";
-import type { RecordedResource } from "../../lib/plan/stackState";
+import { findStateWriter } from "../../lib/state/dockerProvider";
+import type { RecordedResource } from "../../lib/state/stackState";
 import { findOfficialProvider } from "../../tools/setup/officialProvider";
 import { LabCheckout } from "../support/checkout";
 import { commandsIn } from "../support/commandsIn";

@@ -5,7 +5,7 @@ import { findFreePortRange } from "../../lib/checks/freePorts";
 import { inspectHost } from "../../lib/checks/inspectHost";
 import { checkPorts } from "../../lib/checks/checkPorts";
 import { planTopology } from "../../lib/plan/planTopology";
-import { parseStackState } from "../../lib/plan/stackState";
+import { parseStackState } from "../../lib/state/stackState";
 import { LAB } from "../support/labConfig";
 
 jest.mock("node:os", () => ({

@@ -1,4 +1,4 @@
-/** An in-memory site for testing the phases of a rollout. It implements the interfaces in rollout/stage.ts. */
+/** An in-memory site for testing the phases of a rollout. It implements the interfaces in rollout/resources/stage.ts. */
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import {
   namesOf,
@@ -6,7 +6,7 @@ import {
   type Originals,
   type RolloutTools,
   type TrafficControl,
-} from "../../rollout/stage";
+} from "../../rollout/resources/stage";
 
 export interface FakeContainer {
   id: string;

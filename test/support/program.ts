@@ -41,7 +41,7 @@ jest.mock("../../lib/checks/preflight", () => ({
     }),
 }));
 
-jest.mock("../../lib/checks/readStackState", () => ({
+jest.mock("../../lib/state/readStackState", () => ({
   readStackState: () =>
     Promise.resolve({
       buildArgs: new Map(),

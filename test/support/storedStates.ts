@@ -1,7 +1,7 @@
 /** Writes and reads the exported states in test/states. */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import type { RecordedResource } from "../../lib/plan/stackState";
+import type { RecordedResource } from "../../lib/state/stackState";
 
 const FOLDER = join(__dirname, "../states");
 

@@ -3,10 +3,10 @@ import { readDeployedProject } from "../../hosting/release/record";
 import { composeServices } from "../../hosting/resources/composeServices";
 import type { ComposeServicesInputs } from "../../hosting/resources/servicesInputs";
 import { readHostingState } from "../../hosting/state";
-import { parseStackState } from "../../lib/plan/stackState";
-import { upgradeInputs } from "../../lib/plan/upgradeState";
+import { parseStackState } from "../../lib/state/stackState";
+import { upgradeInputs } from "../../lib/state/upgradeState";
 import { defineLabProvider } from "../../plugins/lab/main";
-import { listEarlierVersions } from "../../rollout/release";
+import { listEarlierVersions } from "../../rollout/resources/release";
 import { RELEASES } from "../support/release";
 import { readStoredState, STORED_STATES } from "../support/storedStates";
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { connectDocker } from "../../lib/engine/connect";
 import { reportedElsewhere } from "../../lib/engine/errors";
 import { hasContainerdStore } from "../../lib/engine/imageStore";
-import { FALLBACK_REASON, findStateWriter } from "../../lib/plan/dockerProvider";
+import { FALLBACK_REASON, findStateWriter } from "../../lib/state/dockerProvider";
 import { readLocalState } from "./localState";
 import {
   buildEngineEnv,

@@ -5,8 +5,8 @@
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { readLocalStack } from "../../lib/plan/localStack";
-import type { RecordedResource } from "../../lib/plan/stackState";
+import { readLocalStack } from "../../lib/state/localStack";
+import type { RecordedResource } from "../../lib/state/stackState";
 import {
   findProjectFolder,
   readLogin,

@@ -5,7 +5,7 @@ import { delimiter, join, resolve } from "node:path";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
-import { readProviderVersion } from "../../lib/plan/dockerProvider";
+import { readProviderVersion } from "../../lib/state/dockerProvider";
 import { pulumiHome } from "../../lib/settings/pulumiFiles";
 import { hasFailedRecently, tryDownload } from "./download";
 

@@ -7,7 +7,7 @@ import { MEBIBYTE } from "../../lib/engine/units";
 import { BALANCER_NAME, COLLECTOR_NAME, STOP_SECONDS } from "../../lib/plan/topology";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { NODE_NAME } from "../../lib/haproxy/render";
-import type { Inputs } from "../../plugins/containers/properties";
+import type { Inputs } from "../../lib/provider/containers/properties";
 import type { SiteInventory, LabContainer, DeclaredNodeSpec } from "./inventory";
 import { UsageError } from "../cli/usageError";
 import { suffixOf } from "../../lib/settings/nodeName";

@@ -1,6 +1,6 @@
 /** Finds out whether visitors reach a deployed site through the proxies in front of it. */
 import { connectDocker } from "../../lib/engine/connect";
-import type { StoredResource } from "../../lib/plan/stackExport";
+import type { StoredResource } from "../../lib/state/stackExport";
 import type { SpareNodesInputs } from "../../rollout/inputs";
 import { awaitPath, explainUnconfirmed } from "../../rollout/visitorPath";
 import type { Stack } from "../stack/stack";

@@ -1,7 +1,7 @@
 /** Which stack a command works on. */
 import { existsSync } from "node:fs";
 import type { StackSummary } from "@pulumi/pulumi/automation";
-import { explainUnmovedState } from "../../lib/plan/localStack";
+import { explainUnmovedState } from "../../lib/state/localStack";
 import { UsageError } from "../cli/usageError";
 import { FIRST_STACK, project, settingsOf } from "../setup/paths";
 import { runPulumi } from "./runPulumi";

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { findComposeFile, type ComposeFile } from "../../hosting/compose/read";
-import { isSite } from "../../lib/plan/stackState";
+import { isSite } from "../../lib/state/stackState";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import type { Kind } from "../cli/scope";
 import { findCli } from "../launcher/findCli";

@@ -4,8 +4,8 @@ import { isDeepStrictEqual } from "node:util";
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { omit } from "../../hosting/compose/model";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
-import { formatUnattended, type Unattended } from "../../lib/plan/unattended";
-import { ACTION } from "../../plugins/protocol";
+import { formatUnattended, type Unattended } from "../../lib/pulumi/unattended";
+import { ACTION } from "../../lib/provider/protocol";
 import { settingsOf } from "../setup/paths";
 import type { Stack } from "./stack";
 
@@ -45,7 +45,7 @@ export function parseStep({ resourcePreEvent }: EngineEvent): PreviewStep | unde
   if (IGNORED_OPS.includes(op) || !(next ?? old)?.custom) return undefined;
   const before = old?.inputs.__declaration as Declaration | undefined;
   const after = next?.inputs.__declaration as Declaration | undefined;
-  // The detailed diff leaves out bookkeeping, such as digests; see plugins/resourceType.ts.
+  // The detailed diff leaves out bookkeeping, such as digests; see lib/provider/resourceType.ts.
   const shown = Object.keys(detailedDiff ?? {});
   const unshown = (diffs ?? []).filter((input) => !shown.some((path) => isWithin(path, input)));
   return {

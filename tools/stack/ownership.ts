@@ -1,7 +1,7 @@
 /** Which resources of a stack belong to the package's program. Users can add others to it. Pure functions. */
 import { STACK_LABEL } from "../../lib/engine/labels";
-import type { StoredResource } from "../../lib/plan/stackExport";
-import { filterSiteResources, isSite } from "../../lib/plan/stackState";
+import type { StoredResource } from "../../lib/state/stackExport";
+import { filterSiteResources, isSite } from "../../lib/state/stackState";
 
 /** The packages whose providers a site uses. */
 export const SITE_PACKAGES = ["lab", "docker"];

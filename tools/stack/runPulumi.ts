@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { Interruption, spawnAsync, type SpawnAsyncOptions } from "../../lib/engine/spawnAsync";
-import { CodedError, parseFailureCode, type FailureCode } from "../../plugins/failureCode";
+import { CodedError, parseFailureCode, type FailureCode } from "../../lib/provider/failureCode";
 import { project, launcher } from "../setup/paths";
 import { parseEvent, toPlainText } from "./events";
 

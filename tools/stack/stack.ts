@@ -3,8 +3,8 @@ import {
   parseStackExport,
   type StackExport,
   type StoredResource,
-} from "../../lib/plan/stackExport";
-import { listSites, parseStackState } from "../../lib/plan/stackState";
+} from "../../lib/state/stackExport";
+import { listSites, parseStackState } from "../../lib/state/stackState";
 import type { Key } from "../../lib/settings/labConfig";
 import { UsageError } from "../cli/usageError";
 import { isComponentOf } from "./ownership";

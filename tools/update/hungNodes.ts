@@ -6,7 +6,7 @@ import { STOPPED_STATES } from "../../lib/engine/containerState";
 import { poll } from "../../lib/engine/poll";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { suffixOf } from "../../lib/settings/nodeName";
-import { restartFailing } from "../../rollout/health/restart";
+import { restartFailing } from "../../rollout/resources/health/restart";
 import type { SiteInventory, LabContainer } from "../site/inventory";
 import { requireBalancer } from "../site/lab";
 import type { Stack } from "../stack/stack";

@@ -9,7 +9,7 @@ import { LAB_LABEL } from "../../lib/engine/labels";
 import { removeImage } from "../../lib/engine/removeImage";
 import type { HostingState } from "../../hosting/state";
 import { imagesOf } from "../../lib/settings/version";
-import { listEarlierVersions } from "../../rollout/release";
+import { listEarlierVersions } from "../../rollout/resources/release";
 import {
   commandToRetry,
   formatRefused,

@@ -4,7 +4,7 @@ import { listReplicas, serviceOf } from "../../hosting/compose/containers";
 import { listServiceDependencies } from "../../hosting/compose/model";
 import { listOutdated, listPrebuiltImages } from "../../hosting/compose/outdated";
 import { listJobs, listStopped, type RecordedServices } from "../../hosting/compose/stopped";
-import type { Unattended } from "../../lib/plan/unattended";
+import type { Unattended } from "../../lib/pulumi/unattended";
 import type { NodeImage } from "../site/imageMarks";
 
 type Listed = Pick<Docker.ContainerInfo, "Labels" | "State" | "Status">;

@@ -1,6 +1,6 @@
 /** Decides whether an update has failed because of the new image of the nodes. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { parseFailureCode } from "../../plugins/failureCode";
+import { parseFailureCode } from "../../lib/provider/failureCode";
 
 /**
  * Only the first group tries a new version, so only its failure counts against the image.

@@ -1,5 +1,5 @@
 /**
- * Runs health checks before a balancer exists; rollout/health/probe.ts starts it. The argument is a {@link Probe} as
+ * Runs health checks before a balancer exists; rollout/resources/health/probe.ts starts it. The argument is a {@link Probe} as
  * JSON. Prints why the nodes are unhealthy, and exits with one of {@link PROBE_EXIT}.
  */
 import { PROBE_EXIT, type Probe } from "../../../lib/haproxy/protocol/probe";

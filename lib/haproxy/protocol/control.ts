@@ -36,7 +36,7 @@ export type ControlRequest =
 export const MAX_OUTAGE_BYTES = 30_000;
 
 /**
- * One phase of a rollout; see rollout/machine.ts. The balancer waits until the arrived nodes are healthy and sends them
+ * One phase of a rollout; see rollout/resources/machine.ts. The balancer waits until the arrived nodes are healthy and sends them
  * requests, runs the canary check, and then drains the leaving nodes. Each of these parts can be empty.
  */
 export interface RollRequest {

@@ -1,5 +1,5 @@
 import { STACK_LABEL } from "../../../lib/engine/labels";
-import { StartupWatcher } from "../../../rollout/health/watch";
+import { StartupWatcher } from "../../../rollout/resources/health/watch";
 import { engine, LabCheckout } from "../../support/checkout";
 import { controlService } from "../../support/faults";
 import {

@@ -65,7 +65,7 @@ test("an error names the TypeScript file and its line", async () => {
 
 test("a syntax error in a file that loads late stops the update before it removes a node", async () => {
   const s2 = await identity(lab, "s2");
-  const restore = lab.edit("summary/outcome.ts", "export function", "export function function");
+  const restore = lab.edit("resources/outcome.ts", "export function", "export function function");
   await lab.configure("nodeCount", 1);
   const { code, output } = await attempt(lab, "pulumi up --skip-preview").finally(restore);
   await lab.configure("nodeCount", 2);

@@ -1,6 +1,6 @@
 /**
  * One real fault for each path by which a rollout recovers. The test keeps the phase open until the fault has happened.
- * test/unit/rollout/machine.test.ts has every fault in every phase.
+ * test/unit/rollout/resources/machine.test.ts has every fault in every phase.
  */
 import { once } from "node:events";
 import { createServer } from "node:net";

@@ -6,10 +6,10 @@ import * as pulumi from "@pulumi/pulumi";
 import declareSite from "../../../index";
 import { ignoreNotFound } from "../../../lib/engine/connect";
 import type { LabConfig } from "../../../lib/settings/labConfig";
-import { container } from "../../../plugins/containers/container";
+import { container } from "../../../lib/provider/containers/container";
 import { defineLabProvider } from "../../../plugins/lab/main";
-import type { ServerOptions } from "../../../plugins/pluginServer";
-import type { Context, ResourceType } from "../../../plugins/resourceType";
+import type { ServerOptions } from "../../../lib/provider/pluginServer";
+import type { Context, ResourceType } from "../../../lib/provider/resourceType";
 
 type Values = Record<string, unknown>;
 

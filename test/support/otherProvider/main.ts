@@ -1,7 +1,7 @@
 /** A provider that has nothing to do with a site. It writes each operation into a file. */
 import { appendFileSync } from "node:fs";
-import { runPlugin } from "../../../plugins/pluginServer";
-import type { Changes, ResourceType } from "../../../plugins/resourceType";
+import { runPlugin } from "../../../lib/provider/pluginServer";
+import type { Changes, ResourceType } from "../../../lib/provider/resourceType";
 
 const record: ResourceType<{ file: string; text: string }> = {
   diff: (last, news): Changes => (last.text === news.text ? {} : { text: "update" }),

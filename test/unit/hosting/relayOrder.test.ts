@@ -47,7 +47,7 @@ async function update({ change, recordedImage = "sha256:old", status = "running"
       if (name === "ha-relay.api") change?.(outputs);
       return { urn: name, type, outputs };
     });
-  Object.assign(jest.requireMock<object>("../../../lib/checks/readStackState"), {
+  Object.assign(jest.requireMock<object>("../../../lib/state/readStackState"), {
     readStackState: () => Promise.resolve({ buildArgs: new Map(), mounts: new Map(), resources }),
   });
   const inspect = () => Promise.resolve({ State: { Status: status }, Config: {} });

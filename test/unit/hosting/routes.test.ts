@@ -12,7 +12,7 @@ import type { LabConfig } from "../../../lib/settings/labConfig";
 import { extractServiceValues } from "../../../lib/settings/serviceSettings";
 import { parseRoutes } from "../../../lib/settings/routes";
 import { validateLabConfig } from "../../../lib/settings/readConfig";
-import { explainReturnToCompose } from "../../../rollout/phases";
+import { explainReturnToCompose } from "../../../rollout/resources/phases";
 import { LAB } from "../../support/labConfig";
 
 const FILE = `

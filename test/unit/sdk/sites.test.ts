@@ -18,7 +18,7 @@ jest.mock("../../../lib/checks/preflight", () => ({
     }),
 }));
 
-jest.mock("../../../lib/checks/readStackState", () => ({
+jest.mock("../../../lib/state/readStackState", () => ({
   readStackState: () => Promise.resolve({ resources: [], buildArgs: new Map(), mounts: new Map() }),
 }));
 

@@ -7,7 +7,7 @@ import { readServices } from "../../../swarm/tasks";
 import { swarmImages, type SwarmImagesInputs } from "../../../swarm/resources/images";
 import { swarmService } from "../../../swarm/resources/service";
 import { listWaiting, type SwarmSnapshot } from "../../../swarm/resources/waiting";
-import { UNKNOWN, type Context } from "../../../plugins/resourceType";
+import { UNKNOWN, type Context } from "../../../lib/provider/resourceType";
 
 let mockDocker: object;
 jest.mock("../../../lib/engine/connect", () => ({ connectDocker: () => mockDocker }));

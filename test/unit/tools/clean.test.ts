@@ -1,4 +1,4 @@
-import type { StoredResource } from "../../../lib/plan/stackExport";
+import type { StoredResource } from "../../../lib/state/stackExport";
 import cleanCommand from "../../../tools/clean";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
 import { Stack } from "../../../tools/stack/stack";

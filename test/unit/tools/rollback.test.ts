@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { RecordedResource } from "../../../lib/plan/stackState";
+import type { RecordedResource } from "../../../lib/state/stackState";
 import { confirm } from "../../../tools/cli/command";
 import rollback from "../../../tools/rollback";
 import { inspectLab, type SiteInventory } from "../../../tools/site/inventory";

@@ -5,8 +5,8 @@ import { buildImage, type BuildOptions } from "../../../lib/engine/build";
 import { digestFiles } from "../../../lib/engine/buildFiles";
 import { connectDocker } from "../../../lib/engine/connect";
 import { followProgress } from "../../../lib/engine/image";
-import { type ResourceType, markAsSecret, unsupported } from "../../../plugins/resourceType";
-import { compareInputs, buildPropertyTable } from "../../../plugins/containers/inputs";
+import { type ResourceType, markAsSecret, unsupported } from "../../../lib/provider/resourceType";
+import { compareInputs, buildPropertyTable } from "../../../lib/provider/containers/inputs";
 
 interface Inputs extends Pick<Unwrap<ImageArgs>, "imageName" | "skipPush" | "buildOnPreview"> {
   registry?: { server: string; username: string; password: string };

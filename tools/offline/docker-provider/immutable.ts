@@ -7,8 +7,8 @@ import { connectDocker, isNotFound } from "../../../lib/engine/connect";
 import { ignoreRefusal } from "../../../lib/engine/errors";
 import type { Label } from "../../../lib/engine/labels";
 import { poll } from "../../../lib/engine/poll";
-import type { ResourceType } from "../../../plugins/resourceType";
-import { toNetworkOutputs, toVolumeOutputs } from "../../../plugins/containers/outputs";
+import type { ResourceType } from "../../../lib/provider/resourceType";
+import { toNetworkOutputs, toVolumeOutputs } from "../../../lib/provider/containers/outputs";
 import {
   compareInputs,
   LABELS,
@@ -16,7 +16,7 @@ import {
   type Defaults,
   type PropertyTable,
   toApi,
-} from "../../../plugins/containers/inputs";
+} from "../../../lib/provider/containers/inputs";
 
 type Kind = "Network" | "Volume" | "Secret" | "Config";
 

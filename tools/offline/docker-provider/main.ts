@@ -7,13 +7,13 @@ import {
   FALLBACK_REASON,
   IDENTIFY_FALLBACK,
   readProviderVersion,
-} from "../../../lib/plan/dockerProvider";
-import { runPlugin, type ServerOptions } from "../../../plugins/pluginServer";
-import { unsupported } from "../../../plugins/resourceType";
+} from "../../../lib/state/dockerProvider";
+import { runPlugin, type ServerOptions } from "../../../lib/provider/pluginServer";
+import { unsupported } from "../../../lib/provider/resourceType";
 import { swarmService } from "../../../swarm/resources/service";
-import { container } from "../../../plugins/containers/container";
+import { container } from "../../../lib/provider/containers/container";
 import { image } from "./image";
-import { remoteImage } from "../../../plugins/containers/remoteImage";
+import { remoteImage } from "../../../lib/provider/containers/remoteImage";
 import { network, swarmSecret, serviceConfig, volume } from "./immutable";
 import { tag } from "./tag";
 

@@ -2,8 +2,8 @@ import type { TagArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { connectDocker } from "../../../lib/engine/connect";
 import { runDocker } from "../../../lib/engine/dockerCli";
-import type { ResourceType } from "../../../plugins/resourceType";
-import { compareInputs } from "../../../plugins/containers/inputs";
+import type { ResourceType } from "../../../lib/provider/resourceType";
+import { compareInputs } from "../../../lib/provider/containers/inputs";
 
 type Inputs = Unwrap<TagArgs>;
 

@@ -1,5 +1,5 @@
 import { listWritableMounts } from "../../../../lib/engine/mounts";
-import { parseStackState } from "../../../../lib/plan/stackState";
+import { parseStackState } from "../../../../lib/state/stackState";
 import type { ComposeApp } from "../../../../hosting/compose/app";
 import type { ComposeModel } from "../../../../hosting/compose/model";
 import { findComposeProblems, withoutProject } from "../../../../hosting/checks/compose";

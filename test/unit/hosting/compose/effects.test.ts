@@ -4,7 +4,7 @@ import {
   type ProjectPart,
 } from "../../../../hosting/compose/effects";
 import type { Service } from "../../../../hosting/compose/model";
-import { UNKNOWN } from "../../../../plugins/resourceType";
+import { UNKNOWN } from "../../../../lib/provider/resourceType";
 import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../../../summary/effects";
 
 const mount = (source: string, target = "/data") => [{ type: "volume", source, target }];

@@ -14,7 +14,7 @@ import {
 } from "../../../../hosting/compose/relay";
 import { planAddresses } from "../../../../lib/settings/addressPlan";
 import { composeRelay } from "../../../../hosting/resources/composeRelay";
-import { UNKNOWN } from "../../../../plugins/resourceType";
+import { UNKNOWN } from "../../../../lib/provider/resourceType";
 
 const NO_SETTINGS = { appEnv: {}, appSecrets: {} };
 const MODEL: ComposeModel = {

@@ -18,7 +18,7 @@ import {
 } from "../../../../hosting/compose/volumeRecord";
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../../../lib/engine/labels";
 import { readHostingState, type HostingResource } from "../../../../hosting/state";
-import { parseStackState } from "../../../../lib/plan/stackState";
+import { parseStackState } from "../../../../lib/state/stackState";
 import { checkImageVolumes } from "../../../../hosting/resources/composeVolumes";
 
 type ListedVolume = Parameters<typeof classifyVolumes>[0][number];

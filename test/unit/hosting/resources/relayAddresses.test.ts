@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { startNode, type ComposeNodeInputs } from "../../../../hosting/resources/composeNode";
 import { composeRelay } from "../../../../hosting/resources/composeRelay";
 import { hasMoved, removeRelay, startRelay } from "../../../../hosting/resources/relayAddresses";
-import type { Context } from "../../../../plugins/resourceType";
+import type { Context } from "../../../../lib/provider/resourceType";
 import { useFakeClock } from "../../../support/fakeClock";
 
 useFakeClock();

@@ -1,7 +1,7 @@
 /** What a preview says about the shared proxy. */
 import { sharedProxyResource } from "../../../../hosting/resources/sharedProxy";
 import { SHARED_PROXY_LABEL } from "../../../../lib/engine/labels";
-import { UNKNOWN, type Context } from "../../../../plugins/resourceType";
+import { UNKNOWN, type Context } from "../../../../lib/provider/resourceType";
 
 /** For each image: when it was built, when it installed HAProxy, and when its base image installed packages. */
 const mockImages: Record<string, number[]> = {

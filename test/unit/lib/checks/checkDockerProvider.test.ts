@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { checkDockerProvider } from "../../../../lib/checks/checkDockerProvider";
 import type { Endpoint } from "../../../../lib/engine/endpoint";
-import { findStateWriter, type DockerProvider } from "../../../../lib/plan/dockerProvider";
+import { findStateWriter, type DockerProvider } from "../../../../lib/state/dockerProvider";
 
 const DEFAULT = { address: "unix:///var/run/docker.sock", source: "the default" };
 let mockEndpoint: Endpoint;

@@ -61,7 +61,7 @@ function check(settings: Partial<LabConfig>, hardware?: Hardware, variables = {}
   const script = `
     const config = ${JSON.stringify({ ...LAB, adminAddress: "127.0.0.1", ...settings })};
     const lab = { config, topology: require("./lib/plan/planTopology").planTopology(config) };
-    const recorded = require("./lib/plan/stackState").parseStackState([], "test");
+    const recorded = require("./lib/state/stackState").parseStackState([], "test");
     const host = await require("./lib/checks/inspectHost").inspectHost(lab, recorded);
     for (const problem of require("./lib/checks/checkPorts").checkPorts(lab, host)) console.log(problem);`;
   return computer.run(script, hardware, { DOCKER_HOST: engine.address, ...variables });

@@ -1,7 +1,7 @@
 import { addAbortSignal } from "node:stream";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
-import { parseStackState } from "../../../../lib/plan/stackState";
+import { parseStackState } from "../../../../lib/state/stackState";
 import { formatHaproxyErrors } from "../../../../lib/checks/checkTemplate";
 import type { Check, DeclaredLab, Host } from "../../../../lib/checks/host";
 import { listRunningNodes } from "../../../../rollout/checks/nodes";

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
-import { parseStackState } from "../../../../lib/plan/stackState";
+import { parseStackState } from "../../../../lib/state/stackState";
 import { parseListeners } from "../../../../lib/engine/listeners";
 import { keyOf, type Host } from "../../../../lib/checks/host";
 import { createOwnershipTest } from "../../../../lib/checks/inspectHost";

@@ -1,8 +1,8 @@
 /** What the steps of an update on a Swarm wait for, and how long. */
-import type { Context } from "../../../../plugins/resourceType";
+import type { Context } from "../../../../lib/provider/resourceType";
 import { swarmServing } from "../../../../swarm/resources/serving";
 import type { SwarmSnapshot } from "../../../../swarm/resources/waiting";
-import type { WatchTargets } from "../../../../rollout/health/watch";
+import type { WatchTargets } from "../../../../rollout/resources/health/watch";
 import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
 
 const mockPoll = jest.fn();
@@ -32,7 +32,7 @@ jest.mock("../../../../lib/haproxy/client", () => ({
 }));
 
 let awaited: WatchTargets;
-jest.mock("../../../../rollout/health/watch", () => ({
+jest.mock("../../../../rollout/resources/health/watch", () => ({
   StartupWatcher: class {
     constructor(given: WatchTargets) {
       awaited = given;

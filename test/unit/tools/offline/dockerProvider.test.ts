@@ -1,10 +1,10 @@
 /** Parts of the fallback Docker provider, against a fake engine. */
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { container, toCreateOptions } from "../../../../plugins/containers/container";
+import { container, toCreateOptions } from "../../../../lib/provider/containers/container";
 import { fallbackProvider } from "../../../../tools/offline/docker-provider/main";
 import { buildImage, type BuildOptions } from "../../../../lib/engine/build";
-import type { Context } from "../../../../plugins/resourceType";
+import type { Context } from "../../../../lib/provider/resourceType";
 import { FakeEngine } from "../../../support/fakeEngine";
 
 const environment = { ...process.env };

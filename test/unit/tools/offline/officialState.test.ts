@@ -1,10 +1,10 @@
 /** The fallback Docker provider takes over a stack that the official provider has deployed. */
 import { readFileSync } from "node:fs";
 import { parse } from "yaml";
-import { container } from "../../../../plugins/containers/container";
+import { container } from "../../../../lib/provider/containers/container";
 import { network, volume } from "../../../../tools/offline/docker-provider/immutable";
 import { composeImage } from "../../../../hosting/resources/composeImage";
-import type { ResourceType } from "../../../../plugins/resourceType";
+import type { ResourceType } from "../../../../lib/provider/resourceType";
 
 const labels = [{ label: "dynamic-scaling-lab.id", value: "1f" }];
 const subnet = { gateway: "10.9.8.1", ipRange: "10.9.8.224/27", subnet: "10.9.8.0/24" };

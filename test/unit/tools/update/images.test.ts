@@ -1,10 +1,10 @@
 /** The decisions of `update`. test/e2e/slow/unattended.test.ts runs it with a registry. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import type { RecordedServices } from "../../../../hosting/compose/stopped";
-import type { ForwardPhase, Stage } from "../../../../rollout/machine";
-import { PHASES } from "../../../../rollout/phases";
-import type { StageState } from "../../../../rollout/stage";
-import { runStage } from "../../../../rollout/run";
+import type { ForwardPhase, Stage } from "../../../../rollout/resources/machine";
+import { PHASES } from "../../../../rollout/resources/phases";
+import type { StageState } from "../../../../rollout/resources/stage";
+import { runStage } from "../../../../rollout/resources/run";
 import { nameMark } from "../../../../tools/site/imageMarks";
 import type { LabContainer } from "../../../../tools/site/inventory";
 import { listHung } from "../../../../tools/update/hungNodes";
@@ -22,7 +22,7 @@ import {
   formatFailureCode,
   type CodedError,
   type FailureCode,
-} from "../../../../plugins/failureCode";
+} from "../../../../lib/provider/failureCode";
 import { NodeFailure } from "../../../../lib/haproxy/protocol/control";
 
 jest.mock("../../../../lib/engine/poll", () => ({ poll: (read: () => unknown) => read() }));

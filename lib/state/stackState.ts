@@ -1,0 +1,165 @@
+/** What Pulumi's state records about a site. */
+import type { Label } from "../engine/labels";
+import type { Declaration } from "../haproxy/protocol/declaration";
+import type { ProxySettings } from "../haproxy/proxySettings";
+import type { Version } from "../settings/version";
+import { findStateWriter, type DockerProvider } from "./dockerProvider";
+import { FORMAT_VERSION, PROVIDER_TYPE, refuseFormat } from "./format";
+import { upgradeSite } from "./upgradeState";
+
+export interface StackState {
+  /** Value of the id label on all of the site's objects on an engine; undefined before the first update. */
+  labId?: string;
+  /** Labels of the containers, services and networks, by name. */
+  labels: Map<string, Label[]>;
+  /** Mounts of the containers, by name. */
+  mounts: Map<string, RecordedMount[]>;
+  /** Ids of all resources; for containers, networks and services, the engine's ids. Empty inside the Pulumi program. */
+  ids: Set<string>;
+  /** Id of the site's network. */
+  network?: string;
+  /** haproxy.cfg as HAProxy last accepted it. */
+  haproxyConfig?: string;
+  /** The settings of haproxy.cfg. */
+  proxy?: ProxySettings;
+  /** Name of the site's component; undefined for the lab's program. */
+  site?: string;
+  /** The version of the application that served after the last successful update. */
+  release?: RecordedRelease;
+  /** Tagged names of the images that the last update built, with the base image last. */
+  images: string[];
+  /** The build arguments of these images, by name. Available only inside the Pulumi program. */
+  buildArgs: Map<string, Record<string, string>>;
+  /** The references that the program uses for these images, by name: the id, or a registry name with a digest. */
+  imageIds: Map<string, string>;
+  /** The images that your Pulumi program builds outside of its sites. */
+  userImages: UserImage[];
+  /** The provider that wrote the Docker resources of the whole stack. */
+  dockerProvider?: DockerProvider;
+  /** Whether the state already records the format of this version. */
+  hasCurrentFormat?: boolean;
+  /** The resources of the site, for features that record more; see hosting/state.ts. */
+  resources: RecordedResource[];
+}
+
+export interface UserImage {
+  urn: string;
+  name: string;
+  id: string;
+}
+
+interface RecordedMount {
+  source?: string;
+  target: string;
+  volumeOptions?: object | null;
+}
+
+/** See rollout/resources/release.ts. */
+interface RecordedRelease {
+  image: string;
+  __settings: Omit<Version, "image">;
+  __imageName?: string;
+  __previous?: Version;
+  __older?: Version[];
+  __images?: string[];
+}
+
+export interface RecordedResource {
+  urn: string;
+  type: string;
+  id?: string;
+  outputs?: {
+    version?: string;
+    name?: string;
+    labels?: Label[] | null;
+    mounts?: RecordedMount[] | null;
+    labId?: string;
+    text?: string;
+    __declaration?: Pick<Declaration, "settings">;
+    imageName?: string;
+    repoDigest?: string;
+    __inputs?: { build?: { args?: Record<string, string> } };
+    __proxy?: Pick<Declaration, "settings">;
+  };
+}
+
+const listBuilt = (resources: RecordedResource[]): UserImage[] =>
+  resources.flatMap(({ urn, outputs }) => {
+    const { imageName: name, repoDigest: id } = outputs ?? {};
+    return name && id ? [{ urn, name, id }] : [];
+  });
+
+/** Whether a component is a complete site in a user's Pulumi program. */
+export const isSite = (type: string): boolean => /^lab:index:(LoadBalancedSite|Lab)$/.test(type);
+
+/** Whether a resource is a part of such a site. */
+export const isInSite = (urn: string): boolean => /lab:index:(LoadBalancedSite|Lab)\$/.test(urn);
+
+type Identified = Pick<RecordedResource, "urn" | "type">;
+
+const nameIn = (urn: string) => urn.slice(urn.lastIndexOf("::") + 2);
+
+/** Names of the sites' components; empty for the lab's program. */
+export const listSites = (resources: Identified[]): string[] =>
+  resources.filter(({ type }) => isSite(type)).map(({ urn }) => nameIn(urn));
+
+/** The resources of one site. `shop-api-s1` belongs to `shop-api`, if there is one, and otherwise to `shop`. */
+export function filterSiteResources<T extends Identified>(resources: T[], site: string): T[] {
+  const sites = listSites(resources).sort((a, b) => b.length - a.length);
+  const ownerOf = (name: string) => sites.find((candidate) => name.startsWith(`${candidate}-`));
+  return resources.filter(({ urn }) => isInSite(urn) && ownerOf(nameIn(urn)) === site);
+}
+
+/**
+ * @param site see LabConfig
+ * @throws if a newer version of this program wrote the state
+ */
+export function parseStackState(
+  stackResources: RecordedResource[],
+  stack: string,
+  site?: string,
+): StackState {
+  const providers = stackResources.filter(({ type }) => type === PROVIDER_TYPE);
+  const formats = providers.map(({ outputs }) => outputs?.version);
+  const refusal = refuseFormat(formats, stack);
+  if (refusal !== undefined) throw new Error(refusal);
+  const stored = site === undefined ? stackResources : filterSiteResources(stackResources, site);
+  const resources = upgradeSite(stored);
+  const ofType = (wanted: string) =>
+    resources.filter(({ type }) => type === wanted).map(({ outputs }) => outputs);
+  const [identity] = ofType("lab:index:Identity");
+  const [config] = ofType("lab:index:HaproxyConfig");
+  const [onSwarm] = ofType("lab:index:SwarmHaproxyConfig");
+  const [release] = ofType("lab:index:Release");
+  return {
+    labId: identity?.labId,
+    ids: new Set(resources.flatMap(({ id }) => id ?? [])),
+    network: resources.find(({ type }) => type === "docker:index/network:Network")?.id,
+    haproxyConfig: config?.text,
+    proxy: (config?.__declaration ?? onSwarm?.__proxy)?.settings,
+    site,
+    release: release as RecordedRelease | undefined,
+    images: resources.flatMap(({ outputs }) => outputs?.imageName ?? []).toReversed(),
+    buildArgs: new Map(
+      resources.flatMap(({ outputs: { imageName, __inputs } = {} }) =>
+        imageName ? [[imageName, __inputs?.build?.args ?? {}]] : [],
+      ),
+    ),
+    imageIds: new Map(listBuilt(resources).map(({ name, id }) => [name, id])),
+    userImages:
+      site === undefined ? [] : listBuilt(stackResources).filter(({ urn }) => !isInSite(urn)),
+    mounts: new Map(
+      resources.flatMap(({ outputs: { name, mounts } = {} }) =>
+        name && mounts ? [[name, mounts]] : [],
+      ),
+    ),
+    dockerProvider: findStateWriter(stackResources),
+    hasCurrentFormat: formats.includes(FORMAT_VERSION),
+    resources,
+    labels: new Map(
+      resources
+        .filter(({ type }) => /^docker:|^lab:index:(Compose(Node|Relay)|SwarmService)$/.test(type))
+        .flatMap(({ outputs: { name, labels } = {} }) => (name ? [[name, labels ?? []]] : [])),
+    ),
+  };
+}

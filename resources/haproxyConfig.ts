@@ -1,0 +1,146 @@
+import { formatClosedNotice, type ConfigStatus } from "../lib/haproxy/protocol/control";
+import type { ContainerNames } from "../lib/checks/host";
+import type { Declaration } from "../lib/haproxy/protocol/declaration";
+import { isScalingOnly } from "../lib/pulumi/unattended";
+import { isUnknown, type Context, type ResourceType } from "../lib/provider/resourceType";
+import {
+  sendToBalancer,
+  retryUntilDone,
+  nameById,
+  startBalancer,
+} from "../rollout/resources/balancer";
+import { formatOutcome } from "./outcome";
+import { diffParts, diffReplacedNodes } from "../lib/provider/diff";
+import { restartFailing, startStopped } from "../rollout/resources/health/restart";
+import type { WaitingStages } from "../rollout/resources/waitingStages";
+
+/** haproxy.cfg in the balancer; see components/haproxyConfig.ts. */
+export interface HaproxyConfigInputs {
+  /** Id of the balancer's container. A new container has no configuration yet, so it needs an update. */
+  container: string;
+  /** The rendered file with the declared nodes. */
+  text: string;
+  /** Container id of each node. The update waits for a new health check of each node with a new container. */
+  backends: Record<string, string>;
+  /** bcrypt hash of the statistics' password, if they have one; secret. */
+  statsPasswordHash?: string;
+  /** bcrypt hash of the visitors' password, if the site has one; secret. */
+  sitePasswordHash?: string;
+  /** Certificate and key for HTTPS, PEM; secret. */
+  tlsCertificate?: string;
+  /** The URL that receives alerts, and the site's name in those alerts; secret. */
+  alerts?: { url: string; site: string };
+  /** What the configurator receives. Plain values rather than outputs, so that a preview can render them. */
+  __declaration: Declaration;
+  /** Containers that do not run, or whose node does not serve; absent if there are none. */
+  waiting?: ContainerNames;
+  /**
+   * Results of the rolling steps and of the other services. After a step, the balancer needs the complete declaration
+   * again. After a service changes, the update must check that the nodes still serve.
+   */
+  __steps: string[];
+}
+
+/** The state after an update or a refresh. */
+export interface HaproxyConfigState extends HaproxyConfigInputs {
+  /** Changes outside the file that a refresh has found, one line each; absent if there are none. */
+  runtime?: string[];
+}
+
+const COMPARED_PROPERTIES = [
+  "container",
+  "text",
+  "statsPasswordHash",
+  "tlsCertificate",
+  "alerts",
+  "runtime",
+  "sitePasswordHash",
+  "__declaration",
+  "__steps",
+] as const;
+
+/** haproxy.cfg in the running balancer, pushed by `docker exec` into its configurator. */
+export const defineHaproxyConfig = (
+  stages: WaitingStages,
+): ResourceType<HaproxyConfigInputs, Pick<HaproxyConfigState, "runtime">> => ({
+  diff: (last, news) => ({
+    ...diffParts(COMPARED_PROPERTIES, last, news),
+    ...diffReplacedNodes("backends", last.backends, news.backends),
+    ...(news.waiting ? { waiting: "add" } : {}),
+  }),
+
+  bookkeeping: { inputs: ["backends", "container"], action: "wait until the nodes are healthy" },
+
+  async apply(news, context, last) {
+    const { backends, container } = news;
+    // A migration can still fail after the push, so the verdict waits for it.
+    await stages.publish(Object.values(backends), () => push(news, context, last), context.signal);
+    const before = last && { nodes: last.backends, balancer: last.container };
+    context.log("info", formatOutcome(before, { nodes: backends, balancer: container }));
+  },
+
+  async read(inputs, context) {
+    if (isUnknown(inputs.container)) return undefined;
+    const outcome = await sendToBalancer(inputs.container, { do: "status" }, context);
+    if ("refused" in outcome) throw new Error(outcome.refused);
+    // No response means that the balancer is not running.
+    return "done" in outcome && outcome.status ? toRefreshedState(inputs, outcome.status) : {};
+  },
+});
+
+/**
+ * The state after a refresh. If a person edited haproxy.cfg, `text` is the edited file. Otherwise it contains only the
+ * declared nodes that are in use, so a missing node is a difference too. `runtime` lists changes outside the file.
+ */
+export function toRefreshedState(
+  state: HaproxyConfigState,
+  { declared, expected, live, runtime }: ConfigStatus,
+): HaproxyConfigState {
+  const text = (live === expected ? declared : live) ?? "";
+  return { ...state, text, runtime: runtime?.length ? runtime : undefined };
+}
+
+/**
+ * Pushes the declaration. Waits until every declared node serves, and then at most `drainTimeout` for the open
+ * connections of removed nodes.
+ *
+ * @throws Error if the balancer refuses the declaration or is gone, or on a timeout
+ */
+async function push(inputs: HaproxyConfigInputs, context: Context, last?: HaproxyConfigInputs) {
+  const { container, __declaration: declaration, backends } = inputs;
+  if (inputs.waiting) await startStopped(inputs.waiting, context);
+  const { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate } = inputs;
+  const names = { [container]: "ha", ...nameById(backends) };
+  const ports = Object.fromEntries(declaration.nodes.map(({ name, port }) => [name, port]));
+  const restarting = new Set<string>();
+  const awaited = { names, appPort: declaration.handMade.port, ports, restarting };
+  const secrets = { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate };
+  const request = { do: "push", declaration, ...secrets } as const;
+  const finished = new AbortController();
+  const isUnchanged = ([name, id]: [string, string]) => last?.backends[name] === id;
+  const unchanged = Object.fromEntries(Object.entries(backends).filter(isUnchanged));
+  // The autoscaler adds nodes when the existing ones are overloaded, and a restart would make that worse.
+  if (!isScalingOnly()) {
+    restartFailing(container, unchanged, restarting, finished.signal, context).catch(
+      ({ message }: Error) => {
+        if (!finished.signal.aborted)
+          context.log("warning", `could not restart the failing nodes: ${message}`);
+      },
+    );
+  }
+  await retryUntilDone(context, awaited, async (deadlineMs, send) => {
+    if (!(await startBalancer(container, context))) {
+      throw new Error("the balancer's container is gone; recreate it with: pulumi up --refresh");
+    }
+    return send(container, {
+      ...request,
+      deadlineMs: deadlineMs - declaration.drainTimeout * 1000,
+    });
+  }).finally(() => finished.abort());
+  const outcome = await sendToBalancer(container, { do: "cluster" }, context);
+  const cluster = "done" in outcome ? outcome.cluster : undefined;
+  const { certificates = [], closedSince } = cluster ?? {};
+  if (closedSince) context.log("warning", formatClosedNotice(closedSince));
+  const hint = "once the cause is fixed, retry immediately with: npx pulumi up --refresh";
+  for (const problem of certificates) context.log("warning", `${problem}; ${hint}`);
+}

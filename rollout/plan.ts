@@ -1,0 +1,56 @@
+/** Collects the settings and findings that decide how a new version replaces the nodes of one service. */
+import type { BackendFindings, ContainerNames } from "../lib/checks/host";
+import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
+import type { App } from "../lib/plan/app";
+import { planHealthCheck } from "../lib/plan/healthCheck";
+import { readySeconds } from "./readySeconds";
+
+export interface RolloutPlan extends Pick<
+  BackendFindings,
+  "existing" | "originalContainers" | "spares"
+> {
+  /** Such as `.api` for the names of a routed service's steps; empty for the web service. */
+  suffix: string;
+  /** How the balancer reaches the nodes and checks their health. */
+  app: Pick<App, "hasAgent" | "health" | "port">;
+  /** Name of the balancer's container. */
+  balancer: string;
+  /** Nodes that have a container, but are no longer declared. */
+  surplus: ContainerNames;
+  /** Nodes that serve, but are missing from a stale state. */
+  unrecorded: string[];
+  /** Whether any service of the site still runs in the original containers of `docker compose up`. */
+  isMigration: boolean;
+  /** The settings with these names; see docs/reference.md. */
+  rollingSteps: number;
+  compareSeconds: number;
+  drainTimeout: number;
+  stopAfter: number;
+  /** Time limit of one step: `readyTimeout` plus `drainTimeout`. The balancer subtracts the latter for its health wait. */
+  timeoutSeconds: number;
+}
+
+/** @param backend by default the web service, which an update replaces last */
+export function planRollout(
+  { backends, config, existing: site, topology }: PlannedSite,
+  backend: FoundBackend = backends.at(-1)!,
+): RolloutPlan {
+  const { app, existing, originalContainers, service, spares, surplus } = backend;
+  return {
+    suffix: service && `.${service}`,
+    app: { ...app, health: planHealthCheck(backend.config, app) },
+    balancer: topology.balancer.containerName,
+    originalContainers,
+    existing,
+    spares,
+    surplus,
+    unrecorded: site.unrecorded,
+    isMigration: backends.some((other) => other.originalContainers.length > 0),
+    rollingSteps: config.rollingSteps,
+    // A rollback is urgent, so it skips the canary check.
+    compareSeconds: config.rollback ? 0 : config.compareSeconds,
+    drainTimeout: topology.drainTimeout,
+    stopAfter: config.stopAfter,
+    timeoutSeconds: readySeconds(backend.config, app) + topology.drainTimeout,
+  };
+}

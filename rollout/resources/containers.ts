@@ -1,0 +1,105 @@
+/** The containers of a rollout on the Docker engine. */
+import type Docker from "dockerode";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { isLostImage } from "../../lib/engine/image";
+import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../../lib/engine/labels";
+import { startAgain, stopContainer } from "../../lib/engine/lifecycle";
+import { stopAndRemoveContainer } from "../../lib/engine/remove";
+import { suffixOf } from "../../lib/settings/nodeName";
+import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
+import { containerNameOf, type TrialInputs, type StepProperties } from "../inputs";
+import { saveRejectedLog } from "./rejectedLog";
+import type { NodeStarter } from "./starter";
+import type { Containers, ContainerIds } from "./stage";
+
+/** The containers that `surge` starts. */
+export interface TrialContainers extends TrialInputs {
+  starter: NodeStarter;
+}
+
+/** Names of the spare nodes that a service has on the engine. */
+export async function listSpares({ __labId: labId, __suffix: suffix = "" }: StepProperties) {
+  const label = [`${LAB_LABEL}=${labId}`, SPARE_LABEL];
+  const containers = await connectDocker().listContainers({ all: true, filters: { label } });
+  const names = containers.map(({ Labels }) => Labels[SPARE_LABEL]);
+  return names.filter((name) => suffixOf(name) === suffix).sort();
+}
+
+/** @throws Error if the engine has lost the image of the new version, before any node is stopped */
+export async function checkImage({ nodes, starter }: TrialContainers): Promise<void> {
+  const image = nodes.length > 0 && starter.imageOf(nodes[0].container);
+  if (!image || !(await isLostImage(connectDocker(), image))) return;
+  throw new Error(
+    `the image of the new version, ${image}, was removed during the update, for example by another build with its name. ` +
+      "No node was replaced. To try again: npx pulumi up",
+  );
+}
+
+/** Like Promise.all, but rejects only after all tasks have settled, so that a recovery sees all their effects. */
+export async function finishAll<T>(tasks: Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(tasks);
+  return Promise.all(tasks);
+}
+
+export function connectContainers(
+  step: StepProperties,
+  context: Context,
+  trial?: TrialContainers,
+): Containers {
+  const docker = connectDocker();
+  const options = toWarnOptions(context);
+  const current = (node: string) => docker.getContainer(containerNameOf(step, node));
+  const parked = (node: string) => current(node + PREVIOUS);
+  /** An unrelated container can have the name of a spare node or of a parked node. */
+  const inspectIfOurs = async (container: Docker.Container) => {
+    const info = await container.inspect().catch(ignoreNotFound);
+    return info?.Config.Labels[LAB_LABEL] === step.__labId ? info : undefined;
+  };
+  const forEach = (work: (node: string) => Promise<unknown>) => async (nodes: string[]) => {
+    await finishAll(nodes.map(work));
+  };
+  return {
+    async inspect(node) {
+      const info = await current(node).inspect().catch(ignoreNotFound);
+      return info && { id: info.Id, isRunning: info.State.Running };
+    },
+
+    async surge() {
+      const started = trial!.nodes.map(async ({ container, name }) => {
+        const id = await trial!.starter.start(container, context);
+        return [name, id] as const;
+      });
+      return Object.fromEntries(await finishAll(started)) satisfies ContainerIds;
+    },
+
+    start: (node) => startAgain(current(node), options),
+
+    remove: forEach(async (node) => {
+      if (await inspectIfOurs(current(node))) await stopAndRemoveContainer(current(node), options);
+    }),
+
+    removeDrained: forEach((node) => stopAndRemoveContainer(current(node), options)),
+
+    saveLogs: (nodes) =>
+      saveRejectedLog(step.__labId, Object.fromEntries(nodes.map((node) => [node, current(node)]))),
+
+    park: forEach(async (node) => {
+      const info = await current(node).inspect().catch(ignoreNotFound);
+      if (info?.State.Running) await stopContainer(current(node), options);
+      if (info) await current(node).rename({ name: containerNameOf(step, node + PREVIOUS) });
+    }),
+
+    unpark: forEach(async (node) => {
+      const info = await inspectIfOurs(parked(node));
+      if (!info) return;
+      await stopAndRemoveContainer(current(node), options);
+      const previous = docker.getContainer(info.Id);
+      await previous.rename({ name: containerNameOf(step, node) });
+      await startAgain(previous, options);
+    }),
+
+    discardParked: forEach(async (node) => {
+      if (await inspectIfOurs(parked(node))) await stopAndRemoveContainer(parked(node));
+    }),
+  };
+}

@@ -1,0 +1,119 @@
+/** The original containers, which the user's `docker compose up` has started. They serve until the nodes can. */
+import { setTimeout as delay } from "node:timers/promises";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { nameOf } from "../../lib/engine/containerName";
+import { ignoreEngineError, ignoreInCleanup } from "../../lib/engine/errors";
+import {
+  runHooks,
+  startAgain,
+  type Hooks,
+  type LifecycleOptions,
+} from "../../lib/engine/lifecycle";
+import { poll } from "../../lib/engine/poll";
+import { reloadProxy } from "../../lib/engine/reloadProxy";
+import { BALANCER_NAME, RELAY_NAME } from "../../lib/plan/topology";
+import { isReachable, readListeners } from "./health/listeners";
+import { probeNodes } from "./health/probe";
+import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
+import { finishAll } from "./containers";
+import { containerNameOf, type StepProperties } from "../inputs";
+import type { Originals } from "./stage";
+import {
+  awaitPath,
+  explainUnconfirmed,
+  findBroken,
+  listProxyContainers,
+  tryPath,
+  type VisitorPath,
+} from "../visitorPath";
+
+/** Time for open requests once the application has closed its port. Kept short, because the site is down meanwhile. */
+const FINISH_MS = 1000;
+
+/** Names of the stopped containers whose restart policy was `always`. */
+const restartedAlways = new Set<string>();
+
+export function connectOriginals(
+  step: StepProperties & { __probeImage?: string; __hooks?: Hooks; __path?: VisitorPath },
+  context: Context,
+): Originals {
+  const { __appPort: appPort, __health: health, __probeImage: image = "", __suffix: suffix } = step;
+  const { __path: path = { project: "", proxies: [] }, balancer } = step;
+  const docker = connectDocker();
+  const options = { hooks: step.__hooks, ...toWarnOptions(context) };
+  const isRunning = async (name: string) =>
+    (await docker.getContainer(name).inspect().catch(ignoreNotFound))?.State.Running ?? false;
+  return {
+    probe: (nodes, ids) => probeNodes({ nodes, health }, { ids, image }, context),
+
+    visit: () => tryPath(path, { image }),
+
+    async confirm(before) {
+      const after = await awaitPath(path, { image, balancer }, before, context.signal);
+      const broken = findBroken(path, before, after);
+      if (broken) throw new Error(broken);
+      const reason = explainUnconfirmed(path, after);
+      if (reason)
+        context.log("warning", `open the site to check that visitors reach it: ${reason}`);
+    },
+
+    async stop(names) {
+      await finishAll(names.map((name) => stop(name, appPort, options)));
+    },
+
+    async restore(names) {
+      // The relay holds the service's host names and its other ports. None of these containers has open requests.
+      const portHolders = suffix ? [RELAY_NAME + suffix] : [BALANCER_NAME, RELAY_NAME];
+      const releasePorts = async (name: string) => {
+        if (await isRunning(name)) await docker.getContainer(name).stop({ t: 0 });
+      };
+      await finishAll(portHolders.map((name) => releasePorts(containerNameOf(step, name))));
+      const start = async (name: string) => {
+        const container = docker.getContainer(name);
+        if (!(await isRunning(name))) await startAgain(container, options);
+        if (restartedAlways.delete(name)) {
+          await container.update({ RestartPolicy: { Name: "always" } });
+        }
+      };
+      // nginx resolves the application's name only when it starts or reloads, and exits if it cannot.
+      const proxies = await Promise.all(
+        path.proxies.map((proxy) => listProxyContainers(path, proxy)),
+      );
+      const proxyNames = proxies.flat().map(nameOf);
+      await finishAll(names.filter((name) => !proxyNames.includes(name)).map(start));
+      await finishAll(names.filter((name) => proxyNames.includes(name)).map(start));
+      const kept = proxyNames.filter((name) => !names.includes(name));
+      await Promise.all(kept.map((name) => reloadProxy(name, toWarnOptions(context))));
+    },
+
+    async listRunning(names) {
+      const running = await Promise.all(names.map(isRunning));
+      return names.filter((_, i) => running[i]);
+    },
+  };
+}
+
+/** Stops a container so that it stays stopped, even after a reboot. */
+async function stop(name: string, appPort: number, options: LifecycleOptions): Promise<void> {
+  const container = connectDocker().getContainer(name);
+  const { Config, HostConfig } = await container.inspect();
+  if (HostConfig.RestartPolicy?.Name === "always") {
+    await container.update({ RestartPolicy: { Name: "unless-stopped" } });
+    restartedAlways.add(name);
+  }
+  await runHooks(container, "pre_stop", options);
+  const stopped = new AbortController();
+  const { signal } = stopped;
+  // Kill the container soon after it closes its port, unless the compose file sets a grace period.
+  if ((Config as { StopTimeout?: number }).StopTimeout === undefined) {
+    const hasClosed = async () => {
+      const listeners = await readListeners(container, signal).catch(ignoreEngineError);
+      return listeners !== undefined && !isReachable(listeners, appPort);
+    };
+    void poll(hasClosed, Boolean, { everyMs: 100, withinMs: 60_000, signal })
+      .then(() => delay(FINISH_MS, undefined, { signal }))
+      .then(() => container.kill())
+      .catch(ignoreInCleanup);
+  }
+  await container.stop().finally(() => stopped.abort());
+}

@@ -1,0 +1,170 @@
+/** The work of each phase in machine.ts. */
+import { reportedElsewhere } from "../../lib/engine/errors";
+import { poll } from "../../lib/engine/poll";
+import { suffixOf } from "../../lib/settings/nodeName";
+import { formatUnset } from "../../lib/settings/hints";
+import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
+import { namesOf, type StageState, type RolloutTools, type BalancerNodes } from "./stage";
+
+/** @param isInterrupted whether Pulumi is exiting, so that little time is left */
+type PhaseHandler = (
+  state: StageState,
+  tools: RolloutTools,
+  isInterrupted: boolean,
+) => Promise<void>;
+
+/** After an interruption, open requests delay the return of the previous version for at most this long. */
+const INTERRUPTED_DRAIN_S = 1;
+/** On a busy machine, a healthy node can fail its health check for a moment. */
+const SERVING_WITHIN_MS = 3000;
+
+export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
+  async surge(state, { containers }) {
+    state.ids = await containers.surge();
+  },
+
+  canary: ({ arriving, ids, leaving }, { traffic }) => traffic.compare(arriving, ids, leaving),
+
+  verify: ({ arriving, ids }, { traffic }) => traffic.admit(arriving, { ids }),
+
+  drain({ arriving, ids, leaving, existingSpares, stage }, { traffic }) {
+    // Spare nodes left by an interrupted update are outdated too. The last stage removes their containers.
+    const outdated = isFirstStage(stage) ? [...existingSpares, ...leaving] : leaving;
+    const successors = namesOf(arriving);
+    if (stage !== "stop-first") return traffic.drain(outdated, { successors, ids });
+    // The balancer can still have a node whose container is gone, and would send requests to the next one at once.
+    return traffic.drain([...new Set([...outdated, ...successors])]);
+  },
+
+  park: ({ leaving }, { containers }) => containers.park(leaving),
+
+  async commit({ arriving, isAdopted, leaving }, { containers, traffic }) {
+    const names = namesOf(arriving);
+    if (isAdopted) return containers.discardParked(leaving);
+    // A Docker provider cannot adopt a running container. The old ones stay parked until Pulumi creates the nodes again.
+    await traffic.drain(names);
+    await containers.remove(names);
+    await containers.discardParked(leaving.filter((name) => !names.includes(name)));
+  },
+
+  async "clean up"({ leaving }, { containers, logInfo }) {
+    await containers.remove(leaving);
+    if (leaving.length > 0) logInfo(`removed ${leaving.join(", ")}, because all nodes serve`, true);
+  },
+
+  probe: ({ arriving, ids }, { originals }) => originals.probe(arriving, ids),
+
+  async visit(state, { originals }) {
+    state.visited = await originals.visit();
+  },
+
+  async switch({ arriving, originals: names = [] }, { originals, logInfo }) {
+    await originals.stop(names);
+    const hint = explainReturnToCompose(arriving[0].name);
+    logInfo(`stopped ${names.join(", ")}, which starts again if this update fails; ${hint}`);
+  },
+
+  confirm: ({ visited = {} }, { originals }) => originals.confirm(visited),
+
+  restore,
+
+  async withdraw({ arriving, leaving, stage }, tools, isInterrupted) {
+    const { containers, traffic } = tools;
+    const names = namesOf(arriving);
+    const view = await traffic.view();
+    const serving = namesOf(await listServing(tools, view));
+    // The roles are reversed here: the old nodes take the clients back from the new ones.
+    const successors = leaving.filter((name) => serving.includes(name));
+    const seconds = isInterrupted && stage === "stop-first" ? INTERRUPTED_DRAIN_S : undefined;
+    // After a failed canary check, the balancer has already sent the clients back.
+    const inUse = namesOf(view.declared).filter((name) => names.includes(name));
+    // The balancer waits for a node's health check until the next request arrives, so it can still admit the node.
+    // With start-first, `restore` has sent that request.
+    await traffic.drain(stage === "stop-first" ? names : inUse, { successors, seconds });
+    // `unpark` removes the containers that have taken the place of a parked one.
+    await containers.remove(names.filter((name) => !leaving.includes(name)));
+  },
+
+  unpark: ({ leaving }, { containers }) => containers.unpark(leaving),
+
+  async "switch back"({ originals: names = [] }, tools) {
+    // Pulumi may have exited for a reason that has nothing to do with this service.
+    const serving = await listServing(tools).catch(({ message }: Error) => {
+      tools.logInfo(
+        `restores the original containers, because it is not known which nodes serve: ${message}`,
+      );
+      return [];
+    });
+    if (serving.length === 0) await tools.originals.restore(names);
+  },
+
+  revert: ({ originals: names = [] }, { originals }) => originals.restore(names),
+};
+
+/** @throws Error if nodes served before the stage, and none of them serves now */
+async function restore({ before, previousHealth: health }: StageState, tools: RolloutTools) {
+  const { traffic } = tools;
+  const wanted = before.serving.length > 0 ? before.serving : namesOf(before.declared);
+  const declared = namesOf((await traffic.view()).declared);
+  const { started, gone } = await startStoppedNodes(wanted, tools);
+
+  const returning = before.declared.filter(
+    ({ name }) => !declared.includes(name) || started.includes(name),
+  );
+  const awaited = returning.filter(({ name }) => wanted.includes(name) && !gone.includes(name));
+  // Also the nodes that the balancer still has: it continues an interrupted drain until the next request arrives.
+  const others = before.declared.filter((node) => !awaited.includes(node));
+  // One serving node is enough, so the poll below decides.
+  await traffic.admit(others, { health, seconds: 0 }).catch(reportedElsewhere);
+  await succeeds(traffic.admit(awaited, { health }), tools);
+
+  if (before.serving.length === 0) return;
+  const isAnyServing = async () =>
+    (await listServing(tools)).some(({ name }) => wanted.includes(name));
+  if (!(await poll(isAnyServing, Boolean, { everyMs: 200, withinMs: SERVING_WITHIN_MS }))) {
+    throw new Error(`none of ${wanted.join(", ")} serves any more`);
+  }
+}
+
+/** @returns the nodes that had to be started, and the nodes that have no container or do not start */
+async function startStoppedNodes(names: string[], tools: RolloutTools) {
+  const { containers } = tools;
+  const started: string[] = [];
+  const gone: string[] = [];
+  for (const name of names) {
+    const container = await containers.inspect(name);
+    if (container?.isRunning) continue;
+    const hasStarted = container && (await succeeds(containers.start(name), tools));
+    if (hasStarted) started.push(name);
+    else gone.push(name);
+  }
+  return { started, gone };
+}
+
+/** The nodes that serve. Also checks the engine, as the balancer notices a stopped container only at a health check. */
+export async function listServing({ containers, traffic }: RolloutTools, view?: BalancerNodes) {
+  const { serving } = view ?? (await traffic.view());
+  const inspected = await Promise.all(serving.map((name) => containers.inspect(name)));
+  return inspected.flatMap((container, i) =>
+    container?.isRunning ? [{ name: serving[i], id: container.id }] : [],
+  );
+}
+
+/** A recovery continues after a failed step, and says so. */
+const succeeds = (work: Promise<unknown>, { logInfo }: RolloutTools) =>
+  work.then(
+    () => true,
+    ({ message }: Error) => {
+      logInfo(`the recovery continues after: ${message}`);
+      return false;
+    },
+  );
+
+/** How to return to Docker Compose, which can run a service again only after the site has released its ports. */
+export function explainReturnToCompose(node: string): string {
+  const suffix = suffixOf(node);
+  const commands = suffix
+    ? formatUnset(`routes${suffix}`, { deploys: true })
+    : "npx scaling-lab clean && docker compose up -d";
+  return `to return to Docker Compose: ${commands}`;
+}

@@ -1,0 +1,121 @@
+/** Decides which stage a call from Pulumi runs, and connects it to the engine and the balancer. */
+import type { Context } from "../../lib/provider/resourceType";
+import { BalancerCannotStart, startBalancer } from "./balancer";
+import { connectContainers, listSpares, type TrialContainers } from "./containers";
+import { startStopped } from "./health/restart";
+import { containerNameOf, type StepProperties } from "../inputs";
+import type { Stage } from "./machine";
+import { connectOriginals } from "./originals";
+import type { Connect } from "./run";
+import { namesOf, type StageState } from "./stage";
+import { connectTraffic, NO_TRAFFIC } from "./traffic";
+import type { WaitingStages } from "./waitingStages";
+
+/** One call from Pulumi for a resource of a rollout. */
+export class Session {
+  private constructor(
+    private readonly stages: WaitingStages,
+    private readonly step: StepProperties,
+    private readonly context: Context,
+    private readonly hasBalancer: boolean,
+    private readonly trial?: TrialContainers,
+  ) {}
+
+  /** Starts a stopped balancer, because without its checks a broken version would replace all nodes. */
+  static async open(
+    stages: WaitingStages,
+    step: StepProperties,
+    context: Context,
+    trial?: TrialContainers,
+  ): Promise<Session> {
+    // In a migration, the original containers hold the balancer's ports. A failed start is not an error, because a port
+    // conflict can be the very reason why this update replaces the balancer.
+    const started = startBalancer(step.balancer, context, !step.__isMigration);
+    const hasBalancer = await started.catch((error: Error) => {
+      if (!(error instanceof BalancerCannotStart)) throw error;
+      context.log(
+        "warning",
+        `the balancer does not start, so it cannot check the new version first: ${error.message}`,
+      );
+      return false;
+    });
+    return new Session(stages, step, context, hasBalancer, trial);
+  }
+
+  readonly connect: Connect = (signal) => {
+    const { hasBalancer, step, trial } = this;
+    const context = { ...this.context, signal };
+    const traffic = connectTraffic(step, context);
+    // A migration has to see the balancer that Pulumi creates later.
+    const fallback = step.__isMigration ? { ...NO_TRAFFIC, view: traffic.view } : NO_TRAFFIC;
+    return {
+      traffic: hasBalancer ? traffic : fallback,
+      containers: connectContainers(step, context, trial),
+      originals: connectOriginals(step, context),
+      logInfo: (line, ephemeral) => context.log("info", line, ephemeral),
+    };
+  };
+
+  /**
+   * Runs the stage of a group, after which the leaving nodes have no requests. With trial containers it is a first stage,
+   * which tries the new version before it drains a node.
+   *
+   * @param previous the step of the current version, if that differs
+   */
+  async drainGroup(leaving: string[], previous = this.step): Promise<void> {
+    const { hasBalancer, step, trial } = this;
+    const state = await this.prepare("next group");
+    state.leaving = leaving;
+    state.previousHealth = previous.__health;
+    // Without a balancer or running nodes, there are no visitors who could notice a broken version.
+    if (!hasBalancer || !trial || trial.nodes.length === 0) return this.run(state);
+
+    const listTrialNodes = (port: number) =>
+      trial.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
+    state.stage = trial.inPlace ? "stop-first" : "start-first";
+    state.arriving = listTrialNodes(step.__appPort);
+    state.ids = {};
+    if (trial.inPlace) {
+      state.isAdopted = trial.isAdopted;
+      // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
+      const { declared, serving } = state.before;
+      const undeclared = listTrialNodes(previous.__appPort).filter(
+        ({ name }) => leaving.includes(name) && !namesOf(declared).includes(name),
+      );
+      state.before = { declared: [...declared, ...undeclared], serving };
+    }
+    await this.run(state);
+  }
+
+  /** Runs the last stage: the replaced nodes take over from the spare nodes. */
+  async finish(): Promise<void> {
+    const state = await this.prepare("last stage");
+    state.leaving = state.existingSpares;
+    await this.run(state);
+  }
+
+  /** @param originals names of the containers of `docker compose up` */
+  async migrate(originals: string[]): Promise<void> {
+    const state = await this.prepare("migration");
+    state.originals = originals;
+    await this.run(state);
+  }
+
+  /** Starts the nodes of earlier stages, and returns a stage that verifies them and in which no node leaves. */
+  private async prepare(stage: Stage): Promise<StageState> {
+    const { context, step } = this;
+    const { containers, traffic } = this.connect(context.signal);
+    const names = namesOf(step.__arrived);
+    // A node is still parked if Pulumi has found no reason to replace it, as after a return to the previous version.
+    await containers.unpark(names);
+    const containerNames = names.map((name) => [name, containerNameOf(step, name)] as const);
+    await startStopped(Object.fromEntries(containerNames), context);
+    const [before, existingSpares] = await Promise.all([traffic.view(), listSpares(step)]);
+    const { __arrived: arriving, __containers: ids, __health: previousHealth } = step;
+    return { stage, arriving, ids, leaving: [], before, existingSpares, previousHealth };
+  }
+
+  private run(state: StageState): Promise<void> {
+    return this.stages.run(this.step, state, this.connect, this.context);
+  }
+}

@@ -1,0 +1,114 @@
+/** The data that the phases of a stage work on, and the interfaces through which they act. */
+import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
+import type { HealthCheck } from "../../lib/settings/version";
+import type { Stage } from "./machine";
+import type { PathResults } from "../visitorPath";
+
+/** Container ids by node name. */
+export type ContainerIds = Record<string, string>;
+
+/** The nodes of a service in the balancer. */
+export interface BalancerNodes {
+  declared: DeclaredNode[];
+  /** Names of the declared nodes that pass their health check. */
+  serving: string[];
+}
+
+/** One stage of a rollout. Nodes are given by their names. */
+export interface StageState {
+  stage: Stage;
+  /** The nodes that have the new version, or get it in the phase `surge`. */
+  arriving: DeclaredNode[];
+  /** The containers of the arriving nodes. `surge` sets this to the containers that it starts. */
+  ids: ContainerIds;
+  /** The nodes that get no more requests after the phase `drain`. */
+  leaving: string[];
+  /** The spare nodes that exist before this stage. Spare nodes that `surge` starts are in `arriving`. */
+  existingSpares: string[];
+  /** The balancer before this stage. */
+  before: BalancerNodes;
+  /** The health check of the nodes that leave. */
+  previousHealth: HealthCheck;
+  /** Whether Pulumi adopts the containers that `surge` starts in place. Otherwise, Pulumi creates them again. */
+  isAdopted?: boolean;
+  /** Names of the containers of `docker compose up` that the nodes replace. */
+  originals?: string[];
+  /** How the site responded through its proxies before the switch. */
+  visited?: PathResults;
+}
+
+export interface AdmitOptions {
+  /** The containers to watch. If one of them exits, the wait fails. */
+  ids?: ContainerIds;
+  /** By default, the health check of the new version. */
+  health?: HealthCheck;
+  /** The timeout. By default, `readyTimeout`. */
+  seconds?: number;
+}
+
+/** The balancer. Without one, there is nothing to wait for, and no node serves. */
+export interface TrafficControl {
+  view: () => Promise<BalancerNodes>;
+  /** Sends requests to the nodes, and waits until all have passed a new health check. */
+  admit(nodes: DeclaredNode[], options: AdmitOptions): Promise<void>;
+  /** Like `admit`, followed by the canary check. @param replaces nodes whose sticky clients take part */
+  compare(nodes: DeclaredNode[], ids: ContainerIds, replaces: string[]): Promise<void>;
+  /**
+   * Takes nodes out of the balancer, and waits for their open requests.
+   *
+   * @param successors nodes that take over the sticky clients
+   * @param ids containers that must keep serving: the drain fails if one of them stops, or if none is healthy
+   * @param seconds the timeout; by default, `drainTimeout`
+   */
+  drain(
+    nodes: string[],
+    options?: { successors?: string[]; ids?: ContainerIds; seconds?: number },
+  ): Promise<void>;
+}
+
+/** The containers of the nodes. */
+export interface Containers {
+  /** @returns undefined if the node has no container */
+  inspect(node: string): Promise<{ id: string; isRunning: boolean } | undefined>;
+  /** Starts the containers that try the new version. */
+  surge(): Promise<ContainerIds>;
+  /** Starts an existing container again. */
+  start(node: string): Promise<void>;
+  /** Stops the containers, each with its grace period, and removes them. Skips containers without the site's label. */
+  remove(nodes: string[]): Promise<void>;
+  /** Like `remove`, for containers that the checks have attributed to the site. The oldest ones have no such label. */
+  removeDrained(nodes: string[]): Promise<void>;
+  /** @returns the file with the logs; undefined if they are empty */
+  saveLogs(nodes: string[]): Promise<string | undefined>;
+  park(nodes: string[]): Promise<void>;
+  /** Does nothing for a node without a parked container. */
+  unpark(nodes: string[]): Promise<void>;
+  discardParked(nodes: string[]): Promise<void>;
+}
+
+/** The containers of `docker compose up`. */
+export interface Originals {
+  /** Waits until the nodes pass a health check that needs no balancer. */
+  probe(nodes: DeclaredNode[], ids: ContainerIds): Promise<void>;
+  /** Requests the site through the proxies in front of it. */
+  visit(): Promise<PathResults>;
+  stop(names: string[]): Promise<void>;
+  /** Repeats the requests of `visit`. @throws Error if one of them no longer works */
+  confirm(before: PathResults): Promise<void>;
+  /** Also stops the site's containers that have taken their ports. */
+  restore(names: string[]): Promise<void>;
+  listRunning(names: string[]): Promise<string[]>;
+}
+
+export interface RolloutTools {
+  traffic: TrafficControl;
+  containers: Containers;
+  originals: Originals;
+  /** Shows a line to the user. Pulumi shows an ephemeral line only as progress, and repeats any other line at the end. */
+  logInfo: (line: string, ephemeral?: boolean) => void;
+}
+
+/** The canary check has failed: visitors get worse responses from the new version than from the current one. */
+export class CanaryFailure extends Error {}
+
+export const namesOf = (nodes: { name: string }[]) => nodes.map(({ name }) => name);

@@ -1,0 +1,166 @@
+/**
+ * The balancer's part of each phase. Every phase uses a form of the request `roll`, which all released balancers know.
+ * An older balancer ignores the newer fields: it runs a simpler canary check or none, and drains streams like requests.
+ */
+import { setTimeout as delay } from "node:timers/promises";
+import { NodeFailure, type RollRequest } from "../../lib/haproxy/protocol/control";
+import { suffixOf } from "../../lib/settings/nodeName";
+import { retryUntilDone, nameById, startBalancer } from "./balancer";
+import type { Context } from "../../lib/provider/resourceType";
+import type { StepProperties } from "../inputs";
+import { CanaryFailure, type ContainerIds, type TrafficControl, type BalancerNodes } from "./stage";
+import { isDraining, isInRotation, isLastResort } from "../../lib/haproxy/serverStatus";
+
+const POLL_INTERVAL_MS = 500;
+/** A drain fails after this long without a serving successor. HAProxy holds requests for 6 s, which leaves 4 s for `restore`. */
+const UNSERVED_FOR_MS = 2000;
+/** A balancer that has just started needs a moment. */
+const VIEW_WITHIN_S = 10;
+
+const EMPTY: BalancerNodes = { declared: [], serving: [] };
+
+/** The traffic of a site without a balancer, which this update creates. */
+export const NO_TRAFFIC: TrafficControl = {
+  view: () => Promise.resolve(EMPTY),
+  admit: () => Promise.resolve(),
+  compare: () => Promise.resolve(),
+  drain: () => Promise.resolve(),
+};
+
+export function connectTraffic(step: StepProperties, context: Context): TrafficControl {
+  const {
+    balancer,
+    __appPort: appPort,
+    __drainTimeout: drainTimeout,
+    __suffix: suffix = "",
+  } = step;
+
+  /** Sends `roll`, and sends it again if the balancer restarts meanwhile, so that no check is skipped. */
+  function roll(fields: Partial<RollRequest>, options: RollOptions = {}) {
+    const { ids = {}, isTrial, seconds, signal = context.signal } = options;
+    const request = {
+      do: "roll" as const,
+      arrived: [],
+      leaving: [],
+      health: step.__health,
+      drainTimeout,
+      stopAfter: step.__stopAfter,
+      ...fields,
+    };
+    const timeout = seconds === undefined ? context.timeoutSeconds : seconds + drainTimeout;
+    return retryUntilDone(
+      { ...context, signal },
+      { names: nameById(ids), appPort, isTrial },
+      async (deadlineMs, send) => {
+        if (!(await startBalancer(balancer, context))) throw new Error(`${balancer} was removed`);
+        const readyMs = deadlineMs - 1000 * request.drainTimeout;
+        return send(balancer, { ...request, deadlineMs, readyMs });
+      },
+      { seconds: timeout },
+    );
+  }
+
+  /** @param mustBeHealthy whether to leave out the nodes that get requests only as a last resort */
+  async function view(signal = context.signal, mustBeHealthy = false): Promise<BalancerNodes> {
+    let result = EMPTY;
+    await retryUntilDone(
+      { ...context, signal },
+      { names: {}, appPort },
+      async (_, send) => {
+        // In a migration, the original containers can have the ports of a stopped balancer.
+        if (!(await startBalancer(balancer, context, !step.__isMigration))) return undefined;
+        const outcome = await send(balancer, { do: "cluster" });
+        if (!("done" in outcome)) return outcome;
+        const { declared: allDeclared, servers } = outcome.cluster!;
+        const declared = allDeclared.filter(({ name }) => suffixOf(name) === suffix);
+        if (declared.length > 0 && !servers) return { unavailable: "HAProxy" };
+        // A node in a canary check has the status DRAIN.
+        const used = (servers ?? []).filter(
+          (server, _i, all) =>
+            isInRotation(server) ||
+            isDraining(server) ||
+            (!mustBeHealthy && isLastResort(server, all)),
+        );
+        const serving = declared.filter(({ name }) => used.some((server) => server.name === name));
+        result = { declared, serving: serving.map(({ name }) => name) };
+        return undefined;
+      },
+      { seconds: VIEW_WITHIN_S },
+    );
+    return result;
+  }
+
+  /**
+   * Waits for the end of a drain, and meanwhile watches the nodes that take over, such as the spare nodes.
+   *
+   * @throws NodeFailure if the balancer has these nodes, but none of them is healthy
+   */
+  async function requireSuccessor(
+    watchedNodes: string[],
+    drained: Promise<unknown>,
+    signal: AbortSignal,
+  ) {
+    let isDrained = false;
+    const drainEnd = drained.then(() => {
+      isDrained = true;
+    });
+    let unservedSince: number | undefined;
+    for (;;) {
+      const pause = delay(POLL_INTERVAL_MS, undefined, { signal });
+      // The end of the drain cuts only one pause short.
+      await (isDrained && unservedSince ? pause : Promise.race([drainEnd, pause]));
+      const isLastCheck = isDrained;
+      const { declared, serving } = await view(signal, true);
+      // The balancer ignores a service to which no route leads yet.
+      const isKnown = declared.some(({ name }) => watchedNodes.includes(name));
+      if (!isKnown || serving.some((name) => watchedNodes.includes(name))) {
+        if (isLastCheck) return;
+        unservedSince = undefined;
+        continue;
+      }
+      unservedSince ??= Date.now();
+      if (Date.now() - unservedSince >= UNSERVED_FOR_MS) {
+        throw new NodeFailure(`${watchedNodes.join(", ")} stopped passing the health check`);
+      }
+    }
+  }
+
+  return {
+    view,
+
+    async admit(arrived, { health = step.__health, ...options }) {
+      if (arrived.length > 0) await roll({ arrived, health }, options);
+    },
+
+    async compare(arrived, ids, replaces) {
+      const compareSeconds = step.__compareSeconds;
+      const reason = await roll({ arrived, replaces, compareSeconds }, { ids, isTrial: true });
+      if (reason) throw new CanaryFailure(`the canary check failed: ${reason}`);
+    },
+
+    async drain(leaving, { successors = [], ids = {}, seconds = drainTimeout } = {}) {
+      if (leaving.length === 0) return;
+      const finished = new AbortController();
+      const signal = AbortSignal.any([context.signal, finished.signal]);
+      const watchedNodes = Object.keys(ids);
+      // As long as no node has the new version, the successors are still on trial.
+      const options = { ids, signal, isTrial: step.__arrived.length === 0 };
+      const drained = roll(
+        { leaving, successors, watched: watchedNodes, drainTimeout: seconds },
+        options,
+      );
+      const watching = watchedNodes.length > 0 && requireSuccessor(watchedNodes, drained, signal);
+      await Promise.all([drained, watching]).finally(() => finished.abort());
+    },
+  };
+}
+
+interface RollOptions {
+  /** The containers to watch. */
+  ids?: ContainerIds;
+  /** Whether a failure restores the old version; see health/watch.ts. */
+  isTrial?: boolean;
+  /** Timeout for the arrived nodes. */
+  seconds?: number;
+  signal?: AbortSignal;
+}

@@ -1,0 +1,14 @@
+import { formatOutcome, type Serving } from "../../../resources/outcome";
+
+const BEFORE: Serving = { nodes: { s1: "a", s2: "b" }, balancer: "h" };
+
+test.each<[Partial<Serving>, string]>([
+  [{}, "Done: replaced no node. All nodes are healthy."],
+  [{ nodes: { s1: "a" } }, "Done: removed s2. The node is healthy."],
+  [
+    { nodes: { s10: "e", s1: "c", s2: "b", s3: "d" }, balancer: "i" },
+    "Done: added s3 and s10; replaced the balancer and s1. All nodes are healthy.",
+  ],
+])("the verdict after %j", (change, verdict) => {
+  expect(formatOutcome(BEFORE, { ...BEFORE, ...change })).toBe(verdict);
+});

@@ -1,0 +1,325 @@
+/** Injects each failure into each phase of each stage. A healthy node must still serve, and the error must name it. */
+import {
+  isForPulumi,
+  isRecovery,
+  listPhases,
+  nextPhase,
+  type ForwardPhase,
+  type Phase,
+  type Stage,
+} from "../../../../rollout/resources/machine";
+import { PHASES } from "../../../../rollout/resources/phases";
+import { CanaryFailure, type StageState } from "../../../../rollout/resources/stage";
+import { runStage } from "../../../../rollout/resources/run";
+import { FakeSite, toNode, type FakeContainer } from "../../../support/fakeSite";
+
+jest.mock("../../../../lib/engine/poll", () => ({ poll: (look: () => unknown) => look() }));
+afterEach(() => jest.restoreAllMocks());
+
+interface Start {
+  stage: Stage;
+  /** The nodes in the balancer. */
+  serving: Record<string, FakeContainer["version"]>;
+  /** Replaced nodes that are not in the balancer yet. */
+  replaced?: string[];
+  trial?: string[];
+  leaving: string[];
+  isAdopted?: boolean;
+}
+
+const STARTS: Record<string, Start> = {
+  "start-first": {
+    stage: "start-first",
+    serving: { s1: "previous", s2: "previous" },
+    trial: ["spare1", "spare2"],
+    leaving: ["s1", "s2"],
+  },
+  "start-first with one node": {
+    stage: "start-first",
+    serving: { s1: "previous" },
+    trial: ["spare1"],
+    leaving: ["s1"],
+  },
+  "stop-first": {
+    stage: "stop-first",
+    serving: { s1: "previous" },
+    trial: ["s1"],
+    leaving: ["s1"],
+  },
+  "stop-first with Docker Compose": {
+    stage: "stop-first",
+    serving: { s1: "previous" },
+    trial: ["s1"],
+    leaving: ["s1"],
+    isAdopted: true,
+  },
+  "next group": {
+    stage: "next group",
+    serving: { spare1: "new", s2: "previous" },
+    replaced: ["s1"],
+    leaving: ["s2"],
+  },
+  "last stage": {
+    stage: "last stage",
+    serving: { spare1: "new" },
+    replaced: ["s1"],
+    leaving: ["spare1"],
+  },
+  migration: { stage: "migration", serving: {}, replaced: ["s1", "s2"], leaving: [] },
+};
+
+function setUp({ isAdopted, leaving, replaced = [], serving, stage, trial }: Start) {
+  const site = new FakeSite(trial);
+  for (const [name, version] of Object.entries(serving)) site.add(name, version);
+  site.isOriginalRunning = stage === "migration";
+  const names = Object.keys(serving);
+  const rollout: StageState = {
+    stage,
+    arriving: (trial ?? replaced).map(toNode),
+    ids: Object.fromEntries(replaced.map((name) => [name, site.add(name, "new", false)])),
+    leaving,
+    existingSpares: names.filter((name) => name.startsWith("spare")),
+    before: { declared: names.map(toNode), serving: names },
+    previousHealth: { path: "/", status: "200" },
+    isAdopted,
+    ...(stage === "migration" && { originals: ["shop-web-1"] }),
+  };
+  return { site, rollout, interruption: new AbortController() };
+}
+
+type Scenario = ReturnType<typeof setUp>;
+
+const damage = (
+  site: FakeSite,
+  isVictim: (container: FakeContainer, name: string) => boolean,
+  change: Partial<FakeContainer>,
+) => {
+  for (const [name, container] of site.containers) {
+    if (isVictim(container, name)) Object.assign(container, change);
+  }
+};
+
+/** What can go wrong in a phase. @param work runs the real phase */
+const FAILURES: Record<string, (scenario: Scenario, work: () => Promise<void>) => Promise<void>> = {
+  "an error at its start": () => Promise.reject(new Error("the engine is busy")),
+  async "an error at its end"(_, work) {
+    await work();
+    throw new Error("the engine is busy");
+  },
+  async "Ctrl-C"({ interruption }, work) {
+    await work();
+    interruption.abort(new Error("cancelled"));
+    throw new Error("cancelled");
+  },
+  async "the arriving nodes break"({ rollout, site }, work) {
+    await work();
+    damage(site, ({ id }) => Object.values(rollout.ids).includes(id), { isBroken: true });
+    throw new Error("they do not serve");
+  },
+  async "all containers are killed"({ site }, work) {
+    await work();
+    damage(site, () => true, { isRunning: false });
+    throw new Error("they have stopped");
+  },
+};
+
+function inject(scenario: Scenario, phase: Phase, failure: (typeof FAILURES)[string]): void {
+  const work = PHASES[phase as ForwardPhase];
+  jest
+    .spyOn(PHASES, phase as ForwardPhase)
+    .mockImplementation((...args) => failure(scenario, () => work(...args)));
+}
+
+const run = ({ interruption, rollout, site }: Scenario) =>
+  runStage(rollout, site.connect, interruption.signal);
+
+/** Also runs the phases after Pulumi's, of which only a migration has any. */
+async function runToEnd(scenario: Scenario): Promise<void> {
+  const { interruption, rollout, site } = scenario;
+  const resume = await run(scenario);
+  if (rollout.stage !== "migration") return;
+  for (const { name } of rollout.arriving) site.declared.add(name);
+  await resume!("success", undefined, interruption.signal);
+}
+
+const messageOf = (running: Promise<unknown>) =>
+  running.then(
+    () => "no error",
+    ({ message }: Error) => message,
+  );
+
+function expectTrueReport(message: string, site: FakeSite): void {
+  const [, report = ""] = /Serving now: (.*)\.$/m.exec(message) ?? [];
+  const claims = [...report.matchAll(/([^;(]+) \((.*?)\)/g)].flatMap(([, names, version]) =>
+    names.split(",").map((name) => `${name.trim()}: ${version}`),
+  );
+  const truth = site.serving.map(
+    (name) => `${name}: ${site.containers.get(name)!.version} version`,
+  );
+  if (site.isOriginalRunning) truth.push("shop-web-1: started by Docker Compose");
+  expect(claims.sort()).toEqual(truth.sort());
+  expect(message.includes("No node serves.")).toBe(truth.length === 0);
+}
+
+const isServing = (site: FakeSite) => site.serving.length > 0 || site.isOriginalRunning;
+
+describe.each(Object.entries(STARTS))("%s", (_name, start) => {
+  const forward = listPhases(start.stage).filter(
+    (phase) => !isRecovery(phase) && !isForPulumi(phase),
+  );
+  const cases = forward.flatMap((phase) =>
+    Object.keys(FAILURES).map((failure) => [phase, failure] as const),
+  );
+
+  /** Once the last container of the previous version is gone, the rollout has nothing left to restore. */
+  const isUnrecoverable = (phase: Phase, failure: string) => {
+    if (phase === "clean up") return /break|killed/.test(failure);
+    return phase === "commit" && start.isAdopted === true && /break/.test(failure);
+  };
+
+  test.each(cases)("%s: %s", async (phase, failure) => {
+    const scenario = setUp(start);
+    inject(scenario, phase, FAILURES[failure]);
+    const message = await messageOf(runToEnd(scenario));
+    expect(message).toContain(`The rollout stopped in the phase "${phase}".`);
+    expectTrueReport(message, scenario.site);
+    expect(isServing(scenario.site)).toBe(!isUnrecoverable(phase, failure));
+    if (!message.includes("No node was replaced.")) return;
+    expect(
+      [...scenario.site.containers].map(([name, { version }]) => [name, version]).sort(),
+    ).toEqual(Object.entries(start.serving));
+    expect(scenario.site.serving.sort()).toEqual(Object.keys(start.serving));
+  });
+
+  const recoveries = listPhases(start.stage).filter(isRecovery);
+  test.each(forward.flatMap((phase) => recoveries.map((recovery) => [phase, recovery])))(
+    "%s fails, and then %s: the message is still true",
+    async (phase, recovery) => {
+      const scenario = setUp(start);
+      inject(scenario, phase, FAILURES["an error at its end"]);
+      inject(scenario, recovery, FAILURES["an error at its start"]);
+      expectTrueReport(await messageOf(runToEnd(scenario)), scenario.site);
+    },
+  );
+
+  test("if Pulumi exits during its own phase, a node serves", async () => {
+    const scenario = setUp(start);
+    const resume = await run(scenario);
+    expect(resume === undefined).toBe(start.stage === "last stage");
+    if (resume) expectTrueReport(await messageOf(resume("interruption")), scenario.site);
+    expect(isServing(scenario.site)).toBe(true);
+  });
+
+  test("every path through the table terminates, and only a path without failures succeeds", () => {
+    const walk = (phase: Phase, path: Phase[], hasFailed: boolean): void => {
+      expect(path).not.toContain(phase);
+      for (const outcome of ["success", "failure", "interruption"] as const) {
+        const hasAnyFailure = hasFailed || outcome !== "success";
+        const next = nextPhase(start.stage, phase, outcome);
+        const expected = hasAnyFailure ? "failed" : "done";
+        if (next === "done" || next === "failed") expect(next).toBe(expected);
+        else walk(next, [...path, phase], hasAnyFailure);
+      }
+    };
+    walk(listPhases(start.stage)[0], [], false);
+  });
+});
+
+describe.each(["start-first", "start-first with one node", "next group", "last stage"])(
+  "%s",
+  (name) => {
+    const phases = listPhases(STARTS[name].stage).filter(
+      (phase) => !isRecovery(phase) && !isForPulumi(phase),
+    );
+    test.each(phases)("a node serves at every moment, also if %s fails", async (phase) => {
+      const scenario = setUp(STARTS[name]);
+      const moments: boolean[] = [];
+      scenario.site.onChange = () => moments.push(isServing(scenario.site));
+      inject(scenario, phase, FAILURES["an error at its end"]);
+      await messageOf(run(scenario));
+      expect(moments).not.toContain(false);
+    });
+  },
+);
+
+test("if the old nodes break during the drain, a failure keeps the spare nodes", async () => {
+  const scenario = setUp(STARTS["start-first"]);
+  inject(scenario, "drain", async ({ site }, work) => {
+    await work();
+    damage(site, (_, name) => name !== "spare2", { isBroken: true });
+    throw new Error("spare1 has stopped");
+  });
+  expect(await messageOf(run(scenario))).toMatch(
+    /"restore" failed too: none of s1, s2 serves.*\n.* spare2 \(new version\)\./,
+  );
+});
+
+test("the clients of withdrawn nodes do not move to a node that has just stopped", async () => {
+  const scenario = setUp(STARTS["start-first"]);
+  inject(scenario, "canary", FAILURES["an error at its end"]);
+  const { withdraw } = PHASES;
+  jest.spyOn(PHASES, "withdraw").mockImplementation((...args) => {
+    damage(scenario.site, (_, name) => name === "s1", { isRunning: false });
+    return withdraw(...args);
+  });
+  await messageOf(run(scenario));
+  expect(scenario.site.successors).toEqual(["s2"]);
+});
+
+test("stop-first drains a node that the balancer admits just after the update was interrupted", async () => {
+  const scenario = setUp(STARTS["stop-first"]);
+  const { interruption, site } = scenario;
+  inject(scenario, "canary", async () => {
+    interruption.abort(new Error("cancelled"));
+    // The node becomes healthy after the recovery has first looked at the balancer.
+    site.onChange = jest.fn().mockImplementationOnce(() => site.declared.add("s1"));
+    throw new Error("cancelled");
+  });
+  let declaredAtRemoval: string[] | undefined;
+  inject(scenario, "unpark", (_, work) => {
+    declaredAtRemoval = [...site.declared];
+    return work();
+  });
+  await messageOf(run(scenario));
+  expect(declaredAtRemoval).toEqual([]);
+});
+
+test("a spare node of an interrupted update serves again if the next version fails", async () => {
+  const scenario = setUp({ ...STARTS["start-first"], serving: { spare3: "new" } });
+  inject(scenario, "drain", FAILURES["the arriving nodes break"]);
+  expect(await messageOf(run(scenario))).toContain(
+    "Serving now: spare3 (version of an interrupted update).",
+  );
+});
+
+test.each([
+  [new CanaryFailure("the canary check failed"), "compareSeconds 0"],
+  [new Error("spare1 does not serve"), "updateOrder stop-first"],
+])("after %s, the message names %s", async (error, command) => {
+  const scenario = setUp(STARTS["start-first"]);
+  inject(scenario, "canary", () => Promise.reject(error));
+  expect(await messageOf(run(scenario))).toMatch(
+    new RegExp(`^${error.message}\n[^]*npx pulumi config set ${command}$`),
+  );
+});
+
+test("a migration restores the original container, although the balancer has not noticed yet that the nodes are dead", async () => {
+  const { interruption, rollout, site } = setUp(STARTS.migration);
+  const resume = await runStage(rollout, site.connect, interruption.signal);
+  site.declared.add("s1");
+  damage(site, () => true, { isRunning: false });
+  await expect(resume!("failure", new Error("s2 does not run"))).rejects.toThrow(
+    "Serving now: shop-web-1 (started by Docker Compose).",
+  );
+});
+
+test.each(["an error at its start", "Ctrl-C"])(
+  "after %s of the check through the proxy, the original container returns, although the nodes serve",
+  async (failure) => {
+    const scenario = setUp(STARTS.migration);
+    inject(scenario, "confirm", FAILURES[failure]);
+    const message = await messageOf(runToEnd(scenario));
+    expect(scenario.site.isOriginalRunning).toBe(true);
+    expect(message.includes("To migrate without this check")).toBe(failure !== "Ctrl-C");
+  },
+);
