@@ -1,7 +1,7 @@
 import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
-const SEEDED = "Use test/support/random.ts, so that a failure can be repeated.";
+const SEEDED = "Use test/support/data/random.ts, so that a failure can be repeated.";
 
 /** Shortcuts that save a line and cost clarity, and a verb that says nothing. */
 const UNCLEAR = [

@@ -8,8 +8,8 @@ const common = {
 const onEngine = (displayName, folder, ...otherFiles) => ({
   displayName,
   testMatch: [`<rootDir>/test/${folder}/[a-z]*.test.ts`, ...otherFiles],
-  testEnvironment: "<rootDir>/test/support/withoutColours.mjs",
-  globalSetup: "<rootDir>/test/support/prepareEngine.ts",
+  testEnvironment: "<rootDir>/test/support/jest/withoutColours.mjs",
+  globalSetup: "<rootDir>/test/support/jest/prepareEngine.ts",
   ...common,
 });
 
@@ -26,8 +26,8 @@ const HEAVY = [
 export default {
   // This timeout only catches tests that hang.
   testTimeout: 900_000,
-  testSequencer: "<rootDir>/test/support/sequencer.mjs",
-  reporters: ["default", "<rootDir>/test/support/counts.mjs"],
+  testSequencer: "<rootDir>/test/support/jest/sequencer.mjs",
+  reporters: ["default", "<rootDir>/test/support/jest/counts.mjs"],
   projects: [
     {
       displayName: "unit",

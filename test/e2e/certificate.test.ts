@@ -4,10 +4,10 @@ import { request } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import { readLogs } from "../../lib/engine/logs";
-import { LabCheckout } from "../support/checkout";
-import { underLoad } from "../support/load";
-import { eventually, inContainer, portOf } from "../support/observe";
-import { Pebble } from "../support/pebble";
+import { LabCheckout } from "../support/lab/checkout";
+import { underLoad } from "../support/traffic/load";
+import { eventually, inContainer, portOf } from "../support/lab/observe";
+import { Pebble } from "../support/engine/pebble";
 
 /** Lifetime of a certificate in seconds. The balancer renews it after two thirds of this time. */
 const LIFETIME = 90;

@@ -27,7 +27,7 @@ import type { StepProperties } from "../../rollout/inputs";
 import { connectOriginals } from "../../rollout/resources/originals";
 import { cliPlugins } from "../../tools/setup/cliPlugins";
 import { completeSetupStep } from "../../tools/setup/step";
-import { requireFromMachine } from "../support/needs";
+import { requireFromMachine } from "../support/jest/needs";
 
 const SITE = "e2e-compose-node";
 const STEP = { balancer: `${SITE}-ha`, __labId: SITE } as StepProperties;

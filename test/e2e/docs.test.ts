@@ -6,9 +6,9 @@ import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePorts, findFreePortRange, findFreeSubnet } from "../../lib/checks/freePorts";
-import { engine, LabCheckout } from "../support/checkout";
-import { commandsIn, parseCommands } from "../support/commandsIn";
-import { solveStep } from "../support/course";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import { commandsIn, parseCommands } from "../support/manual/commandsIn";
+import { solveStep } from "../support/manual/course";
 
 /** Commands that other files test, and commands that start the tests. */
 const SKIPPED = [

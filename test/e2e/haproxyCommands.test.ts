@@ -16,10 +16,10 @@ import { buildImage } from "../../lib/engine/build";
 import { removeContainer } from "../../lib/engine/remove";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import { renderUsers } from "../../lib/haproxy/render";
-import { engine } from "../support/checkout";
-import { LAB } from "../support/labConfig";
-import { eventually, get } from "../support/observe";
-import { renderFor } from "../support/render";
+import { engine } from "../support/lab/checkout";
+import { LAB } from "../support/data/labConfig";
+import { eventually, get } from "../support/lab/observe";
+import { renderFor } from "../support/data/render";
 
 const NAME = "e2e-haproxy-commands";
 const MASTER_PORT = 9000;

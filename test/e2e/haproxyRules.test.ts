@@ -19,9 +19,9 @@ import { guardHostPorts } from "../../lib/checks/localNetwork";
 import { planTopology } from "../../lib/plan/planTopology";
 import { planAddresses } from "../../lib/settings/addressPlan";
 import type { LabConfig } from "../../lib/settings/labConfig";
-import { engine } from "../support/checkout";
-import { LAB } from "../support/labConfig";
-import { eventually, get } from "../support/observe";
+import { engine } from "../support/lab/checkout";
+import { LAB } from "../support/data/labConfig";
+import { eventually, get } from "../support/lab/observe";
 
 const NAME = "e2e-haproxy-rules";
 /** Docker publishes ports through the network whose name comes first. */

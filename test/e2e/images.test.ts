@@ -24,8 +24,8 @@ import type { Context } from "../../lib/provider/resourceType";
 import { composeStarter } from "../../hosting/resources/starter";
 import { defineRollingStep } from "../../rollout/resources/steps";
 import { WaitingStages } from "../../rollout/resources/waitingStages";
-import { LAB } from "../support/labConfig";
-import { Registry } from "../support/registry";
+import { LAB } from "../support/data/labConfig";
+import { Registry } from "../support/engine/registry";
 
 const NAME = "e2e-image-types";
 const context = { log: () => undefined, signal: new AbortController().signal } as never as Context;

@@ -14,11 +14,11 @@ import { ignoreNotFound } from "../../lib/engine/connect";
 import { sharedProxyNameOf } from "../../hosting/sharedProxy";
 import { IPV6_CLIENT } from "../../lib/haproxy/ipv6";
 import { promptForWebService } from "../../tools/init/promptForWebService";
-import { createTestCertificate } from "../support/certificate";
-import { engine, LabCheckout } from "../support/checkout";
-import { addressIn } from "../support/cluster";
-import { configOf, eventually, portOf } from "../support/observe";
-import { requireFromMachine } from "../support/needs";
+import { createTestCertificate } from "../support/data/certificate";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import { addressIn } from "../support/lab/cluster";
+import { configOf, eventually, portOf } from "../support/lab/observe";
+import { requireFromMachine } from "../support/jest/needs";
 
 const PROJECT = "e2e-ipv6-store";
 const PASSWORD = "sesame-for-all";

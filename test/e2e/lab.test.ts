@@ -6,12 +6,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { BASE_IMAGE } from "../../lib/engine/image";
 import { readLogs } from "../../lib/engine/logs";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
-import { readStateFile } from "../support/balancer";
-import { engine, LabCheckout } from "../support/checkout";
-import { expectAgreement, pauseNode } from "../support/cluster";
-import { expectConfig } from "../support/expectConfig";
-import { controlService } from "../support/faults";
-import { underLoad } from "../support/load";
+import { readStateFile } from "../support/lab/balancer";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import { expectAgreement, pauseNode } from "../support/lab/cluster";
+import { expectConfig } from "../support/lab/expectConfig";
+import { controlService } from "../support/lab/faults";
+import { underLoad } from "../support/traffic/load";
 import {
   configOnDisk,
   eventually,
@@ -23,7 +23,7 @@ import {
   EVENTUALLY_TIMEOUT_MS,
   portOf,
   runningServers,
-} from "../support/observe";
+} from "../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {

@@ -1,9 +1,9 @@
 /** A change of the lab: its review, its preview, and its rollout under load. */
-import { LabCheckout } from "../support/checkout";
-import { expectConfig } from "../support/expectConfig";
-import { underLoad } from "../support/load";
-import { get, identity, names, portOf } from "../support/observe";
-import { commitAll, readHeadlines, runGit, runReview } from "../support/review";
+import { LabCheckout } from "../support/lab/checkout";
+import { expectConfig } from "../support/lab/expectConfig";
+import { underLoad } from "../support/traffic/load";
+import { get, identity, names, portOf } from "../support/lab/observe";
+import { commitAll, readHeadlines, runGit, runReview } from "../support/lab/review";
 
 let lab: LabCheckout;
 beforeAll(async () => {

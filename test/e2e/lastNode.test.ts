@@ -1,10 +1,10 @@
 /** A site with one node, as `init` creates it, has no other node to hide a fault. */
 import { setTimeout as delay } from "node:timers/promises";
-import { LabCheckout } from "../support/checkout";
-import { underLoad } from "../support/load";
-import { eventually, get, identity, inContainer, runningServers } from "../support/observe";
-import { RolloutSite } from "../support/rolloutSite";
-import { whileVisiting } from "../support/visitors";
+import { LabCheckout } from "../support/lab/checkout";
+import { underLoad } from "../support/traffic/load";
+import { eventually, get, identity, inContainer, runningServers } from "../support/lab/observe";
+import { RolloutSite } from "../support/lab/rolloutSite";
+import { whileVisiting } from "../support/traffic/visitors";
 
 const expectedStatuses = { GET: 200, POST: 200 };
 const WAITS_FOR_IDLE = "for idle connections from before its last reload";

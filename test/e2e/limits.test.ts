@@ -5,9 +5,9 @@ import { connect as connectPlain, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect, type SecureVersion, type TLSSocket } from "node:tls";
 import { readLogs } from "../../lib/engine/logs";
-import { createTestCertificate } from "../support/certificate";
-import { engine, LabCheckout } from "../support/checkout";
-import { eventually, portOf } from "../support/observe";
+import { createTestCertificate } from "../support/data/certificate";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import { eventually, portOf } from "../support/lab/observe";
 
 const NETWORK = "e2e-limits-visitors";
 /** The longest allowed pause in an upload. Shorter than the default of a minute, to keep the test fast. */

@@ -7,9 +7,9 @@ import type { Browser, Page } from "playwright-core";
 import { browserStep, openBrowser } from "../../workshop/browser";
 import type { LiveSnapshot } from "../../tools/live/recorder";
 import { completeSetupStep } from "../../tools/setup/step";
-import { LabCheckout } from "../support/checkout";
-import { startManualTestNode } from "../support/cluster";
-import { eventually, get, portOf } from "../support/observe";
+import { LabCheckout } from "../support/lab/checkout";
+import { startManualTestNode } from "../support/lab/cluster";
+import { eventually, get, portOf } from "../support/lab/observe";
 
 const PHONE = { width: 360, height: 740 };
 

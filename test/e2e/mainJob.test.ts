@@ -1,8 +1,8 @@
 /** What `npm test` runs on the machine's own engine: deploy, preview, scale under load, destroy. */
 import { execFileSync } from "node:child_process";
-import { LabCheckout } from "../support/checkout";
-import { expectConfig } from "../support/expectConfig";
-import { underLoad } from "../support/load";
+import { LabCheckout } from "../support/lab/checkout";
+import { expectConfig } from "../support/lab/expectConfig";
+import { underLoad } from "../support/traffic/load";
 import {
   runHaproxyCommand,
   CONFIG_PATH,
@@ -13,7 +13,7 @@ import {
   inContainer,
   names,
   portOf,
-} from "../support/observe";
+} from "../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {

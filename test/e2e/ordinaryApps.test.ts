@@ -5,7 +5,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../lib/engine/logs";
 import { writeStackConfig } from "../../tools/stack/stackConfig";
-import { LabCheckout } from "../support/checkout";
+import { LabCheckout } from "../support/lab/checkout";
 import {
   eventually,
   get,
@@ -13,10 +13,10 @@ import {
   inContainer,
   runHaproxyCommand,
   runningServers,
-} from "../support/observe";
-import { RolloutSite } from "../support/rolloutSite";
-import { openPage, sendLong, whileVisiting } from "../support/visitors";
-import { pauseNode } from "../support/cluster";
+} from "../support/lab/observe";
+import { RolloutSite } from "../support/lab/rolloutSite";
+import { openPage, sendLong, whileVisiting } from "../support/traffic/visitors";
+import { pauseNode } from "../support/lab/cluster";
 
 /** Longer than the balancer holds a request. */
 const PATIENT = { timeoutMs: 45_000 };

@@ -10,11 +10,11 @@ import { findFreePortRange } from "../../lib/checks/freePorts";
 import { findStateWriter } from "../../lib/state/dockerProvider";
 import type { RecordedResource } from "../../lib/state/stackState";
 import { findOfficialProvider } from "../../tools/setup/officialProvider";
-import { createTestCertificate } from "../support/certificate";
-import { commandsIn } from "../support/commandsIn";
-import { engine } from "../support/checkout";
-import { pathWithCli } from "../support/userEnvironment";
-import { UserProject } from "../support/userProject";
+import { createTestCertificate } from "../support/data/certificate";
+import { commandsIn } from "../support/manual/commandsIn";
+import { engine } from "../support/lab/checkout";
+import { pathWithCli } from "../support/projects/userEnvironment";
+import { UserProject } from "../support/projects/userProject";
 
 const checkout = resolve(__dirname, "../..");
 const [first, init, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>

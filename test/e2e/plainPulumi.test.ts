@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { findStateWriter } from "../../lib/state/dockerProvider";
 import type { RecordedResource } from "../../lib/state/stackState";
 import { findOfficialProvider } from "../../tools/setup/officialProvider";
-import { LabCheckout } from "../support/checkout";
-import { commandsIn } from "../support/commandsIn";
-import { listRespondingNodes, names } from "../support/observe";
-import { attempt, run } from "../support/plainPulumi";
+import { LabCheckout } from "../support/lab/checkout";
+import { commandsIn } from "../support/manual/commandsIn";
+import { listRespondingNodes, names } from "../support/lab/observe";
+import { attempt, run } from "../support/lab/plainPulumi";
 
 let lab: LabCheckout;
 let firstOutput: string;

@@ -6,16 +6,16 @@ import { runInContainer } from "../../lib/engine/exec";
 import { readLogs } from "../../lib/engine/logs";
 import { archiveOf } from "../../lib/engine/archive";
 import { callConfigurator } from "../../lib/haproxy/client";
-import { awaitReconciliation, balancerName } from "../support/balancer";
-import { LabCheckout } from "../support/checkout";
-import { addressIn, expectAgreement } from "../support/cluster";
+import { awaitReconciliation, balancerName } from "../support/lab/balancer";
+import { LabCheckout } from "../support/lab/checkout";
+import { addressIn, expectAgreement } from "../support/lab/cluster";
 import {
   configOnDisk,
   eventually,
   inContainer,
   listRespondingNodes,
   renderPreviewedConfig,
-} from "../support/observe";
+} from "../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {

@@ -1,10 +1,10 @@
 /** A new version of the lab replaces the nodes group by group. */
 import { setTimeout as delay } from "node:timers/promises";
-import { engine, LabCheckout } from "../support/checkout";
-import { expectAgreement } from "../support/cluster";
-import { underLoad } from "../support/load";
-import { identity, names, portOf } from "../support/observe";
-import { readGreetings, setGreeting } from "../support/greeting";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import { expectAgreement } from "../support/lab/cluster";
+import { underLoad } from "../support/traffic/load";
+import { identity, names, portOf } from "../support/lab/observe";
+import { readGreetings, setGreeting } from "../support/lab/greeting";
 
 const RUN = "images/webapp/rootfs/etc/s6/app/run";
 

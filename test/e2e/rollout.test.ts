@@ -2,17 +2,17 @@
 import { connect } from "node:http2";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { engine, LabCheckout } from "../support/checkout";
-import { listLostOutside, underLoad } from "../support/load";
-import { runningServers, eventually, get } from "../support/observe";
-import { RolloutSite, SWITCH, type Fault } from "../support/rolloutSite";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import { listLostOutside, underLoad } from "../support/traffic/load";
+import { runningServers, eventually, get } from "../support/lab/observe";
+import { RolloutSite, SWITCH, type Fault } from "../support/lab/rolloutSite";
 import {
   keepStream,
   openPage,
   sendLong,
   whileVisiting,
   type LongRequest,
-} from "../support/visitors";
+} from "../support/traffic/visitors";
 
 let site: RolloutSite;
 beforeAll(async () => {

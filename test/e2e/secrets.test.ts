@@ -5,15 +5,15 @@
 import { join } from "node:path";
 import { KEY_FILE } from "../../lib/plan/containerSettings";
 import { SETTINGS } from "../../lib/settings/settings";
-import { LabCheckout } from "../support/checkout";
-import { identity, inContainer } from "../support/observe";
+import { LabCheckout } from "../support/lab/checkout";
+import { identity, inContainer } from "../support/lab/observe";
 import {
   configureMarkers,
   findMarkers,
   listFilesWithMarkers,
   markerOf,
   SECRET_KEYS,
-} from "../support/secrets";
+} from "../support/data/secrets";
 
 const KEYS = SECRET_KEYS.filter((key) => SETTINGS[key].owner !== "swarm");
 const NAMES = [...KEYS, "appEnv", "rotated"];

@@ -1,5 +1,5 @@
 /** test/e2e/slow/sequences.test.ts explains what each step of a sequence checks. */
-import { runSequence } from "../support/shopSequences";
+import { runSequence } from "../support/shop/sequences";
 
 test("one node with a volume stops first, returns after a broken version and Ctrl-C, and keeps its data", () =>
   runSequence("e2e-seq", {

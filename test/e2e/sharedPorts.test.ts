@@ -11,10 +11,10 @@ import { runInContainer } from "../../lib/engine/exec";
 import { readLogs } from "../../lib/engine/logs";
 import { removeContainer } from "../../lib/engine/remove";
 import { sharedProxyNameOf, sharedProxyNetworkOf } from "../../hosting/sharedProxy";
-import { engine, type LabCheckout } from "../support/checkout";
-import { addressIn } from "../support/cluster";
-import { listLostApartFromOutage, underLoads, type LoadResult } from "../support/load";
-import { readStateFile } from "../support/balancer";
+import { engine, type LabCheckout } from "../support/lab/checkout";
+import { addressIn } from "../support/lab/cluster";
+import { listLostApartFromOutage, underLoads, type LoadResult } from "../support/traffic/load";
+import { readStateFile } from "../support/lab/balancer";
 import {
   identity,
   configOf,
@@ -22,10 +22,10 @@ import {
   eventually,
   inContainer,
   portOf,
-} from "../support/observe";
-import { watchBalancer } from "../support/release";
-import { createSitesOnSamePorts } from "../support/sharingSites";
-import { requireFromMachine } from "../support/needs";
+} from "../support/lab/observe";
+import { watchBalancer } from "../support/releases/release";
+import { createSitesOnSamePorts } from "../support/lab/sharingSites";
+import { requireFromMachine } from "../support/jest/needs";
 
 const PROJECT = "e2e-sharing-notes";
 /** Responds with its name, and with the request's X-Forwarded-For and Authorization headers. */

@@ -1,8 +1,8 @@
 /** Follows "Share the state" of docs/pulumi.md with a running site, and deploys from a colleague's clone. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { commandsIn } from "../support/commandsIn";
-import { FullStack } from "../support/fullStack";
+import { commandsIn } from "../support/manual/commandsIn";
+import { FullStack } from "../support/projects/fullStack";
 
 const site = new FullStack("e2e-team");
 const move = commandsIn("docs/pulumi.md", "Share the state");

@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { readLogs } from "../../lib/engine/logs";
-import { engine } from "../support/checkout";
-import { eventually, get } from "../support/observe";
+import { engine } from "../support/lab/checkout";
+import { eventually, get } from "../support/lab/observe";
 
 const IMAGE = "e2e-signal-handlers";
 const DOCKERFILE = `FROM debian:trixie-slim

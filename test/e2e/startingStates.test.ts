@@ -2,10 +2,10 @@
  * One update from each kind of starting state, on a real engine and under load. test/unit/rollout/model.test.ts combines
  * all states with all changes. Each test begins and ends with two healthy nodes.
  */
-import { LabCheckout } from "../support/checkout";
-import { eventually, get, identity, names, runningServers } from "../support/observe";
-import { RolloutSite, type Disturbance } from "../support/rolloutSite";
-import { openPage, sendLong, whileVisiting } from "../support/visitors";
+import { LabCheckout } from "../support/lab/checkout";
+import { eventually, get, identity, names, runningServers } from "../support/lab/observe";
+import { RolloutSite, type Disturbance } from "../support/lab/rolloutSite";
+import { openPage, sendLong, whileVisiting } from "../support/traffic/visitors";
 
 let site: RolloutSite;
 let lab: LabCheckout;

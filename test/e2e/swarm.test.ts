@@ -1,9 +1,9 @@
 /** The lab on a Swarm of three machines. test/e2e/slow/swarmFaults.test.ts has its faults. */
 import { runInContainer } from "../../lib/engine/exec";
 import { connectMachine } from "../../workshop/machines/project";
-import { reserveMachines, findTask } from "../support/machines";
-import { eventually, names } from "../support/observe";
-import { SwarmLab } from "../support/swarmLab";
+import { reserveMachines, findTask } from "../support/engine/machines";
+import { eventually, names } from "../support/lab/observe";
+import { SwarmLab } from "../support/lab/swarmLab";
 
 let swarm: SwarmLab;
 reserveMachines();

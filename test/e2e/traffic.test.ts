@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { buildSync } from "esbuild";
 import { archiveOf } from "../../lib/engine/archive";
-import { LabCheckout } from "../support/checkout";
-import { call, EXCHANGES } from "../support/exchanges";
-import { controlService } from "../support/faults";
+import { LabCheckout } from "../support/lab/checkout";
+import { call, EXCHANGES } from "../support/traffic/exchanges";
+import { controlService } from "../support/lab/faults";
 import {
   runHaproxyCommand,
   eventually,
@@ -16,7 +16,7 @@ import {
   names,
   portOf,
   runningServers,
-} from "../support/observe";
+} from "../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -27,7 +27,7 @@ beforeAll(async () => {
 afterAll(() => lab?.remove());
 
 const { outputFiles } = buildSync({
-  entryPoints: ["test/support/plainApp.ts"],
+  entryPoints: ["test/support/traffic/plainApp.ts"],
   bundle: true,
   platform: "node",
   write: false,

@@ -1,15 +1,15 @@
 /** Upgrades from the latest and the oldest release, each with its own packages. */
-import { createTestCertificate } from "../support/certificate";
-import { engine, LabCheckout } from "../support/checkout";
-import { compareInterface, listPaths } from "../support/interface";
-import { identity, get, listRespondingNodes, portOf } from "../support/observe";
+import { createTestCertificate } from "../support/data/certificate";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import { compareInterface, listPaths } from "../support/releases/interface";
+import { identity, get, listRespondingNodes, portOf } from "../support/lab/observe";
 import {
   findOldestRelease,
   asReleased,
   expectNoLossUnlessBalancerReplaced,
   RELEASES,
-} from "../support/release";
-import { Shop } from "../support/shop";
+} from "../support/releases/release";
+import { Shop } from "../support/shop/shop";
 
 let lab: LabCheckout;
 beforeAll(async () => {

@@ -6,7 +6,7 @@ import { inspectHost } from "../../lib/checks/inspectHost";
 import { checkPorts } from "../../lib/checks/checkPorts";
 import { planTopology } from "../../lib/plan/planTopology";
 import { parseStackState } from "../../lib/state/stackState";
-import { LAB } from "../support/labConfig";
+import { LAB } from "../support/data/labConfig";
 
 jest.mock("node:os", () => ({
   ...jest.requireActual<object>("node:os"),

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { omit } from "../../hosting/compose/model";
 import { runInContainer } from "../../lib/engine/exec";
-import { createTestCertificate } from "../support/certificate";
-import { engine, LabCheckout } from "../support/checkout";
-import { eventually, identity, portOf, visit } from "../support/observe";
-import { buildProxies } from "../support/proxyImages";
+import { createTestCertificate } from "../support/data/certificate";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import { eventually, identity, portOf, visit } from "../support/lab/observe";
+import { buildProxies } from "../support/engine/proxyImages";
 
 const PROJECT = "e2e-visitors-shop";
 /** Must not begin with the stack's name, because creating a lab removes the images with that prefix. */

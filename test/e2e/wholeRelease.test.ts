@@ -1,5 +1,5 @@
 /** Releases a project with a worker, a migration and a database. Each test continues with the site of the one before. */
-import { ReleasingTeam, UP } from "../support/releasingTeam";
+import { ReleasingTeam, UP } from "../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-whole");
 const NO_LOSS = { requests: 0, jobs: 0 };

@@ -5,11 +5,11 @@
  */
 import { dirname, relative } from "node:path";
 import { runCommand } from "../../tools/cli/command";
-import { engine, LabCheckout } from "../support/checkout";
-import prepareEngineTests from "../support/prepareEngine";
-import { asReleased } from "../support/release";
-import { Shop } from "../support/shop";
-import { writeStoredState } from "../support/storedStates";
+import { engine, LabCheckout } from "../support/lab/checkout";
+import prepareEngineTests from "../support/jest/prepareEngine";
+import { asReleased } from "../support/releases/release";
+import { Shop } from "../support/shop/shop";
+import { writeStoredState } from "../support/releases/storedStates";
 
 const WITHOUT_COMPOSE_FILES = ["0d1d77e"];
 const WITHOUT_ROUTES = ["0d1d77e", "4f30ce2", "605d0f1"];

@@ -9,12 +9,12 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { structuredPatch } from "diff";
 import { Document, visit } from "yaml";
-import { runProgram, type Found, type Registered } from "../support/program";
+import { runProgram, type Found, type Registered } from "../support/mocks/program";
 import { planContainer } from "../../lib/plan/topology";
 import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
 import { Lab, LoadBalancedSite } from "../../sdk/sites";
-import { createTestCertificate } from "../support/certificate";
-import { LAB, SWARM_LAB } from "../support/labConfig";
+import { createTestCertificate } from "../support/data/certificate";
+import { LAB, SWARM_LAB } from "../support/data/labConfig";
 
 const CHECKOUT = process.cwd();
 const FOLDER = mkdtempSync(join(tmpdir(), "registered-"));

@@ -7,8 +7,8 @@ import { parseStackState } from "../../lib/state/stackState";
 import { upgradeInputs } from "../../lib/state/upgradeState";
 import { defineLabProvider } from "../../plugins/lab/main";
 import { listEarlierVersions } from "../../rollout/resources/release";
-import { RELEASES } from "../support/release";
-import { readStoredState, STORED_STATES } from "../support/storedStates";
+import { RELEASES } from "../support/releases/release";
+import { readStoredState, STORED_STATES } from "../support/releases/storedStates";
 
 const SHOPS = STORED_STATES.filter((name) => name.endsWith("-shop"));
 

@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { runProgram, type Found } from "../support/program";
+import { runProgram, type Found } from "../support/mocks/program";
 import declareSite from "../../index";
 import { NO_NODES } from "../../lib/checks/host";
 import { planContainer } from "../../lib/plan/topology";
@@ -14,7 +14,7 @@ import type { Key, LabConfig } from "../../lib/settings/labConfig";
 import { SETTINGS } from "../../lib/settings/settings";
 import { NOT_FOR_COMPONENTS } from "../../sdk/siteArgs";
 import { Lab, LoadBalancedSite, type SiteSettings } from "../../sdk/sites";
-import { LAB, SWARM_LAB } from "../support/labConfig";
+import { LAB, SWARM_LAB } from "../support/data/labConfig";
 import {
   COMPOSE_ENV,
   COMPOSE_FILE,
@@ -23,7 +23,7 @@ import {
   markerOf,
   markSetting,
   SECRET_KEYS,
-} from "../support/secrets";
+} from "../support/data/secrets";
 
 const FOLDER = mkdtempSync(join(tmpdir(), "secrets-"));
 afterAll(() => rmSync(FOLDER, { recursive: true }));

@@ -4,9 +4,14 @@ import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { ip2long } from "netmask";
 import { quantile } from "../../../tools/live/load";
-import { LabCheckout } from "../../support/checkout";
-import { findOutageWindow, longestGap, underLoads, type LoadResult } from "../../support/load";
-import { eventually, get, portOf } from "../../support/observe";
+import { LabCheckout } from "../../support/lab/checkout";
+import {
+  findOutageWindow,
+  longestGap,
+  underLoads,
+  type LoadResult,
+} from "../../support/traffic/load";
+import { eventually, get, portOf } from "../../support/lab/observe";
 
 const PROJECT = "e2e-gap-shop";
 const ROUNDS = 3;

@@ -4,10 +4,10 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { watchConfigurator } from "../../../lib/haproxy/client";
 import type { WatchReply } from "../../../lib/haproxy/protocol/watch";
-import { autoscaleTo } from "../../support/autoscaler";
-import { LabCheckout } from "../../support/checkout";
-import { underLoad } from "../../support/load";
-import { eventually, names, portOf, runningServers } from "../../support/observe";
+import { autoscaleTo } from "../../support/lab/autoscaler";
+import { LabCheckout } from "../../support/lab/checkout";
+import { underLoad } from "../../support/traffic/load";
+import { eventually, names, portOf, runningServers } from "../../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {

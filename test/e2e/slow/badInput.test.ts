@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { STACK_LABEL } from "../../../lib/engine/labels";
-import { LabCheckout, engine } from "../../support/checkout";
+import { LabCheckout, engine } from "../../support/lab/checkout";
 import {
   configOnDisk,
   listRespondingNodes,
   identity,
   renderPreviewedConfig,
-} from "../../support/observe";
+} from "../../support/lab/observe";
 
 const MEMBERS = ["ha", "s1", "s2"];
 

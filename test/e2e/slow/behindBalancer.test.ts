@@ -10,9 +10,9 @@ import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { spawnAsync } from "../../../lib/engine/spawnAsync";
 import { planAddresses } from "../../../lib/settings/addressPlan";
-import { createTestCertificate } from "../../support/certificate";
-import { LabCheckout } from "../../support/checkout";
-import { portOf } from "../../support/observe";
+import { createTestCertificate } from "../../support/data/certificate";
+import { LabCheckout } from "../../support/lab/checkout";
+import { portOf } from "../../support/lab/observe";
 
 const PROJECT = "e2e-forwarded-shop";
 /** The name begins with that of the stack, so the image is removed with the lab. */

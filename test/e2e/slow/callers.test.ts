@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readLogs } from "../../../lib/engine/logs";
-import { engine, LabCheckout } from "../../support/checkout";
-import { underLoad } from "../../support/load";
-import { eventually, get, identity, portOf } from "../../support/observe";
+import { engine, LabCheckout } from "../../support/lab/checkout";
+import { underLoad } from "../../support/traffic/load";
+import { eventually, get, identity, portOf } from "../../support/lab/observe";
 
 const PROJECT = "e2e-callers-shop";
 /** Responds on port 8000 with its version, and on port 9000 with `metrics`. Starts slowly and ignores SIGTERM. */

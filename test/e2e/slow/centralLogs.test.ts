@@ -1,9 +1,9 @@
 /** Central logs: a fault of the log collector loses no log line and no request. */
 import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../../lib/engine/logs";
-import { LabCheckout } from "../../support/checkout";
-import { underLoad } from "../../support/load";
-import { eventually, inContainer, names } from "../../support/observe";
+import { LabCheckout } from "../../support/lab/checkout";
+import { underLoad } from "../../support/traffic/load";
+import { eventually, inContainer, names } from "../../support/lab/observe";
 
 /** How long the collector is unavailable, ms. */
 const OUTAGE_MS = 8000;

@@ -1,15 +1,15 @@
 /** `npm run chaos`: no fault may send a POST to two nodes, or lose a request other than the POSTs on a killed node. */
 import { STACK_LABEL } from "../../../lib/engine/labels";
-import { LabCheckout } from "../../support/checkout";
-import { FAULTS, settle, slowDown, type Fault } from "../../support/faults";
+import { LabCheckout } from "../../support/lab/checkout";
+import { FAULTS, settle, slowDown, type Fault } from "../../support/lab/faults";
 import {
   listLostApartFromOutage,
   formatLoadResult,
   longestGap,
   underLoad,
-} from "../../support/load";
-import { names } from "../../support/observe";
-import { PostWitness } from "../../support/postWitness";
+} from "../../support/traffic/load";
+import { names } from "../../support/lab/observe";
+import { PostWitness } from "../../support/traffic/postWitness";
 
 const LOAD = { rate: 50, postRate: 10, atLeast: 200 };
 /** With this response time, each node has open requests when the fault happens. */

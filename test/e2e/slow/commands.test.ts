@@ -10,18 +10,23 @@ import { join } from "node:path";
 import { runInContainer } from "../../../lib/engine/exec";
 import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
 import { ALL_KINDS, findAlternative, type Kind, type Target } from "../../../tools/cli/scope";
-import { createBystanders, readInventory, type Inventory } from "../../support/bystanders";
-import { engine, LabCheckout } from "../../support/checkout";
+import { createBystanders, readInventory, type Inventory } from "../../support/engine/bystanders";
+import { engine, LabCheckout } from "../../support/lab/checkout";
 import {
   UNRELATED_RESOURCES,
   CREATE_PROJECT,
   git,
   NAME,
   type Project,
-} from "../../support/commandProjects";
-import { argumentsOf, COMMAND_TABLE, listCells, type Call } from "../../support/commandTable";
-import { get, portOf } from "../../support/observe";
-import { reserveMachines } from "../../support/machines";
+} from "../../support/projects/commandProjects";
+import {
+  argumentsOf,
+  COMMAND_TABLE,
+  listCells,
+  type Call,
+} from "../../support/projects/commandTable";
+import { get, portOf } from "../../support/lab/observe";
+import { reserveMachines } from "../../support/engine/machines";
 
 /** An installed package does not have the commands in workshop/. */
 const isAvailable = (name: string, kind: Kind) =>

@@ -9,8 +9,8 @@ import { findFreeSubnet } from "../../../lib/checks/freePorts";
 import { removeContainer } from "../../../lib/engine/remove";
 import { spawnAsync } from "../../../lib/engine/spawnAsync";
 import { addressAt } from "../../../lib/settings/subnet";
-import { engine, LabCheckout, removeObjects } from "../../support/checkout";
-import { get, inContainer, portOf } from "../../support/observe";
+import { engine, LabCheckout, removeObjects } from "../../support/lab/checkout";
+import { get, inContainer, portOf } from "../../support/lab/observe";
 
 const PROJECT = "e2e-compose-notes";
 const NEXT_PROJECT = "e2e-compose-next";

@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { findFreePorts } from "../../../lib/checks/freePorts";
-import { engine } from "../../support/checkout";
-import { commandsIn } from "../../support/commandsIn";
-import { eventually } from "../../support/observe";
-import { Pebble } from "../../support/pebble";
+import { engine } from "../../support/lab/checkout";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { eventually } from "../../support/lab/observe";
+import { Pebble } from "../../support/engine/pebble";
 
 /** The name of the project's folder, from which Docker Compose and `init` derive their names. */
 const NAME = "e2e-site-shop";

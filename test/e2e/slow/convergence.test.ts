@@ -1,7 +1,7 @@
 import { STACK_LABEL } from "../../../lib/engine/labels";
 import { StartupWatcher } from "../../../rollout/resources/health/watch";
-import { engine, LabCheckout } from "../../support/checkout";
-import { controlService } from "../../support/faults";
+import { engine, LabCheckout } from "../../support/lab/checkout";
+import { controlService } from "../../support/lab/faults";
 import {
   runHaproxyCommand,
   CONFIG_PATH,
@@ -13,7 +13,7 @@ import {
   names,
   renderPreviewedConfig,
   runningServers,
-} from "../../support/observe";
+} from "../../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {

@@ -9,10 +9,10 @@ import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { openBrowser } from "../../../workshop/browser";
 import type { Measurement } from "../../../workshop/cluster/measurement";
 import { STEPS } from "../../../workshop/cluster/steps";
-import { LabCheckout, type Outcome } from "../../support/checkout";
-import { commandsIn } from "../../support/commandsIn";
-import { solveStep } from "../../support/course";
-import { eventually, get } from "../../support/observe";
+import { LabCheckout, type Outcome } from "../../support/lab/checkout";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { solveStep } from "../../support/manual/course";
+import { eventually, get } from "../../support/lab/observe";
 
 const NAME = "e2e-course";
 const FOLDER = "workshop/start";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { connectDocker, isNotFound } from "../../../lib/engine/connect";
 import { runInContainer } from "../../../lib/engine/exec";
-import { listChanges, SmallProgram } from "../../support/smallProgram";
+import { listChanges, SmallProgram } from "../../support/projects/smallProgram";
 
 const PROGRAM = `
 import * as pulumi from "@pulumi/pulumi";

@@ -1,6 +1,6 @@
 /** Like dockerPlugin.test.ts, for Swarm resources and services. The Swarm is one nested engine with a registry. */
-import { REGISTRY, NestedEngine } from "../../support/nestedEngine";
-import { listChanges, SmallProgram } from "../../support/smallProgram";
+import { REGISTRY, NestedEngine } from "../../support/engine/nestedEngine";
+import { listChanges, SmallProgram } from "../../support/projects/smallProgram";
 
 const PROGRAM = `
 import * as pulumi from "@pulumi/pulumi";

@@ -1,7 +1,7 @@
 /** Restarts of the Docker engine that a lab runs on. */
-import { LabCheckout } from "../../support/checkout";
-import { expectAgreement } from "../../support/cluster";
-import { NestedEngine, type EngineRestartMode } from "../../support/nestedEngine";
+import { LabCheckout } from "../../support/lab/checkout";
+import { expectAgreement } from "../../support/lab/cluster";
+import { NestedEngine, type EngineRestartMode } from "../../support/engine/nestedEngine";
 import {
   configOnDisk,
   listRespondingNodes,
@@ -12,7 +12,7 @@ import {
   portOf,
   renderPreviewedConfig,
   runningServers,
-} from "../../support/observe";
+} from "../../support/lab/observe";
 
 const NODES = names(2);
 const MEMBERS = ["ha", ...NODES];

@@ -6,9 +6,9 @@ import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { findExercise } from "../../../workshop/exercises/catalog";
-import { engine, LabCheckout, type Outcome } from "../../support/checkout";
-import { underLoad } from "../../support/load";
-import { expectNoLossUnlessBalancerReplaced } from "../../support/release";
+import { engine, LabCheckout, type Outcome } from "../../support/lab/checkout";
+import { underLoad } from "../../support/traffic/load";
+import { expectNoLossUnlessBalancerReplaced } from "../../support/releases/release";
 
 const NAME = "e2e-exercises";
 

@@ -8,9 +8,9 @@ import { readCompose } from "../../../hosting/compose/read";
 import { spawnAsync } from "../../../lib/engine/spawnAsync";
 import { promptForWebService } from "../../../tools/init/promptForWebService";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
-import { engine, LabCheckout } from "../../support/checkout";
-import { eventually, portOf } from "../../support/observe";
-import { buildProxies, hasTraefik } from "../../support/proxyImages";
+import { engine, LabCheckout } from "../../support/lab/checkout";
+import { eventually, portOf } from "../../support/lab/observe";
+import { buildProxies, hasTraefik } from "../../support/engine/proxyImages";
 
 const PROJECT = "e2e-existing-shop";
 /** Must not begin with the stack's name, because creating a lab removes the images with that prefix. */

@@ -8,10 +8,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
 import { isOlder, readVersion } from "../../../hosting/compose/version";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
-import { copyInstalledPackage } from "../../support/installedPackage";
-import { eventually } from "../../support/observe";
-import { userEnvironment } from "../../support/userEnvironment";
-import { buildProxies, hasTraefik } from "../../support/proxyImages";
+import { copyInstalledPackage } from "../../support/projects/installedPackage";
+import { eventually } from "../../support/lab/observe";
+import { userEnvironment } from "../../support/projects/userEnvironment";
+import { buildProxies, hasTraefik } from "../../support/engine/proxyImages";
 
 const REPOSITORY = "e2e-https.test";
 /** scaling-lab recognizes a proxy by the name of its image. */

@@ -1,7 +1,7 @@
 import { poll } from "../../../lib/engine/poll";
 import { STACK_LABEL } from "../../../lib/engine/labels";
-import { LabCheckout, engine } from "../../support/checkout";
-import { identity, listRespondingNodes, names } from "../../support/observe";
+import { LabCheckout, engine } from "../../support/lab/checkout";
+import { identity, listRespondingNodes, names } from "../../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {

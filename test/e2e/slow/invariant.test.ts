@@ -3,15 +3,15 @@
  * sequences are random, but the same in every run. The variable SEED selects others. {@link REGRESSIONS} has
  * sequences that have found a bug.
  */
-import { LabCheckout } from "../../support/checkout";
+import { LabCheckout } from "../../support/lab/checkout";
 import {
   startManualTestNode,
   expectAgreement,
   listRunningNodes,
   pauseNode,
-} from "../../support/cluster";
-import { configOnDisk, names, renderPreviewedConfig } from "../../support/observe";
-import { fc } from "../../support/random";
+} from "../../support/lab/cluster";
+import { configOnDisk, names, renderPreviewedConfig } from "../../support/lab/observe";
+import { fc } from "../../support/data/random";
 
 const SEQUENCES = 4;
 const STEPS = { minLength: 8, maxLength: 10 };

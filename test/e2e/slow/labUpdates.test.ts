@@ -1,11 +1,11 @@
 /** New versions of the lab, whose nodes have a gossip agent. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { LabCheckout } from "../../support/checkout";
-import { expectAgreement } from "../../support/cluster";
-import { underLoad, underLoads } from "../../support/load";
-import { identity, names, portOf } from "../../support/observe";
-import { APP_FILE, readGreetings, setGreeting } from "../../support/greeting";
+import { LabCheckout } from "../../support/lab/checkout";
+import { expectAgreement } from "../../support/lab/cluster";
+import { underLoad, underLoads } from "../../support/traffic/load";
+import { identity, names, portOf } from "../../support/lab/observe";
+import { APP_FILE, readGreetings, setGreeting } from "../../support/lab/greeting";
 
 let lab: LabCheckout;
 beforeAll(async () => {

@@ -2,9 +2,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
-import { engine, removeObjects } from "../../support/checkout";
-import { copyInstalledPackage } from "../../support/installedPackage";
-import { UserProject } from "../../support/userProject";
+import { engine, removeObjects } from "../../support/lab/checkout";
+import { copyInstalledPackage } from "../../support/projects/installedPackage";
+import { UserProject } from "../../support/projects/userProject";
 
 const user = new UserProject();
 beforeAll(async () => {

@@ -11,15 +11,15 @@ import {
   REGISTRY_USER,
   type SwarmMachine,
 } from "../../../workshop/machines/project";
-import { engine } from "../../support/checkout";
+import { engine } from "../../support/lab/checkout";
 import {
   removeMachines,
   reserveMachines,
   expectNoMachines,
   portOf,
   runMachines,
-} from "../../support/machines";
-import { eventually, get } from "../../support/observe";
+} from "../../support/engine/machines";
+import { eventually, get } from "../../support/lab/observe";
 
 const BYSTANDER = "machine-of-a-user";
 const NAMES = ["machine1", "machine2", "machine3"];

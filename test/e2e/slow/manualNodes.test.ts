@@ -1,14 +1,14 @@
 import { readLogs } from "../../../lib/engine/logs";
 import { MANUAL_NODE_LABEL, LAB_LABEL, ROLE_LABEL } from "../../../lib/engine/labels";
-import { LabCheckout, engine, listImagesNamed } from "../../support/checkout";
-import { startManualTestNode, expectAgreement } from "../../support/cluster";
+import { LabCheckout, engine, listImagesNamed } from "../../support/lab/checkout";
+import { startManualTestNode, expectAgreement } from "../../support/lab/cluster";
 import {
   eventually,
   identity,
   inContainer,
   listRespondingNodes,
   runningServers,
-} from "../../support/observe";
+} from "../../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { buildFirewallImage, runIptables, signalProcess } from "../../support/asRoot";
-import { configuratorLog } from "../../support/balancer";
-import { LabCheckout } from "../../support/checkout";
-import { pauseNode, startManualTestNode, expectAgreement } from "../../support/cluster";
-import { controlService } from "../../support/faults";
-import { underLoad } from "../../support/load";
+import { buildFirewallImage, runIptables, signalProcess } from "../../support/engine/asRoot";
+import { configuratorLog } from "../../support/lab/balancer";
+import { LabCheckout } from "../../support/lab/checkout";
+import { pauseNode, startManualTestNode, expectAgreement } from "../../support/lab/cluster";
+import { controlService } from "../../support/lab/faults";
+import { underLoad } from "../../support/traffic/load";
 import {
   runningServers,
   identity,
@@ -16,7 +16,7 @@ import {
   get,
   names,
   portOf,
-} from "../../support/observe";
+} from "../../support/lab/observe";
 
 let lab: LabCheckout;
 beforeAll(async () => {

@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { engine, LabCheckout } from "../../support/checkout";
-import { get, portOf } from "../../support/observe";
-import { Registry } from "../../support/registry";
+import { engine, LabCheckout } from "../../support/lab/checkout";
+import { get, portOf } from "../../support/lab/observe";
+import { Registry } from "../../support/engine/registry";
 
 const PROJECT = "e2e-images-shop";
 const SERVER = `use IO::Socket::INET; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);

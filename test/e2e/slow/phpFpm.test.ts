@@ -1,7 +1,7 @@
 /** Follows "PHP-FPM and uWSGI" of docs/your-app.md with nginx and PHP-FPM. */
 import { readFileSync } from "node:fs";
-import { underLoads } from "../../support/load";
-import { ManualReader } from "../../support/manualReader";
+import { underLoads } from "../../support/traffic/load";
+import { ManualReader } from "../../support/manual/manualReader";
 
 const user = new ManualReader("e2e-php");
 beforeAll(async () => {

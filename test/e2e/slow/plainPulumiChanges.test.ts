@@ -1,11 +1,11 @@
 /** Changes and mistakes in the lab's program, with plain `pulumi`. No test may depend on the launcher. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { engine, LabCheckout } from "../../support/checkout";
-import { expectAgreement } from "../../support/cluster";
-import { underLoad } from "../../support/load";
-import { identity, listRespondingNodes, names } from "../../support/observe";
-import { attempt, run } from "../../support/plainPulumi";
+import { engine, LabCheckout } from "../../support/lab/checkout";
+import { expectAgreement } from "../../support/lab/cluster";
+import { underLoad } from "../../support/traffic/load";
+import { identity, listRespondingNodes, names } from "../../support/lab/observe";
+import { attempt, run } from "../../support/lab/plainPulumi";
 
 let lab: LabCheckout;
 

@@ -1,8 +1,8 @@
 /** The package with pnpm, which hoists no packages into the project, and with the newest SDK. */
 import { findFreePortRange } from "../../../lib/checks/freePorts";
-import { engine, removeObjects } from "../../support/checkout";
-import { commitAll, readHeadlines, runGit } from "../../support/review";
-import { UserProject } from "../../support/userProject";
+import { engine, removeObjects } from "../../support/lab/checkout";
+import { commitAll, readHeadlines, runGit } from "../../support/lab/review";
+import { UserProject } from "../../support/projects/userProject";
 
 const PNPM_PACKAGE = "pnpm@10.20.0";
 const PNPM = `npx --yes ${PNPM_PACKAGE}`;

@@ -7,9 +7,9 @@
  *
  * A sequence that has found a bug belongs in sequences.test.ts.
  */
-import { SEED } from "../../support/random";
-import { runSequence, sampleSequence } from "../../support/shopSequences";
-import type { Sequence } from "../../support/shopSite";
+import { SEED } from "../../support/data/random";
+import { runSequence, sampleSequence } from "../../support/shop/sequences";
+import type { Sequence } from "../../support/shop/site";
 
 const { ROUNDS = "4", SEEDS = "1", SEQUENCE } = process.env;
 /** Generous, so that only a sequence that hangs times out. */

@@ -5,8 +5,8 @@
 import { loadavg } from "node:os";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { eventually } from "../../support/observe";
-import { RealSite, type RealApp } from "../../support/realSite";
+import { eventually } from "../../support/lab/observe";
+import { RealSite, type RealApp } from "../../support/projects/realSite";
 import {
   ChatUsers,
   fetchPage,
@@ -15,7 +15,7 @@ import {
   visitInBurst,
   type Visit,
   type Visits,
-} from "../../support/realVisitors";
+} from "../../support/traffic/realVisitors";
 
 const MINUTE_MS = 60_000;
 const MAX_CHECKS_PER_MINUTE = 2;

@@ -4,12 +4,12 @@
  */
 import { readFileSync } from "node:fs";
 import { findFreePortRange, findFreePorts, findFreeSubnet } from "../../../lib/checks/freePorts";
-import { createTestCertificate } from "../../support/certificate";
-import { engine } from "../../support/checkout";
-import { commandsIn } from "../../support/commandsIn";
-import { FullStack } from "../../support/fullStack";
-import { eventually, get } from "../../support/observe";
-import { Pebble } from "../../support/pebble";
+import { createTestCertificate } from "../../support/data/certificate";
+import { engine } from "../../support/lab/checkout";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { FullStack } from "../../support/projects/fullStack";
+import { eventually, get } from "../../support/lab/observe";
+import { Pebble } from "../../support/engine/pebble";
 
 const site = new FullStack("e2e-recipes");
 const DOMAIN = "e2e-recipes.example.com";

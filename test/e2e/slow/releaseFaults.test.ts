@@ -1,5 +1,5 @@
 /** The rarer cases of wholeRelease.test.ts. Each test continues with the site of the one before. */
-import { ReleasingTeam, UP } from "../../support/releasingTeam";
+import { ReleasingTeam, UP } from "../../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-faulty");
 const NO_LOSS = { requests: 0, jobs: 0 };

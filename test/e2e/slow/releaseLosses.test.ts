@@ -1,7 +1,7 @@
 /** Counts the lost requests and jobs of the same commits, with plain Docker Compose and with this program. */
 import { setTimeout as delay } from "node:timers/promises";
-import { eventually } from "../../support/observe";
-import { ReleasingTeam, UP, type Losses } from "../../support/releasingTeam";
+import { eventually } from "../../support/lab/observe";
+import { ReleasingTeam, UP, type Losses } from "../../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-losses");
 const COMPOSE_UP = "docker compose up -d --build";

@@ -7,9 +7,9 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { findOfficialProvider } from "../../../tools/setup/officialProvider";
-import { engine } from "../../support/checkout";
-import { pathWithCli } from "../../support/userEnvironment";
-import { filesIn, UserProject } from "../../support/userProject";
+import { engine } from "../../support/lab/checkout";
+import { pathWithCli } from "../../support/projects/userEnvironment";
+import { filesIn, UserProject } from "../../support/projects/userProject";
 
 const RELEASE = "4566c3a6";
 const PAGE = "docs/your-program.md";

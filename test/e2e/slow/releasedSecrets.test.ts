@@ -7,8 +7,8 @@ import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Key } from "../../../lib/settings/labConfig";
 import { SETTINGS } from "../../../lib/settings/settings";
-import { LabCheckout } from "../../support/checkout";
-import { asReleased } from "../../support/release";
+import { LabCheckout } from "../../support/lab/checkout";
+import { asReleased } from "../../support/releases/release";
 import {
   COMPOSE_ENV,
   COMPOSE_FILE,
@@ -18,7 +18,7 @@ import {
   listFilesWithMarkers,
   markerOf,
   SECRET_KEYS,
-} from "../../support/secrets";
+} from "../../support/data/secrets";
 
 /** The last release that stored `appEnv` and the arguments of a component in plain text. */
 const RELEASE = "4a6a03d8";

@@ -1,9 +1,9 @@
 /** Upgrades from a release that does not record the anonymous volumes of its sites. */
 import { execFileSync } from "node:child_process";
-import { LabCheckout } from "../../support/checkout";
-import { get, identity, portOf } from "../../support/observe";
-import { asReleased } from "../../support/release";
-import { Shop } from "../../support/shop";
+import { LabCheckout } from "../../support/lab/checkout";
+import { get, identity, portOf } from "../../support/lab/observe";
+import { asReleased } from "../../support/releases/release";
+import { Shop } from "../../support/shop/shop";
 
 let lab: LabCheckout;
 let shop: Shop;

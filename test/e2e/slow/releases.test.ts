@@ -7,18 +7,25 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { COMPOSE_LABEL } from "../../../hosting/compose/nodeModel";
 import { MANUAL_NODE_LABEL } from "../../../lib/engine/labels";
-import { LabCheckout, engine } from "../../support/checkout";
-import { type LoadOptions } from "../../support/load";
-import { eventually, get, listRespondingNodes, names, portOf, visit } from "../../support/observe";
-import { Pebble } from "../../support/pebble";
+import { LabCheckout, engine } from "../../support/lab/checkout";
+import { type LoadOptions } from "../../support/traffic/load";
+import {
+  eventually,
+  get,
+  listRespondingNodes,
+  names,
+  portOf,
+  visit,
+} from "../../support/lab/observe";
+import { Pebble } from "../../support/engine/pebble";
 import {
   findOldestRelease,
   asReleased,
   expectNoLossUnlessBalancerReplaced,
   RELEASES,
   rememberContainers,
-} from "../../support/release";
-import { Shop } from "../../support/shop";
+} from "../../support/releases/release";
+import { Shop } from "../../support/shop/shop";
 
 const OLDEST = findOldestRelease();
 

@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { findFreePorts } from "../../../lib/checks/freePorts";
-import { LabCheckout, type LabHost } from "../../support/checkout";
-import { eventually } from "../../support/observe";
-import { SshServer } from "../../support/sshServer";
+import { LabCheckout, type LabHost } from "../../support/lab/checkout";
+import { eventually } from "../../support/lab/observe";
+import { SshServer } from "../../support/engine/sshServer";
 
 const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
 while (my $client = $server->accept) { while (<$client>) { last if /^\\r?$/ } print $client "HTTP/1.0 200 OK\\r\\n\\r\\nhello"; close $client }

@@ -2,9 +2,9 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LAB_LABEL } from "../../../lib/engine/labels";
-import { engine, LabCheckout } from "../../support/checkout";
+import { engine, LabCheckout } from "../../support/lab/checkout";
 import { declareOther, withOtherProvider } from "../../support/otherProvider";
-import { readHeadlines, runGit, runReview } from "../../support/review";
+import { readHeadlines, runGit, runReview } from "../../support/lab/review";
 
 /** Settings that cannot be deployed here: the secrets cannot be decrypted, and Docker's bridge uses the subnet. */
 const SETTINGS = `config:

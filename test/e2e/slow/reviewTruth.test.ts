@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { applyPatch } from "diff";
 import { nameOf } from "../../../lib/engine/containerName";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
-import { engine, LabCheckout } from "../../support/checkout";
-import { underLoads } from "../../support/load";
-import { configOnDisk } from "../../support/observe";
-import { commitAll, readHeadlines, runGit, runReview } from "../../support/review";
+import { engine, LabCheckout } from "../../support/lab/checkout";
+import { underLoads } from "../../support/traffic/load";
+import { configOnDisk } from "../../support/lab/observe";
+import { commitAll, readHeadlines, runGit, runReview } from "../../support/lab/review";
 
 interface Change {
   make: () => unknown;

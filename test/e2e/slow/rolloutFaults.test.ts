@@ -4,10 +4,14 @@
  */
 import { once } from "node:events";
 import { createServer } from "node:net";
-import { LabCheckout } from "../../support/checkout";
-import { listLostApartFromKill, listLostApartFromOutage, underLoad } from "../../support/load";
-import { eventually, get, portOf } from "../../support/observe";
-import { RolloutSite, SWITCH, type Disturbance } from "../../support/rolloutSite";
+import { LabCheckout } from "../../support/lab/checkout";
+import {
+  listLostApartFromKill,
+  listLostApartFromOutage,
+  underLoad,
+} from "../../support/traffic/load";
+import { eventually, get, portOf } from "../../support/lab/observe";
+import { RolloutSite, SWITCH, type Disturbance } from "../../support/lab/rolloutSite";
 
 let site: RolloutSite;
 beforeAll(async () => {

@@ -2,8 +2,8 @@
  * Typical projects go through sequences of changes, faults and updates. After each update, the right version serves on
  * every node, only the previewed containers have changed, and the data is intact.
  */
-import { runSequence } from "../../support/shopSequences";
-import type { Sequence } from "../../support/shopSite";
+import { runSequence } from "../../support/shop/sequences";
+import type { Sequence } from "../../support/shop/site";
 
 const SEQUENCES: Sequence[] = [
   {

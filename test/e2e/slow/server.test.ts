@@ -3,11 +3,11 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { commandsIn } from "../../support/commandsIn";
-import { FullStack } from "../../support/fullStack";
-import { eventually } from "../../support/observe";
-import { userEnvironment } from "../../support/userEnvironment";
-import { listSteps } from "../../support/workflow";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { FullStack } from "../../support/projects/fullStack";
+import { eventually } from "../../support/lab/observe";
+import { userEnvironment } from "../../support/projects/userEnvironment";
+import { listSteps } from "../../support/manual/workflow";
 
 const NAME = "e2e-server";
 const document = "docs/server.md";

@@ -1,9 +1,9 @@
 /** Security updates reach the shared proxy, and nothing else replaces it. */
 import { sharedProxyNameOf } from "../../../hosting/sharedProxy";
-import { engine, type LabCheckout } from "../../support/checkout";
-import { longestGap, underLoads } from "../../support/load";
-import { configOf, portOf, visit } from "../../support/observe";
-import { createSitesOnSamePorts } from "../../support/sharingSites";
+import { engine, type LabCheckout } from "../../support/lab/checkout";
+import { longestGap, underLoads } from "../../support/traffic/load";
+import { configOf, portOf, visit } from "../../support/lab/observe";
+import { createSitesOnSamePorts } from "../../support/lab/sharingSites";
 
 const WARNING = /this update replaces the shared proxy .*: blog\.test, shop\.test/;
 const REBUILD = ["--replace", "**Image::base"];

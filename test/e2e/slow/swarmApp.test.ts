@@ -5,10 +5,10 @@ import { join } from "node:path";
 import type Docker from "dockerode";
 import { runInContainer } from "../../../lib/engine/exec";
 import { connectMachine } from "../../../workshop/machines/project";
-import { formatLoadResult } from "../../support/load";
-import { eventually } from "../../support/observe";
-import { SwarmLab } from "../../support/swarmLab";
-import { reserveMachines } from "../../support/machines";
+import { formatLoadResult } from "../../support/traffic/load";
+import { eventually } from "../../support/lab/observe";
+import { SwarmLab } from "../../support/lab/swarmLab";
+import { reserveMachines } from "../../support/engine/machines";
 
 const DOCKERFILE = `FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends python3

@@ -1,17 +1,22 @@
 /** The lab on a Swarm of three machines: an upgrade, faults under load, invalid configuration, and central logs. */
 import { runInContainer } from "../../../lib/engine/exec";
 import { connectMachine, type SwarmMachine } from "../../../workshop/machines/project";
-import { engine as outer } from "../../support/checkout";
-import { formatLoadResult, findOutageWindow, type LoadResult } from "../../support/load";
-import { reserveMachines, findTask, portOf, renewRegistryPassword } from "../../support/machines";
-import { eventually, get, listContainers } from "../../support/observe";
-import { asReleased, RELEASES, rememberContainers } from "../../support/release";
+import { engine as outer } from "../../support/lab/checkout";
+import { formatLoadResult, findOutageWindow, type LoadResult } from "../../support/traffic/load";
+import {
+  reserveMachines,
+  findTask,
+  portOf,
+  renewRegistryPassword,
+} from "../../support/engine/machines";
+import { eventually, get, listContainers } from "../../support/lab/observe";
+import { asReleased, RELEASES, rememberContainers } from "../../support/releases/release";
 import {
   FAILED_MACHINE_LIMITS,
   SWARM_FAULTS,
   SwarmLab,
   trySwarmFault,
-} from "../../support/swarmLab";
+} from "../../support/lab/swarmLab";
 
 let swarm: SwarmLab;
 reserveMachines();

@@ -1,4 +1,4 @@
-import { listImagesNamed, LabCheckout, engine } from "../../support/checkout";
+import { listImagesNamed, LabCheckout, engine } from "../../support/lab/checkout";
 
 let first: LabCheckout;
 let second: LabCheckout;

@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { readLocalImageId } from "../../../hosting/compose/outdated";
 import { listMarks } from "../../../tools/site/imageMarks";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
-import { autoscaleTo } from "../../support/autoscaler";
-import { engine, LabCheckout } from "../../support/checkout";
-import { eventually, portOf, runningServers } from "../../support/observe";
-import { Registry } from "../../support/registry";
+import { autoscaleTo } from "../../support/lab/autoscaler";
+import { engine, LabCheckout } from "../../support/lab/checkout";
+import { eventually, portOf, runningServers } from "../../support/lab/observe";
+import { Registry } from "../../support/engine/registry";
 
 const STACK = "e2e-timer";
 const PROJECT = "e2e-timer-shop";

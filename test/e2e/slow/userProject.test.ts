@@ -5,9 +5,9 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { findCli } from "../../../tools/launcher/findCli";
-import { LabCheckout } from "../../support/checkout";
-import { commandsIn } from "../../support/commandsIn";
-import { get, identity, portOf } from "../../support/observe";
+import { LabCheckout } from "../../support/lab/checkout";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { get, identity, portOf } from "../../support/lab/observe";
 
 const checkout = resolve(__dirname, "../../..");
 let lab: LabCheckout;

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { GOSSIP_KEY, RUNNING, runProgram, type Registered } from "../../support/program";
+import { GOSSIP_KEY, RUNNING, runProgram, type Registered } from "../../support/mocks/program";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import { hashPassword } from "../../../lib/haproxy/statsPassword";
-import { LAB, SWARM_LAB } from "../../support/labConfig";
+import { LAB, SWARM_LAB } from "../../support/data/labConfig";
 
 type Run = Awaited<ReturnType<typeof runProgram>>;
 

@@ -5,8 +5,8 @@ import { planTopology } from "../../../lib/plan/planTopology";
 import { listAddressWarnings } from "../../../lib/checks/addressWarnings";
 import type { Host, HostPort } from "../../../lib/checks/host";
 import { SETTINGS } from "../../../lib/settings/settings";
-import { LAB, SWARM_LAB } from "../../support/labConfig";
-import { renderFor } from "../../support/render";
+import { LAB, SWARM_LAB } from "../../support/data/labConfig";
+import { renderFor } from "../../support/data/render";
 
 const site: LabConfig = { ...DEFAULTS, stack: "dev", domain: "shop.test" };
 

@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runProgram, type Registered } from "../../support/program";
+import { runProgram, type Registered } from "../../support/mocks/program";
 import type { RelayVersion } from "../../../hosting/relayOrder";
-import { LAB } from "../../support/labConfig";
+import { LAB } from "../../support/data/labConfig";
 
 const folder = mkdtempSync(join(tmpdir(), "relay-order-"));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { listMigrationWarnings } from "../../../hosting/checks";
-import { planFromFiles } from "../../support/planFromFiles";
+import { planFromFiles } from "../../support/data/planFromFiles";
 import { buildComposeApp } from "../../../hosting/compose/app";
 import { splitProject } from "../../../hosting/compose/split";
 import { containersOf, serversOf } from "../../../lib/plan/topology";
@@ -13,7 +13,7 @@ import { extractServiceValues } from "../../../lib/settings/serviceSettings";
 import { parseRoutes } from "../../../lib/settings/routes";
 import { validateLabConfig } from "../../../lib/settings/readConfig";
 import { explainReturnToCompose } from "../../../rollout/resources/phases";
-import { LAB } from "../../support/labConfig";
+import { LAB } from "../../support/data/labConfig";
 
 const FILE = `
 services:

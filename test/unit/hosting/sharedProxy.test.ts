@@ -5,8 +5,8 @@ import { buildProxySettings } from "../../../lib/haproxy/proxySettings";
 import { readApp } from "../../../lib/plan/app";
 import { planHealthCheck } from "../../../lib/plan/healthCheck";
 import { splitCustomSections } from "../../../lib/haproxy/customSections";
-import { LAB } from "../../support/labConfig";
-import { renderFor } from "../../support/render";
+import { LAB } from "../../support/data/labConfig";
+import { renderFor } from "../../support/data/render";
 
 const shop = {
   title: 'shop\n"x" (stack dev)',

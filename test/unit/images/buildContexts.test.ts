@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { buildSync } from "esbuild";
 import { BUNDLING } from "../../../images/buildContexts";
-import { leaveFiles, listStrayFiles } from "../../support/strayFiles";
+import { leaveFiles, listStrayFiles } from "../../support/data/strayFiles";
 
 const original = resolve(__dirname, "../../..");
 let folder: string;

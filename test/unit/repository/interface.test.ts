@@ -5,7 +5,7 @@ import { contextOf } from "../../../images/buildContexts";
 import { SETTINGS } from "../../../lib/settings/settings";
 import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
 import { formatCommandUsage } from "../../../tools/cli/command";
-import { compareInterface } from "../../support/interface";
+import { compareInterface } from "../../support/releases/interface";
 
 /** Paths that something outside of this version names. */
 const FILES = [

@@ -7,7 +7,7 @@ afterEach(() => runs.splice(0).forEach((run) => run.kill("SIGKILL")));
 /** Starts a process that takes the lock of an engine. @returns the process, and a function that reads its next line */
 function startRun(engine: string) {
   const script = `console.error = console.log;
-    require("./test/support/oneAtATime").acquireLock("${engine} ${process.pid}", "Another run is active.").then(() => console.log("runs"));
+    require("./test/support/jest/oneAtATime").acquireLock("${engine} ${process.pid}", "Another run is active.").then(() => console.log("runs"));
     process.stdin.resume();`;
   const run = spawn(process.execPath, ["--require", "./typescript.cjs", "--eval", script]);
   runs.push(run);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
-import { listSteps } from "../../support/workflow";
+import { listSteps } from "../../support/manual/workflow";
 
 let folder: string;
 beforeEach(() => {

@@ -10,8 +10,8 @@ import { UNKNOWN, type Context } from "../../../lib/provider/resourceType";
 import type { StepProperties } from "../../../rollout/inputs";
 import type { RolloutTools, StageState } from "../../../rollout/resources/stage";
 import { WaitingStages } from "../../../rollout/resources/waitingStages";
-import { toNode } from "../../support/fakeSite";
-import { LAB } from "../../support/labConfig";
+import { toNode } from "../../support/mocks/fakeSite";
+import { LAB } from "../../support/data/labConfig";
 
 jest.mock("../../../lib/haproxy/client", () => ({
   callConfigurator: () => Promise.resolve({ done: true }),

@@ -11,8 +11,8 @@ import type { ControlRequest } from "../../../lib/haproxy/protocol/control";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import { inspectEngine } from "../../../rollout/checks/inspectEngine";
 import { CHANGES, Scenario, STARTS, type Change, type Start } from "../../support/model/scenario";
-import { LONG } from "../../support/long";
-import { fc, SEED } from "../../support/random";
+import { LONG } from "../../support/jest/long";
+import { fc, SEED } from "../../support/data/random";
 
 let mockScenario: Scenario;
 const mockInspect = async (lab: DeclaredLab, recorded: Host["recorded"]) =>

@@ -3,8 +3,8 @@ import * as pulumi from "@pulumi/pulumi";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import { nameArguments } from "../../../lib/settings/siteArguments";
 import { Lab, LoadBalancedSite, refuseTaken, type LoadBalancedSiteArgs } from "../../../sdk/sites";
-import { createTestCertificate } from "../../support/certificate";
-import { LAB } from "../../support/labConfig";
+import { createTestCertificate } from "../../support/data/certificate";
+import { LAB } from "../../support/data/labConfig";
 
 jest.mock("../../../lib/checks/preflight", () => ({
   preflight: () =>

@@ -1,4 +1,4 @@
-import { SmallProgram } from "../../support/smallProgram";
+import { SmallProgram } from "../../support/projects/smallProgram";
 
 test("npx pulumi also runs a program that is no function, and its errors fail the update", async () => {
   const program = await SmallProgram.create({ "index.ts": 'export const said: string = "hi";' });

@@ -4,8 +4,8 @@ import { dirname, join } from "node:path";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import { listChangedFiles, readFileSources } from "../../../summary/files";
 import { listChangedSources, readSettingSources } from "../../../summary/sources";
-import { LAB } from "../../support/labConfig";
-import { findMarkers, markSetting, SECRET_KEYS } from "../../support/secrets";
+import { LAB } from "../../support/data/labConfig";
+import { findMarkers, markSetting, SECRET_KEYS } from "../../support/data/secrets";
 
 describe("settings", () => {
   const listChanges = (change: Partial<LabConfig>, base: Partial<LabConfig> = {}) =>

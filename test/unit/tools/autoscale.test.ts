@@ -2,7 +2,7 @@
 import autoscale from "../../../tools/autoscale";
 import { applyLimited, previewLimited } from "../../../tools/stack/limitedUpdate";
 import type { Stack } from "../../../tools/stack/stack";
-import { createContextFor } from "../../support/commandContext";
+import { createContextFor } from "../../support/mocks/commandContext";
 
 const mockSettings: Record<string, string> = {};
 let mockNow = 0;

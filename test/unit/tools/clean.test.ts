@@ -2,7 +2,7 @@ import type { StoredResource } from "../../../lib/state/stackExport";
 import cleanCommand from "../../../tools/clean";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
 import { Stack } from "../../../tools/stack/stack";
-import { createContextFor } from "../../support/commandContext";
+import { createContextFor } from "../../support/mocks/commandContext";
 
 const removed: string[] = [];
 /** Names of images and volumes that a container uses. */

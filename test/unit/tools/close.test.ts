@@ -14,11 +14,11 @@ import {
 import { paths } from "../../../images/ha/src/paths";
 import type { Gap } from "../../../lib/haproxy/accessGaps";
 import { readPage, requireAllPaths } from "../../../tools/close";
-import { get } from "../../support/observe";
+import { get } from "../../support/lab/observe";
 
-type Mocks = typeof import("../../support/configuratorMocks");
+type Mocks = typeof import("../../support/mocks/configuratorMocks");
 jest.mock("../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../support/configuratorMocks").mockablePaths(),
+  jest.requireActual<Mocks>("../../support/mocks/configuratorMocks").mockablePaths(),
 );
 
 const folder = mkdtempSync(join(tmpdir(), "close-"));

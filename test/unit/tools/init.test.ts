@@ -13,7 +13,7 @@ import {
 import { checkClone, takeOverClone } from "../../../tools/init/takeOverClone";
 import { buildProjectFiles, wrapForTerminal, listExposed } from "../../../tools/init/files";
 import { completeIgnored } from "../../../tools/init/ignored";
-import { createContextFor } from "../../support/commandContext";
+import { createContextFor } from "../../support/mocks/commandContext";
 
 // As in an installed package.
 jest.mock("../../../tools/setup/paths", () => ({

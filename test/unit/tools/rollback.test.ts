@@ -7,7 +7,7 @@ import rollback from "../../../tools/rollback";
 import { inspectLab, type SiteInventory } from "../../../tools/site/inventory";
 import { runPulumi } from "../../../tools/stack/runPulumi";
 import { Stack } from "../../../tools/stack/stack";
-import { createContextFor } from "../../support/commandContext";
+import { createContextFor } from "../../support/mocks/commandContext";
 
 const mockProject = mkdtempSync(join(tmpdir(), "rollback-"));
 const file = join(mockProject, "Pulumi.dev.yaml");

@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { basename, delimiter, join, resolve } from "node:path";
 import { poll } from "../../../lib/engine/poll";
 import { findOnPath } from "../../../tools/setup/programs";
-import { listSteps, runsJob } from "../../support/workflow";
+import { listSteps, runsJob } from "../../support/manual/workflow";
 
 /** The scripts run on a Linux server, and need its flock, setsid and /proc. */
 const onLinux = process.platform === "linux" ? test : test.skip;

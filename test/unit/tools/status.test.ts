@@ -4,7 +4,7 @@ import { readModel } from "../../../tools/site/observe";
 import { buildSiteModel } from "../../../tools/site/siteModel";
 import type { SiteInventory } from "../../../tools/site/inventory";
 import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
-import { createContextFor } from "../../support/commandContext";
+import { createContextFor } from "../../support/mocks/commandContext";
 
 jest.mock("../../../tools/site/observe", () => ({ readModel: jest.fn() }));
 

@@ -1,4 +1,4 @@
-import { Computer } from "../../support/computer";
+import { Computer } from "../../support/mocks/computer";
 
 let computer: Computer;
 beforeEach(() => (computer = new Computer()));

@@ -11,8 +11,8 @@ import { fetchText } from "../../../workshop/cluster/problems";
 import { STEPS } from "../../../workshop/cluster/steps";
 import { EXERCISES, findExercise } from "../../../workshop/exercises/catalog";
 import { parsePrediction } from "../../../workshop/exercises/prediction";
-import { commandsIn } from "../../support/commandsIn";
-import { solveStep } from "../../support/course";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { solveStep } from "../../support/manual/course";
 
 test.each(EXERCISES)(
   "exercise $id is complete, fits into 80 columns, and its diff applies",

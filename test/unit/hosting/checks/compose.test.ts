@@ -5,7 +5,7 @@ import type { ComposeModel } from "../../../../hosting/compose/model";
 import { findComposeProblems, withoutProject } from "../../../../hosting/checks/compose";
 import type { DeclaredLab, Host } from "../../../../lib/checks/host";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 const MODEL: ComposeModel = {
   name: "shop",

@@ -1,6 +1,6 @@
 /** The digests by which the program recognizes the image of a service. */
 import { readDigests } from "../../../../hosting/compose/outdated";
-import { FakeEngine } from "../../../support/fakeEngine";
+import { FakeEngine } from "../../../support/mocks/fakeEngine";
 
 const { env } = process;
 afterEach(() => (process.env = env));

@@ -5,7 +5,7 @@ import type { ComposeModel, Service } from "../../../../hosting/compose/model";
 import { findFrontProxies, readProxy } from "../../../../hosting/frontProxy/detect";
 import { listTargets } from "../../../../hosting/migration/behindProxy";
 import { deriveSiteSettings } from "../../../../hosting/migration/deriveSettings";
-import { leaveFiles, listStrayFiles } from "../../../support/strayFiles";
+import { leaveFiles, listStrayFiles } from "../../../support/data/strayFiles";
 
 const app: Service = { build: { context: "/shop" }, expose: [3000] };
 const ports = [{ target: 80, published: "80" }];

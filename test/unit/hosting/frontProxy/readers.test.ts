@@ -2,7 +2,7 @@
 import type { ComposeModel } from "../../../../hosting/compose/model";
 import { readProxyConfig } from "../../../../hosting/frontProxy/config";
 import { readProxy } from "../../../../hosting/frontProxy/detect";
-import { fc } from "../../../support/random";
+import { fc } from "../../../support/data/random";
 
 const FILES = {
   nginx: "/etc/nginx/conf.d/default.conf",

@@ -3,7 +3,7 @@ import { startNode, type ComposeNodeInputs } from "../../../../hosting/resources
 import { composeRelay } from "../../../../hosting/resources/composeRelay";
 import { hasMoved, removeRelay, startRelay } from "../../../../hosting/resources/relayAddresses";
 import type { Context } from "../../../../lib/provider/resourceType";
-import { useFakeClock } from "../../../support/fakeClock";
+import { useFakeClock } from "../../../support/mocks/fakeClock";
 
 useFakeClock();
 

@@ -10,9 +10,9 @@ import { text } from "node:stream/consumers";
 import { Alerts } from "../../../../images/ha/src/alerts";
 import { paths } from "../../../../images/ha/src/paths";
 
-type Mocks = typeof import("../../../support/configuratorMocks");
+type Mocks = typeof import("../../../support/mocks/configuratorMocks");
 jest.mock("../../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").mockablePaths(),
 );
 let mockServers: object[] = [];
 let mockServices = {};

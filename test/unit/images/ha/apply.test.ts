@@ -5,18 +5,18 @@ import { join } from "node:path";
 import { decideApply, RunningConfig, type ApplyState } from "../../../../images/ha/src/apply";
 import { paths } from "../../../../images/ha/src/paths";
 import { listServers } from "../../../../images/ha/src/servers";
-import { FakeHaproxy, NOT_PARSED, NOT_STARTED } from "../../../support/fakeHaproxy";
-import { renderFor } from "../../../support/render";
-import { LAB, SWARM_LAB } from "../../../support/labConfig";
+import { FakeHaproxy, NOT_PARSED, NOT_STARTED } from "../../../support/mocks/fakeHaproxy";
+import { renderFor } from "../../../support/data/render";
+import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
 
 const PATH = process.env.PATH;
 
-type Mocks = typeof import("../../../support/configuratorMocks");
+type Mocks = typeof import("../../../support/mocks/configuratorMocks");
 jest.mock("node:child_process", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").childProcess(),
 );
 jest.mock("../../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").mockablePaths(),
 );
 
 const textFor = (nodeCount: number) => renderFor({ ...LAB, nodeCount });

@@ -1,7 +1,13 @@
 /** How often the canary check fails, with simulated visitors. docs/reference.md has the rates of a `LONG` run. */
 import { judgeCanary, NO_REQUESTS } from "../../../../images/ha/src/judgeCanary";
-import { BAD, GOOD, simulate, type Load, type Scenario } from "../../../support/canarySimulation";
-import { LONG } from "../../../support/long";
+import {
+  BAD,
+  GOOD,
+  simulate,
+  type Load,
+  type Scenario,
+} from "../../../support/mocks/canarySimulation";
+import { LONG } from "../../../support/jest/long";
 
 /** A high load takes longer to simulate, and gets fewer updates. */
 const simulateMany = (scenario: Scenario, load: Load) =>

@@ -8,8 +8,8 @@ import { paths } from "../../../../images/ha/src/paths";
 import { writePushed } from "../../../../images/ha/src/pushed";
 import { buildDeclaration } from "../../../../lib/plan/declaration";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { createTestCertificate } from "../../../support/certificate";
-import { LAB } from "../../../support/labConfig";
+import { createTestCertificate } from "../../../support/data/certificate";
+import { LAB } from "../../../support/data/labConfig";
 
 jest.mock("../../../../images/ha/src/paths", () => ({
   paths: {

@@ -13,21 +13,21 @@ import { paths } from "../../../../images/ha/src/paths";
 import { readPushed, writePushed } from "../../../../images/ha/src/pushed";
 import type { Reconciler } from "../../../../images/ha/src/reconciler";
 import { sendCheck } from "../../../../images/ha/src/sendCheck";
-import { FakeHaproxy } from "../../../support/fakeHaproxy";
-import { LAB } from "../../../support/labConfig";
-import { useFakeClock } from "../../../support/fakeClock";
+import { FakeHaproxy } from "../../../support/mocks/fakeHaproxy";
+import { LAB } from "../../../support/data/labConfig";
+import { useFakeClock } from "../../../support/mocks/fakeClock";
 
 useFakeClock();
 
-type Mocks = typeof import("../../../support/configuratorMocks");
+type Mocks = typeof import("../../../support/mocks/configuratorMocks");
 jest.mock("node:child_process", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").childProcess(),
 );
 jest.mock("../../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").mockablePaths(),
 );
 jest.mock("../../../../images/ha/src/sendCheck", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").passingChecks(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").passingChecks(),
 );
 
 const respondWith = (status: number) =>

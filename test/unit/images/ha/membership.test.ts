@@ -1,7 +1,7 @@
 import type { Member } from "../../../../lib/haproxy/protocol/control";
 import { decideNodes, listDown, type MembershipState } from "../../../../images/ha/src/membership";
 import type { ProxyNode } from "../../../../lib/haproxy/render";
-import { fc } from "../../../support/random";
+import { fc } from "../../../support/data/random";
 
 const declaration = {
   nodes: [1, 2].map((i) => ({

@@ -1,6 +1,6 @@
 import { listOperations, type Operation } from "../../../../images/ha/src/operations";
 import type { RollRequest } from "../../../../lib/haproxy/protocol/control";
-import { toNode } from "../../../support/fakeSite";
+import { toNode } from "../../../support/mocks/fakeSite";
 
 const nodes = [toNode("spare1")];
 const EMPTY: RollRequest = {

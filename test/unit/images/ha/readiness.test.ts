@@ -11,10 +11,10 @@ import { sendCheck } from "../../../../images/ha/src/sendCheck";
 import { listServers } from "../../../../images/ha/src/servers";
 import { readPushed, writePushed, type Pushed } from "../../../../images/ha/src/pushed";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { FakeHaproxy, type FakeServer } from "../../../support/fakeHaproxy";
-import { renderFor } from "../../../support/render";
-import { LAB } from "../../../support/labConfig";
-import { useFakeClock } from "../../../support/fakeClock";
+import { FakeHaproxy, type FakeServer } from "../../../support/mocks/fakeHaproxy";
+import { renderFor } from "../../../support/data/render";
+import { LAB } from "../../../support/data/labConfig";
+import { useFakeClock } from "../../../support/mocks/fakeClock";
 
 useFakeClock();
 

@@ -14,18 +14,18 @@ import { paths } from "../../../../images/ha/src/paths";
 import { writePushed } from "../../../../images/ha/src/pushed";
 import { Reconciler } from "../../../../images/ha/src/reconciler";
 import { poll } from "../../../../lib/engine/poll";
-import { FakeHaproxy } from "../../../support/fakeHaproxy";
-import { LAB } from "../../../support/labConfig";
+import { FakeHaproxy } from "../../../support/mocks/fakeHaproxy";
+import { LAB } from "../../../support/data/labConfig";
 
-type Mocks = typeof import("../../../support/configuratorMocks");
+type Mocks = typeof import("../../../support/mocks/configuratorMocks");
 jest.mock("node:child_process", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").childProcess(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").childProcess(),
 );
 jest.mock("../../../../images/ha/src/sendCheck", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").passingChecks(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").passingChecks(),
 );
 jest.mock("../../../../images/ha/src/paths", () =>
-  jest.requireActual<Mocks>("../../../support/configuratorMocks").mockablePaths(),
+  jest.requireActual<Mocks>("../../../support/mocks/configuratorMocks").mockablePaths(),
 );
 
 // The pause of an idle configurator lasts an hour here, so that only an event from Serf can interrupt it.

@@ -6,10 +6,10 @@ import { readWorker } from "../../../../images/ha/src/haproxyProcess";
 import { paths } from "../../../../images/ha/src/paths";
 import { reportDrains } from "../../../../images/ha/src/readiness";
 import { decideDrain, Removals } from "../../../../images/ha/src/removals";
-import { FakeHaproxy, type FakeServer } from "../../../support/fakeHaproxy";
-import { eventually } from "../../../support/observe";
-import { renderFor } from "../../../support/render";
-import { LAB, planLab, SWARM_LAB } from "../../../support/labConfig";
+import { FakeHaproxy, type FakeServer } from "../../../support/mocks/fakeHaproxy";
+import { eventually } from "../../../support/lab/observe";
+import { renderFor } from "../../../support/data/render";
+import { LAB, planLab, SWARM_LAB } from "../../../support/data/labConfig";
 
 jest.mock("../../../../images/ha/src/paths", () => ({
   paths: {

@@ -1,6 +1,6 @@
 import { differInServersOnly, listServers } from "../../../../images/ha/src/servers";
-import { renderFor } from "../../../support/render";
-import { LAB, SWARM_LAB } from "../../../support/labConfig";
+import { renderFor } from "../../../support/data/render";
+import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
 
 const [two, three, ten] = [2, 3, 10].map((nodeCount) => renderFor({ ...LAB, nodeCount }));
 

@@ -5,7 +5,7 @@ import { buildProxySettings } from "../../../../lib/haproxy/proxySettings";
 import { readApp } from "../../../../lib/plan/app";
 import { planHealthCheck } from "../../../../lib/plan/healthCheck";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
-import { LAB, SWARM_LAB } from "../../../support/labConfig";
+import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
 
 const PASSWORD = { sitePassword: "correct horse" };
 

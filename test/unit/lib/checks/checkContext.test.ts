@@ -8,7 +8,7 @@ import {
   listContextWarnings,
 } from "../../../../lib/checks/checkContext";
 import { DOCKER_IGNORED } from "../../../../tools/init/ignored";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 const originalCwd = process.cwd();
 beforeEach(() => {

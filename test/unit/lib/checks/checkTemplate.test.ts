@@ -2,8 +2,8 @@ import { isRenderedFrom } from "../../../../lib/checks/checkTemplate";
 import { splitCustomSections } from "../../../../lib/haproxy/customSections";
 import { renderHaproxyConfig } from "../../../../lib/haproxy/render";
 import { readTemplate } from "../../../../lib/haproxy/template";
-import { LAB, planLab, SWARM_LAB } from "../../../support/labConfig";
-import { renderFor } from "../../../support/render";
+import { LAB, planLab, SWARM_LAB } from "../../../support/data/labConfig";
+import { renderFor } from "../../../support/data/render";
 
 const template = readTemplate();
 const { proxy } = planLab(LAB).balancer;

@@ -2,7 +2,7 @@ import { planContainerGenerations, planImageGenerations } from "../../../../lib/
 import type { Host } from "../../../../lib/checks/host";
 import { GENERATION_LABEL } from "../../../../lib/engine/labels";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 let mockImages: string[];
 jest.mock("../../../../lib/engine/connect", () => ({

@@ -1,7 +1,7 @@
 import type { Host } from "../../../../lib/checks/host";
 import { checkRoutes, listHiddenRoutes, parseRouteTable } from "../../../../lib/checks/hostRoutes";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 /** /proc/net/route of a host at 192.168.77.20 with a router at .1, a VPN and two Docker networks. */
 const TABLE = `Iface	Destination	Gateway 	Flags	RefCnt	Use	Metric	Mask		MTU	Window	IRTT

@@ -4,9 +4,9 @@ import { existsSync } from "node:fs";
 import { createServer, type AddressInfo, type Server } from "node:net";
 import { join } from "node:path";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
-import { Computer, type Hardware } from "../../../support/computer";
-import { FakeEngine } from "../../../support/fakeEngine";
-import { LAB } from "../../../support/labConfig";
+import { Computer, type Hardware } from "../../../support/mocks/computer";
+import { FakeEngine } from "../../../support/mocks/fakeEngine";
+import { LAB } from "../../../support/data/labConfig";
 
 const MAC: Hardware = { platform: "darwin" };
 

@@ -1,7 +1,7 @@
 import { isOpenToLocalNetwork, type EngineKind } from "../../../../lib/checks/localNetwork";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
-import { LAB, SWARM_LAB } from "../../../support/labConfig";
-import { renderFor } from "../../../support/render";
+import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
+import { renderFor } from "../../../support/data/render";
 
 const DEBIAN = {
   ServerVersion: "26.1.5+dfsg1",

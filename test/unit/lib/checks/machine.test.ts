@@ -7,7 +7,7 @@ import { listAddressWarnings } from "../../../../lib/checks/addressWarnings";
 import type { DeclaredLab, Host } from "../../../../lib/checks/host";
 import { parseMachineFacts } from "../../../../lib/checks/machine";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 const ROUTES = `Iface	Destination	Gateway 	Flags	RefCnt	Use	Metric	Mask		MTU	Window	IRTT
 eth0	00000000	0100000A	0003	0	0	0	00000000	0	0	0

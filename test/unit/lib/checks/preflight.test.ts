@@ -13,8 +13,8 @@ import { findProblems as findCommon, preflight } from "../../../../lib/checks/pr
 import type { LabConfig } from "../../../../lib/settings/labConfig";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { inspectEngine } from "../../../../rollout/checks/inspectEngine";
-import { LAB, planLab, SWARM_LAB } from "../../../support/labConfig";
-import { fc } from "../../../support/random";
+import { LAB, planLab, SWARM_LAB } from "../../../support/data/labConfig";
+import { fc } from "../../../support/data/random";
 
 function declared(change: Partial<LabConfig> = {}): DeclaredLab {
   const config = { ...LAB, ...change };

@@ -11,7 +11,7 @@ import { readKernel } from "../../../../lib/checks/machine";
 import { findListeners } from "../../../../lib/checks/tryPorts";
 import { LAB_LABEL } from "../../../../lib/engine/labels";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 /** /proc/net/tcp and /proc/net/tcp6. The second line is an open connection, the others are listeners. */
 const TABLES = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid

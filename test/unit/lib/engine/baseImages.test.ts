@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { listBasesOf, resolveServiceContexts } from "../../../../hosting/compose/bases";
 import { listBases } from "../../../../lib/engine/baseImages";
 import { buildImage } from "../../../../lib/engine/build";
-import { FakeEngine } from "../../../support/fakeEngine";
+import { FakeEngine } from "../../../support/mocks/fakeEngine";
 
 test.each<[string, string, Record<string, string>, string[]]>([
   ["an image", "FROM node:24", {}, ["node:24"]],

@@ -8,7 +8,7 @@ import { connectTo } from "../../../../lib/engine/connect";
 import { runDocker } from "../../../../lib/engine/dockerCli";
 import { poll } from "../../../../lib/engine/poll";
 import { connectProgram } from "../../../../lib/engine/programSocket";
-import { FakeEngine } from "../../../support/fakeEngine";
+import { FakeEngine } from "../../../support/mocks/fakeEngine";
 
 let engine: FakeEngine;
 const { PATH } = process.env;

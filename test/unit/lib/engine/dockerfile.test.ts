@@ -68,7 +68,7 @@ test("a stage has the image and the instructions of the stage on which it is bas
 
 test("planning the example application does not load the parser", () => {
   const script = `
-    require("./lib/plan/planTopology").planTopology(require("./test/support/labConfig").LAB);
+    require("./lib/plan/planTopology").planTopology(require("./test/support/data/labConfig").LAB);
     console.log(JSON.stringify(Object.keys(require.cache).some((file) => file.includes("dockerfile-ast"))));`;
   const args = ["--require", "./typescript.cjs", "--eval", script];
   expect(execFileSync(process.execPath, args, { encoding: "utf8" })).toBe("false\n");

@@ -1,5 +1,5 @@
 import { poll } from "../../../../lib/engine/poll";
-import { useFakeClock } from "../../../support/fakeClock";
+import { useFakeClock } from "../../../support/mocks/fakeClock";
 
 useFakeClock();
 

@@ -10,9 +10,9 @@ import {
 import type { CustomSections } from "../../../../lib/haproxy/customSections";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
-import { LAB } from "../../../support/labConfig";
-import { fc } from "../../../support/random";
-import { renderFor } from "../../../support/render";
+import { LAB } from "../../../support/data/labConfig";
+import { fc } from "../../../support/data/random";
+import { renderFor } from "../../../support/data/render";
 
 const folder = mkdtempSync(join(tmpdir(), "custom-rules-"));
 afterAll(() => rmSync(folder, { recursive: true }));

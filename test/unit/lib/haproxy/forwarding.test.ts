@@ -1,6 +1,6 @@
 import { planForwarding, type ReplacedProxy } from "../../../../lib/haproxy/forwarding";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 const caddy = { overwrites: ["x-forwarded-for", "x-forwarded-proto"], appendsAddress: true };
 const plan = (config: Partial<LabConfig>, replaced?: ReplacedProxy) =>

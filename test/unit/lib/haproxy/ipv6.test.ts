@@ -15,7 +15,7 @@ import {
   openToPublic,
 } from "../../../../lib/settings/readConfig";
 import { deriveSiteSettings } from "../../../../hosting/migration/deriveSettings";
-import { renderFor } from "../../../support/render";
+import { renderFor } from "../../../support/data/render";
 
 function plan(change: Partial<LabConfig>) {
   const config = validateLabConfig(openToPublic({ ...DEFAULTS, stack: "dev", ...change }));

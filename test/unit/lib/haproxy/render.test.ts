@@ -14,8 +14,8 @@ import {
 } from "../../../../lib/haproxy/render";
 import { splitCustomSections } from "../../../../lib/haproxy/customSections";
 import { locateError, locateLines, readTemplate, TEMPLATE } from "../../../../lib/haproxy/template";
-import { renderFor } from "../../../support/render";
-import { LAB, SWARM_LAB } from "../../../support/labConfig";
+import { renderFor } from "../../../support/data/render";
+import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
 
 const { proxy } = planTopology(LAB).balancer;
 const node = (name: string) => ({ name, address: "10.20.30.11", port: 3000 });

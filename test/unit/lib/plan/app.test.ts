@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { isOnBase } from "../../../../lib/plan/app";
 import { readApps } from "../../../../hosting/apps";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 test.each([
   ["the variable BASE", "ARG BASE\nFROM ${BASE}\nCOPY . /app\n", true],

@@ -3,7 +3,7 @@ import type { ComposeNodeModel } from "../../../../hosting/compose/nodeModel";
 import { DEFAULT_APP_HEALTH } from "../../../../lib/plan/app";
 import { planHealthCheck } from "../../../../lib/plan/healthCheck";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 const APP = { app: "shop" };
 const PATH = { ...APP, healthPath: "/health" };

@@ -2,7 +2,7 @@ import { DEFAULTS, type LabConfig } from "../../../../lib/settings/labConfig";
 import type { ContainerPlan } from "../../../../lib/engine/containerPlan";
 import { PROXY_PORTS } from "../../../../lib/haproxy/ports";
 import { planTopology } from "../../../../lib/plan/planTopology";
-import { LAB, planLab, SWARM_LAB } from "../../../support/labConfig";
+import { LAB, planLab, SWARM_LAB } from "../../../support/data/labConfig";
 
 test.each<[string, LabConfig, string[]]>([
   [

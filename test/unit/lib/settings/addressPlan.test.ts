@@ -1,7 +1,7 @@
 import { long2ip, Netmask } from "netmask";
 import { expectSubnet, planAddresses } from "../../../../lib/settings/addressPlan";
 import { isInNetwork, overlaps, parseCidr } from "../../../../lib/settings/subnet";
-import { fc } from "../../../support/random";
+import { fc } from "../../../support/data/random";
 
 const asNumber = (address: string) =>
   address.split(".").reduce((sum, part) => sum * 256 + Number(part), 0);

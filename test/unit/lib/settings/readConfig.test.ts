@@ -1,4 +1,4 @@
-import { LAB, SWARM_LAB } from "../../../support/labConfig";
+import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -15,7 +15,7 @@ import {
 import { DEFAULTS, type LabConfig } from "../../../../lib/settings/labConfig";
 import { SETTINGS } from "../../../../lib/settings/settings";
 import { regenerateTables } from "../../../../workshop/reference";
-import { fc } from "../../../support/random";
+import { fc } from "../../../support/data/random";
 
 const defaults: LabConfig = { stack: "dev", ...DEFAULTS };
 

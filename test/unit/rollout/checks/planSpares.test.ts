@@ -4,7 +4,7 @@ import { planSpares } from "../../../../rollout/checks/planSpares";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import type { Host } from "../../../../lib/checks/host";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 
 type Container = Host["containers"][number];
 

@@ -3,7 +3,7 @@ import { findWaiting } from "../../../../rollout/checks/repairs";
 import { findFailing } from "../../../../swarm/checks";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import type { Host } from "../../../../lib/checks/host";
-import { LAB } from "../../../support/labConfig";
+import { LAB } from "../../../support/data/labConfig";
 import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
 
 const config = { ...LAB, namePrefix: "x-", nodeCount: 2 };

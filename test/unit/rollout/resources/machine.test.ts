@@ -11,7 +11,7 @@ import {
 import { PHASES } from "../../../../rollout/resources/phases";
 import { CanaryFailure, type StageState } from "../../../../rollout/resources/stage";
 import { runStage } from "../../../../rollout/resources/run";
-import { FakeSite, toNode, type FakeContainer } from "../../../support/fakeSite";
+import { FakeSite, toNode, type FakeContainer } from "../../../support/mocks/fakeSite";
 
 jest.mock("../../../../lib/engine/poll", () => ({ poll: (look: () => unknown) => look() }));
 afterEach(() => jest.restoreAllMocks());

@@ -4,8 +4,8 @@ import type { Context } from "../../../../lib/provider/resourceType";
 import type { StepProperties } from "../../../../rollout/inputs";
 import { CanaryFailure } from "../../../../rollout/resources/stage";
 import { connectTraffic } from "../../../../rollout/resources/traffic";
-import { toNode } from "../../../support/fakeSite";
-import { useFakeClock } from "../../../support/fakeClock";
+import { toNode } from "../../../support/mocks/fakeSite";
+import { useFakeClock } from "../../../support/mocks/fakeClock";
 
 useFakeClock();
 

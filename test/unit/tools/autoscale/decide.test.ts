@@ -5,7 +5,7 @@ import {
   type ScalingRule,
 } from "../../../../tools/autoscale/decide";
 import { parseScalingRule } from "../../../../tools/autoscale/options";
-import { fc } from "../../../support/random";
+import { fc } from "../../../support/data/random";
 
 const rule: ScalingRule = { min: 2, max: 10, target: 0.7, capacity: 10, windowMs: 60_000 };
 

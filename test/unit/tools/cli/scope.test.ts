@@ -6,11 +6,11 @@ import { COMMANDS, loadCommand } from "../../../../tools/cli/commands";
 import { ALL_KINDS, listUnsupported, requireSupport } from "../../../../tools/cli/scope";
 import { decideDeployedKind, runsPackageProgram } from "../../../../tools/stack/kind";
 import { isForeign, isUserVolume, listOutsideSite } from "../../../../tools/stack/ownership";
-import { COMMAND_TABLE, listCells } from "../../../support/commandTable";
+import { COMMAND_TABLE, listCells } from "../../../support/projects/commandTable";
 
 const NAMES = Object.keys(COMMANDS);
 
-test("the table of test/support/commandTable.ts has a row for each command", () => {
+test("the table of test/support/projects/commandTable.ts has a row for each command", () => {
   expect(Object.keys(COMMAND_TABLE).sort()).toEqual(NAMES.toSorted());
 });
 

@@ -9,7 +9,7 @@ import { digestFiles } from "../../../../lib/engine/buildFiles";
 import { STRAY_FILES } from "../../../../lib/engine/strayFiles";
 import { listIgnored } from "../../../../tools/init/ignored";
 import { buildProjectFiles } from "../../../../tools/init/files";
-import { leaveFiles, listStrayFiles } from "../../../support/strayFiles";
+import { leaveFiles, listStrayFiles } from "../../../support/data/strayFiles";
 
 const before = process.cwd();
 let root: string;

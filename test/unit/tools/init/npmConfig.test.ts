@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSy
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chooseAllowGit, type LockedPackages } from "../../../../tools/init/npmConfig";
-import { createContextFor } from "../../../support/commandContext";
+import { createContextFor } from "../../../support/mocks/commandContext";
 
 const FROM_GIT = { resolved: "git+https://git.example/lab.git#1f2e" };
 const LOCKED: LockedPackages = {

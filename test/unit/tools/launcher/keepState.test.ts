@@ -3,7 +3,7 @@ import { lstatSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { keepState, listLocks } from "../../../../tools/launcher/keepState";
-import { leaveFiles, listDesktopFiles } from "../../../support/strayFiles";
+import { leaveFiles, listDesktopFiles } from "../../../support/data/strayFiles";
 
 jest.mock("../../../../tools/setup/paths", () => ({
   ...jest.requireActual<object>("../../../../tools/setup/paths"),

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { buildProjectFiles } from "../../../../tools/init/files";
-import { commandsIn } from "../../../support/commandsIn";
+import { commandsIn } from "../../../support/manual/commandsIn";
 
 const PLUGIN = resolve("plugins/docker-auto/pulumi-resource-docker");
 const INSTALLED = "home/plugins/resource-docker-v5.2.0/pulumi-resource-docker";

@@ -5,7 +5,7 @@ import { container, toCreateOptions } from "../../../../lib/provider/containers/
 import { fallbackProvider } from "../../../../tools/offline/docker-provider/main";
 import { buildImage, type BuildOptions } from "../../../../lib/engine/build";
 import type { Context } from "../../../../lib/provider/resourceType";
-import { FakeEngine } from "../../../support/fakeEngine";
+import { FakeEngine } from "../../../support/mocks/fakeEngine";
 
 const environment = { ...process.env };
 let engine: FakeEngine;

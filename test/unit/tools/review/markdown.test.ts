@@ -3,7 +3,7 @@ import type * as Marked from "marked" with { "resolution-mode": "import" };
 import { readPreviewFacts } from "../../../../tools/review/events";
 import { formatReview } from "../../../../tools/review/markdown";
 import type { StackReview } from "../../../../tools/review/result";
-import { fc } from "../../../support/random";
+import { fc } from "../../../support/data/random";
 
 // Jest cannot load the package's ES module.
 const { marked } = jest.requireActual<typeof Marked>(

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { Computer, type Hardware } from "../../../support/computer";
+import { Computer, type Hardware } from "../../../support/mocks/computer";
 
 let computer: Computer;
 beforeEach(() => (computer = new Computer()));

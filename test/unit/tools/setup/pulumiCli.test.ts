@@ -1,7 +1,7 @@
 import { readFileSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { CLI_VERSION } from "../../../../tools/launcher/findCli";
-import { Computer } from "../../../support/computer";
+import { Computer } from "../../../support/mocks/computer";
 
 const computer = new Computer();
 afterAll(() => computer.remove());

@@ -16,7 +16,7 @@ import {
 } from "../../../../tools/update/plan";
 import type { ImageUpdateFacts } from "../../../../tools/update/plan";
 import { findFailedService } from "../../../../tools/update/verdict";
-import { FakeSite, toNode } from "../../../support/fakeSite";
+import { FakeSite, toNode } from "../../../support/mocks/fakeSite";
 import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
 import {
   formatFailureCode,

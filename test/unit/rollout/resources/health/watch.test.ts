@@ -2,7 +2,7 @@ import { buffer } from "node:stream/consumers";
 import { archiveOf } from "../../../../../lib/engine/archive";
 import { explainPort } from "../../../../../rollout/resources/health/listeners";
 import { StartupWatcher } from "../../../../../rollout/resources/health/watch";
-import { useFakeClock } from "../../../../support/fakeClock";
+import { useFakeClock } from "../../../../support/mocks/fakeClock";
 
 useFakeClock();
 

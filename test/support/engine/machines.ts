@@ -1,0 +1,92 @@
+/** Functions for tests on the machines of `npx scaling-lab machines`. Only one test at a time can use them. */
+import { execFile } from "node:child_process";
+import { readFileSync, rmSync } from "node:fs";
+import { promisify } from "node:util";
+import type Docker from "dockerode";
+import { programFolder } from "../../../tools/setup/paths";
+import {
+  connectMachine,
+  listMachines,
+  PASSWORD_FILE,
+  REGISTRY,
+  REGISTRY_USER,
+  startMachines,
+  type SwarmMachine,
+} from "../../../workshop/machines/project";
+import type { LabHost } from "../lab/checkout";
+import { acquireLock } from "../jest/oneAtATime";
+
+export const portOf = (url: string) => Number(new URL(url).port);
+
+/** Runs `npx scaling-lab machines` with the first machine as DOCKER_HOST, and returns the output. */
+export async function runMachines(machines: SwarmMachine[], ...args: string[]): Promise<string> {
+  const script = ["tools/pulumi/bin/scaling-lab", "machines", ...args];
+  const DOCKER_HOST = machines[0]?.dockerHost ?? "";
+  const options = { cwd: programFolder, env: { ...process.env, DOCKER_HOST } };
+  return (await promisify(execFile)(process.execPath, script, options)).stdout;
+}
+
+/** Longer than all test files with machines need together. */
+const MAX_WAIT_MS = 7_200_000;
+
+let releaseMachines: (() => void) | undefined;
+
+/** Makes the tests of this file or block wait until no other file uses the machines. {@link removeMachines} ends that. */
+export function reserveMachines(): void {
+  beforeAll(async () => {
+    releaseMachines = await acquireLock("machines");
+  }, MAX_WAIT_MS);
+}
+
+export async function removeMachines(machines: SwarmMachine[] = []): Promise<void> {
+  await runMachines(machines, "down").finally(releaseMachines);
+}
+
+/** @throws if machines exist, because the test would remove machines of the user */
+export async function expectNoMachines(): Promise<void> {
+  const names = (await listMachines()).map(({ name }) => name);
+  if (names.length > 0) {
+    releaseMachines?.();
+    throw new Error(
+      `there are machines already: ${names.join(", ")}; npx scaling-lab machines down`,
+    );
+  }
+}
+
+/** Gives the registry a new password, and returns it. */
+export async function renewRegistryPassword(): Promise<string> {
+  rmSync(PASSWORD_FILE);
+  await startMachines([]);
+  return readFileSync(PASSWORD_FILE, "utf8");
+}
+
+/** Engine and config keys for a lab on the Swarm of these machines. The first machine is the manager. */
+export function onSwarm([manager]: SwarmMachine[]): LabHost {
+  return {
+    engine: connectMachine(manager),
+    dockerHost: manager.dockerHost,
+    config: {
+      orchestrator: "swarm",
+      registry: REGISTRY,
+      registryUser: REGISTRY_USER,
+      registryPassword: readFileSync(PASSWORD_FILE, "utf8"),
+      statsPassword: "only for the test",
+      // Ports of the machines. They are published on other ports of this host.
+      httpPort: 80,
+      statsPort: 1936,
+      adminPort: 9999,
+      nodePorts: 0,
+    },
+  };
+}
+
+/** Finds the running container of a service on a machine. */
+export async function findTask(
+  machine: SwarmMachine,
+  service: string,
+): Promise<Docker.Container | undefined> {
+  const engine = connectMachine(machine);
+  const filters = { label: [`com.docker.swarm.service.name=${service}`], status: ["running"] };
+  const [task] = await engine.listContainers({ filters });
+  return task && engine.getContainer(task.Id);
+}

@@ -1,0 +1,16 @@
+import { prepareBuildContexts } from "../../../images/buildContexts";
+import { chooseEndpoint } from "../../../lib/engine/endpoint";
+import { createPackageFolder } from "../projects/installedPackage";
+import { acquireLock } from "./oneAtATime";
+
+/** Jest calls this once before the tests that use the Docker engine. */
+export default async function prepareEngineTests(): Promise<void> {
+  // Other users, in containers, have to read the files that the tests write.
+  process.umask(0o022);
+  // All runs use the same names on the engine.
+  const notice = "Another run of the end-to-end tests is active. Waiting for it.";
+  await acquireLock(chooseEndpoint(process.env).address, notice);
+  // Each test's lab copies the build contexts.
+  prepareBuildContexts();
+  createPackageFolder();
+}

@@ -1,0 +1,159 @@
+/** Labs that a released version of this program deploys, for the tests of updates. */
+import { execFileSync } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { join, resolve } from "node:path";
+import { createInterface } from "node:readline";
+import type { Readable } from "node:stream";
+import { STACK_LABEL } from "../../../lib/engine/labels";
+import { cache } from "../../../lib/engine/cache";
+import type { LabCheckout } from "../lab/checkout";
+import { listLostApartFromOutage, underLoad, type LoadOptions } from "../traffic/load";
+import { listContainers } from "../lab/observe";
+import { previewUpdate } from "../shop/preview";
+
+const original = resolve(__dirname, "../../..");
+
+/** The releases whose labs every later version must be able to update, newest last. Add each new release here. */
+export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d", "4566c3a6", "4a6a03d8"];
+
+/** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
+export function findOldestRelease(): string {
+  const driver = execFileSync("docker", ["info", "--format={{.DriverStatus}}"], {
+    encoding: "utf8",
+  });
+  return RELEASES[driver.includes("io.containerd.snapshotter") ? 1 : 0];
+}
+
+/** The launchers of these releases cannot start the current offline CLI. */
+const NEED_CURRENT_LAUNCHER = ["0d1d77e", "4f30ce2"];
+
+/**
+ * Returns the same lab, operated by a released version with the packages of its own lock file. Both versions share the
+ * configuration and the state, as before and after `git pull`.
+ *
+ * @param version a commit
+ * @throws if the clone lacks that commit, with the command that fetches it
+ */
+export function asReleased(lab: LabCheckout, version: string): LabCheckout {
+  const folder = join(lab.folder, "released", version);
+  const released = Object.create(lab, { folder: { value: folder } }) as LabCheckout;
+  if (existsSync(folder)) return released;
+  mkdirSync(folder, { recursive: true });
+  extractRelease(version, folder);
+  symlinkSync(installPackages(version), join(folder, "node_modules"));
+  for (const name of [".pulumi-state", `Pulumi.${lab.stack}.yaml`]) {
+    symlinkSync(join(lab.folder, name), join(folder, name));
+  }
+  if (NEED_CURRENT_LAUNCHER.includes(version)) {
+    const launcher = join(lab.folder, "tools/pulumi/pulumi");
+    writeFileSync(join(folder, "tools/pulumi/pulumi"), `#!/bin/sh\nexec "${launcher}" "$@"\n`);
+  }
+  return released;
+}
+
+/** Writes the files of a release into a folder, without its empty state folder. */
+function extractRelease(version: string, folder: string): void {
+  const archive = join(folder, "files.tar");
+  try {
+    execFileSync("git", ["archive", "--output", archive, version], {
+      cwd: original,
+      stdio: "pipe",
+    });
+  } catch (error) {
+    const hint = "get the whole history with: git fetch --unshallow";
+    throw new Error(`this clone does not have the released version ${version}; ${hint}`, {
+      cause: error,
+    });
+  }
+  const excludeState = "--exclude=.pulumi-state";
+  execFileSync("tar", ["--extract", "--file", archive, "--directory", folder, excludeState]);
+  rmSync(archive);
+}
+
+/**
+ * Installs the packages of a release in the cache, once. The folder gets its name only when it is complete, so an
+ * interrupted installation is never used.
+ *
+ * @returns the path of its node_modules
+ */
+function installPackages(version: string): string {
+  const releases = join(cache, "releases");
+  const installed = join(releases, version);
+  const packages = join(installed, "node_modules");
+  if (existsSync(packages)) return packages;
+  mkdirSync(releases, { recursive: true });
+  const unfinished = mkdtempSync(`${installed}-unfinished-`);
+  try {
+    // The lock file links to packages in the release's own folders.
+    extractRelease(version, unfinished);
+    const options = ["--omit=dev", "--ignore-scripts", "--no-audit", "--no-fund"];
+    execFileSync("npm", ["ci", ...options], { cwd: unfinished, stdio: "pipe" });
+    // A test that runs in parallel may have finished first.
+    if (!existsSync(packages)) renameSync(unfinished, installed);
+  } finally {
+    rmSync(unfinished, { recursive: true, force: true });
+  }
+  return packages;
+}
+
+/** Runs `work`. @returns its result, and when it first signalled the balancer or a relay; Infinity if never */
+export async function watchBalancer<T>(lab: LabCheckout, work: () => Promise<T>) {
+  const filters = { event: ["kill"], label: [`${STACK_LABEL}=${lab.stack}`] };
+  const events = (await lab.host.engine.getEvents({ filters })) as Readable;
+  let stoppedAt = Infinity;
+  createInterface({ input: events })
+    .on("error", () => undefined)
+    .on("line", (line) => {
+      const event = JSON.parse(line) as {
+        Actor: { Attributes: { name: string } };
+        timeNano: number;
+      };
+      if (event.Actor.Attributes.name.startsWith(`${lab.config.namePrefix}ha`)) {
+        stoppedAt = Math.min(stoppedAt, event.timeNano / 1e6);
+      }
+    });
+  const result = await work().finally(() => events.destroy());
+  return { result, stoppedAt };
+}
+
+/** Updates a lab under load. Requests may be lost only in one outage, which begins when the balancer is stopped. */
+export async function expectNoLossUnlessBalancerReplaced(
+  lab: LabCheckout,
+  update: () => Promise<unknown>,
+  options?: LoadOptions,
+): Promise<void> {
+  const work = async () => {
+    await update();
+  };
+  const { result, stoppedAt } = await watchBalancer(lab, () => underLoad(lab, work, options));
+  expect(listLostApartFromOutage(result, stoppedAt)).toEqual([]);
+}
+
+/**
+ * Records the containers of a site, and which of them the last release would replace.
+ *
+ * @param list lists all containers
+ * @returns a check to run after the update. It expects that any other container was replaced only for a new image.
+ */
+export async function rememberContainers(lab: LabCheckout, list = () => listContainers(lab)) {
+  const before = await list();
+  const { changed } = await previewUpdate(asReleased(lab, RELEASES.at(-1)!));
+  return async () => {
+    const after = await list();
+    const isKept = ({ id, image, name }: (typeof before)[number]) => {
+      const successors = after.filter((container) => container.name === name);
+      return successors.some((container) => container.id === id || container.image !== image);
+    };
+    const replaced = before.filter((container) => !isKept(container)).map(({ name }) => name);
+    console.log(`replaced without a new image: ${replaced.join(" ") || "nothing"}`);
+    expect(replaced.filter((name) => !changed.includes(name))).toEqual([]);
+  };
+}
