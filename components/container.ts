@@ -1,7 +1,7 @@
 /** The arguments and options of `docker.Container` that the nodes, the balancer and the log collector share. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import type { Existing } from "../lib/site/planSite";
+import type { Findings } from "../lib/site/planSite";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { GENERATION_LABEL } from "../lib/engine/labels";
 import type { App } from "../lib/plan/app";
@@ -20,7 +20,7 @@ export interface LabContainerArgs {
   image: pulumi.Input<string>;
   network: LabNetwork;
   identity: SiteIdentity;
-  existing: Pick<Existing, "generations" | "mounts">;
+  findings: Pick<Findings, "generations" | "mounts">;
   /** The application that a node runs. The balancer and the log collector have none. */
   app?: Pick<App, "env" | "isEnvSecret" | "hasAgent" | "memory" | "secrets">;
   mounts?: Mount[];
@@ -29,11 +29,11 @@ export interface LabContainerArgs {
 const NO_APP = { env: {}, hasAgent: false, secrets: {} };
 
 export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) {
-  const { image, network, identity, existing, app = NO_APP, mounts } = args;
+  const { image, network, identity, findings, app = NO_APP, mounts } = args;
   // Manually added nodes get the same settings, with the origin "hand" instead of "pulumi".
   const settings = buildContainerSettings(plan, "pulumi", app);
   // The plan raises the generation of a container that someone has removed. The new label makes Pulumi create it again.
-  const generation = existing.generations[plan.containerName];
+  const generation = findings.generations[plan.containerName];
   const generationLabel = generation
     ? [{ label: GENERATION_LABEL, value: String(generation) }]
     : [];
@@ -69,7 +69,7 @@ export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) 
 
 export function buildContainerOptions(
   plan: ContainerPlan,
-  { existing, mounts = [] }: LabContainerArgs,
+  { findings, mounts = [] }: LabContainerArgs,
 ): pulumi.CustomResourceOptions {
   return {
     // The container stays the same resource when a site stops using a compose file.
@@ -77,7 +77,7 @@ export function buildContainerOptions(
     // Two containers cannot have the same name, address and ports.
     deleteBeforeReplace: true,
     hooks: containerHooks(mounts),
-    ignoreChanges: listRecordedVolumeOptions(mounts, existing.mounts.get(plan.containerName)),
+    ignoreChanges: listRecordedVolumeOptions(mounts, findings.mounts.get(plan.containerName)),
   };
 }
 

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Existing } from "../lib/site/planSite";
+import type { Findings } from "../lib/site/planSite";
 import type { Declaration } from "../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../lib/haproxy/render";
 import { hashPassword } from "../lib/haproxy/statsPassword";
@@ -19,7 +19,7 @@ export interface HaproxyConfigArgs {
   balancer: LoadBalancer;
   nodes: DeclaredNodes;
   identity: SiteIdentity;
-  existing: Pick<Existing, "waiting">;
+  findings: Pick<Findings, "toRestore">;
   /** Further inputs for the balancer, such as a certificate. */
   extraInputs?: Partial<Args<HaproxyConfigInputs>>;
 }
@@ -34,7 +34,7 @@ export class HaproxyConfig extends LabResource<HaproxyConfigInputs> {
 
   constructor(name: string, args: HaproxyConfigArgs, opts: pulumi.CustomResourceOptions) {
     const { declaration, statsPassword, timeoutSeconds, balancer, nodes, identity } = args;
-    const { waiting } = args.existing;
+    const { toRestore } = args.findings;
     const inputs: Args<HaproxyConfigInputs> = {
       container: balancer.containerId,
       text: renderHaproxyConfig(declaration.template, declaration.settings, declaration.nodes),
@@ -44,7 +44,7 @@ export class HaproxyConfig extends LabResource<HaproxyConfigInputs> {
       ...args.extraInputs,
     };
     if (statsPassword) inputs.statsPasswordHash = hashForHaproxy(statsPassword, identity);
-    if (Object.keys(waiting).length > 0) inputs.waiting = waiting;
+    if (Object.keys(toRestore).length > 0) inputs.waiting = toRestore;
     const afterNodes = pulumi.mergeOptions({ dependsOn: nodes.rolloutDone }, opts);
     super("HaproxyConfig", name, inputs, { ...afterNodes, timeoutSeconds });
   }

@@ -1,4 +1,4 @@
-/** The steps in which a new version replaces the nodes. resources.ts declares them, and has an example. */
+/** The steps in which a new version replaces the nodes. components/rollout.ts declares them, and has an example. */
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 
 /** One step of an update: Docker replaces some nodes while the others serve. */

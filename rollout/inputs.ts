@@ -1,4 +1,7 @@
-/** The inputs of the two resource types of a rollout. A preview hides inputs that begin with two underscores. */
+/**
+ * What components/ sends to resources/: the inputs of the two resource types of a rollout. States store these names, so
+ * some differ from the terms in the code. A preview hides inputs that begin with two underscores.
+ */
 import type * as pulumi from "@pulumi/pulumi";
 import type { ContainerNames } from "../lib/checks/host";
 import { prefixOf } from "../lib/engine/containerName";
@@ -13,7 +16,7 @@ export interface StepInputs {
   /** Name, not id, of the balancer's container: the balancer is replaced after the nodes. */
   balancer: string;
   __labId: pulumi.Input<string>;
-  /** The nodes that earlier stages have replaced. */
+  /** The successors: the nodes that earlier stages have replaced. */
   __arrived: DeclaredNode[];
   /** Container ids of the nodes in `__arrived`, by node name. */
   __containers: Record<string, pulumi.Input<string>>;
@@ -30,8 +33,8 @@ export interface StepInputs {
 
 export type StepProperties = pulumi.Unwrap<StepInputs>;
 
-/** The nodes that try the new version, with the settings of their containers. */
-export interface TrialInputs {
+/** The successors that the phase `surge` starts, with the settings of their containers. */
+export interface SurgeInputs {
   nodes: { name: string; address: string; hasAgent: boolean; container: { name: string } }[];
   /** Set if there are no spare nodes. The first group then tries the new version itself, with its old nodes parked. */
   inPlace?: true;
@@ -47,7 +50,7 @@ export interface RollingStepInputs extends StepInputs {
   /** Names of the group's nodes that had a container before this update, in any state. */
   __existing: string[];
   /** Set only for the first group. */
-  __spares?: TrialInputs;
+  __spares?: SurgeInputs;
   /** Containers of nodes that are no longer declared. They leave first, as they can hold a lock or a port. */
   surplus?: ContainerNames;
   /** The group's nodes that serve, but are missing from a stale state. Nothing says which version they run. */
@@ -72,7 +75,7 @@ export interface SpareNodesInputs extends StepInputs {
   __steps: pulumi.Input<string>[];
 }
 
-/** The provider functions of guard.ts, by the hook that calls them. */
+/** The provider functions of resources/guard.ts, by the hook that calls them. */
 export const GUARD = {
   beforeCreate: "lab:index:beforeNodeCreate",
   afterCreate: "lab:index:afterNodeCreate",

@@ -7,7 +7,7 @@ import { readySeconds } from "./readySeconds";
 
 export interface RolloutPlan extends Pick<
   BackendFindings,
-  "existing" | "originalContainers" | "spares"
+  "nodesWithContainer" | "originalContainers" | "spares"
 > {
   /** Such as `.api` for the names of a routed service's steps; empty for the web service. */
   suffix: string;
@@ -32,19 +32,19 @@ export interface RolloutPlan extends Pick<
 
 /** @param backend by default the web service, which an update replaces last */
 export function planRollout(
-  { backends, config, existing: site, topology }: PlannedSite,
+  { backends, config, findings, topology }: PlannedSite,
   backend: FoundBackend = backends.at(-1)!,
 ): RolloutPlan {
-  const { app, existing, originalContainers, service, spares, surplus } = backend;
+  const { app, nodesWithContainer, originalContainers, service, spares, surplus } = backend;
   return {
     suffix: service && `.${service}`,
     app: { ...app, health: planHealthCheck(backend.config, app) },
     balancer: topology.balancer.containerName,
     originalContainers,
-    existing,
+    nodesWithContainer,
     spares,
     surplus,
-    unrecorded: site.unrecorded,
+    unrecorded: findings.unrecorded,
     isMigration: backends.some((other) => other.originalContainers.length > 0),
     rollingSteps: config.rollingSteps,
     // A rollback is urgent, so it skips the canary check.

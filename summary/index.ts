@@ -95,15 +95,15 @@ async function logSummary(
 /** Waits for the preview of all resources, and returns what it does to them as plain data. */
 async function observeSite(args: SummaryArgs): Promise<SiteChange> {
   const { plan, images } = args;
-  const { config, existing, recorded: state, topology } = plan;
+  const { config, findings, recorded: state, topology } = plan;
   const recorded = listRecordedContainers(state);
 
   const observe = async ({ containerName, name }: ContainerPlan) => {
     const id = args.containers[name];
-    let fate: Fate = name in existing.waiting ? "restore" : "keep";
+    let fate: Fate = name in findings.toRestore ? "restore" : "keep";
     if (id && (await isUnknown(id))) {
       fate = recorded.includes(name) ? "replace" : "add";
-      if (isRecreated(containerName, existing.generations, state)) fate = "recreate";
+      if (isRecreated(containerName, findings.generations, state)) fate = "recreate";
     }
     return { name, fate, wasStopped: isRecordedAsStopped(state, containerName) };
   };

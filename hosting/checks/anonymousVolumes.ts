@@ -15,7 +15,7 @@ import {
 import { nameOf } from "../../lib/engine/containerName";
 
 /** The containers and volumes of a project that exist on the engine. */
-export interface ExistingProject {
+export interface FoundProject {
   /** The containers of the user's project. */
   containers: Docker.ContainerInfo[];
   nodes: Docker.ContainerInfo[];
@@ -34,7 +34,7 @@ interface VolumePlan {
 export function planVolumes(
   lab: DeclaredLab,
   { recorded }: Pick<HostingHost, "recorded">,
-  existing: ExistingProject,
+  project: FoundProject,
 ): VolumePlan {
   const { model, service: web } = lab.topology.app.compose!;
   const deployed = recorded.services?.project === model.name ? recorded.services : undefined;
@@ -43,14 +43,14 @@ export function planVolumes(
     // `appService` may have changed since the last update.
     const previousNode = firstNodeOf(service, deployed?.web ?? web);
     const hadNodes = service === deployed?.web || (deployed?.others ?? []).includes(service);
-    const { conflicts, volumes } = chooseVolumes(lab, existing, {
+    const { conflicts, volumes } = chooseVolumes(lab, project, {
       service,
       node: previousNode,
       hadNodes,
     });
     const node = firstNodeOf(service, web);
     plan.chosen[node] = volumes;
-    if (!isDeepStrictEqual(existing.volumes.records[node] ?? {}, volumes)) {
+    if (!isDeepStrictEqual(project.volumes.records[node] ?? {}, volumes)) {
       plan.unrecorded = { ...plan.unrecorded, [node]: volumes };
     }
     for (const { container, path, recordedName } of conflicts) {
@@ -83,7 +83,7 @@ interface Conflict {
  */
 function chooseVolumes(
   { config, topology }: DeclaredLab,
-  { containers, nodes, volumes }: ExistingProject,
+  { containers, nodes, volumes }: FoundProject,
   { service, node, hadNodes }: { service: string; node: string; hadNodes: boolean },
 ): { volumes: VolumeNames; conflicts: Conflict[] } {
   const project = topology.app.compose!.model.name;

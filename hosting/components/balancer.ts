@@ -5,7 +5,7 @@ import { HaproxyConfig, hashForHaproxy } from "../../components/haproxyConfig";
 import type { SiteIdentity } from "../../components/identity";
 import { LoadBalancer } from "../../components/loadBalancer";
 import type { LabNetwork } from "../../components/network";
-import type { Existing } from "../../lib/site/planSite";
+import type { Findings } from "../../lib/site/planSite";
 import type { PublishedPort } from "../../lib/engine/containerPlan";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { listVisitorPorts } from "../../lib/haproxy/ipv6";
@@ -31,7 +31,7 @@ export interface PublicBalancerArgs {
   nodes: DeclaredNodes;
   network: LabNetwork;
   identity: SiteIdentity;
-  existing: Pick<Existing, "generations" | "leavesSharedProxy" | "mounts" | "waiting">;
+  findings: Pick<Findings, "generations" | "leavesSharedProxy" | "mounts" | "toRestore">;
 }
 
 interface DeclaredBalancer {
@@ -50,7 +50,7 @@ export function declareBalancer(
   args: PublicBalancerArgs,
   opts: pulumi.ResourceOptions,
 ): DeclaredBalancer {
-  const { topology, image, timeoutSeconds, serviceChanges, nodes, network, identity, existing } =
+  const { topology, image, timeoutSeconds, serviceChanges, nodes, network, identity, findings } =
     args;
   const { config } = topology;
   const { ports, proxy } = topology.balancer;
@@ -68,11 +68,11 @@ export function declareBalancer(
       mounts: config.domain ? [buildCertificateMount(config)] : [],
       // A site that stops sharing its ports gets them back from the shared proxy before the balancer needs them.
       prepare: (parent) =>
-        existing.leavesSharedProxy ? declareSharedProxies([], args, parent) : [],
+        findings.leavesSharedProxy ? declareSharedProxies([], args, parent) : [],
       nodes,
       network,
       identity,
-      existing,
+      findings,
     },
     opts,
   );
@@ -99,7 +99,7 @@ export function declareBalancer(
       balancer,
       nodes,
       identity,
-      existing,
+      findings,
       extraInputs,
     },
     { parent: balancer, dependsOn: sharedProxies },

@@ -1,6 +1,6 @@
 /** The images that Docker Compose builds. They keep the names that Compose gives them. */
 import * as pulumi from "@pulumi/pulumi";
-import type { Existing } from "../../lib/site/planSite";
+import type { Findings } from "../../lib/site/planSite";
 import type { ComposeApp } from "../compose/app";
 import { listBasesOf, resolveServiceContexts } from "../compose/bases";
 import { imageOf } from "../compose/model";
@@ -27,7 +27,7 @@ export interface ComposeImagesArgs {
   compose: ComposeApp;
   /** Whether a rollback needs no build of a service. */
   isFrozen: (service: string) => boolean;
-  existing: Pick<Existing, "buildArgs">;
+  findings: Pick<Findings, "buildArgs">;
 }
 
 /**
@@ -36,7 +36,7 @@ export interface ComposeImagesArgs {
  * @returns the images by name
  */
 export function buildImages(
-  { compose, isFrozen, existing }: ComposeImagesArgs,
+  { compose, isFrozen, findings }: ComposeImagesArgs,
   parent: pulumi.Resource,
 ): Record<string, ComposeImage> {
   const { folder, model, service: web } = compose;
@@ -46,7 +46,7 @@ export function buildImages(
   for (const [key, service] of Object.entries(model.services)) {
     const imageName = imageOf(model, key, service);
     // An image that left the state would be built again after the rollback, which could replace a database.
-    const isNeeded = !isFrozen(key) || existing.buildArgs.has(imageName);
+    const isNeeded = !isFrozen(key) || findings.buildArgs.has(imageName);
     if (service.build && isNeeded) undeclared.set(imageName, key);
   }
 
@@ -75,7 +75,7 @@ export function buildImages(
     };
     if (bases.length > 0) inputs.bases = bases;
     if (build.secrets) inputs.secrets = pulumi.secret(model.secrets);
-    if (existing.buildArgs.has(imageName)) inputs.__isRecorded = true;
+    if (findings.buildArgs.has(imageName)) inputs.__isRecorded = true;
     if (isFrozen(key)) inputs.__isFrozen = true;
     const name = key === web ? "webapp" : `service-${key}`;
     images[imageName] = new ComposeImage(name, inputs, parent);

@@ -80,7 +80,7 @@ export function createComposeFactory(args: ComposeNodesArgs, parent: pulumi.Reso
     ],
     buildInputs: (node, isSpare) =>
       buildComposeNodeInputs(node, isSpare ? withoutAddresses(model) : model, args),
-    adoptsTrial: true,
+    adoptsSuccessor: true,
     probeImage: balancerImage,
   };
   const hooks = findHooks(model.service);

@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { WebApp } from "../../components/webapp";
-import type { Existing } from "../../lib/site/planSite";
+import type { Findings } from "../../lib/site/planSite";
 import type { DeclaredNodes } from "../../rollout/components/rollout";
 import { ComposeWebApp, type ComposeWebAppArgs } from "./composeWebApp";
 
@@ -9,7 +9,7 @@ type PerBackend = "backend" | "image" | "rollout";
 export interface NodesArgs extends Omit<ComposeWebAppArgs, PerBackend | "after" | "allNodesDone"> {
   /** In the order of the update: the routed services, with dependencies first, and then the web service. */
   backends: Pick<ComposeWebAppArgs, PerBackend>[];
-  existing: Pick<Existing, "generations" | "mounts">;
+  findings: Pick<Findings, "generations" | "mounts">;
 }
 
 interface HostedNodes extends DeclaredNodes {

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Existing, FoundBackend } from "../../lib/site/planSite";
+import type { Findings, FoundBackend } from "../../lib/site/planSite";
 import { readUnattended } from "../../lib/pulumi/unattended";
 import { LabComponent, LabResource, type Args } from "../../lib/site/labResource";
 import type { Effects } from "../../summary/effects";
@@ -32,7 +32,7 @@ export interface ComposeServicesArgs {
   /** Name of the balancer's container. */
   balancer: string;
   isRollback: boolean;
-  existing: Existing;
+  findings: Findings;
 }
 
 /** The inputs that a rollback keeps. It can run in another clone than the last update, so the folder is not among them. */
@@ -65,12 +65,12 @@ export class ComposeServices extends LabComponent {
     opts: pulumi.ComponentResourceOptions,
   ) {
     super("Compose", name, opts);
-    const { compose, backends, existing } = args;
+    const { compose, backends, findings } = args;
     const { model, service: web } = compose;
     const rollbackImages = new Map(backends.map(({ app }) => [app.compose!.service, app.image]));
     this.routed = [...rollbackImages.keys()].filter((service) => service !== web);
 
-    const previous = existing.deployed?.released;
+    const previous = findings.deployed?.released;
     const declared = { model, nodeServices: [web, ...this.routed] };
     // Without a deployed project, as after `destroy`, even a rollback has to create the services from the file.
     this.keepsServices = args.isRollback && previous !== undefined;
@@ -78,13 +78,13 @@ export class ComposeServices extends LabComponent {
 
     const isFrozen = (service: string) =>
       rollbackImages.has(service) ? rollbackImages.get(service) !== undefined : this.keepsServices;
-    this.builtByName = buildImages({ compose, isFrozen, existing }, this);
+    this.builtByName = buildImages({ compose, isFrozen, findings }, this);
     this.built = Object.values(this.builtByName).map(({ repoDigest }) => repoDigest);
 
     const project: ComposeProjectInputs = { name: model.name, __web: web };
     const externalVolumes = listExternalVolumes(model);
     if (externalVolumes.length > 0) project.externalVolumes = externalVolumes;
-    if (existing.volumeRecords) project.volumeRecords = existing.volumeRecords;
+    if (findings.volumeRecords) project.volumeRecords = findings.volumeRecords;
     this.project = new LabResource<ComposeProjectInputs>("ComposeProject", "project", project, {
       parent: this,
       // The nodes have to leave the networks of the old project before it is removed.
@@ -95,14 +95,14 @@ export class ComposeServices extends LabComponent {
     const inputs = this.buildInputs(before);
     const shareable = listShareablePaths(backends);
     if (Object.keys(shareable).length > 0) inputs.__shareable = shareable;
-    if (existing.removals?.length) inputs.__removals = existing.removals;
+    if (findings.removals?.length) inputs.__removals = findings.removals;
     if (!this.keepsServices) {
       inputs.__change = pulumi.secret(this.change);
-      if (existing.deployed?.isUnfinished) inputs.__isRetry = true;
+      if (findings.deployed?.isUnfinished) inputs.__isRetry = true;
     }
     // No service changes before all builds have succeeded, including those of the dependents.
     const services = this.declareGroup("services", before, inputs, Object.values(this.builtByName));
-    if (!this.keepsServices || existing.deployed!.hasDependents) this.dependents = after;
+    if (!this.keepsServices || findings.deployed!.hasDependents) this.dependents = after;
     this.changes = services.done;
     this.restarts = services.__restarts;
 
@@ -123,7 +123,7 @@ export class ComposeServices extends LabComponent {
    * @returns the image ids of the workers; undefined if the project has none
    */
   finish(haproxyConfig: pulumi.CustomResource, relays: pulumi.Resource[]) {
-    const { balancer, compose, existing } = this.args;
+    const { balancer, compose, findings } = this.args;
     let dependents: ServiceGroup | undefined;
     if (this.dependents) {
       const inputs = { ...this.buildInputs(this.dependents), __balancer: balancer };
@@ -142,7 +142,7 @@ export class ComposeServices extends LabComponent {
 
     // The state records the services that have completed, so that the next update does not run them again. An unattended
     // update leaves stopped services alone, and these have not completed, whatever their exit code.
-    const leftStopped = readUnattended() ? existing.stopped : [];
+    const leftStopped = readUnattended() ? findings.stopped : [];
     const ended = pulumi
       .all([haproxyConfig.id, dependents?.id])
       .apply(() => listCompletedServices(compose.model.name))
@@ -152,8 +152,8 @@ export class ComposeServices extends LabComponent {
   }
 
   private declareRelease(serving: pulumi.Resource, dependents?: ServiceGroup): ComposeRelease {
-    const { compose, existing } = this.args;
-    const { removals = [], restored = {} } = existing;
+    const { compose, findings } = this.args;
+    const { removals = [], restored = {} } = findings;
     // A rollback completes no update of the services, so the next deployment does.
     const updates: pulumi.Input<string | undefined>[] = this.keepsServices
       ? []
@@ -213,7 +213,7 @@ export class ComposeServices extends LabComponent {
     fromFile: FileInputs,
     dependsOn: pulumi.Resource[],
   ): ServiceGroup {
-    const { compose, existing } = this.args;
+    const { compose, findings } = this.args;
     // The provider counts the restarts. Without a value here, a preview of an older state would show them as unknown.
     const inputs: Args<ComposeServicesInputs> = {
       ...fromFile,
@@ -225,12 +225,12 @@ export class ComposeServices extends LabComponent {
     const unattended = readUnattended();
     const inGroup = (services: string[] = []) =>
       services.filter((service) => service in group.services);
-    const stopped = inGroup(existing.stopped);
-    const outdated = inGroup(unattended?.outdated ?? existing.outdated);
+    const stopped = inGroup(findings.stopped);
+    const outdated = inGroup(unattended?.outdated ?? findings.outdated);
     if (stopped.length > 0 && !unattended) inputs.stopped = stopped;
     if (outdated.length > 0) inputs.outdated = outdated;
     if (unattended) inputs.__selected = inGroup(unattended.selected);
-    const withVolumes = inGroup(existing.withAnonymousVolumes);
+    const withVolumes = inGroup(findings.withAnonymousVolumes);
     if (withVolumes.length > 0) inputs.__withAnonymousVolumes = withVolumes;
     if (this.keepsServices) inputs.__isRollback = true;
     else inputs.__workers = findWorkers(this.change.next);

@@ -19,7 +19,7 @@ import {
   type ResourceType,
 } from "../../lib/provider/resourceType";
 import { diffParts } from "../../lib/provider/diff";
-import { findTrialContainer, isGone } from "./existingContainers";
+import { findSuccessor, isGone } from "./existingContainers";
 import { nameVolumes } from "./nodeVolumes";
 import { probeNodes } from "../../rollout/resources/health/probe";
 
@@ -66,7 +66,7 @@ export const composeNode: ResourceType<ComposeNodeInputs, Outputs> = {
     // If this reported a change, Pulumi would delete all nodes first.
     if (isUnknown(news.service)) return {};
     const changes = Object.entries(diffParts(PARTS, olds, news));
-    // After a stop-first stage, the trial container has the node's name. The changed inputs are then the reason to show.
+    // After a stop-first stage, the successor has the node's name. The changed inputs are then the reason to show.
     const isMissing = changes.length > 0 ? await isGone(id, olds.name) : await isGone(id);
     if (isMissing) return { name: "update-replace" };
     const replacing = changes.map(([path, kind]) => [path, `${kind}-replace` as DiffKind]);
@@ -75,7 +75,7 @@ export const composeNode: ResourceType<ComposeNodeInputs, Outputs> = {
 
   async apply(inputs, context) {
     const id =
-      (await findTrialContainer(inputs.name, inputs.labels)) ?? (await startNode(inputs, context));
+      (await findSuccessor(inputs.name, inputs.labels)) ?? (await startNode(inputs, context));
     if (inputs.__first) {
       const { address, health, image, port } = inputs.__first;
       const { log, name } = context;

@@ -29,7 +29,7 @@ export async function isGone(...idsOrNames: (string | undefined)[]): Promise<boo
  *
  * @returns its id
  */
-export async function findTrialContainer(name: string, labels: Label[]) {
+export async function findSuccessor(name: string, labels: Label[]) {
   const info = await connectDocker().getContainer(name).inspect().catch(ignoreNotFound);
   const isOfSite = info?.Config.Labels[LAB_LABEL] === toLabelMap(labels)[LAB_LABEL];
   return isOfSite && info?.State.Running ? info.Id : undefined;

@@ -130,7 +130,7 @@ export interface BackendFindings {
   /** Names of the declared nodes that run. Only these have clients that an update could interrupt. */
   running: ReadonlySet<string>;
   /** Names of the declared nodes that have a container, in any state. */
-  existing: ReadonlySet<string>;
+  nodesWithContainer: ReadonlySet<string>;
   /** The service's original containers: from `docker compose up`, or from before it was added to `routes`. */
   originalContainers: string[];
   /** The spare nodes of an update. A Swarm has none. */
@@ -144,7 +144,7 @@ export interface BackendFindings {
 /** The findings for a service before its first update. */
 export const NO_NODES: BackendFindings = {
   running: new Set(),
-  existing: new Set(),
+  nodesWithContainer: new Set(),
   originalContainers: [],
   spares: { nodes: [], leftovers: [] },
 };
@@ -162,7 +162,7 @@ export interface EngineFindings {
   /** The findings for each backend, in the order of `backendsOf`. */
   backends: BackendFindings[];
   /** Containers that the update has to restore, because they are not running or their node does not serve. */
-  waiting: ContainerNames;
+  toRestore: ContainerNames;
   /** Nodes that are running, but no longer declared. */
   surplus: ContainerNames;
   /** Names of the declared nodes that serve, but are missing from a stale state. */
@@ -181,7 +181,7 @@ export interface EngineFindings {
 export const NO_FINDINGS: EngineFindings = {
   problems: [],
   stopped: [],
-  waiting: {},
+  toRestore: {},
   surplus: {},
   unrecorded: [],
   backends: [],

@@ -26,7 +26,7 @@ export interface FoundBackend extends Backend, BackendFindings {
 }
 
 /** What the engine and Pulumi's state already have of a site. Components use it to repair or keep what they find. */
-export type Existing = Omit<EngineFindings, "backends" | "problems"> &
+export type Findings = Omit<EngineFindings, "backends" | "problems"> &
   Pick<StackState, "buildArgs" | "mounts">;
 
 /** A site as plain data, before its first resource is declared. */
@@ -36,7 +36,7 @@ export interface PlannedSite {
   topology: Topology;
   /** The services that run as nodes, in the order in which an update replaces them. */
   backends: FoundBackend[];
-  existing: Existing;
+  findings: Findings;
   /** What Pulumi's state records of the last update. */
   recorded: StackState;
   /** Platform of the engine, such as `linux/amd64`. */
@@ -81,6 +81,6 @@ export async function planSite(
     return "linux/amd64";
   });
   const { buildArgs, mounts } = recorded;
-  const existing = { ...found, buildArgs, mounts };
-  return { config, topology, backends, existing, recorded, host, platform };
+  const findings = { ...found, buildArgs, mounts };
+  return { config, topology, backends, findings, recorded, host, platform };
 }

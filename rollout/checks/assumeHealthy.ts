@@ -1,7 +1,7 @@
 import { NO_FINDINGS, type DeclaredLab, type EngineFindings } from "../../lib/checks/host";
 import type { StackState } from "../../lib/state/stackState";
 import { backendsOf, type Backend } from "../../lib/plan/topology";
-import { listExistingNodes, listRunningNodes } from "./nodes";
+import { listNodesWithContainer, listRunningNodes } from "./nodes";
 import { findOrder, planSpares } from "./planSpares";
 
 /** The findings of `review`, which has no engine to inspect: every recorded container runs and serves. */
@@ -17,7 +17,7 @@ export function assumeHealthy({ topology }: DeclaredLab, recorded: StackState): 
     }
     return {
       running: listRunningNodes(backend, { containers }),
-      existing: listExistingNodes(backend, { containers }),
+      nodesWithContainer: listNodesWithContainer(backend, { containers }),
       originalContainers: [],
       spares,
     };

@@ -11,9 +11,9 @@ import {
   type Host,
 } from "../../lib/checks/host";
 import { checkPorts } from "../../lib/checks/checkPorts";
-import { listExistingNodes, listRunningNodes } from "./nodes";
+import { listNodesWithContainer, listRunningNodes } from "./nodes";
 import { planSpares } from "./planSpares";
-import { findWaiting } from "./repairs";
+import { findRepairs } from "./repairs";
 
 /**
  * Compares the declared lab with what the engine runs.
@@ -28,13 +28,13 @@ export async function inspectEngine(
   return {
     ...NO_FINDINGS,
     problems: [...checkPorts(lab, hostForPorts), ...(await checkRollback(lab))],
-    ...findWaiting(lab, host, await host.cluster),
+    ...findRepairs(lab, host, await host.cluster),
     // The owner may have stopped these containers on purpose.
-    ...(readUnattended() && { waiting: {} }),
+    ...(readUnattended() && { toRestore: {} }),
     generations: planContainerGenerations(lab.topology, host),
     backends: backendsOf(lab.topology).map((backend) => ({
       running: listRunningNodes(backend, host),
-      existing: listExistingNodes(backend, host),
+      nodesWithContainer: listNodesWithContainer(backend, host),
       originalContainers: [],
       spares: planSpares(lab.topology, backend, host),
     })),

@@ -16,12 +16,12 @@ export function listRunningNodes({ nodes }: Backend, { containers }: Engine): Se
 }
 
 /** Names of the declared nodes that have a container, even a stopped or parked one. */
-export function listExistingNodes({ nodes }: Backend, { containers }: Engine): Set<string> {
+export function listNodesWithContainer({ nodes }: Backend, { containers }: Engine): Set<string> {
   const names = new Set(containers.filter(({ own }) => own).map(({ name }) => name));
-  const existing = nodes.filter(
+  const nodesWithContainer = nodes.filter(
     ({ containerName }) => names.has(containerName) || names.has(containerName + PREVIOUS),
   );
-  return new Set(existing.map(({ name }) => name));
+  return new Set(nodesWithContainer.map(({ name }) => name));
 }
 
 /** Whether a name is that of a regular or spare node of the service, such as `s3` or `api.spare1`. */

@@ -6,9 +6,9 @@ import type { ContainerNames, DeclaredLab, EngineFindings, Host } from "../../li
 import { isNodeOf } from "./nodes";
 import { isUp } from "../../lib/haproxy/serverStatus";
 
-type Repairs = Pick<EngineFindings, "waiting" | "surplus" | "unrecorded">;
+type Repairs = Pick<EngineFindings, "toRestore" | "surplus" | "unrecorded">;
 
-export function findWaiting(
+export function findRepairs(
   { config: { namePrefix }, topology }: DeclaredLab,
   { containers, unrecordedObjects }: Pick<Host, "containers" | "unrecordedObjects">,
   cluster?: ClusterView,
@@ -20,7 +20,7 @@ export function findWaiting(
   const names = declared.map(({ containerName }) => containerName);
   const isNodeUp = (name: string) =>
     cluster?.servers?.some((server) => server.name === name && isUp(server));
-  const waiting = declared.filter(({ name, containerName, role }) => {
+  const toRestore = declared.filter(({ name, containerName, role }) => {
     const state = managed.find((container) => container.name === containerName)?.state;
     // This update creates the container.
     if (state === undefined) return false;
@@ -46,7 +46,7 @@ export function findWaiting(
       ({ name, containerName }) => unrecordedObjects.includes(containerName) && isNodeUp(name),
     )
     .map(({ name }) => name);
-  return { waiting: toNames(waiting), surplus: toNames([...surplus, ...parked]), unrecorded };
+  return { toRestore: toNames(toRestore), surplus: toNames([...surplus, ...parked]), unrecorded };
 }
 
 const toNames = (containers: { name: string; containerName: string }[]): ContainerNames =>

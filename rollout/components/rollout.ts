@@ -14,7 +14,7 @@ import type {
   GroupProperties,
   RollingStepInputs,
   SpareNodesInputs,
-  TrialInputs,
+  SurgeInputs,
   StepInputs,
 } from "../inputs";
 import type { RolloutPlan } from "../plan";
@@ -38,7 +38,7 @@ export interface NodeFactory {
   /** The settings of a node that cannot change without a new container. */
   listFixedSettings(node: ContainerPlan): unknown;
   /** Whether `create` keeps a container that the step has started. */
-  adoptsTrial?: true;
+  adoptsSuccessor?: true;
   /** The image that checks the nodes' health in a migration, when there is no balancer yet. */
   probeImage?: pulumi.Input<string>;
   /** The lifecycle hooks of the original containers in a migration. */
@@ -80,7 +80,7 @@ export interface DeclaredNodes {
  */
 export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): DeclaredNodes {
   const { nodes, factory, rollout, network, dependsOn = [] } = args;
-  const { existing, spares, suffix, timeoutSeconds } = rollout;
+  const { nodesWithContainer, spares, suffix, timeoutSeconds } = rollout;
   const containerIds: DeclaredNodes["containerIds"] = {};
   const steps: RollingStep[] = [];
   const created: pulumi.Resource[] = [];
@@ -97,11 +97,11 @@ export function declareRollout(args: RolloutArgs, parent: pulumi.Resource): Decl
     for (const node of group.toReplace) {
       const buildGuardInputs = () => ({
         node: toDeclaredNode(node, rollout),
-        step: { ...inputs, __spares: buildTrial([node], args) },
+        step: { ...inputs, __spares: buildSurge([node], args) },
         isChecked: firstStep.hasSeenVersion,
       });
       // A node with a container waits until its step has drained it. Any other node only needs a checked version.
-      const awaited = existing.has(node.name) ? step : firstStep;
+      const awaited = nodesWithContainer.has(node.name) ? step : firstStep;
       const options = buildGuardOptions(buildGuardInputs, timeoutSeconds);
       const resource = factory.create(
         node,
@@ -156,15 +156,15 @@ function buildGroupInputs(
   containerIds: DeclaredNodes["containerIds"],
   args: RolloutArgs,
 ): RollingStepInputs {
-  const { existing, surplus } = args.rollout;
+  const { nodesWithContainer, surplus } = args.rollout;
   const names = toReplace.map(({ name }) => name);
   const unrecorded = names.filter((name) => args.rollout.unrecorded.includes(name));
   const inputs: RollingStepInputs = {
     ...buildStepInputs(toVerify, containerIds, args),
     versions: digestVersions(toReplace, args),
-    __existing: names.filter((name) => existing.has(name)),
+    __existing: names.filter((name) => nodesWithContainer.has(name)),
   };
-  if (isFirst) inputs.__spares = buildTrial(toReplace, args);
+  if (isFirst) inputs.__spares = buildSurge(toReplace, args);
   if (isFirst && Object.keys(surplus).length > 0) inputs.surplus = surplus;
   if (unrecorded.length > 0) inputs.unrecorded = unrecorded;
   return inputs;
@@ -197,11 +197,11 @@ function buildStepInputs(
 }
 
 /** The containers that try the new version: spare nodes, or with stop-first the nodes of the group. */
-function buildTrial(group: ContainerPlan[], { factory, rollout }: RolloutArgs): TrialInputs {
+function buildSurge(group: ContainerPlan[], { factory, rollout }: RolloutArgs): SurgeInputs {
   const { app, spares } = rollout;
   const { inPlace, warning } = spares;
   const isSpare = !inPlace;
-  const trialNodes = (isSpare ? spares.nodes : group).map((node) => {
+  const successors = (isSpare ? spares.nodes : group).map((node) => {
     const { name, address } = node;
     const inputs = factory.buildInputs(node, isSpare);
     // Like a manually added node, a spare node is not in Pulumi's state, and `destroy` has to find it by this label.
@@ -210,8 +210,8 @@ function buildTrial(group: ContainerPlan[], { factory, rollout }: RolloutArgs): 
     return { name, address, hasAgent: !isSpare && app.hasAgent, container: { ...inputs, labels } };
   });
   return {
-    nodes: trialNodes,
-    ...(inPlace && { inPlace, isAdopted: factory.adoptsTrial }),
+    nodes: successors,
+    ...(inPlace && { inPlace, isAdopted: factory.adoptsSuccessor }),
     warning,
   };
 }

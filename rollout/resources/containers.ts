@@ -7,13 +7,13 @@ import { startAgain, stopContainer } from "../../lib/engine/lifecycle";
 import { stopAndRemoveContainer } from "../../lib/engine/remove";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
-import { containerNameOf, type TrialInputs, type StepProperties } from "../inputs";
+import { containerNameOf, type SurgeInputs, type StepProperties } from "../inputs";
 import { saveRejectedLog } from "./rejectedLog";
 import type { NodeStarter } from "./starter";
 import type { Containers, ContainerIds } from "./stage";
 
 /** The containers that `surge` starts. */
-export interface TrialContainers extends TrialInputs {
+export interface Surge extends SurgeInputs {
   starter: NodeStarter;
 }
 
@@ -26,7 +26,7 @@ export async function listSpares({ __labId: labId, __suffix: suffix = "" }: Step
 }
 
 /** @throws Error if the engine has lost the image of the new version, before any node is stopped */
-export async function checkImage({ nodes, starter }: TrialContainers): Promise<void> {
+export async function checkImage({ nodes, starter }: Surge): Promise<void> {
   const image = nodes.length > 0 && starter.imageOf(nodes[0].container);
   if (!image || !(await isLostImage(connectDocker(), image))) return;
   throw new Error(
@@ -44,7 +44,7 @@ export async function finishAll<T>(tasks: Promise<T>[]): Promise<T[]> {
 export function connectContainers(
   step: StepProperties,
   context: Context,
-  trial?: TrialContainers,
+  surge?: Surge,
 ): Containers {
   const docker = connectDocker();
   const options = toWarnOptions(context);
@@ -65,8 +65,8 @@ export function connectContainers(
     },
 
     async surge() {
-      const started = trial!.nodes.map(async ({ container, name }) => {
-        const id = await trial!.starter.start(container, context);
+      const started = surge!.nodes.map(async ({ container, name }) => {
+        const id = await surge!.starter.start(container, context);
         return [name, id] as const;
       });
       return Object.fromEntries(await finishAll(started)) satisfies ContainerIds;

@@ -3,7 +3,7 @@
  *
  * A step drains its group when the version changes. But the provider can decide a replacement too, as after a refresh,
  * and so can the user with `--replace`. Only the creation of the next container is common to all these cases. Pulumi
- * therefore creates each node before it deletes the old one, and the hooks in guardHooks.ts call these two functions.
+ * therefore creates each node before it deletes the old one, and the hooks in ../components/guardHooks.ts call these two functions.
  */
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { Context, ProviderFunction } from "../../lib/provider/resourceType";
@@ -61,7 +61,7 @@ class ServiceGuard {
     }
     if (!step.__existing.includes(node.name)) return;
     const containers = connectContainers(step, context);
-    const isTrial = await this.takeTurn(async () => {
+    const isSuccessor = await this.takeTurn(async () => {
       const isDrained = this.stages.find(step)?.leaving.includes(node.name);
       const old = await containers.inspect(node.name);
       if (old?.isRunning && !isDrained) await this.drain(request, context);
@@ -71,7 +71,7 @@ class ServiceGuard {
     // After Ctrl-C, Pulumi would not create the next container.
     context.signal.throwIfAborted();
     // The node adopts the container in which a stop-first stage has tried the new version.
-    if (!isTrial) await containers.removeDrained([node.name]);
+    if (!isSuccessor) await containers.removeDrained([node.name]);
     await containers.discardParked([node.name]);
   }
 
@@ -93,10 +93,10 @@ class ServiceGuard {
   /** Runs the stage that the node's step has not run. */
   private async drain({ node, step }: GuardRequest, context: Context): Promise<void> {
     const hasBegun = this.stages.find(step) !== undefined;
-    const trial = { ...step.__spares!, starter: this.starter };
+    const surge = { ...step.__spares!, starter: this.starter };
     // A rollout that has begun already has its spare nodes.
-    const needsTrial = !hasBegun || trial.inPlace;
-    const session = await Session.open(this.stages, step, context, needsTrial ? trial : undefined);
+    const needsSurge = !hasBegun || surge.inPlace;
+    const session = await Session.open(this.stages, step, context, needsSurge ? surge : undefined);
     await session.drainGroup([node.name]);
     if (!hasBegun) this.unplanned = { pending: new Set(), replaced: [], ids: {} };
     this.unplanned?.pending.add(node.name);

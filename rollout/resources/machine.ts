@@ -16,18 +16,18 @@
  * - From `replace` on, the rollout no longer watches the spare nodes, because the way back is gone. HAProxy stops using a
  *   failed one, Docker restarts it if it has crashed, and the update succeeds if the replaced nodes pass `verify`.
  *
- * phases.ts does the work of each phase, run.ts follows the table, and provider.ts and guard.ts start the stages for
+ * phases.ts does the work of each phase, run.ts follows the table, and steps.ts and guard.ts start the stages for
  * Pulumi. The balancer does its part in images/ha/src: canary.ts runs the canary check, and removals.ts the drain.
  */
 export type Stage = "start-first" | "stop-first" | "next group" | "last stage" | "migration";
 
 /** Phases that advance the new version. */
 export type ForwardPhase =
-  /** Starts containers with the new version. */
+  /** Starts the successors: containers with the new version, as spare nodes or in place. */
   | "surge"
-  /** The new containers pass the health check, and then the canary check. */
+  /** The successors pass the health check, and then the canary check. */
   | "canary"
-  /** The nodes with the new version pass a new health check. */
+  /** The successors pass a new health check. */
   | "verify"
   /** The leaving nodes get no new requests, and finish their open ones. The other nodes must keep serving meanwhile. */
   | "drain"
@@ -52,7 +52,7 @@ export type RecoveryPhase =
   | "restore"
   /** Takes the new version out of the balancer, and removes its spare nodes and added nodes. */
   | "withdraw"
-  /** Removes the new containers, and starts the parked ones again. */
+  /** Removes the successors, and starts the parked ones again. */
   | "unpark"
   /** Like `revert`, unless a node serves through the balancer. */
   | "switch back"

@@ -23,23 +23,23 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     state.ids = await containers.surge();
   },
 
-  canary: ({ arriving, ids, leaving }, { traffic }) => traffic.compare(arriving, ids, leaving),
+  canary: ({ successors, ids, leaving }, { traffic }) => traffic.compare(successors, ids, leaving),
 
-  verify: ({ arriving, ids }, { traffic }) => traffic.admit(arriving, { ids }),
+  verify: ({ successors, ids }, { traffic }) => traffic.admit(successors, { ids }),
 
-  drain({ arriving, ids, leaving, existingSpares, stage }, { traffic }) {
+  drain({ successors, ids, leaving, sparesBefore, stage }, { traffic }) {
     // Spare nodes left by an interrupted update are outdated too. The last stage removes their containers.
-    const outdated = isFirstStage(stage) ? [...existingSpares, ...leaving] : leaving;
-    const successors = namesOf(arriving);
-    if (stage !== "stop-first") return traffic.drain(outdated, { successors, ids });
+    const outdated = isFirstStage(stage) ? [...sparesBefore, ...leaving] : leaving;
+    const names = namesOf(successors);
+    if (stage !== "stop-first") return traffic.drain(outdated, { successors: names, ids });
     // The balancer can still have a node whose container is gone, and would send requests to the next one at once.
-    return traffic.drain([...new Set([...outdated, ...successors])]);
+    return traffic.drain([...new Set([...outdated, ...names])]);
   },
 
   park: ({ leaving }, { containers }) => containers.park(leaving),
 
-  async commit({ arriving, isAdopted, leaving }, { containers, traffic }) {
-    const names = namesOf(arriving);
+  async commit({ successors, isAdopted, leaving }, { containers, traffic }) {
+    const names = namesOf(successors);
     if (isAdopted) return containers.discardParked(leaving);
     // A Docker provider cannot adopt a running container. The old ones stay parked until Pulumi creates the nodes again.
     await traffic.drain(names);
@@ -52,15 +52,15 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     if (leaving.length > 0) logInfo(`removed ${leaving.join(", ")}, because all nodes serve`, true);
   },
 
-  probe: ({ arriving, ids }, { originals }) => originals.probe(arriving, ids),
+  probe: ({ successors, ids }, { originals }) => originals.probe(successors, ids),
 
   async visit(state, { originals }) {
     state.visited = await originals.visit();
   },
 
-  async switch({ arriving, originals: names = [] }, { originals, logInfo }) {
+  async switch({ successors, originals: names = [] }, { originals, logInfo }) {
     await originals.stop(names);
-    const hint = explainReturnToCompose(arriving[0].name);
+    const hint = explainReturnToCompose(successors[0].name);
     logInfo(`stopped ${names.join(", ")}, which starts again if this update fails; ${hint}`);
   },
 
@@ -68,19 +68,19 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
   restore,
 
-  async withdraw({ arriving, leaving, stage }, tools, isInterrupted) {
+  async withdraw({ successors, leaving, stage }, tools, isInterrupted) {
     const { containers, traffic } = tools;
-    const names = namesOf(arriving);
+    const names = namesOf(successors);
     const view = await traffic.view();
     const serving = namesOf(await listServing(tools, view));
     // The roles are reversed here: the old nodes take the clients back from the new ones.
-    const successors = leaving.filter((name) => serving.includes(name));
+    const restored = leaving.filter((name) => serving.includes(name));
     const seconds = isInterrupted && stage === "stop-first" ? INTERRUPTED_DRAIN_S : undefined;
     // After a failed canary check, the balancer has already sent the clients back.
     const inUse = namesOf(view.declared).filter((name) => names.includes(name));
     // The balancer waits for a node's health check until the next request arrives, so it can still admit the node.
     // With start-first, `restore` has sent that request.
-    await traffic.drain(stage === "stop-first" ? names : inUse, { successors, seconds });
+    await traffic.drain(stage === "stop-first" ? names : inUse, { successors: restored, seconds });
     // `unpark` removes the containers that have taken the place of a parked one.
     await containers.remove(names.filter((name) => !leaving.includes(name)));
   },

@@ -94,13 +94,13 @@ async function runPhases(
 
 /** Runs before the recovery removes the containers of the new version. @returns a line for the error message */
 async function saveLogsIfRejected(
-  { arriving, stage }: StageState,
+  { successors, stage }: StageState,
   connect: Connect,
   failure: Failure,
 ): Promise<string[]> {
   if (!isFirstStage(stage) || failure.isInterruption || !isFaultOfNodes(failure)) return [];
   try {
-    const file = await connect(UNCANCELLABLE).containers.saveLogs(namesOf(arriving));
+    const file = await connect(UNCANCELLABLE).containers.saveLogs(namesOf(successors));
     return file ? [`The full log of the new version: ${file}`] : [];
   } catch (error) {
     // A full disk or a log driver that cannot be read must not prevent the recovery.
@@ -154,11 +154,11 @@ async function reportVersions(
 }
 
 /** The names of the nodes that serve, by the version that they run. */
-async function groupByVersion({ ids, existingSpares, stage }: StageState, tools: RolloutTools) {
+async function groupByVersion({ ids, sparesBefore, stage }: StageState, tools: RolloutTools) {
   const groups: Record<string, string[]> = {};
   for (const { id, name } of await listServing(tools)) {
     let version = id === ids[name] ? "new version" : PREVIOUS_VERSION;
-    if (existingSpares.includes(name)) {
+    if (sparesBefore.includes(name)) {
       version = isFirstStage(stage) ? "version of an interrupted update" : "new version";
     }
     groups[version] ??= [];
@@ -168,16 +168,16 @@ async function groupByVersion({ ids, existingSpares, stage }: StageState, tools:
 }
 
 function listHints(rollout: StageState, failure: Failure): string[] {
-  const { arriving, originals = [], stage } = rollout;
+  const { successors, originals = [], stage } = rollout;
   const { error, isInterruption, phase } = failure;
   if (stage === "migration") {
-    const nodesKept = `The nodes stay for the next attempt; ${explainReturnToCompose(arriving[0].name)}`;
+    const nodesKept = `The nodes stay for the next attempt; ${explainReturnToCompose(successors[0].name)}`;
     const command = `docker stop ${originals.join(" ")} && npx pulumi up`;
     if (phase === "confirm" && !isInterruption) {
-      const port = formatSet(`appPort${suffixOf(arriving[0].name)}`, "PORT");
+      const port = formatSet(`appPort${suffixOf(successors[0].name)}`, "PORT");
       return [
         nodesKept,
-        `If the proxy forwards to another port than ${arriving[0].port}: ${port}`,
+        `If the proxy forwards to another port than ${successors[0].port}: ${port}`,
         `To migrate without this check: ${command}`,
       ];
     }
@@ -188,7 +188,7 @@ function listHints(rollout: StageState, failure: Failure): string[] {
     ];
   }
   if (!isFirstStage(stage)) {
-    const replaced = namesOf(arriving).join(", ");
+    const replaced = namesOf(successors).join(", ");
     return [replaced ? `${replaced} already got the new version. ${TO_CONTINUE}` : TO_CONTINUE];
   }
   // In these phases, an old container can be gone.
@@ -199,6 +199,6 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   }
   if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
   // A lock or a connection limit can break a program that would work if it ran alone.
-  const command = formatSet(`updateOrder${suffixOf(arriving[0].name)}`, "stop-first");
+  const command = formatSet(`updateOrder${suffixOf(successors[0].name)}`, "stop-first");
   return [`${untouched} If the new version only fails while the current one runs: ${command}`];
 }

@@ -1,7 +1,7 @@
 /** Decides which stage a call from Pulumi runs, and connects it to the engine and the balancer. */
 import type { Context } from "../../lib/provider/resourceType";
 import { BalancerCannotStart, startBalancer } from "./balancer";
-import { connectContainers, listSpares, type TrialContainers } from "./containers";
+import { connectContainers, listSpares, type Surge } from "./containers";
 import { startStopped } from "./health/restart";
 import { containerNameOf, type StepProperties } from "../inputs";
 import type { Stage } from "./machine";
@@ -18,7 +18,7 @@ export class Session {
     private readonly step: StepProperties,
     private readonly context: Context,
     private readonly hasBalancer: boolean,
-    private readonly trial?: TrialContainers,
+    private readonly surge?: Surge,
   ) {}
 
   /** Starts a stopped balancer, because without its checks a broken version would replace all nodes. */
@@ -26,7 +26,7 @@ export class Session {
     stages: WaitingStages,
     step: StepProperties,
     context: Context,
-    trial?: TrialContainers,
+    surge?: Surge,
   ): Promise<Session> {
     // In a migration, the original containers hold the balancer's ports. A failed start is not an error, because a port
     // conflict can be the very reason why this update replaces the balancer.
@@ -39,47 +39,47 @@ export class Session {
       );
       return false;
     });
-    return new Session(stages, step, context, hasBalancer, trial);
+    return new Session(stages, step, context, hasBalancer, surge);
   }
 
   readonly connect: Connect = (signal) => {
-    const { hasBalancer, step, trial } = this;
+    const { hasBalancer, step, surge } = this;
     const context = { ...this.context, signal };
     const traffic = connectTraffic(step, context);
     // A migration has to see the balancer that Pulumi creates later.
     const fallback = step.__isMigration ? { ...NO_TRAFFIC, view: traffic.view } : NO_TRAFFIC;
     return {
       traffic: hasBalancer ? traffic : fallback,
-      containers: connectContainers(step, context, trial),
+      containers: connectContainers(step, context, surge),
       originals: connectOriginals(step, context),
       logInfo: (line, ephemeral) => context.log("info", line, ephemeral),
     };
   };
 
   /**
-   * Runs the stage of a group, after which the leaving nodes have no requests. With trial containers it is a first stage,
+   * Runs the stage of a group, after which the leaving nodes have no requests. With a surge it is a first stage,
    * which tries the new version before it drains a node.
    *
    * @param previous the step of the current version, if that differs
    */
   async drainGroup(leaving: string[], previous = this.step): Promise<void> {
-    const { hasBalancer, step, trial } = this;
+    const { hasBalancer, step, surge } = this;
     const state = await this.prepare("next group");
     state.leaving = leaving;
     state.previousHealth = previous.__health;
     // Without a balancer or running nodes, there are no visitors who could notice a broken version.
-    if (!hasBalancer || !trial || trial.nodes.length === 0) return this.run(state);
+    if (!hasBalancer || !surge || surge.nodes.length === 0) return this.run(state);
 
-    const listTrialNodes = (port: number) =>
-      trial.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
-    state.stage = trial.inPlace ? "stop-first" : "start-first";
-    state.arriving = listTrialNodes(step.__appPort);
+    const listSuccessors = (port: number) =>
+      surge.nodes.map(({ address, hasAgent, name }) => ({ name, address, port, hasAgent }));
+    state.stage = surge.inPlace ? "stop-first" : "start-first";
+    state.successors = listSuccessors(step.__appPort);
     state.ids = {};
-    if (trial.inPlace) {
-      state.isAdopted = trial.isAdopted;
+    if (surge.inPlace) {
+      state.isAdopted = surge.isAdopted;
       // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
       const { declared, serving } = state.before;
-      const undeclared = listTrialNodes(previous.__appPort).filter(
+      const undeclared = listSuccessors(previous.__appPort).filter(
         ({ name }) => leaving.includes(name) && !namesOf(declared).includes(name),
       );
       state.before = { declared: [...declared, ...undeclared], serving };
@@ -90,7 +90,7 @@ export class Session {
   /** Runs the last stage: the replaced nodes take over from the spare nodes. */
   async finish(): Promise<void> {
     const state = await this.prepare("last stage");
-    state.leaving = state.existingSpares;
+    state.leaving = state.sparesBefore;
     await this.run(state);
   }
 
@@ -110,9 +110,9 @@ export class Session {
     await containers.unpark(names);
     const containerNames = names.map((name) => [name, containerNameOf(step, name)] as const);
     await startStopped(Object.fromEntries(containerNames), context);
-    const [before, existingSpares] = await Promise.all([traffic.view(), listSpares(step)]);
-    const { __arrived: arriving, __containers: ids, __health: previousHealth } = step;
-    return { stage, arriving, ids, leaving: [], before, existingSpares, previousHealth };
+    const [before, sparesBefore] = await Promise.all([traffic.view(), listSpares(step)]);
+    const { __arrived: successors, __containers: ids, __health: previousHealth } = step;
+    return { stage, successors, ids, leaving: [], before, sparesBefore, previousHealth };
   }
 
   private run(state: StageState): Promise<void> {

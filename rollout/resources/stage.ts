@@ -18,13 +18,13 @@ export interface BalancerNodes {
 export interface StageState {
   stage: Stage;
   /** The nodes that have the new version, or get it in the phase `surge`. */
-  arriving: DeclaredNode[];
-  /** The containers of the arriving nodes. `surge` sets this to the containers that it starts. */
+  successors: DeclaredNode[];
+  /** The containers of the successors. `surge` sets this to the containers that it starts. */
   ids: ContainerIds;
   /** The nodes that get no more requests after the phase `drain`. */
   leaving: string[];
-  /** The spare nodes that exist before this stage. Spare nodes that `surge` starts are in `arriving`. */
-  existingSpares: string[];
+  /** The spare nodes that exist before this stage. Spare nodes that `surge` starts are in `successors`. */
+  sparesBefore: string[];
   /** The balancer before this stage. */
   before: BalancerNodes;
   /** The health check of the nodes that leave. */

@@ -10,7 +10,7 @@ import {
   type ResourceType,
 } from "../../lib/provider/resourceType";
 import { checkImage, listSpares } from "./containers";
-import type { GroupProperties, SpareNodesInputs, TrialInputs } from "../inputs";
+import type { GroupProperties, SpareNodesInputs, SurgeInputs } from "../inputs";
 import { listServing } from "./phases";
 import { Session } from "./session";
 import { namesOf, type RolloutTools } from "./stage";
@@ -43,19 +43,19 @@ export const defineRollingStep = (
     const isNew = hasNewVersion(last, news, stages);
     if (!isNew && !news.surplus) return { done: last ? randomUUID() : "" };
 
-    const trial = news.__spares && { ...news.__spares, starter };
-    if (isNew && trial) {
-      announceTrial(trial, context);
-      await checkImage(trial);
+    const surge = news.__spares && { ...news.__spares, starter };
+    if (isNew && surge) {
+      announceSurge(surge, context);
+      await checkImage(surge);
     }
-    const session = await Session.open(stages, news, context, trial);
+    const session = await Session.open(stages, news, context, surge);
     const tools = session.connect(context.signal);
     const surplus = await restoreParked(Object.keys(news.surplus ?? {}), tools);
     const wholeGroup = [...news.__existing, ...surplus];
     if (isNew) {
       await session.drainGroup(wholeGroup, last);
     } else if (await areOnlyServing(surplus, tools)) {
-      await session.drainGroup(trial?.inPlace ? wholeGroup : surplus, last);
+      await session.drainGroup(surge?.inPlace ? wholeGroup : surplus, last);
     } else {
       await tools.traffic.drain(surplus);
     }
@@ -88,7 +88,7 @@ export const defineSpareNodes = (
   },
 });
 
-function announceTrial({ inPlace, nodes, warning }: TrialInputs, { log }: Context): void {
+function announceSurge({ inPlace, nodes, warning }: SurgeInputs, { log }: Context): void {
   if (warning) log("warning", warning);
   if (inPlace || nodes.length === 0) return;
   const names = namesOf(nodes).join(", ");

@@ -37,7 +37,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
 
   /** Sends `roll`, and sends it again if the balancer restarts meanwhile, so that no check is skipped. */
   function roll(fields: Partial<RollRequest>, options: RollOptions = {}) {
-    const { ids = {}, isTrial, seconds, signal = context.signal } = options;
+    const { ids = {}, mayReject, seconds, signal = context.signal } = options;
     const request = {
       do: "roll" as const,
       arrived: [],
@@ -50,7 +50,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     const timeout = seconds === undefined ? context.timeoutSeconds : seconds + drainTimeout;
     return retryUntilDone(
       { ...context, signal },
-      { names: nameById(ids), appPort, isTrial },
+      { names: nameById(ids), appPort, mayReject },
       async (deadlineMs, send) => {
         if (!(await startBalancer(balancer, context))) throw new Error(`${balancer} was removed`);
         const readyMs = deadlineMs - 1000 * request.drainTimeout;
@@ -128,13 +128,16 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
   return {
     view,
 
-    async admit(arrived, { health = step.__health, ...options }) {
-      if (arrived.length > 0) await roll({ arrived, health }, options);
+    async admit(nodes, { health = step.__health, ...options }) {
+      if (nodes.length > 0) await roll({ arrived: nodes, health }, options);
     },
 
-    async compare(arrived, ids, replaces) {
+    async compare(nodes, ids, replaces) {
       const compareSeconds = step.__compareSeconds;
-      const reason = await roll({ arrived, replaces, compareSeconds }, { ids, isTrial: true });
+      const reason = await roll(
+        { arrived: nodes, replaces, compareSeconds },
+        { ids, mayReject: true },
+      );
       if (reason) throw new CanaryFailure(`the canary check failed: ${reason}`);
     },
 
@@ -143,8 +146,8 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       const finished = new AbortController();
       const signal = AbortSignal.any([context.signal, finished.signal]);
       const watchedNodes = Object.keys(ids);
-      // As long as no node has the new version, the successors are still on trial.
-      const options = { ids, signal, isTrial: step.__arrived.length === 0 };
+      // As long as no node has the new version, a failure of the successors rejects it.
+      const options = { ids, signal, mayReject: step.__arrived.length === 0 };
       const drained = roll(
         { leaving, successors, watched: watchedNodes, drainTimeout: seconds },
         options,
@@ -159,8 +162,8 @@ interface RollOptions {
   /** The containers to watch. */
   ids?: ContainerIds;
   /** Whether a failure restores the old version; see health/watch.ts. */
-  isTrial?: boolean;
-  /** Timeout for the arrived nodes. */
+  mayReject?: boolean;
+  /** Timeout for the health checks. */
   seconds?: number;
   signal?: AbortSignal;
 }

@@ -1,7 +1,7 @@
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { hashForHaproxy } from "../../components/haproxyConfig";
-import type { Existing } from "../../lib/site/planSite";
+import type { Findings } from "../../lib/site/planSite";
 import { revisionOf } from "../../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import { buildDeclaration } from "../../lib/plan/declaration";
@@ -21,7 +21,7 @@ export interface SwarmLoadBalancerArgs {
   topology: Topology;
   image: pulumi.Input<string>;
   nodes: SwarmWebApp;
-  existing: Pick<Existing, "waiting">;
+  findings: Pick<Findings, "toRestore">;
   swarm: SwarmContext;
 }
 
@@ -34,7 +34,7 @@ export class SwarmLoadBalancer extends LabComponent {
 
   constructor(name: string, args: SwarmLoadBalancerArgs, opts: pulumi.ComponentResourceOptions) {
     super("SwarmLoadBalancer", name, opts);
-    const { topology, image, nodes, existing, swarm } = args;
+    const { topology, image, nodes, findings, swarm } = args;
     const { readyTimeout, statsPassword, tlsCertificate } = topology.config;
     const { balancer } = topology;
     const { identity, network } = swarm;
@@ -79,7 +79,7 @@ export class SwarmLoadBalancer extends LabComponent {
       text: renderHaproxyConfig(template, settings, serversOf(topology)),
       __proxy: { template, settings },
     };
-    if (Object.keys(existing.waiting).length > 0) inputs.waiting = existing.waiting;
+    if (Object.keys(findings.toRestore).length > 0) inputs.waiting = findings.toRestore;
     const options = { ...child, timeoutSeconds: readyTimeout };
     const config = new SwarmHaproxyConfig("SwarmHaproxyConfig", "haproxy.cfg", inputs, options);
     this.run = service.run;

@@ -95,7 +95,7 @@ const SITUATIONS: Record<string, Found> = {
       outdated: ["db"],
       unrecorded: ["s1"],
       leavesSharedProxy: true,
-      waiting: { s1: "x-s1" },
+      toRestore: { s1: "x-s1" },
       surplus: { s9: "x-s9", "api.9": "x-api.9" },
     },
   },
@@ -120,7 +120,7 @@ function findNodes(containers: Containers): Found["nodes"] {
     const names = new Set(running.map((number) => nodes[0].name.replace(/\d+$/, String(number))));
     return {
       running: names,
-      existing: names,
+      nodesWithContainer: names,
       originalContainers: originals,
       spares: {
         nodes: spares.map((name) => ({

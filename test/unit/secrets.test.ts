@@ -43,7 +43,7 @@ for (const [file, text] of Object.entries(FILES)) {
 const findRunning = (...spares: string[]): Found => ({
   nodes: ({ config, nodes }) => ({
     running: new Set(nodes.map(({ name }) => name)),
-    existing: new Set(nodes.map(({ name }) => name)),
+    nodesWithContainer: new Set(nodes.map(({ name }) => name)),
     originalContainers: [],
     spares: {
       nodes: spares.map((name) => ({

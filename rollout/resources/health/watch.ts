@@ -41,7 +41,7 @@ export interface WatchTargets {
    * Whether a failure restores the old version, as for spare nodes before any node is replaced. If so, the update need not
    * wait for a program that keeps crashing.
    */
-  isTrial?: boolean;
+  mayReject?: boolean;
   /** Whether the containers run on a Swarm, which replaces them when they exit. */
   isOnSwarm?: boolean;
   /** Ids of the containers that the update is restarting. A busy engine shows them as exited for some seconds. */
@@ -125,7 +125,7 @@ export class StartupWatcher {
     if (STOPPED_STATES.includes(State)) {
       if (Date.now() - this.stoppedAt.get(Id)! < STOPPED_FOR_MS) return;
       // The rollout removes this container, so no command would help.
-      if (this.targets.isTrial) throw new NodeFailure(`${name} has stopped: ${info.Status}`);
+      if (this.targets.mayReject) throw new NodeFailure(`${name} has stopped: ${info.Status}`);
       const { stack } = parseUrn(this.context.urn);
       throw new NodeFailure(`${name} ${formatStoppedHint(nameOf(info), State, stack)}`);
     }
@@ -139,7 +139,7 @@ export class StartupWatcher {
 
   /** @throws NodeFailure if waiting cannot help */
   private failIfCrashLooping(name: string, crashCount: number): void {
-    if (this.targets.isTrial && crashCount >= GIVE_UP_AFTER_CRASHES)
+    if (this.targets.mayReject && crashCount >= GIVE_UP_AFTER_CRASHES)
       throw new NodeFailure(this.crashes.get(name));
   }
 
@@ -177,8 +177,8 @@ export class StartupWatcher {
     if (lines.some((line) => line.includes("exec format error"))) {
       throw new NodeFailure(`${subject} cannot start; its image is for another CPU architecture`);
     }
-    // The rollout removes a trial container, and its logs with it.
-    const logHint = this.targets.isTrial ? "" : `; see: docker logs ${nameOf(info)}`;
+    // The rollout removes a successor, and its logs with it.
+    const logHint = this.targets.mayReject ? "" : `; see: docker logs ${nameOf(info)}`;
     let reason = `keeps crashing: ${exit}`;
     if (/SIGKILL|exitcode 137/.test(exit)) {
       const { HostConfig } = await container.inspect();

@@ -34,8 +34,8 @@ export class FakeSite {
   /** Called after each change. */
   onChange: () => void = () => undefined;
 
-  /** @param trial names of the nodes that `surge` starts */
-  constructor(private readonly trial: string[] = []) {}
+  /** @param surge names of the nodes that `surge` starts */
+  constructor(private readonly surge: string[] = []) {}
 
   add(name: string, version: FakeContainer["version"], isDeclared = true): string {
     const id = `${name} ${version}`;
@@ -113,7 +113,7 @@ export class FakeSite {
     return {
       inspect: async (name) => containers.get(name),
       surge: async () =>
-        Object.fromEntries(this.trial.map((name) => [name, this.add(name, "new", false)])),
+        Object.fromEntries(this.surge.map((name) => [name, this.add(name, "new", false)])),
       start: async (name) => {
         containers.get(name)!.isRunning = true;
       },

@@ -16,7 +16,7 @@ export interface Found {
 export const RUNNING: Found = {
   nodes: () => ({
     running: new Set(["s1"]),
-    existing: new Set(["s1"]),
+    nodesWithContainer: new Set(["s1"]),
     originalContainers: [],
     spares: { nodes: [], leftovers: ["spare1"] },
   }),
@@ -32,7 +32,7 @@ jest.mock("../../../lib/checks/preflight", () => ({
   preflight: (lab: DeclaredLab) =>
     Promise.resolve({
       stopped: [],
-      waiting: {},
+      toRestore: {},
       surplus: {},
       unrecorded: [],
       generations: {},

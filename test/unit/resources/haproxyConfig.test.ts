@@ -123,7 +123,7 @@ describe("in a migration", () => {
     jest.clearAllMocks();
     const migration = {
       stage: "migration",
-      arriving: [toNode("s1"), toNode("s2")],
+      successors: [toNode("s1"), toNode("s2")],
       ids: state.backends,
       originals: ["shop-web-1"],
     } as StageState;

@@ -11,7 +11,7 @@ jest.mock("../../../lib/checks/preflight", () => ({
     Promise.resolve({
       backends: [],
       stopped: [],
-      waiting: {},
+      toRestore: {},
       surplus: {},
       unrecorded: [],
       generations: {},

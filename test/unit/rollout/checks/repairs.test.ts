@@ -1,5 +1,5 @@
 import type { ClusterView } from "../../../../lib/haproxy/protocol/control";
-import { findWaiting } from "../../../../rollout/checks/repairs";
+import { findRepairs } from "../../../../rollout/checks/repairs";
 import { findFailing } from "../../../../swarm/checks";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import type { Host } from "../../../../lib/checks/host";
@@ -31,9 +31,9 @@ function find(
   view: ClusterView | null = cluster,
   unrecordedObjects = [""],
 ) {
-  return findWaiting(lab, { containers, unrecordedObjects }, view ?? undefined);
+  return findRepairs(lab, { containers, unrecordedObjects }, view ?? undefined);
 }
-const nothing = { waiting: {}, surplus: {}, unrecorded: [] };
+const nothing = { toRestore: {}, surplus: {}, unrecorded: [] };
 
 test.each<[string, ReturnType<typeof find>, Partial<typeof nothing> | object]>([
   ["a site that serves", find(running), {}],
@@ -41,24 +41,24 @@ test.each<[string, ReturnType<typeof find>, Partial<typeof nothing> | object]>([
   [
     "a node that does not pass its health checks",
     find(running, { ...cluster, servers: [server("s1"), server("s2", "DOWN")] }),
-    { waiting: { s2: "x-s2" } },
+    { toRestore: { s2: "x-s2" } },
   ],
   [
     "a node that HAProxy does not have",
     find(running, { ...cluster, servers: [server("s1")] }),
-    { waiting: { s2: "x-s2" } },
+    { toRestore: { s2: "x-s2" } },
   ],
   [
     "a node that an interrupted update has drained",
     find(running, { ...cluster, declared: declared.slice(0, 1), servers: [server("s1")] }),
-    { waiting: { s2: "x-s2" } },
+    { toRestore: { s2: "x-s2" } },
   ],
   [
     "a stopped node",
     find([container("ha"), container("s1"), container("s2", { state: "exited" })]),
-    { waiting: { s2: "x-s2" } },
+    { toRestore: { s2: "x-s2" } },
   ],
-  ["a balancer that does not respond", find(running, null), { waiting: { ha: "x-ha" } }],
+  ["a balancer that does not respond", find(running, null), { toRestore: { ha: "x-ha" } }],
   ["a node that is not declared", find([...running, container("s3")]), { surplus: { s3: "x-s3" } }],
   [
     "a parked node that is not declared",
@@ -85,10 +85,10 @@ test.each<[string, ServerStatus[] | undefined, object]>([
   ["serve", [server("s1"), server("s2")], {}],
   ["are in maintenance or do not serve", [server("s1", "MAINT")], { s2: "x-s2" }],
   ["are known only to a balancer that does not respond", undefined, { ha: "x-ha" }],
-])("an update of a Swarm waits for the nodes in the state that %s", (_what, servers, waiting) => {
+])("an update of a Swarm waits for the nodes in the state that %s", (_what, servers, toRestore) => {
   const labels = new Map(["x-ha", "x-s1", "x-s2"].map((name) => [name, []]));
   const view = servers && { ...cluster, declared: [], servers };
-  expect(findFailing(lab, { labels } as never, view)).toEqual(waiting);
+  expect(findFailing(lab, { labels } as never, view)).toEqual(toRestore);
   expect(findFailing(lab, { labels: new Map() } as never, view)).toEqual({});
 });
 
@@ -96,6 +96,6 @@ test("a service with a route has surplus nodes too, unless the route itself is r
   const routed = [{ ...lab.topology, service: "api", nodes: [] }];
   const containers = [...running, container("api.2"), container("admin.1")];
   const host = { containers, unrecordedObjects: [] };
-  const { surplus } = findWaiting({ config, topology: { ...lab.topology, routed } }, host, cluster);
+  const { surplus } = findRepairs({ config, topology: { ...lab.topology, routed } }, host, cluster);
   expect(surplus).toEqual({ "api.2": "x-api.2" });
 });

@@ -22,7 +22,7 @@ interface Start {
   serving: Record<string, FakeContainer["version"]>;
   /** Replaced nodes that are not in the balancer yet. */
   replaced?: string[];
-  trial?: string[];
+  surge?: string[];
   leaving: string[];
   isAdopted?: boolean;
 }
@@ -31,25 +31,25 @@ const STARTS: Record<string, Start> = {
   "start-first": {
     stage: "start-first",
     serving: { s1: "previous", s2: "previous" },
-    trial: ["spare1", "spare2"],
+    surge: ["spare1", "spare2"],
     leaving: ["s1", "s2"],
   },
   "start-first with one node": {
     stage: "start-first",
     serving: { s1: "previous" },
-    trial: ["spare1"],
+    surge: ["spare1"],
     leaving: ["s1"],
   },
   "stop-first": {
     stage: "stop-first",
     serving: { s1: "previous" },
-    trial: ["s1"],
+    surge: ["s1"],
     leaving: ["s1"],
   },
   "stop-first with Docker Compose": {
     stage: "stop-first",
     serving: { s1: "previous" },
-    trial: ["s1"],
+    surge: ["s1"],
     leaving: ["s1"],
     isAdopted: true,
   },
@@ -68,17 +68,17 @@ const STARTS: Record<string, Start> = {
   migration: { stage: "migration", serving: {}, replaced: ["s1", "s2"], leaving: [] },
 };
 
-function setUp({ isAdopted, leaving, replaced = [], serving, stage, trial }: Start) {
-  const site = new FakeSite(trial);
+function setUp({ isAdopted, leaving, replaced = [], serving, stage, surge }: Start) {
+  const site = new FakeSite(surge);
   for (const [name, version] of Object.entries(serving)) site.add(name, version);
   site.isOriginalRunning = stage === "migration";
   const names = Object.keys(serving);
   const rollout: StageState = {
     stage,
-    arriving: (trial ?? replaced).map(toNode),
+    successors: (surge ?? replaced).map(toNode),
     ids: Object.fromEntries(replaced.map((name) => [name, site.add(name, "new", false)])),
     leaving,
-    existingSpares: names.filter((name) => name.startsWith("spare")),
+    sparesBefore: names.filter((name) => name.startsWith("spare")),
     before: { declared: names.map(toNode), serving: names },
     previousHealth: { path: "/", status: "200" },
     isAdopted,
@@ -111,7 +111,7 @@ const FAILURES: Record<string, (scenario: Scenario, work: () => Promise<void>) =
     interruption.abort(new Error("cancelled"));
     throw new Error("cancelled");
   },
-  async "the arriving nodes break"({ rollout, site }, work) {
+  async "the successors break"({ rollout, site }, work) {
     await work();
     damage(site, ({ id }) => Object.values(rollout.ids).includes(id), { isBroken: true });
     throw new Error("they do not serve");
@@ -138,7 +138,7 @@ async function runToEnd(scenario: Scenario): Promise<void> {
   const { interruption, rollout, site } = scenario;
   const resume = await run(scenario);
   if (rollout.stage !== "migration") return;
-  for (const { name } of rollout.arriving) site.declared.add(name);
+  for (const { name } of rollout.successors) site.declared.add(name);
   await resume!("success", undefined, interruption.signal);
 }
 
@@ -286,7 +286,7 @@ test("stop-first drains a node that the balancer admits just after the update wa
 
 test("a spare node of an interrupted update serves again if the next version fails", async () => {
   const scenario = setUp({ ...STARTS["start-first"], serving: { spare3: "new" } });
-  inject(scenario, "drain", FAILURES["the arriving nodes break"]);
+  inject(scenario, "drain", FAILURES["the successors break"]);
   expect(await messageOf(run(scenario))).toContain(
     "Serving now: spare3 (version of an interrupted update).",
   );

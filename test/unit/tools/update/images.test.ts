@@ -168,16 +168,16 @@ describe("an image is refused", () => {
 
   /** The code of a real rollout in which one phase fails. */
   async function fail(stage: Stage, phase: ForwardPhase, cause: Error, isOldBroken = false) {
-    const trial = stage === "start-first" ? ["spare1"] : ["s1"];
-    const site = new FakeSite(trial);
+    const surge = stage === "start-first" ? ["spare1"] : ["s1"];
+    const site = new FakeSite(surge);
     site.add("s1", "previous");
     site.containers.get("s1")!.isBroken = isOldBroken;
     const rollout: StageState = {
       stage,
-      arriving: trial.map(toNode),
+      successors: surge.map(toNode),
       ids: {},
       leaving: ["s1"],
-      existingSpares: [],
+      sparesBefore: [],
       before: { declared: [toNode("s1")], serving: site.serving },
       previousHealth: { path: "/", status: "200" },
     };

@@ -45,7 +45,7 @@ test.each([
 ])("if %j keeps crashing, %s with %j is the reason: %s", async (command, path, text, file) => {
   mockCommand = command;
   mockFiles[path] = text;
-  const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], isTrial: true };
+  const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], mayReject: true };
   const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
     file
@@ -57,7 +57,7 @@ test.each([
 
 test("the error names the process that keeps crashing, and shows its last log line", async () => {
   mockState = "running";
-  const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], isTrial: true };
+  const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], mayReject: true };
   const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
     /^s1's gossip agent keeps crashing: exitcode 1\n {2}==> Error decoding a file$/,
@@ -67,7 +67,7 @@ test("the error names the process that keeps crashing, and shows its last log li
 test("a node that the update restarts counts as stopped only after the restart", async () => {
   mockState = "exited";
   const restarting = new Set(["1"]);
-  const awaited = { names: { 1: "s1" }, appPort: 80, isTrial: true, restarting };
+  const awaited = { names: { 1: "s1" }, appPort: 80, mayReject: true, restarting };
   const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(AbortSignal.timeout(3000))).rejects.toThrow("aborted");
   restarting.clear();
