@@ -1,4 +1,4 @@
-/** The arguments and options of `docker.Container` that the nodes, the balancer and the log collector share. */
+/** The arguments of `docker.Container` that the nodes, the balancer and the log collector share. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import type { Findings } from "../lib/site/planSite";
@@ -11,7 +11,7 @@ import {
   KEY_FILE,
   SECRETS,
 } from "../lib/plan/containerSettings";
-import { containerHooks, type Mount } from "./hooks";
+import type { VolumeMount } from "./hooks";
 import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";
 
@@ -23,13 +23,13 @@ export interface LabContainerArgs {
   findings: Pick<Findings, "generations" | "mounts">;
   /** The application that a node runs. The balancer and the log collector have none. */
   app?: Pick<App, "env" | "isEnvSecret" | "hasAgent" | "memory" | "secrets">;
-  mounts?: Mount[];
+  volumes?: VolumeMount[];
 }
 
 const NO_APP = { env: {}, hasAgent: false, secrets: {} };
 
 export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) {
-  const { image, network, identity, findings, app = NO_APP, mounts } = args;
+  const { image, network, identity, findings, app = NO_APP, volumes } = args;
   // Manually added nodes get the same settings, with the origin "hand" instead of "pulumi".
   const settings = buildContainerSettings(plan, "pulumi", app);
   // The plan raises the generation of a container that someone has removed. The new label makes Pulumi create it again.
@@ -42,7 +42,6 @@ export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) 
     hostname: plan.name,
     image,
     envs: args.app?.isEnvSecret ? pulumi.secret(settings.envs) : settings.envs,
-    ports: plan.ports,
     networksAdvanced: [{ name: network.name, ipv4Address: plan.address, aliases: aliasesOf(plan) }],
     labels: [...identity.labels, ...settings.labels, ...generationLabel],
     restart: settings.restart,
@@ -53,8 +52,16 @@ export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) 
     securityOpts: settings.securityOpts,
     logDriver: settings.logDriver,
     logOpts: settings.logOpts,
-    // The provider refuses `volumeOptions` before Docker 26, so a hook creates such volumes instead.
-    mounts: mounts?.map((mount) => ({ ...mount, volumeOptions: undefined })),
+    mounts: volumes?.map(({ source, target }) => ({ type: "volume", source, target })),
+  } satisfies docker.ContainerArgs;
+}
+
+/** The nodes and the balancer also publish ports, and need the gossip key to be members of the cluster. */
+export function buildMemberArgs(plan: ContainerPlan, args: LabContainerArgs) {
+  const { identity, app = NO_APP } = args;
+  return {
+    ...buildContainerArgs(plan, args),
+    ports: plan.ports,
     // Secrets are files, because every user of the host can read a container's environment and command line.
     uploads: [
       { file: KEY_FILE.path, content: identity.gossipKey, permissions: KEY_FILE.permissions },
@@ -65,30 +72,4 @@ export function buildContainerArgs(plan: ContainerPlan, args: LabContainerArgs) 
       })),
     ],
   } satisfies docker.ContainerArgs;
-}
-
-export function buildContainerOptions(
-  plan: ContainerPlan,
-  { findings, mounts = [] }: LabContainerArgs,
-): pulumi.CustomResourceOptions {
-  return {
-    // The container stays the same resource when a site stops using a compose file.
-    aliases: [{ type: "lab:index:ComposeNode" }],
-    // Two containers cannot have the same name, address and ports.
-    deleteBeforeReplace: true,
-    hooks: containerHooks(mounts),
-    ignoreChanges: listRecordedVolumeOptions(mounts, findings.mounts.get(plan.containerName)),
-  };
-}
-
-/** Older states have `volumeOptions` in their mounts. Dropping them is no reason to replace a container. */
-function listRecordedVolumeOptions(
-  mounts: Mount[],
-  recorded: { target: string; volumeOptions?: object | null }[] = [],
-): string[] {
-  return mounts.flatMap(({ target }, i) =>
-    recorded.some((old) => old.target === target && old.volumeOptions)
-      ? [`mounts[${i}].volumeOptions`]
-      : [],
-  );
 }

@@ -20,8 +20,10 @@ export interface HaproxyConfigArgs {
   nodes: DeclaredNodes;
   identity: SiteIdentity;
   findings: Pick<Findings, "toRestore">;
+  /** When this value changes, the nodes have to pass their health check again. */
+  recheckOn?: pulumi.Input<string | undefined>;
   /** Further inputs for the balancer, such as a certificate. */
-  extraInputs?: Partial<Args<HaproxyConfigInputs>>;
+  extraInputs?: Pick<Args<HaproxyConfigInputs>, "alerts" | "sitePasswordHash" | "tlsCertificate">;
 }
 
 /**
@@ -40,7 +42,9 @@ export class HaproxyConfig extends LabResource<HaproxyConfigInputs> {
       text: renderHaproxyConfig(declaration.template, declaration.settings, declaration.nodes),
       backends: nodes.containerIds,
       __declaration: declaration,
-      __steps: pulumi.all(nodes.steps),
+      __steps: pulumi
+        .all([pulumi.all(nodes.steps), args.recheckOn])
+        .apply(([steps, change]) => (change ? [...steps, change] : steps)),
       ...args.extraInputs,
     };
     if (statsPassword) inputs.statsPasswordHash = hashForHaproxy(statsPassword, identity);

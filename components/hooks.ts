@@ -1,5 +1,4 @@
 /** Resource hooks that prepare the engine just before Pulumi creates a Docker resource. A preview runs no hooks. */
-import type { types } from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { isMocked } from "../lib/pulumi/isMocked";
 import { buildImage } from "../lib/engine/build";
@@ -9,7 +8,13 @@ import { isReviewDryRun } from "../lib/engine/pretend";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
 import { awaitOutputs } from "../lib/pulumi/outputs";
 
-export type Mount = types.input.ContainerMount;
+export interface VolumeMount {
+  /** Name of the volume. */
+  source: pulumi.Input<string>;
+  target: string;
+  /** For a volume that is not a Pulumi resource: the labels with which the hook creates it. */
+  labels?: Label<pulumi.Input<string>>[];
+}
 
 interface Labelled {
   name: string;
@@ -36,12 +41,11 @@ function belongsToSite(found: Record<string, string> | undefined, { labels = [] 
  * Creates the volumes that have labels, because the official provider refuses `volumeOptions` on engines before Docker 26.
  * Removes a container with the same name that belongs to the site but is not in the state, as after an interrupted update.
  */
-export const containerHooks = (mounts: Mount[]) =>
+export const containerHooks = (volumes: VolumeMount[]) =>
   beforeCreate(async (inputs: Labelled) => {
     const docker = connectDocker();
-    for (const { source, volumeOptions } of await awaitOutputs(mounts)) {
-      if (!volumeOptions) continue;
-      await docker.createVolume({ Name: source, Labels: toLabelMap(volumeOptions.labels) });
+    for (const { source, labels } of await awaitOutputs(volumes)) {
+      if (labels) await docker.createVolume({ Name: source, Labels: toLabelMap(labels) });
     }
     const container = docker.getContainer(inputs.name);
     const found = await container.inspect().catch(ignoreNotFound);

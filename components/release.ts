@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { App } from "../lib/plan/app";
-import type { Topology } from "../lib/plan/topology";
+import type { Version } from "../lib/settings/version";
 import type { ManualNodesInputs } from "../resources/manualNodes";
 import { LabResource, siteNameOf, type Args } from "../lib/site/labResource";
 import type { ReleaseInputs } from "../rollout/resources/release";
@@ -8,7 +8,11 @@ import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";
 
 export interface RecordReleaseArgs {
-  release: Args<ReleaseInputs>;
+  version: Args<Version>;
+  /** The name under which the engine keeps the images of earlier versions. Not needed if a registry keeps them. */
+  imageName?: string;
+  /** Ids of the images that the site has built. Each is removed once no version needs it. */
+  built?: pulumi.Output<string>[];
   /** The resource that is complete when the site serves. */
   serving: pulumi.Resource;
   /** Other resources in the network, if the site has them. */
@@ -19,7 +23,9 @@ export interface RecordReleaseArgs {
 
 /** Declares the last resources of a site. Neither of them creates anything on the engine. */
 export function recordRelease(args: RecordReleaseArgs, opts: pulumi.ResourceOptions): void {
-  const { release, serving, others, network, identity } = args;
+  const { version, imageName, built, serving, others, network, identity } = args;
+  const { image, ...settings } = version;
+  const release = { image, __settings: settings, __imageName: imageName, __built: built };
 
   // `Release` remembers the versions that have served, for `rollback`. Your Pulumi program has its versions in git.
   const last = siteNameOf(opts.parent)
@@ -38,21 +44,10 @@ export function recordRelease(args: RecordReleaseArgs, opts: pulumi.ResourceOpti
   );
 }
 
-export function buildReleaseInputs(
-  { app, images: names }: Pick<Topology, "app" | "images">,
-  { webapp, built }: { webapp: pulumi.Output<string>; built?: pulumi.Output<string>[] },
-): Args<ReleaseInputs> {
-  return {
-    image: webapp,
-    __settings: pickVersionSettings(app),
-    __imageName: names.webapp,
-    __built: built,
-  };
+/** An image, with the settings that it needs to serve again after a rollback. */
+export function buildVersion(
+  image: pulumi.Input<string>,
+  { hasAgent, health, port }: App,
+): Args<Version> {
+  return { image, hasAgent, health, port };
 }
-
-/** The settings that an image needs to serve again after a rollback. */
-export const pickVersionSettings = ({ hasAgent, health, port }: App) => ({
-  hasAgent,
-  health,
-  port,
-});

@@ -1,26 +1,26 @@
 /** The steps in which a new version replaces the nodes. components/rollout.ts declares them, and has an example. */
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 
-/** One step of an update: Docker replaces some nodes while the others serve. */
-export interface PlannedStep<T = ContainerPlan> {
+/** The nodes that one step of an update replaces while the others serve. */
+export interface Group<T = ContainerPlan> {
   name: string;
   /** Whether this step tries the new version, before any node is replaced. */
   isFirst: boolean;
   /** Nodes that earlier steps have replaced. This step waits until they serve, and sends them requests again. */
   toVerify: T[];
   /** Nodes that this step drains, and that Docker then replaces. */
-  toReplace: T[];
+  nodes: T[];
 }
 
-export function planUpdate<T>(nodes: T[], groupCount: number): PlannedStep<T>[] {
+export function planGroups<T>(nodes: T[], groupCount: number): Group<T>[] {
   const groups = splitIntoGroups(nodes, groupCount);
-  return groups.map((toReplace, i) => {
+  return groups.map((members, i) => {
     const replaced = groups.slice(0, i).flat();
     return {
       name: `group${i + 1}`,
       isFirst: i === 0,
       toVerify: nodes.filter((node) => replaced.includes(node)),
-      toReplace,
+      nodes: members,
     };
   });
 }

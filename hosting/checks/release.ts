@@ -22,19 +22,6 @@ import {
   runsImage,
 } from "../release/workers";
 
-// The lab's checks pass these fields on without reading them.
-declare module "../../lib/checks/host" {
-  interface EngineFindings {
-    /** Undefined before the first deployment of the project. */
-    deployed?: DeployedProject;
-    removals?: Removal[];
-    /** In a rollback, the image ids for the workers that do not run them yet. */
-    restored?: Record<string, string>;
-    /** The services whose containers have data in an anonymous volume. */
-    withAnonymousVolumes?: string[];
-  }
-}
-
 type ServiceFindings = Pick<
   EngineFindings,
   "outdated" | "removals" | "restored" | "stopped" | "warnings"

@@ -1,7 +1,11 @@
 /** The lab's balancer with what a public site adds: certificates, a password, alerts, and ports shared with other sites. */
 import { isIPv4 } from "node:net";
 import * as pulumi from "@pulumi/pulumi";
-import { HaproxyConfig, hashForHaproxy } from "../../components/haproxyConfig";
+import {
+  HaproxyConfig,
+  hashForHaproxy,
+  type HaproxyConfigArgs,
+} from "../../components/haproxyConfig";
 import type { SiteIdentity } from "../../components/identity";
 import { LoadBalancer } from "../../components/loadBalancer";
 import type { LabNetwork } from "../../components/network";
@@ -14,7 +18,6 @@ import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
 import { certificateVolume } from "../../lib/settings/certificate";
 import type { LabConfig } from "../../lib/settings/labConfig";
-import type { HaproxyConfigInputs } from "../../resources/haproxyConfig";
 import { LabResource, type Args } from "../../lib/site/labResource";
 import type { DeclaredNodes } from "../../rollout/components/rollout";
 import type { Effects } from "../../summary/effects";
@@ -65,7 +68,7 @@ export function declareBalancer(
     {
       container: { ...topology.balancer, ports: published },
       image,
-      mounts: config.domain ? [buildCertificateMount(config)] : [],
+      volumes: config.domain ? [buildCertificateMount(config)] : [],
       // A site that stops sharing its ports gets them back from the shared proxy before the balancer needs them.
       prepare: (parent) =>
         findings.leavesSharedProxy ? declareSharedProxies([], args, parent) : [],
@@ -80,11 +83,7 @@ export function declareBalancer(
   const sharedProxies = config.sharePorts ? declareSharedProxies(proxy.names, args, balancer) : [];
 
   const { alertUrl, domain, sitePassword, stack, statsPassword, tlsCertificate } = config;
-  const extraInputs: Partial<Args<HaproxyConfigInputs>> = {
-    __steps: pulumi
-      .all([pulumi.all(nodes.steps), serviceChanges])
-      .apply(([steps, changes]) => (changes ? [...steps, changes] : steps)),
-  };
+  const extraInputs: HaproxyConfigArgs["extraInputs"] = {};
   if (sitePassword) extraInputs.sitePasswordHash = hashForHaproxy(sitePassword, identity);
   if (tlsCertificate) extraInputs.tlsCertificate = pulumi.secret(tlsCertificate);
   if (alertUrl) {
@@ -100,6 +99,7 @@ export function declareBalancer(
       nodes,
       identity,
       findings,
+      recheckOn: serviceChanges,
       extraInputs,
     },
     { parent: balancer, dependsOn: sharedProxies },
@@ -110,11 +110,10 @@ export function declareBalancer(
 
 function buildCertificateMount({ namePrefix, stack }: LabConfig) {
   return {
-    type: "volume",
     source: certificateVolume(namePrefix),
     // images/ha/src/certificates.ts writes here.
     target: "/var/lib/acme",
-    volumeOptions: { labels: [{ label: STACK_LABEL, value: stack }] },
+    labels: [{ label: STACK_LABEL, value: stack }],
   };
 }
 

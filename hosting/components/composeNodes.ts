@@ -1,13 +1,16 @@
-/** Declares the nodes that Docker Compose starts, on behalf of the rollout. */
+/** Declares the nodes that Docker Compose starts, and the steps of their rollout. */
 import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
+import type { LabNetwork } from "../../components/network";
 import type { FoundBackend } from "../../lib/site/planSite";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { planHealthCheck } from "../../lib/plan/healthCheck";
 import type { Topology } from "../../lib/plan/topology";
 import { LabResource, type LabResourceOptions } from "../../lib/site/labResource";
 import { readySeconds } from "../../rollout/readySeconds";
-import type { NodeFactory, NodeOptions } from "../../rollout/components/rollout";
+import { Rollout, type DeclaredNodes, type DeclaredStep } from "../../rollout/components/rollout";
+import type { NodeTemplate } from "../../rollout/components/stepInputs";
+import type { RolloutPlan } from "../../rollout/plan";
 import { listImageVolumes } from "../compose/anonymousVolumes";
 import type { Restarts } from "../compose/changes";
 import { mapValues, omit } from "../compose/model";
@@ -30,24 +33,35 @@ export interface ComposeNodesArgs {
   /** How often each of the other services has been replaced. `depends_on` with `restart` then replaces the nodes too. */
   restarts?: pulumi.Input<Restarts>;
   external?: ExternalInputs;
+  rollout: RolloutPlan;
+  network: LabNetwork;
   identity: SiteIdentity;
 }
 
-export function createComposeFactory(args: ComposeNodesArgs, parent: pulumi.Resource): NodeFactory {
-  const { backend, image, after, topology, balancerImage, external } = args;
-  const { app, config, volumes } = backend;
+/** @param beforeRollout resources that have to be ready before the first step */
+export function declareComposeNodes(
+  args: ComposeNodesArgs,
+  beforeRollout: pulumi.Input<pulumi.Resource[]>,
+  parent: pulumi.Resource,
+): DeclaredNodes {
+  const { backend, image, after, balancerImage, network, identity } = args;
+  const { app, config, nodes, volumes } = backend;
   const model: ComposeNodeModel = { ...app.node!, __volumes: volumes };
   const restarts = selectRestarts(args);
   const startsAlone = firstNodeStartsAlone(backend, image);
 
-  function create(node: ContainerPlan, rolloutOptions: NodeOptions, first?: pulumi.Resource) {
+  function create(node: ContainerPlan, step: DeclaredStep, first?: pulumi.Resource) {
     const inputs = buildComposeNodeInputs(node, model, args);
     inputs.restarts = restarts;
-    const dependsOn = [...rolloutOptions.dependsOn, ...after];
+    const dependsOn = [network, step.drained(node), ...after];
     const options: LabResourceOptions = {
-      ...rolloutOptions,
       parent,
-      dependsOn,
+      dependsOn:
+        startsAlone && first
+          ? startsAlone.apply((isAlone) => (isAlone ? [...dependsOn, first] : dependsOn))
+          : dependsOn,
+      deleteBeforeReplace: false,
+      hooks: step.guard(node),
       // In older states, the Docker provider manages the nodes.
       aliases: [{ type: "docker:index/container:Container" }],
     };
@@ -62,17 +76,32 @@ export function createComposeFactory(args: ComposeNodesArgs, parent: pulumi.Reso
       inputs.__first = startsAlone.apply((isAlone) => (isAlone ? check : undefined));
       options.timeoutSeconds = readySeconds(config, app);
     }
-    if (startsAlone && first) {
-      options.dependsOn = startsAlone.apply((isAlone) =>
-        isAlone ? [...dependsOn, first] : dependsOn,
-      );
-    }
     return new LabResource<ComposeNodeInputs>("ComposeNode", node.name, inputs, options);
   }
 
-  const factory: NodeFactory = {
-    create,
-    version: formatVersion(image, restarts, external),
+  const template = buildTemplate(model, args);
+  const rollout = new Rollout(
+    { nodes, template, plan: args.rollout, identity, dependsOn: beforeRollout },
+    parent,
+  );
+  const containerIds: DeclaredNodes["containerIds"] = {};
+  let first: pulumi.Resource | undefined;
+  for (const group of rollout.groups) {
+    const step = rollout.declareStep(group, containerIds);
+    for (const node of group.nodes) {
+      const resource = create(node, step, first);
+      first ??= resource;
+      containerIds[node.name] = resource.id;
+    }
+  }
+  return { containerIds, ...rollout.finish(containerIds) };
+}
+
+function buildTemplate(model: ComposeNodeModel, args: ComposeNodesArgs): NodeTemplate {
+  const { backend, image, topology, balancerImage, external } = args;
+  const { app } = backend;
+  const template: NodeTemplate = {
+    version: formatVersion(image, selectRestarts(args), external),
     // A new port alone changes no container. The port still counts here, so that spare nodes test it.
     listFixedSettings: (node) => [
       buildSingleNodeModel(app.node!, node, topology.network.name),
@@ -84,12 +113,12 @@ export function createComposeFactory(args: ComposeNodesArgs, parent: pulumi.Reso
     probeImage: balancerImage,
   };
   const hooks = findHooks(model.service);
-  if (hooks) factory.hooks = pulumi.secret(hooks);
+  if (hooks) template.hooks = pulumi.secret(hooks);
   if (app.compose) {
     const nodeServices = [topology.app.compose!.service, ...Object.keys(topology.config.routes)];
-    factory.visitorPath = planVisitorPath(app.compose, nodeServices);
+    template.visitorPath = planVisitorPath(app.compose, nodeServices);
   }
-  return factory;
+  return template;
 }
 
 /** A text that changes with each value from another resource that replaces all nodes. */

@@ -1,16 +1,12 @@
 import type * as pulumi from "@pulumi/pulumi";
-import type { LabNetwork } from "../../components/network";
 import { LabComponent } from "../../lib/site/labResource";
-import type { RolloutPlan } from "../../rollout/plan";
-import { declareRollout, type DeclaredNodes } from "../../rollout/components/rollout";
-import { createComposeFactory, type ComposeNodesArgs } from "./composeNodes";
+import type { DeclaredNodes } from "../../rollout/components/rollout";
+import { declareComposeNodes, type ComposeNodesArgs } from "./composeNodes";
 import { createRelay, isReplacedWithBalancer, type RelayArgs } from "./relay";
 
 export interface ComposeWebAppArgs extends ComposeNodesArgs, Pick<RelayArgs, "recordedRelays"> {
-  rollout: RolloutPlan;
   /** The resources for which the balancer waits: the rollouts of all services. */
   allNodesDone: Promise<pulumi.Resource[]>;
-  network: LabNetwork;
 }
 
 /**
@@ -28,7 +24,7 @@ export class ComposeWebApp extends LabComponent implements DeclaredNodes {
 
   constructor(name: string, args: ComposeWebAppArgs, opts: pulumi.ComponentResourceOptions) {
     super("WebApp", name, opts);
-    const { backend, rollout, after, allNodesDone, network, identity } = args;
+    const { backend, after, allNodesDone, network } = args;
     const prerequisites = [network, ...after];
     const isRunning = backend.running.size > 0 && backend.originalContainers.length === 0;
 
@@ -41,11 +37,7 @@ export class ComposeWebApp extends LabComponent implements DeclaredNodes {
       this.relay = relay;
     }
 
-    const factory = createComposeFactory(args, this);
-    const { containerIds, steps, rolloutDone } = declareRollout(
-      { nodes: backend.nodes, factory, rollout, network, identity, dependsOn: beforeNodes },
-      this,
-    );
+    const { containerIds, steps, rolloutDone } = declareComposeNodes(args, beforeNodes, this);
     this.containerIds = containerIds;
     this.steps = steps;
     this.rolloutDone = rolloutDone;

@@ -142,7 +142,7 @@ export class ComposeServices extends LabComponent {
 
     // The state records the services that have completed, so that the next update does not run them again. An unattended
     // update leaves stopped services alone, and these have not completed, whatever their exit code.
-    const leftStopped = readUnattended() ? findings.stopped : [];
+    const leftStopped = readUnattended() ? (findings.stopped ?? []) : [];
     const ended = pulumi
       .all([haproxyConfig.id, dependents?.id])
       .apply(() => listCompletedServices(compose.model.name))

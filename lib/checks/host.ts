@@ -135,10 +135,6 @@ export interface BackendFindings {
   originalContainers: string[];
   /** The spare nodes of an update. A Swarm has none. */
   spares: SparePlan;
-  /** See `volumes` of ComposeNodeModel. */
-  volumes?: Record<string, string>;
-  /** Paths at which the nodes of a compose file may share a `VOLUME` of their image; undefined for other nodes. */
-  shareable?: string[] | "all";
 }
 
 /** The findings for a service before its first update. */
@@ -149,12 +145,10 @@ export const NO_NODES: BackendFindings = {
   spares: { nodes: [], leftovers: [] },
 };
 
-/** What an orchestrator finds on its engines. */
+/** What an orchestrator finds on its engines. hosting/checks/findings.ts adds the fields for compose files. */
 export interface EngineFindings {
   problems: string[];
   warnings?: string[];
-  /** Whether the site stops using the shared proxy with this update. */
-  leavesSharedProxy?: boolean;
   /** As in `engine` of {@link Host}. */
   isOpenToLocalNetwork?: boolean;
   /** Whether the kernel of the engine's machine has no IPv6; see ipv6.ts. */
@@ -169,18 +163,11 @@ export interface EngineFindings {
   unrecorded: string[];
   /** The generation of each container and image that is or was missing, by name; see generations.ts. */
   generations: Record<string, number>;
-  /** Names of the services of the compose file that have to be started again. */
-  stopped: string[];
-  /** Names of the compose file's services for which the engine has a newer image; undefined on a Swarm. */
-  outdated?: string[];
-  /** The records of anonymous volumes that are missing or outdated; see hosting/compose/volumeRecord.ts. */
-  volumeRecords?: Record<string, Record<string, string>>;
 }
 
 /** The findings on an empty engine. */
 export const NO_FINDINGS: EngineFindings = {
   problems: [],
-  stopped: [],
   toRestore: {},
   surplus: {},
   unrecorded: [],

@@ -70,3 +70,13 @@ export function buildContainerSettings(
     }),
   };
 }
+
+/** Docker updates these settings in a running container. */
+const CHANGEABLE = ["memory", "memorySwap", "restart"];
+
+/** What a rollout hashes to detect that a node needs a new container. */
+export function listFixedSettings(node: ContainerPlan, app: App) {
+  const settings = Object.entries(buildContainerSettings(node, "pulumi", app));
+  const fixed = Object.fromEntries(settings.filter(([key]) => !CHANGEABLE.includes(key)));
+  return [fixed, node.address, node.ports, app.secrets];
+}

@@ -127,9 +127,14 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
 
 /** The log volume in the form of Docker's API. */
 function toLogMount(swarm: SwarmContext) {
-  const { type, source, target, volumeOptions } = buildLogMount(swarm);
-  const Labels = Object.fromEntries(volumeOptions.labels.map(({ label, value }) => [label, value]));
+  const { source, target, labels } = buildLogMount(swarm);
+  const Labels = Object.fromEntries(labels.map(({ label, value }) => [label, value]));
   // dockerode's type requires fields that Docker does not need.
-  const mount: object = { Type: type, Source: source, Target: target, VolumeOptions: { Labels } };
+  const mount: object = {
+    Type: "volume",
+    Source: source,
+    Target: target,
+    VolumeOptions: { Labels },
+  };
   return mount as DeepInput<Docker.MountSettings>;
 }

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { COMPOSE_LABEL } from "../../../hosting/compose/nodeModel";
 import { MANUAL_NODE_LABEL } from "../../../lib/engine/labels";
 import { LabCheckout, engine } from "../../support/lab/checkout";
-import { type LoadOptions } from "../../support/traffic/load";
+import type { LoadOptions } from "../../support/traffic/load";
 import {
   eventually,
   get,

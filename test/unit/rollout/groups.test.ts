@@ -1,9 +1,9 @@
-import { planUpdate, splitIntoGroups } from "../../../rollout/groups";
+import { planGroups, splitIntoGroups } from "../../../rollout/groups";
 
 test("s1 and s3 are replaced first; while s2 and s4 are replaced, they serve", () => {
-  expect(planUpdate(["s1", "s2", "s3", "s4"], 2)).toEqual([
-    { name: "group1", isFirst: true, toVerify: [], toReplace: ["s1", "s3"] },
-    { name: "group2", isFirst: false, toVerify: ["s1", "s3"], toReplace: ["s2", "s4"] },
+  expect(planGroups(["s1", "s2", "s3", "s4"], 2)).toEqual([
+    { name: "group1", isFirst: true, toVerify: [], nodes: ["s1", "s3"] },
+    { name: "group2", isFirst: false, toVerify: ["s1", "s3"], nodes: ["s2", "s4"] },
   ]);
 });
 

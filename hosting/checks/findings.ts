@@ -1,0 +1,30 @@
+/** What the checks of a hosted site find in addition. The lab's checks pass these fields on without reading them. */
+import type { Removal } from "../release/order";
+import type { DeployedProject } from "../release/record";
+
+declare module "../../lib/checks/host" {
+  interface EngineFindings {
+    /** Undefined before the first deployment of the project. */
+    deployed?: DeployedProject;
+    removals?: Removal[];
+    /** In a rollback, the image ids for the workers that do not run them yet. */
+    restored?: Record<string, string>;
+    /** The services whose containers have data in an anonymous volume. */
+    withAnonymousVolumes?: string[];
+    /** Whether the site stops using the shared proxy with this update. */
+    leavesSharedProxy?: boolean;
+    /** Names of the services of the compose file that have to be started again. */
+    stopped?: string[];
+    /** Names of the compose file's services for which the engine has a newer image. */
+    outdated?: string[];
+    /** The records of anonymous volumes that are missing or outdated; see hosting/compose/volumeRecord.ts. */
+    volumeRecords?: Record<string, Record<string, string>>;
+  }
+
+  interface BackendFindings {
+    /** See `volumes` of ComposeNodeModel. */
+    volumes?: Record<string, string>;
+    /** Paths at which the nodes of a compose file may share a `VOLUME` of their image; undefined for other nodes. */
+    shareable?: string[] | "all";
+  }
+}

@@ -1,0 +1,80 @@
+/** Observes what a preview does to the containers of a site. */
+import type * as pulumi from "@pulumi/pulumi";
+import { isRecreated } from "../lib/checks/generations";
+import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
+import type { ContainerPlan } from "../lib/engine/containerPlan";
+import { withoutServers } from "../lib/haproxy/configLines";
+import { containersOf } from "../lib/plan/topology";
+import { isUnknown, peek } from "../lib/pulumi/outputs";
+import { splitIntoGroups } from "../rollout/groups";
+import { BRIEFLY, type Fate, type ServiceChange, type SiteChange } from "./containers";
+import { isRecordedAsStopped, listRecordedContainers, readRecordedConfig } from "./state";
+
+export interface SiteResources {
+  plan: PlannedSite;
+  /** By container name without prefix: an output that a preview does not know if it creates or replaces the container. */
+  containers: Record<string, pulumi.Output<string> | undefined>;
+  /** `built` has the ids of all images that the site builds. */
+  images: {
+    built: pulumi.Output<string>[];
+    ha: pulumi.Output<string>;
+    webapp: pulumi.Output<string>;
+  };
+  /** The images of the services in `routes`. */
+  routedImages?: Record<string, pulumi.Output<string>>;
+  network: { id: pulumi.Output<string> };
+  haproxyConfig: { text: pulumi.Output<string> };
+  /** What visitors notice while the balancer is replaced. */
+  balancerOutage?: string;
+  /** How an update replaces the nodes of a service; by default, in a rollout with spare nodes. */
+  updateOrder?: UpdateOrder;
+}
+
+type UpdateOrder = Pick<ServiceChange, "groupCount" | "spares">;
+
+/** Waits for the preview of all resources, and returns what it does to them as plain data. */
+export async function observeSite(args: SiteResources): Promise<SiteChange> {
+  const { plan, images } = args;
+  const { config, findings, recorded: state, topology } = plan;
+  const recorded = listRecordedContainers(state);
+
+  const observe = async ({ containerName, name }: ContainerPlan) => {
+    const id = args.containers[name];
+    let fate: Fate = name in findings.toRestore ? "restore" : "keep";
+    if (id && (await isUnknown(id))) {
+      fate = recorded.includes(name) ? "replace" : "add";
+      if (isRecreated(containerName, findings.generations, state)) fate = "recreate";
+    }
+    return { name, fate, wasStopped: isRecordedAsStopped(state, containerName) };
+  };
+
+  const observeService = async (backend: FoundBackend) => {
+    const { nodes, originalContainers, relay, service, spares } = backend;
+    const updateOrder = args.updateOrder ?? {
+      groupCount: splitIntoGroups(nodes, config.rollingSteps).length,
+      spares: { ...spares, names: spares.nodes.map(({ name }) => name) },
+    };
+    return {
+      service,
+      nodes: await Promise.all(nodes.map(observe)),
+      relay: relay && (await observe(relay)),
+      isImageUnknown: await isUnknown(args.routedImages?.[service] ?? images.webapp),
+      ...updateOrder,
+      originalContainers,
+    };
+  };
+
+  const declared = containersOf(topology).map(({ name }) => name);
+  const text = (await peek(args.haproxyConfig.text)) ?? "";
+  const lastText = readRecordedConfig(state) ?? text;
+  return {
+    services: await Promise.all(plan.backends.map(observeService)),
+    balancer: (await observe(topology.balancer)).fate,
+    isBalancerImageUnknown: await isUnknown(images.ha),
+    balancerOutage: args.balancerOutage ?? `nobody can open the site ${BRIEFLY}`,
+    collector: topology.collector && (await observe(topology.collector)),
+    removed: recorded.filter((name) => !declared.includes(name)),
+    isNetworkReplaced: recorded.length > 0 && (await isUnknown(args.network.id)),
+    hasNewRules: withoutServers(text) !== withoutServers(lastText),
+  };
+}
