@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
-import { imagesOf, type Version } from "../lib/settings/version";
+import { imagesOf, WEB_SERVICE, type Version } from "../lib/settings/version";
 import { formatUnset } from "../lib/settings/hints";
+import { listVersions, releasedImagesOf } from "../lib/state/versions";
 import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { inspectLab, toShortId, type SiteInventory } from "./site/inventory";
@@ -13,12 +14,12 @@ import { changeSettings, writeStackConfig } from "./stack/stackConfig";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { hasProcesses } from "../lib/engine/containerState";
 import { suffixOf } from "../lib/settings/nodeName";
-import { listEarlierVersions } from "../rollout/resources/release";
 import { formatTable } from "./cli/table";
 
-/** A change of a service's image. `service` is empty for an application without a compose file. */
+/** A change of a service's image. */
 interface Change {
-  service: string;
+  /** Undefined for an application without a compose file. */
+  service?: string;
   /** Short id. */
   from: string;
   to: string;
@@ -29,7 +30,7 @@ interface Choice {
   changes: Change[];
 }
 
-/** The short ids of the images that a service runs, in nodes or as a worker. The web service has the empty name. */
+/** The short ids of the images that a service runs, in nodes or as a worker. */
 function listRunningImages(service: string, site?: SiteInventory): string[] {
   const nodes = (site?.containers ?? []).filter(
     ({ isSpare, name, origin, role }) =>
@@ -45,23 +46,34 @@ function listRunningImages(service: string, site?: SiteInventory): string[] {
  * The released versions that differ from what runs, in rollback order. The engine says what runs, because the state
  * also has the images of a rejected version.
  */
-function listChoices({ release, services }: HostingState, site?: SiteInventory): Choice[] {
-  if (!release) return [];
-  const last: Version = { ...release.__settings, image: release.image };
+function listChoices(state: HostingState, site?: SiteInventory): Choice[] {
+  const versions = listVersions(state.release);
+  const [current] = versions;
   const choices: Choice[] = [];
-  for (const version of [last, ...listEarlierVersions(release)]) {
-    const changes: Change[] = [];
-    for (const [name, to] of Object.entries(imagesOf(version))) {
-      const running = listRunningImages(name, site);
-      const current = running.length > 0 ? running : [toShortId(imagesOf(last)[name])];
-      const from = current.find((id) => id !== toShortId(to));
-      if (from) changes.push({ service: name || (services?.web ?? ""), from, to });
-    }
+  for (const version of versions) {
+    const changes = listChanges(version, state, site);
     // A service that was added after this version keeps its image.
-    const routed = last.services && { ...last.services, ...version.services };
-    if (changes.length > 0) choices.push({ version: { ...version, services: routed }, changes });
+    const services = current.services && { ...current.services, ...version.services };
+    if (changes.length > 0) choices.push({ version: { ...version, services }, changes });
   }
   return choices;
+}
+
+/** The services that would get another image with this version. */
+function listChanges(
+  version: Version,
+  { release, services }: HostingState,
+  site?: SiteInventory,
+): Change[] {
+  const released = releasedImagesOf(release);
+  const changes: Change[] = [];
+  for (const [name, to] of Object.entries(imagesOf(version))) {
+    const running = listRunningImages(name, site);
+    const images = running.length > 0 ? running : [toShortId(released[name])];
+    const from = images.find((id) => id !== toShortId(to));
+    if (from) changes.push({ service: name === WEB_SERVICE ? services?.web : name, from, to });
+  }
+  return changes;
 }
 
 /** Such as `3f1c09a2b7d4 (built 1/2/2026, 3:04:05 PM)`. On a Swarm, only the registry may have the image. */
@@ -74,7 +86,7 @@ async function formatVersion(id: string): Promise<string> {
 /** Lets the user choose one of several versions. The default is the newest. */
 async function choose(versions: Choice[]): Promise<Choice> {
   const rows = versions.flatMap(({ changes }, i) =>
-    changes.map(async ({ service, to }, j) => [
+    changes.map(async ({ service = "", to }, j) => [
       j === 0 ? String(i + 1) : "",
       `${service} ${await formatVersion(to)}`.trim(),
     ]),
@@ -116,7 +128,7 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   const pin = JSON.stringify(version);
   let summary = "";
   for (const { service, from, to } of changes) {
-    summary += `\n  ${service || "the nodes"} from ${from} to ${await formatVersion(to)}`;
+    summary += `\n  ${service ?? "the nodes"} from ${from} to ${await formatVersion(to)}`;
   }
 
   await runWithPin(stack, pin, "preview", "--diff");

@@ -1,7 +1,8 @@
 /** What Pulumi's state records of the last successful update of a Compose project. */
 import type Docker from "dockerode";
 import type { StackState } from "../../lib/state/stackState";
-import { imagesOf, type Version } from "../../lib/settings/version";
+import { imagesOf, WEB_SERVICE, type Version } from "../../lib/settings/version";
+import { currentVersionOf } from "../../lib/state/versions";
 import type { ComposeModel } from "../compose/model";
 import { listOutputs, readRecordedServices } from "../compose/stopped";
 import type { ComposeServicesInputs } from "../resources/servicesInputs";
@@ -37,12 +38,12 @@ const findReleaseRecord = ({ resources }: StackState): ReleaseRecord | undefined
 
 /** The images of a version, by their services' names in the compose file. */
 export function nameImages(version: Version, web: string): Record<string, string> {
-  const { "": image, ...others } = imagesOf(version);
+  const { [WEB_SERVICE]: image, ...others } = imagesOf(version);
   return { ...others, [web]: image };
 }
 
 const readReleasedImages = ({ release }: StackState, web: string) =>
-  release ? nameImages({ ...release.__settings, image: release.image }, web) : {};
+  release ? nameImages(currentVersionOf(release), web) : {};
 
 /** The workers that run another release than their nodes. Needs no secret of the state. */
 export function findMismatchedWorkers(state: StackState, containers: Docker.ContainerInfo[]) {

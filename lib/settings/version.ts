@@ -31,11 +31,14 @@ export interface Version {
   workers?: ImagesByService;
 }
 
-/** Images by service name. The web service has the empty name. */
+/** The key of the service that visitors open, which has no name without a compose file. */
+export const WEB_SERVICE = "";
+
+/** Images by service name, or by {@link WEB_SERVICE}. */
 export type ImagesByService = Record<string, string>;
 
 export const imagesOf = ({ image, services = {}, workers }: Version): ImagesByService => ({
-  "": image,
+  [WEB_SERVICE]: image,
   ...workers,
   ...Object.fromEntries(Object.entries(services).map(([name, version]) => [name, version.image])),
 });

@@ -2,10 +2,10 @@
 import type { Label } from "../engine/labels";
 import type { Declaration } from "../haproxy/protocol/declaration";
 import type { ProxySettings } from "../haproxy/proxySettings";
-import type { Version } from "../settings/version";
 import { findStateWriter, type DockerProvider } from "./dockerProvider";
 import { FORMAT_VERSION, PROVIDER_TYPE, refuseFormat } from "./format";
 import { upgradeSite } from "./upgradeState";
+import { type RecordedRelease } from "./versions";
 
 export interface StackState {
   /** Value of the id label on all of the site's objects on an engine; undefined before the first update. */
@@ -52,16 +52,6 @@ interface RecordedMount {
   source?: string;
   target: string;
   volumeOptions?: object | null;
-}
-
-/** See rollout/resources/release.ts. */
-interface RecordedRelease {
-  image: string;
-  __settings: Omit<Version, "image">;
-  __imageName?: string;
-  __previous?: Version;
-  __older?: Version[];
-  __images?: string[];
 }
 
 export interface RecordedResource {

@@ -5,8 +5,8 @@ import type { ComposeServicesInputs } from "../../hosting/resources/servicesInpu
 import { readHostingState } from "../../hosting/state";
 import { parseStackState } from "../../lib/state/stackState";
 import { upgradeInputs } from "../../lib/state/upgradeState";
+import { listEarlierVersions } from "../../lib/state/versions";
 import { defineLabProvider } from "../../plugins/lab/main";
-import { listEarlierVersions } from "../../rollout/resources/release";
 import { RELEASES } from "../support/releases/release";
 import { readStoredState, STORED_STATES } from "../support/releases/storedStates";
 

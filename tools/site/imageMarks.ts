@@ -9,7 +9,7 @@ import { connectDocker } from "../../lib/engine/connect";
 import type { HostingState } from "../../hosting/state";
 import { imageNames } from "../../lib/plan/topology";
 import type { LabConfig } from "../../lib/settings/labConfig";
-import { imagesOf } from "../../lib/settings/version";
+import { releasedImagesOf } from "../../lib/state/versions";
 
 /** `pending`: the image's deployment has not finished. `refused`: nodes have failed with the image. */
 export type Mark = "pending" | "refused";
@@ -50,7 +50,7 @@ export function listNodeImages({ deployed, release, services }: HostingState): N
   if (!services) return [];
   const { others = [], project, web } = services;
   const images = listPrebuiltImages({ name: project, services: services.services });
-  const released = release ? imagesOf({ ...release.__settings, image: release.image }) : {};
+  const released = releasedImagesOf(release);
   return [web, ...others]
     .filter((service) => service in images)
     .map((service) => {

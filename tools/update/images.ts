@@ -9,7 +9,7 @@ import { LAB_LABEL } from "../../lib/engine/labels";
 import { removeImage } from "../../lib/engine/removeImage";
 import type { HostingState } from "../../hosting/state";
 import { imagesOf } from "../../lib/settings/version";
-import { listEarlierVersions } from "../../rollout/resources/release";
+import { listEarlierVersions, releasedImagesOf } from "../../lib/state/versions";
 import {
   commandToRetry,
   formatRefused,
@@ -95,7 +95,7 @@ export class ImageUpdate {
    */
   private async checkFinished(): Promise<void> {
     const { deployed, release } = this.state;
-    const released = release ? imagesOf({ ...release.__settings, image: release.image }) : {};
+    const released = releasedImagesOf(release);
     for (const [key, id] of Object.entries(deployed)) {
       const service = key || this.site.web;
       const image = this.prebuilt[service];
@@ -118,7 +118,7 @@ export class ImageUpdate {
     );
     const names = [...Object.values(this.watched), ...(await listMarks(this.owner))];
     // A new version pushes the oldest one out of the rollback history.
-    const earlier = listEarlierVersions(this.state.release ?? {})
+    const earlier = listEarlierVersions(this.state.release)
       .flatMap((version) => Object.entries(imagesOf(version)))
       .filter(([key]) => (key || web) in this.watched);
     const ids = [

@@ -1,4 +1,5 @@
-import { listEarlierVersions, release } from "../../../../rollout/resources/release";
+import { listEarlierVersions } from "../../../../lib/state/versions";
+import { release } from "../../../../rollout/resources/release";
 import type { Context } from "../../../../lib/provider/resourceType";
 
 /** Names of the engine's images, by id. */
