@@ -1,11 +1,11 @@
 /** Resource hooks that prepare the engine just before Pulumi creates a Docker resource. A preview runs no hooks. */
 import * as pulumi from "@pulumi/pulumi";
-import { isMocked } from "../lib/pulumi/isMocked";
 import { buildImage } from "../lib/engine/build";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { LAB_LABEL, toLabelMap, type Label } from "../lib/engine/labels";
 import { isReviewDryRun } from "../lib/engine/pretend";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
+import { isMocked } from "../lib/pulumi/internals/runtime";
 import { awaitOutputs } from "../lib/pulumi/outputs";
 
 export interface VolumeMount {

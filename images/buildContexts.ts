@@ -11,10 +11,10 @@ import {
 } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { buildSync, type BuildOptions } from "esbuild";
-import { isInline } from "../lib/pulumi/isInline";
 import { digestFiles, listEntries } from "../lib/engine/buildFiles";
 import type { Ignored } from "../lib/engine/dockerignore";
 import { isStray } from "../lib/engine/strayFiles";
+import { isInline } from "../lib/pulumi/internals/runtime";
 import { refuse } from "../lib/settings/refuseIfAny";
 
 /** The root folder of this package: a checkout or an installed copy. */

@@ -1,7 +1,7 @@
 /** What the package exports: complete sites, for your Pulumi program. */
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
-import { reportedElsewhere } from "../lib/engine/errors";
+import { isInline, isMocked, isKnown } from "../lib/pulumi/internals/runtime";
 import {
   NOT_FOR_COMPONENTS,
   type LabArgs,
@@ -15,8 +15,6 @@ import { mapValues } from "../hosting/compose/model";
 import type { SiteImageInputs } from "../hosting/resources/siteImage";
 import main from "../index";
 import { readStackState } from "../lib/state/readStackState";
-import { isInline } from "../lib/pulumi/isInline";
-import { isMocked } from "../lib/pulumi/isMocked";
 import { checkKeys } from "../lib/settings/configKeys";
 import {
   DEFAULTS,
@@ -26,7 +24,7 @@ import {
   type LabConfig,
 } from "../lib/settings/labConfig";
 import { validateLabConfig } from "../lib/settings/readConfig";
-import { awaitOutputs, isKnown } from "../lib/pulumi/outputs";
+import { awaitOutputs } from "../lib/pulumi/outputs";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArguments } from "../lib/settings/siteArguments";
@@ -130,7 +128,7 @@ async function declareIn(
  */
 async function failUpdate(parent: pulumi.Resource, reason: string): Promise<void> {
   const { urn } = new LabResource<RefusalInputs>("Refusal", "refusal", { reason }, { parent });
-  await (urn as unknown as { promise(): Promise<string> }).promise().catch(reportedElsewhere);
+  await awaitOutputs(pulumi.recover(urn, () => ""));
 }
 
 /** For each run of a program: the ports and subnets that are taken, with the name of the site that has each. */

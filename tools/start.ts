@@ -3,7 +3,7 @@ import { reportedElsewhere } from "../lib/engine/errors";
 import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
-import { findWorkspaceFile } from "../lib/settings/pulumiFiles";
+import { findWorkspaceFile } from "../lib/pulumi/internals/files";
 import { listAccessHints, detectThisComputer } from "./site/access";
 import { receivesRequests } from "./site/nodeState";
 import { formatProblem, type LabModel } from "./site/siteModel";

@@ -2,6 +2,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
 import { chooseEndpoint, DEFAULT_ENGINE, type Endpoint } from "../engine/endpoint";
+import { peek } from "../pulumi/outputs";
 import {
   IDENTIFY_FALLBACK,
   readProviderVersion,
@@ -85,9 +86,7 @@ async function checkSameEngine(parent?: pulumi.Resource): Promise<string[]> {
 function readProviderHost(parent?: pulumi.Resource): Promise<string | undefined> {
   const provider = parent?.getProvider("docker:index:Provider") as
     { host?: pulumi.Output<string | undefined> } | undefined;
-  const host = pulumi.output(provider ? provider.host : new pulumi.Config("docker").get("host"));
-  // Unlike `apply`, `promise` also resolves if the value is unknown during a preview.
-  return (host as unknown as { promise(): Promise<string | undefined> }).promise();
+  return peek(pulumi.output(provider ? provider.host : new pulumi.Config("docker").get("host")));
 }
 
 /** plugins/docker and plugins/docker-auto follow the context. Pulumi starts neither if Pulumi.yaml names only `lab`. */

@@ -1,5 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { isReviewDryRun } from "../engine/pretend";
+import { isMocked } from "../pulumi/internals/runtime";
+import { listCliWarnings } from "../pulumi/versions";
 import { listConfigWarnings } from "../settings/readConfig";
 import { refuseIfAny } from "../settings/refuseIfAny";
 import { nameArguments } from "../settings/siteArguments";
@@ -22,7 +24,6 @@ import {
 import type { StackState } from "../state/stackState";
 import { inspectHost } from "./inspectHost";
 import { lacksIpv6, listIpv6Warnings } from "./ipv6";
-import { isMocked } from "../pulumi/isMocked";
 import { checkNeighbours } from "./neighbours";
 import { checkRoutes, listHiddenRoutes } from "./hostRoutes";
 import { listLostImages } from "./userImages";
@@ -71,10 +72,11 @@ export async function preflight(
         ({ message }: Error) => [message],
       );
       const host = await inspectHost(site, recorded, planner.listRequirements?.(site.topology));
-      const [inspected, templateProblems, imageGenerations] = await Promise.all([
+      const [inspected, templateProblems, imageGenerations, cliWarnings] = await Promise.all([
         planner.inspect(site, host),
         checkTemplate(site, host),
         planImageGenerations(site.topology, recorded),
+        listCliWarnings(),
       ]);
       const generations = { ...inspected.generations, ...imageGenerations };
       const { isOpenToLocalNetwork } = host.engine;
@@ -84,7 +86,7 @@ export async function preflight(
         isOpenToLocalNetwork,
         lacksIpv6: lacksIpv6(host.refused),
       };
-      warnings.push(...(findings.warnings ?? []));
+      warnings.push(...cliWarnings, ...(findings.warnings ?? []));
       warnings.push(...listHiddenRoutes(site.config.subnet, host));
       warnings.push(...listAddressWarnings(site, host), ...listIpv6Warnings(site, host));
       warnings.push(...(await listLostImages(recorded)));

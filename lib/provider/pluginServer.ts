@@ -17,7 +17,7 @@ import { Empty } from "google-protobuf/google/protobuf/empty_pb";
 import type { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { asOriginal } from "../pulumi/asOriginal";
 import { ignoreNotFound } from "../engine/connect";
-import { OFFICIAL_MARKS } from "../state/dockerProvider";
+import { OFFICIAL_MARKS } from "../pulumi/internals/dockerOutputs";
 import { isInSite } from "../state/stackState";
 import { upgradeInputs } from "../state/upgradeState";
 import { nameArguments } from "../settings/siteArguments";

@@ -1,9 +1,6 @@
 /** Reads Pulumi's outputs in asynchronous code. */
 import * as pulumi from "@pulumi/pulumi";
-
-/** False if a preview does not know the value. The type definitions of Pulumi's SDK lack this property. */
-export const isKnown = (output: pulumi.Output<unknown>): Promise<boolean> =>
-  (output as unknown as { isKnown: Promise<boolean> }).isKnown;
+import { isKnown } from "./internals/runtime";
 
 /** Waits for all outputs in a value. It never resolves if one of them is unknown. */
 export const awaitOutputs = <T>(value: T) =>

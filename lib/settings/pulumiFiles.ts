@@ -1,15 +1,10 @@
-/** The only reader of Pulumi's files: Pulumi.yaml, Pulumi.STACK.yaml and the selected stack. */
-import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { homedir } from "node:os";
+/** The only reader of Pulumi.yaml and Pulumi.STACK.yaml. */
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseDocument, type Document } from "yaml";
 
 /** A project's folder for its local state and passphrase, or for links to them; see tools/launcher/keepState.ts. */
 export const STATE = ".pulumi-state";
-
-/** The Pulumi CLI's own folder, which the user's other projects share. */
-export const pulumiHome = process.env.PULUMI_HOME || join(homedir(), ".pulumi");
 
 /** The parts of Pulumi.yaml that this package reads. */
 export interface ProjectFile {
@@ -71,47 +66,3 @@ export const readStackFile = (stack: string, folder: string) =>
 /** The path that Pulumi.yaml gives for a provider plugin. */
 export const findPluginPath = ({ plugins }: ProjectFile, name: string): string | undefined =>
   plugins?.providers?.find((provider) => provider.name === name)?.path;
-
-/** The file in which Pulumi keeps the selected stack of a project. */
-interface WorkspaceFile {
-  /** Up to Pulumi 3.255. Those versions drop `stacks` when they write the file, so an entry in `stacks` is newer. */
-  stack?: string;
-  /** Since Pulumi 3.256: the selection by backend URL, spelled as Pulumi received it. */
-  stacks?: Record<string, string>;
-}
-
-/**
- * The path of a project's workspace file; undefined if no stack is selected.
- *
- * @param folder the project folder, spelled as Pulumi saw it: the file's name contains a hash of this path
- */
-export function findWorkspaceFile(folder: string): string | undefined {
-  const hash = createHash("sha1").update(projectFileOf(folder)).digest("hex");
-  const workspaces = join(pulumiHome, "workspaces");
-  const files = existsSync(workspaces) ? readdirSync(workspaces) : [];
-  const file = files.find((name) => name.endsWith(`-${hash}-workspace.json`));
-  return file === undefined ? undefined : join(workspaces, file);
-}
-
-export const readWorkspaceFile = (file: string): WorkspaceFile => readJson(file);
-
-/**
- * The stack that `pulumi stack select` has chosen.
- *
- * @param folder as for {@link findWorkspaceFile}
- * @param backends the spellings of the backend's URL; the first that has a selection wins
- */
-export function readSelectedStack(folder: string, backends: string[]): string | undefined {
-  const file = findWorkspaceFile(folder);
-  if (file === undefined) return undefined;
-  const { stack, stacks = {} } = readWorkspaceFile(file);
-  return backends.map((url) => stacks[url]).find(Boolean) ?? stack;
-}
-
-/** The backend that `pulumi login` has chosen. */
-export function readLogin(): string | undefined {
-  const file = join(process.env.PULUMI_CREDENTIALS_PATH || pulumiHome, "credentials.json");
-  return existsSync(file) ? readJson<{ current?: string }>(file).current : undefined;
-}
-
-const readJson = <T>(file: string) => JSON.parse(readFileSync(file, "utf8") || "{}") as T;

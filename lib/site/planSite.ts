@@ -1,6 +1,7 @@
 import type { Resource } from "@pulumi/pulumi";
 import { readPlatform } from "../engine/connect";
 import { findServer } from "../engine/server";
+import { isMocked } from "../pulumi/internals/runtime";
 import type { StackState } from "../state/stackState";
 import { backendsOf, type Backend, type Topology } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
@@ -13,7 +14,6 @@ import {
   type SitePlanner,
 } from "../checks/host";
 import { withoutIpv6 } from "../checks/ipv6";
-import { isMocked } from "../pulumi/isMocked";
 import { guardHostPorts } from "../checks/localNetwork";
 import { prepareProcess } from "../pulumi/prepareProcess";
 import { preflight } from "../checks/preflight";

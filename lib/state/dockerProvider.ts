@@ -1,4 +1,5 @@
 /** Two providers can manage the `docker:` resources: Pulumi's official one, and the fallback in tools/offline. */
+import { OFFICIAL_MARKS } from "../pulumi/internals/dockerOutputs";
 
 export type DockerProvider = "official" | "fallback";
 
@@ -25,9 +26,6 @@ export const SWITCH_TO_OFFICIAL =
 
 /** Types whose state is the same with both providers, or that a `lab:` type has taken over. */
 const NEUTRAL_TYPES = ["docker:index/image:Image", "docker:index/service:Service"];
-
-/** The official provider records one of these outputs with each resource. The fallback records neither. */
-export const OFFICIAL_MARKS = ["__meta", "__pulumi_raw_state_delta"];
 
 interface Resource {
   type: string;

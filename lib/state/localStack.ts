@@ -1,12 +1,8 @@
 /** Reads a stack from the files of a local backend, for when Pulumi cannot be asked. */
-import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { readCheckpoint } from "../pulumi/internals/files";
 import { readProjectFile, STATE } from "../settings/pulumiFiles";
 import type { RecordedResource } from "./stackState";
-
-interface Checkpoint {
-  checkpoint?: { latest?: { resources?: RecordedResource[] } };
-}
 
 /**
  * @param project the folder of Pulumi.yaml
@@ -19,9 +15,7 @@ export function readLocalStack(
   backend = join(project, STATE),
 ): RecordedResource[] {
   const { name = "" } = readProjectFile(project);
-  const file = join(backend, ".pulumi/stacks", name, `${stack.split("/").at(-1)}.json`);
-  if (!existsSync(file)) return [];
-  return (JSON.parse(readFileSync(file, "utf8")) as Checkpoint).checkpoint?.latest?.resources ?? [];
+  return readCheckpoint(backend, name, stack);
 }
 
 /**

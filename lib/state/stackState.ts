@@ -2,10 +2,11 @@
 import type { Label } from "../engine/labels";
 import type { Declaration } from "../haproxy/protocol/declaration";
 import type { ProxySettings } from "../haproxy/proxySettings";
+import { readBuildArgs } from "../pulumi/internals/dockerOutputs";
 import { findStateWriter, type DockerProvider } from "./dockerProvider";
 import { FORMAT_VERSION, PROVIDER_TYPE, refuseFormat } from "./format";
 import { upgradeSite } from "./upgradeState";
-import { type RecordedRelease } from "./versions";
+import type { RecordedRelease } from "./versions";
 
 export interface StackState {
   /** Value of the id label on all of the site's objects on an engine; undefined before the first update. */
@@ -68,7 +69,6 @@ export interface RecordedResource {
     __declaration?: Pick<Declaration, "settings">;
     imageName?: string;
     repoDigest?: string;
-    __inputs?: { build?: { args?: Record<string, string> } };
     __proxy?: Pick<Declaration, "settings">;
   };
 }
@@ -131,8 +131,8 @@ export function parseStackState(
     release: release as RecordedRelease | undefined,
     images: resources.flatMap(({ outputs }) => outputs?.imageName ?? []).toReversed(),
     buildArgs: new Map(
-      resources.flatMap(({ outputs: { imageName, __inputs } = {} }) =>
-        imageName ? [[imageName, __inputs?.build?.args ?? {}]] : [],
+      resources.flatMap(({ outputs }) =>
+        outputs?.imageName ? [[outputs.imageName, readBuildArgs(outputs)]] : [],
       ),
     ),
     imageIds: new Map(listBuilt(resources).map(({ name, id }) => [name, id])),

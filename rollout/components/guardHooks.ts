@@ -5,8 +5,8 @@
  */
 import { AsyncResource } from "node:async_hooks";
 import * as pulumi from "@pulumi/pulumi";
-import { isMocked } from "../../lib/pulumi/isMocked";
 import { isReviewDryRun } from "../../lib/engine/pretend";
+import { isMocked } from "../../lib/pulumi/internals/runtime";
 import { FORMAT_VERSION } from "../../lib/state/format";
 import { GUARD, type GuardInputs } from "../inputs";
 

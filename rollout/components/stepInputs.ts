@@ -6,7 +6,7 @@ import { MANUAL_NODE_LABEL, SPARE_LABEL, type Label } from "../../lib/engine/lab
 import type { Hooks } from "../../lib/engine/lifecycle";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import { asOriginal } from "../../lib/pulumi/asOriginal";
-import { type Group } from "../groups";
+import type { Group } from "../groups";
 import type { RollingStepInputs, SpareNodesInputs, SurgeInputs, StepInputs } from "../inputs";
 import type { RolloutPlan } from "../plan";
 import type { VisitorPath } from "../visitorPath";

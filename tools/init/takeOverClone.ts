@@ -1,10 +1,11 @@
 /** Moves the site of a clone of this repository into the user's project, for `init --from`. */
 import { cpSync, existsSync, readdirSync } from "node:fs";
 import { isAbsolute, join, relative, resolve } from "node:path";
+import { listLocks } from "../../lib/pulumi/internals/files";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { PROGRAM } from "../cli/command";
 import { UsageError } from "../cli/usageError";
-import { keepState, listLocks } from "../launcher/keepState";
+import { keepState } from "../launcher/keepState";
 import { STATE } from "../setup/paths";
 import { readSetting, writeStackConfig } from "../stack/stackConfig";
 

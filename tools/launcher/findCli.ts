@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { pulumiHome } from "../../lib/settings/pulumiFiles";
+import { pulumiHome } from "../../lib/pulumi/internals/files";
 import { cache } from "../setup/paths";
 
 const goMod = readFileSync(join(__dirname, "../offline/pulumi-cli/go.mod"), "utf8");

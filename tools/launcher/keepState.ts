@@ -6,7 +6,8 @@ import { cpSync, existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync } fr
 import { readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { isDesktopFile, removeDesktopFiles } from "../../lib/engine/strayFiles";
+import { removeDesktopFiles } from "../../lib/engine/strayFiles";
+import { listLocks } from "../../lib/pulumi/internals/files";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { isPackage, project, STATE } from "../setup/paths";
 
@@ -62,13 +63,6 @@ function createFolder(name: string): string {
   const parent = join(home, "dynamic-scaling-lab");
   mkdirSync(parent, { recursive: true, mode: 0o700 });
   return mkdtempSync(join(parent, `${name}-`));
-}
-
-/** The lock files of running and interrupted updates, relative to `.pulumi/locks`. */
-export function listLocks(folder: string): string[] {
-  const locks = join(folder, ".pulumi/locks");
-  const files = existsSync(locks) ? readdirSync(locks, { recursive: true, encoding: "utf8" }) : [];
-  return files.filter((file) => file.endsWith(".json") && !isDesktopFile(basename(file)));
 }
 
 const explainMissingState = (folder: string) =>

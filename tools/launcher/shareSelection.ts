@@ -1,4 +1,4 @@
-import { findWorkspaceFile, readWorkspaceFile } from "../../lib/settings/pulumiFiles";
+import { findWorkspaceFile, readWorkspaceFile } from "../../lib/pulumi/internals/files";
 import { replaceUserFile } from "../stack/replaceUserFile";
 
 /**

@@ -4,7 +4,8 @@
  */
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { findPluginPath, readLogin, type ProjectFile } from "../../lib/settings/pulumiFiles";
+import { readLogin } from "../../lib/pulumi/internals/files";
+import { findPluginPath, type ProjectFile } from "../../lib/settings/pulumiFiles";
 import { isPackage, project, STATE } from "../setup/paths";
 
 /** The `pulumi` that would run without this package: from Pulumi's own npm package, or the next one on the PATH. */

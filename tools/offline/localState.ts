@@ -5,14 +5,10 @@
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { readLogin, readSelectedStack } from "../../lib/pulumi/internals/files";
 import { readLocalStack } from "../../lib/state/localStack";
 import type { RecordedResource } from "../../lib/state/stackState";
-import {
-  findProjectFolder,
-  readLogin,
-  readProjectFile,
-  readSelectedStack,
-} from "../../lib/settings/pulumiFiles";
+import { findProjectFolder, readProjectFile } from "../../lib/settings/pulumiFiles";
 
 /** The resources of the stack on which a Pulumi command works. Empty unless the state is in a local folder. */
 export function readLocalState(command: string[]): RecordedResource[] {

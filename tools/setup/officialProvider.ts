@@ -5,8 +5,8 @@ import { delimiter, join, resolve } from "node:path";
 import { withSharedLogin } from "../../lib/engine/dockerCli";
 import { chooseEndpoint } from "../../lib/engine/endpoint";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
+import { pulumiHome } from "../../lib/pulumi/internals/files";
 import { readProviderVersion } from "../../lib/state/dockerProvider";
-import { pulumiHome } from "../../lib/settings/pulumiFiles";
 import { hasFailedRecently, tryDownload } from "./download";
 
 const version = readProviderVersion();

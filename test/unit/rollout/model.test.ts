@@ -47,7 +47,10 @@ jest.mock("../../../lib/checks/preflight", () => ({
 }));
 jest.mock("../../../lib/checks/machine", () => ({ inspectMachine: async () => ({ refused: {} }) }));
 jest.mock("../../../lib/checks/tryPorts", () => ({ tryToPublish: async () => ({}) }));
-jest.mock("../../../lib/pulumi/isMocked", () => ({ isMocked: () => false }));
+jest.mock("../../../lib/pulumi/internals/runtime", () => ({
+  ...jest.requireActual<object>("../../../lib/pulumi/internals/runtime"),
+  isMocked: () => false,
+}));
 jest.mock("../../../lib/pulumi/prepareProcess", () => ({ prepareProcess: () => undefined }));
 jest.mock("../../../lib/engine/poll", () => ({
   poll: (look: (leftMs: number) => unknown) => look(60_000),

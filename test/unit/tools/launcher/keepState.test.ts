@@ -2,7 +2,8 @@ import fs, { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSy
 import { lstatSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { keepState, listLocks } from "../../../../tools/launcher/keepState";
+import { listLocks } from "../../../../lib/pulumi/internals/files";
+import { keepState } from "../../../../tools/launcher/keepState";
 import { leaveFiles, listDesktopFiles } from "../../../support/data/strayFiles";
 
 jest.mock("../../../../tools/setup/paths", () => ({

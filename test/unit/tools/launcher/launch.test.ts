@@ -38,6 +38,7 @@ const FILES = [
   "lib/engine/cache.ts",
   "lib/engine/errors.ts",
   "lib/engine/strayFiles.ts",
+  "lib/pulumi/internals",
   "lib/settings/pulumiFiles.ts",
   "lib/text/decodeText.ts",
   "tools/cli/command.ts",

@@ -1,0 +1,95 @@
+/** The files of Pulumi's CLI and of its local backend, for when no CLI can be asked. docs/architecture.md gives the reasons. */
+import { createHash } from "node:crypto";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { basename, join } from "node:path";
+import { explainChangedInternal } from "./changed";
+
+/** The Pulumi CLI's own folder, which the user's other projects share. */
+export const pulumiHome = process.env.PULUMI_HOME || join(homedir(), ".pulumi");
+
+/** The file in which Pulumi keeps the selected stack of a project. */
+interface WorkspaceFile {
+  /** Up to Pulumi 3.255. Those versions drop `stacks` when they write the file, so an entry in `stacks` is newer. */
+  stack?: string;
+  /** Since Pulumi 3.256: the selection by backend URL, spelled as Pulumi received it. */
+  stacks?: Record<string, string>;
+}
+
+/**
+ * The path of a project's workspace file; undefined if no stack is selected.
+ *
+ * @param folder the project folder, spelled as Pulumi saw it: the file's name contains a hash of this path
+ */
+export function findWorkspaceFile(folder: string): string | undefined {
+  const hash = createHash("sha1").update(join(folder, "Pulumi.yaml")).digest("hex");
+  const workspaces = join(pulumiHome, "workspaces");
+  const files = existsSync(workspaces) ? readdirSync(workspaces) : [];
+  const file = files.find((name) => name.endsWith(`-${hash}-workspace.json`));
+  return file === undefined ? undefined : join(workspaces, file);
+}
+
+export function readWorkspaceFile(file: string): WorkspaceFile {
+  const workspace = readJson<WorkspaceFile>(file);
+  const names = [workspace.stack ?? "", ...Object.values(workspace.stacks ?? {})];
+  if (names.every((name) => typeof name === "string")) return workspace;
+  throw explainChangedInternal(
+    `the format of ${file}`,
+    "delete that file and run: npx pulumi stack select",
+  );
+}
+
+/**
+ * The stack that `pulumi stack select` has chosen.
+ *
+ * @param folder as for {@link findWorkspaceFile}
+ * @param backends the spellings of the backend's URL; the first that has a selection wins
+ */
+export function readSelectedStack(folder: string, backends: string[]): string | undefined {
+  const file = findWorkspaceFile(folder);
+  if (file === undefined) return undefined;
+  const { stack, stacks = {} } = readWorkspaceFile(file);
+  return backends.map((url) => stacks[url]).find(Boolean) ?? stack;
+}
+
+/** The backend that `pulumi login` has chosen. */
+export function readLogin(): string | undefined {
+  const file = join(process.env.PULUMI_CREDENTIALS_PATH || pulumiHome, "credentials.json");
+  return existsSync(file) ? readJson<{ current?: string }>(file).current : undefined;
+}
+
+/** @param backend the folder that contains `.pulumi` */
+export const hasStacks = (backend: string): boolean => existsSync(join(backend, ".pulumi/stacks"));
+
+/** The resources of a stack in a local backend; none if it has no such stack. */
+export function readCheckpoint<Resource>(
+  backend: string,
+  project: string,
+  stack: string,
+): Resource[] {
+  const file = join(backend, ".pulumi/stacks", project, `${basename(stack)}.json`);
+  if (!existsSync(file)) return [];
+  const { checkpoint, version } = readJson<{
+    version?: number;
+    checkpoint?: { latest?: { resources?: Resource[] } };
+  }>(file);
+  if (version !== undefined && !checkpoint)
+    throw explainChangedInternal(
+      `the format of ${file}`,
+      "return to the CLI that you used before, with pulumi stack export and import",
+    );
+  return checkpoint?.latest?.resources ?? [];
+}
+
+/** The lock files of running and interrupted updates in a local backend, such as `organization/PROJECT/STACK/ID.json`. */
+export function listLocks(backend: string): string[] {
+  const locks = join(backend, ".pulumi/locks");
+  const files = existsSync(locks) ? readdirSync(locks, { recursive: true, encoding: "utf8" }) : [];
+  // macOS leaves a file `._NAME` beside each file on some disks.
+  return files.filter((file) => file.endsWith(".json") && !basename(file).startsWith("."));
+}
+
+export const hasLock = (backend: string, project: string, stack: string): boolean =>
+  listLocks(backend).some((file) => file.startsWith(`organization/${project}/${stack}/`));
+
+const readJson = <T>(file: string) => JSON.parse(readFileSync(file, "utf8") || "{}") as T;

@@ -1,0 +1,24 @@
+/** The versions of Pulumi that this package supports. */
+import * as pulumi from "@pulumi/pulumi";
+
+/** The CLI that `npx pulumi` installs; as in tools/offline/pulumi-cli/go.mod. */
+export const TESTED_CLI = "3.251.0";
+/** As in package-lock.json. */
+export const TESTED_SDK = "3.248.0";
+/** In older CLIs, a hook that fails after a resource's creation is only a warning. */
+export const OLDEST_CLI = "3.238.0";
+
+/** An older CLI is not refused, because ordinary updates work with it. */
+export async function listCliWarnings(): Promise<string[]> {
+  try {
+    await pulumi.requirePulumiVersion(`>=${OLDEST_CLI}`);
+    return [];
+  } catch (error) {
+    // The oldest CLIs do not know this request.
+    if (!/does not (satisfy|support)/.test((error as Error).message)) throw error;
+    return [
+      `the Pulumi CLI is older than ${OLDEST_CLI}, so an update with --replace or --target-replace can exit with 0 although ` +
+        "the new node is unhealthy; to upgrade it: https://www.pulumi.com/docs/iac/download-install/",
+    ];
+  }
+}
