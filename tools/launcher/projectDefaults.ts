@@ -4,31 +4,38 @@ import { delimiter, join } from "node:path";
 import { findPluginPath, type ProjectFile } from "../../lib/settings/pulumiFiles";
 import { programFolder, project } from "../setup/paths";
 
+/** The variables for a project in which this package is installed. */
+export const buildPackageEnv = (projectFile: ProjectFile): NodeJS.ProcessEnv => ({
+  ...buildPluginEnv(projectFile, "lab", "docker-auto"),
+  ...buildTypeCheckEnv(),
+  ...buildSdkEnv(),
+});
+
 /**
  * Lets Pulumi find plugins on the PATH if Pulumi.yaml does not name the plugin `lab`.
  *
  * @param folders names of folders in plugins/
  */
-export function providePlugins(projectFile: ProjectFile, ...folders: string[]): void {
-  if (findPluginPath(projectFile, "lab")) return;
+export function buildPluginEnv(projectFile: ProjectFile, ...folders: string[]): NodeJS.ProcessEnv {
+  if (findPluginPath(projectFile, "lab")) return {};
   const paths = folders.map((folder) => join(programFolder, "plugins", folder));
-  process.env.PATH = [process.env.PATH, ...paths].join(delimiter);
+  return { PATH: [process.env.PATH, ...paths].join(delimiter) };
 }
 
 /** A project without its own `typescript` is compiled with this package's version, and may never have been checked. */
-export function skipUnwantedTypeCheck(): void {
+function buildTypeCheckEnv(): NodeJS.ProcessEnv {
   const file = join(project, "package.json");
-  if (!existsSync(file)) return;
+  if (!existsSync(file)) return {};
   const manifest = JSON.parse(readFileSync(file, "utf8")) as Record<string, object | undefined>;
-  if ("typescript" in { ...manifest.dependencies, ...manifest.devDependencies }) return;
-  process.env.PULUMI_NODEJS_TRANSPILE_ONLY ??= "true";
+  if ("typescript" in { ...manifest.dependencies, ...manifest.devDependencies }) return {};
+  return { PULUMI_NODEJS_TRANSPILE_ONLY: process.env.PULUMI_NODEJS_TRANSPILE_ONLY ?? "true" };
 }
 
 /**
  * Pulumi resolves its SDK from the project's folder. npm installs the SDK below this package instead if it does not
  * accept the project's version of TypeScript, and pnpm always does so unless the project depends on the SDK.
  */
-export function provideSdk(): void {
+function buildSdkEnv(): NodeJS.ProcessEnv {
   const packages = join(require.resolve("@pulumi/pulumi/package.json"), "../../..");
-  process.env.NODE_PATH = [process.env.NODE_PATH, packages].filter(Boolean).join(delimiter);
+  return { NODE_PATH: [process.env.NODE_PATH, packages].filter(Boolean).join(delimiter) };
 }

@@ -9,10 +9,10 @@ import { decodeText } from "../../lib/text/decodeText";
  * @param value the value from the command line, if there is one
  * @returns undefined if the value does not come from standard input
  */
-export function readValue(key: string | undefined, value: string | undefined): string | undefined {
+export function readValue(key: string, value: string | undefined): string | undefined {
   // Node.js replaces invalid UTF-8 with this character.
-  if (value?.includes("\uFFFD")) refuse(key!);
-  if (key === undefined || value !== undefined || isatty(0)) return undefined;
+  if (value?.includes("\uFFFD")) refuse(key);
+  if (value !== undefined || isatty(0)) return undefined;
   try {
     // Pulumi itself would keep a trailing carriage return as part of a password.
     return decodeText(readFileSync(0), true).replace(/\r?\n$/, "");
@@ -23,9 +23,8 @@ export function readValue(key: string | undefined, value: string | undefined): s
 }
 
 function refuse(key: string): never {
-  console.error(
-    `error: ${key}: got text that is neither UTF-8 nor UTF-16; ` +
+  throw new Error(
+    `${key}: got text that is neither UTF-8 nor UTF-16; ` +
       "if it comes from Windows, convert it with: iconv --from-code WINDOWS-1252 --to-code UTF-8 FILE",
   );
-  process.exit(1);
 }
