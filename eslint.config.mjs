@@ -29,6 +29,13 @@ const SWALLOWED = [
   message: "Name the error that you expect, and pass on the others; see lib/engine/errors.ts.",
 }));
 
+const onlyTypesFrom = (pattern, message) => ({
+  "no-restricted-imports": [
+    "error",
+    { patterns: [{ group: [pattern], message, allowTypeImports: true }] },
+  ],
+});
+
 export default tseslint.config(
   { ignores: ["**/node_modules/", "**/dist/", ".pulumi-state/", "sdk/index.d.ts", "**/.[_#]*"] },
   eslint.configs.recommended,
@@ -52,6 +59,16 @@ export default tseslint.config(
     languageOptions: { parserOptions: { projectService: true } },
     // An async function without `await` is fine if its interface requires a promise.
     rules: { "@typescript-eslint/require-await": "off" },
+  },
+  {
+    files: ["index.ts", "*/index.ts", "{sdk,summary}/*.ts", "**/{checks,components}/*.ts"],
+    ignores: ["test/**"],
+    rules: onlyTypesFrom("**/resources/**", "The program does not run the provider's code."),
+  },
+  {
+    files: ["**/resources/**/*.ts", "lib/provider/**/*.ts"],
+    ignores: ["test/**"],
+    rules: onlyTypesFrom("**/components/**", "The provider does not run the program's code."),
   },
   {
     files: ["test/**"],

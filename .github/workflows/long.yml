@@ -1,4 +1,4 @@
-# Runs the long tests each week, and on request.
+# Runs the long tests, and those of plain `pulumi` with the oldest and the newest CLI, each week, and on request.
 name: long
 on:
   schedule:
@@ -31,3 +31,23 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - uses: ./.github/actions/containerd-store
       - run: npm run test:long -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
+
+  # Plain `pulumi` can be any version, and lib/pulumi/internals relies on more than its public API.
+  cli:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        pulumi: [3.238.0, latest]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - uses: pulumi/actions@v6
+        with:
+          pulumi-version: ${{ matrix.pulumi }}
+      - run: echo "PLAIN_PULUMI=$(command -v pulumi)" >>"$GITHUB_ENV"
+      - run: npm run test:e2e -- plainPulumi
+      - run: npm run test:long -- plainPulumi

@@ -1,6 +1,16 @@
 /** The lab with plain `pulumi`, on the Docker provider that this machine has. No test may depend on the launcher. */
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { poll } from "../../lib/engine/poll";
+import {
+  hasLock,
+  hasStacks,
+  readCheckpoint,
+  readLogin,
+  readSelectedStack,
+} from "../../lib/pulumi/internals/files";
+import { OLDEST_CLI, TESTED_CLI } from "../../lib/pulumi/versions";
+import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { findStateWriter } from "../../lib/state/dockerProvider";
 import type { RecordedResource } from "../../lib/state/stackState";
 import { findOfficialProvider } from "../../tools/setup/officialProvider";
@@ -8,6 +18,8 @@ import { LabCheckout } from "../support/lab/checkout";
 import { commandsIn } from "../support/manual/commandsIn";
 import { listRespondingNodes, names } from "../support/lab/observe";
 import { attempt, run } from "../support/lab/plainPulumi";
+
+const PROJECT = "dynamic-scaling-lab";
 
 let lab: LabCheckout;
 let firstOutput: string;
@@ -53,6 +65,74 @@ test("the image for `docker run` has the gossip key, but not in its history", as
   const image = imageName("webapp");
   expect(await run(lab, `docker run --rm --entrypoint cat ${image} /etc/serf/key`)).toBe(key);
   expect(await run(lab, `docker history --no-trunc ${image}`)).not.toContain(key);
+});
+
+/** Runs a preview while a source file has another text. */
+async function previewWith(file: string, text: string, replacement: string) {
+  const restore = lab.edit(file, text, replacement);
+  return attempt(lab, "pulumi preview").finally(restore);
+}
+
+test("a CLI below the minimum version gets a warning, and still works", async () => {
+  expect(firstOutput).not.toContain("CLI is older");
+  const { code, output } = await previewWith("lib/pulumi/versions.ts", OLDEST_CLI, "99.0.0");
+  expect(output).toContain("warning: the Pulumi CLI is older than 99.0.0");
+  expect(code).toBe(0);
+});
+
+describe("Pulumi's internals", () => {
+  const backend = () => join(lab.folder, ".pulumi-state");
+
+  test("if the CLI no longer knows the query for the state, the error names the tested CLI", async () => {
+    const { code, output } = await previewWith(
+      "lib/pulumi/internals/runtime.ts",
+      "readStackResourceOutputs",
+      "removed",
+    );
+    expect(output).toContain(`use the tested CLI ${TESTED_CLI}`);
+    expect(code).not.toBe(0);
+  });
+
+  test("the checkpoint file has the resources of the stack", async () => {
+    const { deployment } = JSON.parse(await run(lab, "pulumi stack export")) as {
+      deployment: { resources: object[] };
+    };
+    expect(hasStacks(backend())).toBe(true);
+    expect(readCheckpoint(backend(), PROJECT, lab.stack)).toEqual(deployment.resources);
+  });
+
+  test("the workspace file has the selected stack", () => {
+    const { url } = readProjectFile(lab.folder).backend!;
+    expect(readSelectedStack(lab.folder, [url!])).toBe(lab.stack);
+  });
+
+  test("the credentials file has the login", async () => {
+    const folder = join(lab.folder, "login");
+    await run(
+      lab,
+      `mkdir login && cd / && PULUMI_CREDENTIALS_PATH=${folder} pulumi login file://${folder}`,
+    );
+    const replaced = jest.replaceProperty(process, "env", { PULUMI_CREDENTIALS_PATH: folder });
+    const login = readLogin();
+    replaced.restore();
+    expect(login).toBe(`file://${folder}`);
+  });
+
+  test("an update has a lock file while it runs", async () => {
+    const isLocked = async () => hasLock(backend(), PROJECT, lab.stack);
+    const [wasLocked] = await Promise.all([
+      poll(isLocked, Boolean, { everyMs: 50, withinMs: 120_000 }),
+      up(),
+    ]);
+    expect([wasLocked, await isLocked()]).toEqual([true, false]);
+  });
+
+  test("the outputs of an image have its build arguments", async () => {
+    const print =
+      'console.log("STACK is", [...state.buildArgs.values()].map((args) => args.STACK).join(""));';
+    const { output } = await previewWith("index.ts", "const plan =", `${print} const plan =`);
+    expect(output).toContain(`STACK is ${lab.stack}`);
+  });
 });
 
 test("a secret under the empty passphrase is refused, and the commands in the message fix it", async () => {

@@ -9,8 +9,9 @@ const pathWithoutCli = () =>
     .filter((folder) => !existsSync(join(folder, "pulumi")) || existsSync(join(folder, "node")))
     .join(delimiter);
 
-/** The PATH of a user who has installed Pulumi: the official CLI if this machine has it, else the offline one. */
-export const pathWithCli = () => [dirname(findCli()!), pathWithoutCli()].join(delimiter);
+/** The PATH of a user who has installed Pulumi: the CLI in `PLAIN_PULUMI`, or else the one of `npx pulumi`. */
+export const pathWithCli = () =>
+  [dirname(process.env.PLAIN_PULUMI ?? findCli()!), pathWithoutCli()].join(delimiter);
 
 /**
  * The environment of a user who types commands in a project with the installed package.

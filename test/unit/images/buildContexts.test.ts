@@ -70,6 +70,19 @@ function digestContexts(clone: string): Record<string, string> {
   );
 }
 
+test("a change of this snapshot replaces containers on every site; see CONTRIBUTING.md", () => {
+  const files = Object.entries(prepare("snapshot", "022")).sort();
+  const digestOf = (image: string) => {
+    const inContext = files.filter(([path]) => path.startsWith(`${image}/`));
+    return createHash("sha256").update(JSON.stringify(inContext)).digest("hex").slice(0, 12);
+  };
+  expect({
+    "base: replaces every balancer and the lab's nodes": digestOf("base"),
+    "ha: replaces every balancer": digestOf("ha"),
+    "webapp: replaces the lab's nodes": digestOf("webapp"),
+  }).toMatchSnapshot();
+});
+
 test("the build contexts do not depend on the path, the umask or the line endings of a checkout", () => {
   const usual = prepare("usual", "022");
   expect(Object.keys(usual)).toEqual(
