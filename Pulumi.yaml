@@ -3,6 +3,7 @@ description: "Docker and dynamic scaling: one HAProxy, N web nodes, one number t
 runtime:
   name: nodejs
   options:
+    # The program is TypeScript. This loader starts faster than Pulumi's, and the providers use it too.
     typescript: false
     nodeargs: --require ./typescript.cjs
 main: index.ts
@@ -16,50 +17,61 @@ plugins:
     - { name: docker, path: ./plugins/docker-auto }
 # The defaults, for `npx pulumi config`. docs/reference.md describes the keys.
 config:
+  # The lab: nodes and balancer
   nodeCount: 2
+  nodeMemory: 512
+  nodeCapacity: 0
+  stickySessions: true
+  serverTimeout: 600000
+  haproxyLines: ""
+  centralLogs: false
+
+  # The lab: names, addresses and ports
+  namePrefix: ""
+  subnet: 192.168.42.0/24
+  publishAddress: 127.0.0.1
+  httpPort: 80
+  nodePorts: 4000
+  adminAddress: 127.0.0.1
+  adminPort: 9999
+  statsPort: 1936
+  statsPassword: ""
+
+  # Rolling updates
+  updateOrder: ""
+  rollingSteps: 0
+  readyTimeout: 60
+  compareSeconds: 20
+  drainTimeout: 60
+  stopAfter: 0
+
+  # Your application; see docs/your-app.md
   app: ""
   appService: ""
   appProject: ""
-  replacedProxy: ""
-  keepPorts: false
   appPort: 3000
+  keepPorts: false
+  replacedProxy: ""
   healthPath: ""
   healthHost: ""
   healthProtocol: http
   healthInterval: 0
   healthTimeout: 0
-  nodeMemory: 512
-  subnet: 192.168.42.0/24
-  namePrefix: ""
-  publishAddress: 127.0.0.1
-  adminAddress: 127.0.0.1
-  statsPassword: ""
-  alertUrl: ""
-  sitePassword: ""
-  httpPort: 80
-  httpsPort: 443
+
+  # A public site
   domain: ""
-  sharePorts: false
+  httpsPort: 443
+  httpsRedirect: false
+  hstsDays: 0
+  tlsCertificate: ""
   acmeServer: https://acme-v02.api.letsencrypt.org/directory
   acmeRoot: ""
-  hstsDays: 0
+  sharePorts: false
   trustedProxies: ""
-  haproxyLines: ""
-  tlsCertificate: ""
-  httpsRedirect: false
-  statsPort: 1936
-  adminPort: 9999
-  nodePorts: 4000
-  serverTimeout: 600000
-  compareSeconds: 20
-  drainTimeout: 60
-  stopAfter: 0
-  stickySessions: true
-  rollingSteps: 0
-  updateOrder: ""
-  readyTimeout: 60
-  nodeCapacity: 0
-  centralLogs: false
+  sitePassword: ""
+  alertUrl: ""
+
+  # Several machines; see docs/swarm.md
   orchestrator: docker
   registry: ""
   registryUser: ""

@@ -6,7 +6,7 @@ import { isUnknown, peek } from "../lib/pulumi/outputs";
 import { listContainerEffects } from "./containers";
 import { mergeEffects, type Effects } from "./effects";
 import { listChangedFiles, readFileSources, type SourceFolder } from "./files";
-import { formatSummary } from "./format";
+import { formatSummary, highlight } from "./format";
 import { observeSite, type SiteResources } from "./observe";
 import { findRecordedSources } from "./state";
 import { listChangedSources, mergeSources, readSettingSources } from "./sources";
@@ -66,5 +66,6 @@ async function logSummary(
   const summary = formatSummary(mergeEffects(effects), causes);
   if (!summary) return;
   const log = summary.isWarning ? pulumi.log.warn : pulumi.log.info;
-  await log(args.plan.config.site ? nameArguments(summary.text) : summary.text, resource);
+  const text = args.plan.config.site ? nameArguments(summary.text) : summary.text;
+  await log(highlight(text), resource);
 }

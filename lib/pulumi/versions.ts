@@ -14,8 +14,10 @@ export async function listCliWarnings(): Promise<string[]> {
     await pulumi.requirePulumiVersion(`>=${OLDEST_CLI}`);
     return [];
   } catch (error) {
-    // The oldest CLIs do not know this request.
-    if (!/does not (satisfy|support)/.test((error as Error).message)) throw error;
+    const { message } = error as Error;
+    // The oldest CLIs do not support this request, and a CLI that was compiled from source can lack a version.
+    if (!/does not (satisfy|support)/.test(message))
+      return [`the version of the Pulumi CLI could not be checked: ${message}`];
     return [
       `the Pulumi CLI is older than ${OLDEST_CLI}, so an update with --replace or --target-replace can exit with 0 although ` +
         "the new node is unhealthy; to upgrade it: https://www.pulumi.com/docs/iac/download-install/",

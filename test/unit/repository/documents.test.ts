@@ -41,7 +41,7 @@ describe.each(DOCUMENTS)("%s", (file) => {
     const pathExists = (path: string) => existsSync(path.replace(/[^/]*\*.*/, ""));
     // The exercises of the course say which files to create.
     const pathPattern =
-      /(?<!create\s+)`((?:components|rollout|hosting|swarm|images|lib|plugins|tools|workshop|test)\/[^`\s]*)`/gi;
+      /(?<!create\s+)`((?:components|resources|summary|rollout|hosting|swarm|images|lib|plugins|tools|workshop|test)\/[^`\s]*)`/gi;
     // CONTRIBUTING.md says where to create NAME.
     expect(findMissing(file, pathPattern, (path) => /NAME/.test(path) || pathExists(path))).toEqual(
       [],
@@ -72,4 +72,14 @@ test("git does not ignore what students hand in", () => {
     "logs/task 0/ha",
   ]);
   expect([String(stdout), status]).toEqual(["", 1]);
+});
+
+test("each arrow of the sequence diagram names a file", () => {
+  expect(read("docs/architecture.md")).toContain("->>");
+  expect(findMissing("docs/architecture.md", /->>.*?([\w/.]+)$/gm, existsSync)).toEqual([]);
+});
+
+test("the README names the package's version", () => {
+  const { version } = JSON.parse(read("package.json")) as { version: string };
+  expect(read("README.md")).toContain(`This is version ${version.replace(/\.\d+$/, "")},`);
 });

@@ -23,7 +23,13 @@ afterAll(() => rmSync(folder, { recursive: true }));
 afterEach(() => jest.restoreAllMocks());
 
 const setMocks = () =>
-  pulumi.runtime.setMocks({ newResource: () => ({ id: "", state: {} }), call: () => ({}) });
+  pulumi.runtime.setMocks(
+    { newResource: () => ({ id: "", state: {} }), call: () => ({}) },
+    "lab",
+    "dev",
+    false,
+    "organization",
+  );
 
 function write(path: string, content: object): string {
   const file = join(folder, path);
@@ -39,7 +45,6 @@ test("setMocks is recognized", async () => {
 });
 
 test("a response without resources does not count as an empty stack", async () => {
-  process.env.PULUMI_NODEJS_ORGANIZATION = "organization";
   await setMocks();
   await expect(readStackResources()).rejects.toThrow(/readStackResourceOutputs.*tested CLI/);
 });
