@@ -8,6 +8,7 @@ import { command } from "../tools/cli/command";
 import { formatTable } from "../tools/cli/table";
 import { Stack } from "../tools/stack/stack";
 import { quantile, sendDuring } from "../tools/live/load";
+import { measureBalancerCpu } from "./bench/balancerCpu";
 import { timePulumi } from "./bench/pulumiTimes";
 import { deploy, withTemporarySite } from "./temporarySite";
 
@@ -30,7 +31,7 @@ const PULUMI_JOBS = [
 ] as const;
 const RESPONSE_TIMEOUT_MS = 180_000;
 
-/** Durations in seconds of this site and of the program it is compared with, measured one after the other. */
+/** Times of this site and of the program it is compared with, measured one after the other. */
 type Pair = [site: number, other: number];
 
 type Durations = Record<string, number>;
@@ -52,13 +53,20 @@ export function formatBenchmarkRow(
   otherName: string,
   target: number,
   pairs: Pair[],
+  unit = "s",
 ): string[] {
   const median = (select: (pair: Pair) => number) => quantile(pairs.map(select), 0.5);
   const ratio = median(([site, other]) => site / other);
-  const siteSeconds = median(([site]) => site).toFixed(1);
-  const otherSeconds = median(([, other]) => other).toFixed(1);
+  const siteTime = median(([site]) => site).toFixed(1);
+  const otherTime = median(([, other]) => other).toFixed(1);
   const verdict = `at most ${target}${ratio > target ? ", missed" : ""}`;
-  return [label, `${siteSeconds} s`, `${otherName}: ${otherSeconds} s`, ratio.toFixed(2), verdict];
+  return [
+    label,
+    `${siteTime} ${unit}`,
+    `${otherName}: ${otherTime} ${unit}`,
+    ratio.toFixed(2),
+    verdict,
+  ];
 }
 
 /** Measures the duration of each of the {@link SCENARIOS} in seconds. */
@@ -146,8 +154,19 @@ async function compareWithPlainProgram(): Promise<string[][]> {
   });
 }
 
+async function compareWithMinimalConfig(url: string): Promise<string[]> {
+  const pairs = await measureBalancerCpu({ container: `${STACK}-ha`, url });
+  return formatBenchmarkRow(
+    "HAProxy's CPU time per request",
+    "minimal haproxy.cfg",
+    1.15,
+    pairs,
+    "µs",
+  );
+}
+
 export default command({
-  about: "Compares durations with those of Docker Compose and of a plain Pulumi program.",
+  about: "Compares its speed with Compose, a plain Pulumi program and a minimal HAProxy.",
   details:
     "All are measured in one run, because durations depend on the machine. Takes about 15 minutes, and prints a table.",
   supports: "independent",
@@ -160,6 +179,7 @@ export default command({
       const header = ["", "this site", "compared with", "ratio", "target"];
       const rows = [
         ...(await compareWithPlainProgram()),
+        await compareWithMinimalConfig(url),
         ...(await compareDeployments(stack, url)),
       ];
       console.log(formatTable(header, rows).join("\n"));
