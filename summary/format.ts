@@ -30,8 +30,11 @@ export function formatSummary(effects: Effects, causes: string[]): SummaryMessag
 }
 
 /** Sets the summary off from the lines of a diff: with empty lines, and in a terminal with Pulumi's markup for bold. */
-export const highlight = (text: string): string =>
-  `\n${text.replace(/^.+$/gm, "<{%bold%}>$&<{%reset%}>")}\n`;
+export function highlight({ isWarning, text }: SummaryMessage): string {
+  const bold = text.replace(/^.+$/gm, "<{%bold%}>$&<{%reset%}>");
+  // Pulumi writes "warning:" before the first line.
+  return isWarning ? `${bold}\n` : `\n${bold}\n`;
+}
 
 /** A file's name must not add a line, or a colour in the syntax of a terminal or of Pulumi. */
 const withoutControls = (line: string) => line.replace(/\p{Cc}|(?<=<\{)%/gu, "?");

@@ -67,5 +67,5 @@ async function logSummary(
   if (!summary) return;
   const log = summary.isWarning ? pulumi.log.warn : pulumi.log.info;
   const text = args.plan.config.site ? nameArguments(summary.text) : summary.text;
-  await log(highlight(text), resource);
+  await log(highlight({ ...summary, text }), resource);
 }

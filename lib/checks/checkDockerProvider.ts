@@ -49,6 +49,11 @@ export async function checkDockerProvider(
   return [];
 }
 
+/** Makes Pulumi start the default provider, unless that would connect to another engine. */
+export async function startDockerProvider(): Promise<void> {
+  if ((await checkSameEngine()).length === 0) await identifyFallback();
+}
+
 /**
  * @returns undefined for the official provider
  * @throws if no provider starts

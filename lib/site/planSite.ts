@@ -15,9 +15,8 @@ import {
 } from "../checks/host";
 import { withoutIpv6 } from "../checks/ipv6";
 import { guardHostPorts } from "../checks/localNetwork";
-import { prepareProcess } from "../pulumi/prepareProcess";
 import { preflight } from "../checks/preflight";
-import { startLabProvider } from "./startLabProvider";
+import { startLabProvider } from "./startProviders";
 
 /** A service that runs as nodes, with what the engine already has of it. */
 export interface FoundBackend extends Backend, BackendFindings {
@@ -56,7 +55,6 @@ export async function planSite(
   planner: SitePlanner,
   parent?: Resource,
 ): Promise<PlannedSite> {
-  if (!config.site) prepareProcess();
   await startLabProvider(recorded, parent);
   const planned = planner.plan(config, recorded);
   const { backends: running, ...found } = await preflight(

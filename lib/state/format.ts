@@ -13,7 +13,7 @@ export const FORMAT_VERSION = `0.${FORMAT}.0`;
 /** Type of the resource in which Pulumi records the version. */
 export const PROVIDER_TYPE = "pulumi:providers:lab";
 
-/** A provider function that only prepares the provider; see lib/site/startLabProvider.ts. */
+/** A provider function that only prepares the provider; see lib/site/startProviders.ts. */
 export const START_PROVIDER = "lab:index:start";
 
 /**

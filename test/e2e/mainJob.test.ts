@@ -68,7 +68,7 @@ test("the preview from 2 to 3 nodes shows only one container and one line of hap
     "+ 1 to create",
     "~ 1 to update",
   ]);
-  expect(diff).toContain("Adds s3. No interruption.\nChanged: nodeCount 2 → 3.\n");
+  expect(diff).toContain("\n\nAdds s3. No interruption.\nChanged: nodeCount 2 → 3.\n\n");
   await lab.configure("nodeCount", 2);
 });
 
