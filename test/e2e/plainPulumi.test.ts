@@ -9,6 +9,7 @@ import {
   readLogin,
   readSelectedStack,
 } from "../../lib/pulumi/internals/files";
+import { trimHistory } from "../../lib/pulumi/internals/trimHistory";
 import { OLDEST_CLI, TESTED_CLI } from "../../lib/pulumi/versions";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { findStateWriter } from "../../lib/state/dockerProvider";
@@ -125,6 +126,15 @@ describe("Pulumi's internals", () => {
       up(),
     ]);
     expect([wasLocked, await isLocked()]).toEqual([true, false]);
+  });
+
+  test("the history files are found", async () => {
+    const readHistory = async () =>
+      JSON.parse(await run(lab, "pulumi stack history --json")) as object[];
+    await up();
+    const [last] = await readHistory();
+    trimHistory(backend(), 1);
+    expect(await readHistory()).toEqual([last]);
   });
 
   test("the outputs of an image have its build arguments", async () => {
