@@ -1,7 +1,6 @@
 /** The arguments of `docker.Container` that the nodes, the balancer and the log collector share. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
-import type { Findings } from "../lib/site/planSite";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { GENERATION_LABEL } from "../lib/engine/labels";
 import type { App } from "../lib/plan/app";
@@ -11,6 +10,7 @@ import {
   KEY_FILE,
   SECRETS,
 } from "../lib/plan/containerSettings";
+import type { Findings } from "../lib/site/planSite";
 import type { VolumeMount } from "./hooks";
 import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";

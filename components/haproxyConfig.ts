@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Findings } from "../lib/site/planSite";
 import type { Declaration } from "../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../lib/haproxy/render";
 import { hashPassword } from "../lib/haproxy/statsPassword";
-import type { HaproxyConfigInputs } from "../resources/haproxyConfig";
 import { LabResource, type Args } from "../lib/site/labResource";
+import type { Findings } from "../lib/site/planSite";
+import type { HaproxyConfigInputs } from "../resources/haproxyConfig";
 import type { DeclaredNodes } from "../rollout/components/rollout";
 import type { SiteIdentity } from "./identity";
 import type { LoadBalancer } from "./loadBalancer";

@@ -1,7 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { labLabels, type Label } from "../lib/engine/labels";
-import type { IdentityInputs } from "../resources/identity";
 import { LabResource } from "../lib/site/labResource";
+import type { IdentityInputs } from "../resources/identity";
 
 /** The random values of a site. The provider generates them once, and Pulumi's state keeps them. */
 export class SiteIdentity extends LabResource<IdentityInputs> {

@@ -1,10 +1,10 @@
 import type * as pulumi from "@pulumi/pulumi";
-import { planSite } from "../lib/site/planSite";
 import { buildDeclaration } from "../lib/plan/declaration";
 import { planTopology } from "../lib/plan/planTopology";
-import type { StackState } from "../lib/state/stackState";
 import { serversOf } from "../lib/plan/topology";
 import type { LabConfig } from "../lib/settings/labConfig";
+import { planSite } from "../lib/site/planSite";
+import type { StackState } from "../lib/state/stackState";
 import { assumeHealthy } from "../rollout/checks/assumeHealthy";
 import { inspectEngine } from "../rollout/checks/inspectEngine";
 import { planRollout } from "../rollout/plan";

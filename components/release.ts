@@ -1,8 +1,8 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { App } from "../lib/plan/app";
 import type { Version } from "../lib/settings/version";
-import type { ManualNodesInputs } from "../resources/manualNodes";
 import { LabResource, siteNameOf, type Args } from "../lib/site/labResource";
+import type { ManualNodesInputs } from "../resources/manualNodes";
 import type { ReleaseInputs } from "../rollout/resources/release";
 import type { SiteIdentity } from "./identity";
 import type { LabNetwork } from "./network";

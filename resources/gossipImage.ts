@@ -5,8 +5,8 @@ import { IMAGE_LABEL } from "../lib/engine/labels";
 import { isReviewDryRun } from "../lib/engine/pretend";
 import { removeImage } from "../lib/engine/removeImage";
 import { KEY_SECRET } from "../lib/plan/containerSettings";
-import type { ResourceType } from "../lib/provider/resourceType";
 import { diffParts } from "../lib/provider/diff";
+import type { ResourceType } from "../lib/provider/resourceType";
 
 /** Pulumi does not show properties that begin with two underscores. */
 export interface GossipImageInputs {

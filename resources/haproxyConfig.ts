@@ -1,18 +1,18 @@
-import { formatClosedNotice, type ConfigStatus } from "../lib/haproxy/protocol/control";
 import type { ContainerNames } from "../lib/checks/host";
+import { formatClosedNotice, type ConfigStatus } from "../lib/haproxy/protocol/control";
 import type { Declaration } from "../lib/haproxy/protocol/declaration";
-import { isScalingOnly } from "../lib/pulumi/unattended";
+import { diffParts, diffReplacedNodes } from "../lib/provider/diff";
 import { isUnknown, type Context, type ResourceType } from "../lib/provider/resourceType";
+import { isScalingOnly } from "../lib/pulumi/unattended";
 import {
   sendToBalancer,
   retryUntilDone,
   nameById,
   startBalancer,
 } from "../rollout/resources/balancer";
-import { formatOutcome } from "./outcome";
-import { diffParts, diffReplacedNodes } from "../lib/provider/diff";
 import { restartFailing, startStopped } from "../rollout/resources/health/restart";
 import type { WaitingStages } from "../rollout/resources/waitingStages";
+import { formatOutcome } from "./outcome";
 
 /** haproxy.cfg in the balancer; see components/haproxyConfig.ts. */
 export interface HaproxyConfigInputs {

@@ -1,18 +1,18 @@
 import type Docker from "dockerode";
 import { connectDocker } from "../lib/engine/connect";
 import { nameOf, prefixOf } from "../lib/engine/containerName";
-import { ProgramFailed, ignoreCodes, ignoreErrors } from "../lib/engine/errors";
-import { NETWORK_NAME } from "../lib/plan/topology";
 import { hasProcesses } from "../lib/engine/containerState";
+import { ProgramFailed, ignoreCodes, ignoreErrors } from "../lib/engine/errors";
+import { LAB_LABEL } from "../lib/engine/labels";
 import { isManuallyAdded } from "../lib/engine/manualNodes";
 import { stopAndRemoveContainer, removeContainer } from "../lib/engine/remove";
 import { spawnAsync } from "../lib/engine/spawnAsync";
-import { parseStackExport } from "../lib/state/stackExport";
-import { certificateVolume } from "../lib/settings/certificate";
-import { LAB_LABEL } from "../lib/engine/labels";
+import { NETWORK_NAME } from "../lib/plan/topology";
+import { diffParts } from "../lib/provider/diff";
 import { parseUrn } from "../lib/provider/protocol";
 import { isUnknown, toWarnOptions, type ResourceType } from "../lib/provider/resourceType";
-import { diffParts } from "../lib/provider/diff";
+import { certificateVolume } from "../lib/settings/certificate";
+import { parseStackExport } from "../lib/state/stackExport";
 
 /** The inputs, which are also the state. */
 export interface ManualNodesInputs {

@@ -1,7 +1,7 @@
 /** The verdict at the end of an update. */
+import { listReplaced } from "../lib/provider/diff";
 import { compareNames } from "../lib/text/compareNames";
 import { formatList } from "../lib/text/formatList";
-import { listReplaced } from "../lib/provider/diff";
 
 /** The containers that serve a site, each as a string that changes when it is replaced. */
 export interface Serving {

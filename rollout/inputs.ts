@@ -6,8 +6,8 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { ContainerNames } from "../lib/checks/host";
 import { prefixOf } from "../lib/engine/containerName";
 import type { Hooks } from "../lib/engine/lifecycle";
-import { BALANCER_NAME } from "../lib/plan/topology";
 import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
+import { BALANCER_NAME } from "../lib/plan/topology";
 import type { HealthCheck } from "../lib/settings/version";
 import type { VisitorPath } from "./visitorPath";
 

@@ -1,8 +1,8 @@
 /** Collects the settings and findings that decide how a new version replaces the nodes of one service. */
 import type { BackendFindings, ContainerNames } from "../lib/checks/host";
-import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import type { App } from "../lib/plan/app";
 import { planHealthCheck } from "../lib/plan/healthCheck";
+import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import { readySeconds } from "./readySeconds";
 
 export interface RolloutPlan extends Pick<

@@ -1,6 +1,6 @@
 /** How long an update waits until the nodes serve. */
-import { isSet, type LabConfig } from "../lib/settings/labConfig";
 import type { App } from "../lib/plan/app";
+import { isSet, type LabConfig } from "../lib/settings/labConfig";
 
 /**
  * The seconds that an update waits until new nodes serve. `readyTimeout` decides if the user has set it. Otherwise, the

@@ -1,20 +1,14 @@
 /** What the package exports: complete sites, for your Pulumi program. */
 import { createHash } from "node:crypto";
 import * as pulumi from "@pulumi/pulumi";
-import { isInline, isMocked, isKnown } from "../lib/pulumi/internals/runtime";
-import {
-  NOT_FOR_COMPONENTS,
-  type LabArgs,
-  type LoadBalancedSiteArgs,
-  type SiteArgs,
-} from "./siteArgs";
 import type { DeclaredSite } from "../components/outputs";
 import { declareHosting, needsHosting } from "../hosting";
 import type { ExternalInputs } from "../hosting/components/nodeInputs";
 import { mapValues } from "../hosting/compose/model";
 import type { SiteImageInputs } from "../hosting/resources/siteImage";
 import main from "../index";
-import { readStackState } from "../lib/state/readStackState";
+import { isInline, isMocked, isKnown } from "../lib/pulumi/internals/runtime";
+import { awaitOutputs } from "../lib/pulumi/outputs";
 import { checkKeys } from "../lib/settings/configKeys";
 import {
   DEFAULTS,
@@ -24,12 +18,18 @@ import {
   type LabConfig,
 } from "../lib/settings/labConfig";
 import { validateLabConfig } from "../lib/settings/readConfig";
-import { awaitOutputs } from "../lib/pulumi/outputs";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArguments } from "../lib/settings/siteArguments";
-import type { RefusalInputs } from "../resources/refusal";
 import { LabResource, registerSite } from "../lib/site/labResource";
+import { readStackState } from "../lib/state/readStackState";
+import type { RefusalInputs } from "../resources/refusal";
+import {
+  NOT_FOR_COMPONENTS,
+  type LabArgs,
+  type LoadBalancedSiteArgs,
+  type SiteArgs,
+} from "./siteArgs";
 
 export type { LabArgs, LoadBalancedSiteArgs, SiteArgs, SiteSettings } from "./siteArgs";
 

@@ -1,16 +1,16 @@
 import * as pulumi from "@pulumi/pulumi";
 import { listImageSources } from "../images/buildContexts";
+import { isUnknown, peek } from "../lib/pulumi/outputs";
 import { nameArguments } from "../lib/settings/siteArguments";
 import { LabComponent } from "../lib/site/labResource";
-import { isUnknown, peek } from "../lib/pulumi/outputs";
 import { listContainerEffects } from "./containers";
 import { mergeEffects, type Effects } from "./effects";
 import { listChangedFiles, readFileSources, type SourceFolder } from "./files";
 import { formatSummary, highlight } from "./format";
 import { observeSite, type SiteResources } from "./observe";
-import { findRecordedSources } from "./state";
 import { listChangedSources, mergeSources, readSettingSources } from "./sources";
 import type { SettingSources } from "./sources";
+import { findRecordedSources } from "./state";
 
 export interface SummaryArgs extends SiteResources {
   /** The build contexts of your application. */

@@ -1,11 +1,11 @@
 /** Observes what a preview does to the containers of a site. */
 import type * as pulumi from "@pulumi/pulumi";
 import { isRecreated } from "../lib/checks/generations";
-import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { withoutServers } from "../lib/haproxy/configLines";
 import { containersOf } from "../lib/plan/topology";
 import { isUnknown, peek } from "../lib/pulumi/outputs";
+import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import { splitIntoGroups } from "../rollout/groups";
 import { BRIEFLY, type Fate, type ServiceChange, type SiteChange } from "./containers";
 import { isRecordedAsStopped, listRecordedContainers, readRecordedConfig } from "./state";

@@ -3,10 +3,10 @@
  * preview can name what has changed.
  */
 import { createHash } from "node:crypto";
+import { asOriginal } from "../lib/pulumi/asOriginal";
 import { KEYS, type LabConfig } from "../lib/settings/labConfig";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArgument } from "../lib/settings/siteArguments";
-import { asOriginal } from "../lib/pulumi/asOriginal";
 
 export interface SettingSources {
   /** The values that a preview may show, by name. */

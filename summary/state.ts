@@ -1,7 +1,7 @@
 /** What Pulumi's state records of the last update, for comparing a preview with it. */
+import { parseUrn } from "../lib/provider/protocol";
 import type { StackState } from "../lib/state/stackState";
 import { compareNames } from "../lib/text/compareNames";
-import { parseUrn } from "../lib/provider/protocol";
 import type { FileSources } from "./files";
 import type { SettingSources } from "./sources";
 

@@ -1,9 +1,9 @@
 /** The plan of a lab on a Docker Swarm. */
-import type { LabConfig } from "../lib/settings/labConfig";
 import { PROXY_PORTS } from "../lib/haproxy/ports";
 import { readApp } from "../lib/plan/app";
 import { planContainers } from "../lib/plan/planTopology";
 import type { Topology } from "../lib/plan/topology";
+import type { LabConfig } from "../lib/settings/labConfig";
 
 /** Placement constraints: which engines may run nodes. */
 export const listConstraints = ({ placement }: LabConfig) =>

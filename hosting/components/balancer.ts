@@ -9,7 +9,6 @@ import {
 import type { SiteIdentity } from "../../components/identity";
 import { LoadBalancer } from "../../components/loadBalancer";
 import type { LabNetwork } from "../../components/network";
-import type { Findings } from "../../lib/site/planSite";
 import type { PublishedPort } from "../../lib/engine/containerPlan";
 import { STACK_LABEL } from "../../lib/engine/labels";
 import { listVisitorPorts } from "../../lib/haproxy/ipv6";
@@ -19,6 +18,7 @@ import { serversOf, type Topology } from "../../lib/plan/topology";
 import { certificateVolume } from "../../lib/settings/certificate";
 import type { LabConfig } from "../../lib/settings/labConfig";
 import { LabResource, type Args } from "../../lib/site/labResource";
+import type { Findings } from "../../lib/site/planSite";
 import type { DeclaredNodes } from "../../rollout/components/rollout";
 import type { Effects } from "../../summary/effects";
 import type { SharedProxyInputs } from "../resources/sharedProxy";

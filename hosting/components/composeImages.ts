@@ -1,10 +1,10 @@
 /** The images that Docker Compose builds. They keep the names that Compose gives them. */
 import * as pulumi from "@pulumi/pulumi";
+import { LabResource, type Args } from "../../lib/site/labResource";
 import type { Findings } from "../../lib/site/planSite";
 import type { ComposeApp } from "../compose/app";
 import { listBasesOf, resolveServiceContexts } from "../compose/bases";
 import { imageOf } from "../compose/model";
-import { LabResource, type Args } from "../../lib/site/labResource";
 import type { ComposeImageInputs } from "../resources/composeImage";
 import { hideValues } from "./hideValues";
 

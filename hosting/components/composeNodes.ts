@@ -2,15 +2,15 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
 import type { LabNetwork } from "../../components/network";
-import type { FoundBackend } from "../../lib/site/planSite";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { planHealthCheck } from "../../lib/plan/healthCheck";
 import type { Topology } from "../../lib/plan/topology";
 import { LabResource, type LabResourceOptions } from "../../lib/site/labResource";
-import { readySeconds } from "../../rollout/readySeconds";
+import type { FoundBackend } from "../../lib/site/planSite";
 import { Rollout, type DeclaredNodes, type DeclaredStep } from "../../rollout/components/rollout";
 import type { NodeTemplate } from "../../rollout/components/stepInputs";
 import type { RolloutPlan } from "../../rollout/plan";
+import { readySeconds } from "../../rollout/readySeconds";
 import { listImageVolumes } from "../compose/anonymousVolumes";
 import type { Restarts } from "../compose/changes";
 import { mapValues, omit } from "../compose/model";

@@ -1,13 +1,13 @@
 import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
-import { buildSingleNodeModel } from "../compose/nodeModel";
-import { buildRelayModel, listPorts, type RelayPlan } from "../compose/relay";
-import { matchNodes } from "../frontProxy/visitorPaths";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { listImagePorts } from "../../lib/engine/image";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import type { Backend, Topology } from "../../lib/plan/topology";
 import { LabResource, type Args } from "../../lib/site/labResource";
+import { buildSingleNodeModel } from "../compose/nodeModel";
+import { buildRelayModel, listPorts, type RelayPlan } from "../compose/relay";
+import { matchNodes } from "../frontProxy/visitorPaths";
 import { canWaitForBalancer, type RelayVersion } from "../relayOrder";
 import type { ComposeRelayInputs } from "../resources/composeRelay";
 import { buildComposeNodeInputs } from "./nodeInputs";

@@ -1,7 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import type { Findings, FoundBackend } from "../../lib/site/planSite";
 import { readUnattended } from "../../lib/pulumi/unattended";
 import { LabComponent, LabResource, type Args } from "../../lib/site/labResource";
+import type { Findings, FoundBackend } from "../../lib/site/planSite";
 import type { Effects } from "../../summary/effects";
 import { listMountedFileWarnings } from "../checks/mountedFiles";
 import type { ComposeApp } from "../compose/app";

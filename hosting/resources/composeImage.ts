@@ -1,17 +1,17 @@
 import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { pullAgain } from "../../lib/engine/baseImages";
+import { digestFiles } from "../../lib/engine/buildFiles";
+import { connectDocker } from "../../lib/engine/connect";
+import { keepImageIfUnchanged } from "../../lib/engine/imageStore";
+import { diffParts } from "../../lib/provider/diff";
+import type { Context, ResourceType } from "../../lib/provider/resourceType";
 import { listBasesOf } from "../compose/bases";
-import { readLocalImageId } from "../compose/outdated";
 import { toRelativeBuild } from "../compose/clones";
 import { mapValues, type ComposeModel, type Service } from "../compose/model";
+import { readLocalImageId } from "../compose/outdated";
 import { runCompose } from "../compose/run";
-import { pullAgain } from "../../lib/engine/baseImages";
-import { connectDocker } from "../../lib/engine/connect";
-import { digestFiles } from "../../lib/engine/buildFiles";
-import { keepImageIfUnchanged } from "../../lib/engine/imageStore";
-import type { Context, ResourceType } from "../../lib/provider/resourceType";
-import { diffParts } from "../../lib/provider/diff";
 
 /** See hosting/components/composeImages.ts. Pulumi does not show properties that begin with two underscores. */
 export interface ComposeImageInputs extends Pick<Service, "build" | "platform"> {

@@ -4,6 +4,7 @@
  * and then fail because of the nodes. When they do succeed, they reconnect containers without the service aliases.
  */
 import type Docker from "dockerode";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { ignoreRefusal } from "../../lib/engine/errors";
 import { serviceOf } from "../compose/containers";
 import { mapValues, omit, type ComposeModel } from "../compose/model";
@@ -11,7 +12,6 @@ import { listDetached, listMembers, listOwnNetworks } from "../compose/networks"
 import { runCompose, type ComposeRun } from "../compose/run";
 import { selectForStart } from "../compose/split";
 import { listContainers } from "../compose/stopped";
-import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 
 type Run = ComposeRun & { model: ComposeModel };
 type Warn = (message: string) => void;

@@ -1,15 +1,9 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { omit, type ComposeModel } from "../compose/model";
-import { chooseProject, buildHookFilter } from "../compose/containers";
-import { findHooks, listExtraHosts, type ComposeNodeModel } from "../compose/nodeModel";
-import { createLogLimiter } from "../compose/logLimit";
-import { runCompose } from "../compose/run";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { HOOKS_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 import { formatHookFailure, runHook } from "../../lib/engine/lifecycle";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../../lib/engine/remove";
-import { HOOKS_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
-import type { HealthCheck } from "../../lib/settings/version";
-import type { Restarts } from "../compose/changes";
+import { diffParts } from "../../lib/provider/diff";
 import {
   isUnknown,
   toWarnOptions,
@@ -18,10 +12,16 @@ import {
   type DiffKind,
   type ResourceType,
 } from "../../lib/provider/resourceType";
-import { diffParts } from "../../lib/provider/diff";
+import type { HealthCheck } from "../../lib/settings/version";
+import { probeNodes } from "../../rollout/resources/health/probe";
+import type { Restarts } from "../compose/changes";
+import { chooseProject, buildHookFilter } from "../compose/containers";
+import { createLogLimiter } from "../compose/logLimit";
+import { omit, type ComposeModel } from "../compose/model";
+import { findHooks, listExtraHosts, type ComposeNodeModel } from "../compose/nodeModel";
+import { runCompose } from "../compose/run";
 import { findSuccessor, isGone } from "./existingContainers";
 import { nameVolumes } from "./nodeVolumes";
-import { probeNodes } from "../../rollout/resources/health/probe";
 
 interface FirstCheck {
   address: string;

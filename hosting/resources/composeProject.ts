@@ -1,11 +1,11 @@
-import { serviceOf } from "../compose/containers";
-import { listContainers } from "../compose/stopped";
-import { listProjectVolumes, listAnonymousVolumes } from "../compose/anonymousVolumes";
-import { runCompose } from "../compose/run";
-import { readVolumes, writeRecord, type VolumeRecords } from "../compose/volumeRecord";
-import type { ResourceType } from "../../lib/provider/resourceType";
-import { reconnectMembers } from "./composeNetworks";
 import { diffParts } from "../../lib/provider/diff";
+import type { ResourceType } from "../../lib/provider/resourceType";
+import { listProjectVolumes, listAnonymousVolumes } from "../compose/anonymousVolumes";
+import { serviceOf } from "../compose/containers";
+import { runCompose } from "../compose/run";
+import { listContainers } from "../compose/stopped";
+import { readVolumes, writeRecord, type VolumeRecords } from "../compose/volumeRecord";
+import { reconnectMembers } from "./composeNetworks";
 
 /** The inputs, which are also the state; see hosting/components/services.ts. */
 export interface ComposeProjectInputs {

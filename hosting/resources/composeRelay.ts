@@ -1,6 +1,6 @@
-import { renderConfigs, type RelayPlan } from "../compose/relay";
 import { listImagePorts } from "../../lib/engine/image";
 import { isUnknown, type ResourceType } from "../../lib/provider/resourceType";
+import { renderConfigs, type RelayPlan } from "../compose/relay";
 import { composeNode, type ComposeNodeInputs } from "./composeNode";
 import { hasMoved, removeRelay, startRelay } from "./relayAddresses";
 import { reloadProxies } from "./reloadProxies";

@@ -1,7 +1,6 @@
 /** The handling of anonymous volumes for the resource `ComposeServices`. */
-import { imageOf, type ComposeModel } from "../compose/model";
-import { isScratch } from "../compose/sharedData";
-import { listContainers } from "../compose/stopped";
+import { isUnknown } from "../../lib/provider/resourceType";
+import { formatSet } from "../../lib/settings/hints";
 import {
   findOriginal,
   listDeclaredVolumes,
@@ -10,9 +9,10 @@ import {
   returnVolumes,
   toMountPath,
 } from "../compose/anonymousVolumes";
+import { imageOf, type ComposeModel } from "../compose/model";
+import { isScratch } from "../compose/sharedData";
+import { listContainers } from "../compose/stopped";
 import { firstNodeOf, readVolumes, writeRecord } from "../compose/volumeRecord";
-import { isUnknown } from "../../lib/provider/resourceType";
-import { formatSet } from "../../lib/settings/hints";
 
 /** The inputs of `ComposeServices` that matter here. */
 export interface VolumeInputs extends Pick<ComposeModel, "services" | "volumes"> {

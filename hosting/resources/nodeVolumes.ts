@@ -1,9 +1,7 @@
 /** Names and records the anonymous volumes of a node, so that the node's next container finds the data again. */
 import type Docker from "dockerode";
-import { nodeOf } from "../compose/containers";
-import type { NamedPart, Volume } from "../compose/model";
-import { COMPOSE_LABEL, toExternal, type ComposeNodeModel } from "../compose/nodeModel";
-import { isScratch } from "../compose/sharedData";
+import { connectDocker } from "../../lib/engine/connect";
+import { keepsVolumes, PROJECT_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 import {
   completeVolumes,
   listNodes,
@@ -11,9 +9,11 @@ import {
   nameVolume,
   toMountPath,
 } from "../compose/anonymousVolumes";
+import { nodeOf } from "../compose/containers";
+import type { NamedPart, Volume } from "../compose/model";
+import { COMPOSE_LABEL, toExternal, type ComposeNodeModel } from "../compose/nodeModel";
+import { isScratch } from "../compose/sharedData";
 import { readVolumes, writeRecord, type VolumeNames } from "../compose/volumeRecord";
-import { connectDocker } from "../../lib/engine/connect";
-import { keepsVolumes, PROJECT_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
 
 /** `name` is the container's name, and `__service` is the node's name in the site. */
 type Node = ComposeNodeModel & { labels: Label[]; __service: string };

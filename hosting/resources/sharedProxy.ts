@@ -10,6 +10,9 @@ import { poll } from "../../lib/engine/poll";
 import { isReviewDryRun } from "../../lib/engine/pretend";
 import { removeContainer } from "../../lib/engine/remove";
 import { forceRemoveTag } from "../../lib/engine/removeImage";
+import { diffParts } from "../../lib/provider/diff";
+import type { ResourceType } from "../../lib/provider/resourceType";
+import { noEffects, type Effects } from "../../summary/effects";
 import {
   LIST_SITES,
   sharedProxyNetworkOf,
@@ -18,9 +21,6 @@ import {
   SITES_FOLDER,
   type SharedSite,
 } from "../sharedProxy";
-import type { ResourceType } from "../../lib/provider/resourceType";
-import { noEffects, type Effects } from "../../summary/effects";
-import { diffParts } from "../../lib/provider/diff";
 import {
   findReplacementReason,
   formatReplacement,

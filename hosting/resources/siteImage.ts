@@ -1,8 +1,8 @@
-import { readLocalImageId } from "../compose/outdated";
 import { isImageId } from "../../lib/engine/image";
-import { isUnknown, type ResourceType } from "../../lib/provider/resourceType";
 import { pullMissing } from "../../lib/provider/containers/remoteImage";
 import { diffParts } from "../../lib/provider/diff";
+import { isUnknown, type ResourceType } from "../../lib/provider/resourceType";
+import { readLocalImageId } from "../compose/outdated";
 
 export interface SiteImageInputs {
   /** Name or id. */

@@ -4,9 +4,9 @@
  */
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
+import type { Context } from "../../lib/provider/resourceType";
 import { readUnattended } from "../../lib/pulumi/unattended";
 import { formatList } from "../../lib/text/formatList";
-import type { Context } from "../../lib/provider/resourceType";
 import { hasSameSettings } from "../compose/changes";
 import { listReplicas } from "../compose/containers";
 import { imageOf } from "../compose/model";

@@ -1,8 +1,8 @@
-import { DEFAULTS } from "../settings/labConfig";
 import { isLoopback } from "../engine/address";
 import { listVisitorPorts } from "../haproxy/ipv6";
-import { ALL_ADDRESSES } from "../settings/publishAddress";
 import { formatSet, formatUnset } from "../settings/hints";
+import { DEFAULTS } from "../settings/labConfig";
+import { ALL_ADDRESSES } from "../settings/publishAddress";
 import type { Check } from "./host";
 
 /**

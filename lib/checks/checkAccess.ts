@@ -1,9 +1,9 @@
 /** Refuses a password or a custom rule that would not apply on every path by which visitors arrive. */
-import { classifyRules, listIneffective, listRuleDependencies } from "../haproxy/customRules";
 import { formatGaps, type HiddenRequestPart } from "../haproxy/accessGaps";
+import { classifyRules, listIneffective, listRuleDependencies } from "../haproxy/customRules";
 import type { ProxySettings } from "../haproxy/proxySettings";
-import type { StackState } from "../state/stackState";
 import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
+import type { StackState } from "../state/stackState";
 
 const DEPENDENCY_NAMES: Record<HiddenRequestPart, string> = {
   address: "the client's address",

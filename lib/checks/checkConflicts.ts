@@ -1,7 +1,7 @@
+import { containersOf } from "../plan/topology";
 import { formatInvalidSetting } from "../settings/labConfig";
 import { parsePublishAddress } from "../settings/publishAddress";
 import { overlaps } from "../settings/subnet";
-import { containersOf } from "../plan/topology";
 import type { Check } from "./host";
 import { checkIpv6 } from "./ipv6";
 import { formatWithStack, FREE_PREFIX, listConflictErrors } from "./messages";

@@ -3,6 +3,7 @@ import { existsSync, realpathSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
 import { chooseEndpoint, DEFAULT_ENGINE, type Endpoint } from "../engine/endpoint";
 import { peek } from "../pulumi/outputs";
+import { findPluginPath, readProjectFile } from "../settings/pulumiFiles";
 import {
   IDENTIFY_FALLBACK,
   readProviderVersion,
@@ -10,7 +11,6 @@ import {
   type DockerProvider,
   type FallbackIdentity,
 } from "../state/dockerProvider";
-import { findPluginPath, readProjectFile } from "../settings/pulumiFiles";
 
 /** The sockets that the official provider tries if the default socket does not respond. */
 const DOCKER_DESKTOP = /\/\.docker\/(run|desktop)\/docker\.sock$/;

@@ -1,8 +1,10 @@
+import type { PublishedPort } from "../engine/containerPlan";
 import { listVisitorPorts } from "../haproxy/ipv6";
 import { PROXY_PORTS } from "../haproxy/ports";
+import { formatSet } from "../settings/hints";
 import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 import { ALL_IPV6, formatHostPort } from "../settings/publishAddress";
-import type { PublishedPort } from "../engine/containerPlan";
+import { formatShortList } from "../text/formatList";
 import {
   collides,
   IN_USE_ON_IPV6,
@@ -13,8 +15,6 @@ import {
   type HostPort,
 } from "./host";
 import { formatWithStack } from "./messages";
-import { formatSet } from "../settings/hints";
-import { formatShortList } from "../text/formatList";
 
 const PROGRAM = "another program on this host";
 

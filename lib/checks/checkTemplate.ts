@@ -1,11 +1,11 @@
 /** Checks a new haproxy.cfg with HAProxy itself. */
-import { ignoreStopped } from "../engine/errors";
-import { serversOf } from "../plan/topology";
 import { connectDocker } from "../engine/connect";
+import { ignoreStopped } from "../engine/errors";
 import { runInContainer } from "../engine/exec";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import { renderHaproxyConfig, renderUsers } from "../haproxy/render";
 import { locateError, locateLines, readTemplate, TEMPLATE } from "../haproxy/template";
+import { serversOf } from "../plan/topology";
 import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
 

@@ -6,8 +6,8 @@
 import { connectDocker } from "../engine/connect";
 import { hasImage, isLostImage } from "../engine/image";
 import { GENERATION_LABEL, PREVIOUS, type Label } from "../engine/labels";
-import type { StackState } from "../state/stackState";
 import { containersOf, type Topology } from "../plan/topology";
+import type { StackState } from "../state/stackState";
 import type { Host } from "./host";
 
 /** Generations by container or image name. A resource that was never missing has no entry. */

@@ -1,9 +1,9 @@
 /** The declared lab, and what already exists on its host. */
 import { isIPv4 } from "node:net";
-import type { ClusterView } from "../haproxy/protocol/control";
+import type { ContainerPlan } from "../engine/containerPlan";
 import type { Server } from "../engine/server";
 import type { System } from "../engine/system";
-import type { ContainerPlan } from "../engine/containerPlan";
+import type { ClusterView } from "../haproxy/protocol/control";
 import type { DeclaredLab, Topology } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
 import { ALL_IPV4, ALL_IPV6, formatHostPort } from "../settings/publishAddress";

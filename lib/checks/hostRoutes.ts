@@ -4,8 +4,8 @@
  */
 import { long2ip } from "netmask";
 import { isPrivate } from "../settings/addressPlan";
-import { overlaps, parseCidr } from "../settings/subnet";
 import { formatSet } from "../settings/hints";
+import { overlaps, parseCidr } from "../settings/subnet";
 import type { Check, Host, HostRoute } from "./host";
 import { listConflictErrors } from "./messages";
 

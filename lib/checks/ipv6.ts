@@ -1,11 +1,11 @@
 /** Checks a site's IPv6 address against its machine, and against what is currently published there. */
 import { isIPv4 } from "node:net";
-import { listVisitorPorts } from "../haproxy/ipv6";
 import { isLoopback } from "../engine/address";
+import { listVisitorPorts } from "../haproxy/ipv6";
 import type { Topology } from "../plan/topology";
+import { formatSet } from "../settings/hints";
 import { formatInvalidSetting, type LabConfig } from "../settings/labConfig";
 import { ALL_IPV6, parsePublishAddress } from "../settings/publishAddress";
-import { formatSet } from "../settings/hints";
 import { keyOf, type Check, type Host } from "./host";
 
 /** Whether the kernel cannot open IPv6 sockets at all. */

@@ -1,13 +1,13 @@
 /** Inspects the ports, routes and files of the engine's machine, which the Docker API does not report. */
 import { existsSync, readFileSync } from "node:fs";
 import { isIPv4 } from "node:net";
+import { isLoopback } from "../engine/address";
 import { withSharedLogin } from "../engine/dockerCli";
 import { BASE_IMAGE } from "../engine/image";
 import { parseListeners } from "../engine/listeners";
-import { spawnAsync } from "../engine/spawnAsync";
 import { findServer } from "../engine/server";
+import { spawnAsync } from "../engine/spawnAsync";
 import { findSystem } from "../engine/system";
-import { isLoopback } from "../engine/address";
 import { ALL_IPV4, ALL_IPV6, parsePublishAddress } from "../settings/publishAddress";
 import { isInNetwork } from "../settings/subnet";
 import { collides, IN_USE_ON_IPV6, keyOf, type Host, type HostPort } from "./host";

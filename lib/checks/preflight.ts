@@ -5,13 +5,14 @@ import { listCliWarnings } from "../pulumi/versions";
 import { listConfigWarnings } from "../settings/readConfig";
 import { refuseIfAny } from "../settings/refuseIfAny";
 import { nameArguments } from "../settings/siteArguments";
+import type { StackState } from "../state/stackState";
+import { listAddressWarnings } from "./addressWarnings";
 import { checkAccess, checkClosed } from "./checkAccess";
 import { checkConflicts } from "./checkConflicts";
 import { checkDockerProvider } from "./checkDockerProvider";
 import { checkEngine } from "./checkEngine";
 import { checkManualNodes } from "./checkManualNodes";
 import { checkMissingState } from "./checkMissingState";
-import { listAddressWarnings } from "./addressWarnings";
 import { checkTemplate } from "./checkTemplate";
 import { planImageGenerations } from "./generations";
 import {
@@ -21,11 +22,10 @@ import {
   type EngineFindings,
   type SitePlanner,
 } from "./host";
-import type { StackState } from "../state/stackState";
+import { checkRoutes, listHiddenRoutes } from "./hostRoutes";
 import { inspectHost } from "./inspectHost";
 import { lacksIpv6, listIpv6Warnings } from "./ipv6";
 import { checkNeighbours } from "./neighbours";
-import { checkRoutes, listHiddenRoutes } from "./hostRoutes";
 import { listLostImages } from "./userImages";
 
 /** The common checks, in the order of their messages. */

@@ -15,13 +15,14 @@ import { ResourceProviderService } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as rpc from "@pulumi/pulumi/proto/provider_pb";
 import { Empty } from "google-protobuf/google/protobuf/empty_pb";
 import type { Struct } from "google-protobuf/google/protobuf/struct_pb";
-import { asOriginal } from "../pulumi/asOriginal";
 import { ignoreNotFound } from "../engine/connect";
+import { isReviewDryRun } from "../engine/pretend";
+import { asOriginal } from "../pulumi/asOriginal";
 import { OFFICIAL_MARKS } from "../pulumi/internals/dockerOutputs";
+import { nameArguments } from "../settings/siteArguments";
 import { isInSite } from "../state/stackState";
 import { upgradeInputs } from "../state/upgradeState";
-import { nameArguments } from "../settings/siteArguments";
-import { isReviewDryRun } from "../engine/pretend";
+import { CodedError, formatFailureCode } from "./failureCode";
 import { ACTION, pack, parseUrn, SEVERITIES, toDiffResponse, unpack } from "./protocol";
 import {
   markAsSecret,
@@ -30,7 +31,6 @@ import {
   type ProviderFunction,
   type ResourceType,
 } from "./resourceType";
-import { CodedError, formatFailureCode } from "./failureCode";
 
 export interface ServerOptions {
   version: string;

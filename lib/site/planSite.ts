@@ -1,11 +1,4 @@
 import type { Resource } from "@pulumi/pulumi";
-import { readPlatform } from "../engine/connect";
-import { findServer } from "../engine/server";
-import { isMocked } from "../pulumi/internals/runtime";
-import type { StackState } from "../state/stackState";
-import { backendsOf, type Backend, type Topology } from "../plan/topology";
-import type { LabConfig } from "../settings/labConfig";
-import { suffixOf } from "../settings/nodeName";
 import {
   NO_NODES,
   type BackendFindings,
@@ -16,6 +9,13 @@ import {
 import { withoutIpv6 } from "../checks/ipv6";
 import { guardHostPorts } from "../checks/localNetwork";
 import { preflight } from "../checks/preflight";
+import { readPlatform } from "../engine/connect";
+import { findServer } from "../engine/server";
+import { backendsOf, type Backend, type Topology } from "../plan/topology";
+import { isMocked } from "../pulumi/internals/runtime";
+import type { LabConfig } from "../settings/labConfig";
+import { suffixOf } from "../settings/nodeName";
+import type { StackState } from "../state/stackState";
 import { startLabProvider } from "./startProviders";
 
 /** A service that runs as nodes, with what the engine already has of it. */

@@ -1,6 +1,6 @@
 import { NO_FINDINGS, type DeclaredLab, type EngineFindings } from "../../lib/checks/host";
-import type { StackState } from "../../lib/state/stackState";
 import { backendsOf, type Backend } from "../../lib/plan/topology";
+import type { StackState } from "../../lib/state/stackState";
 import { listNodesWithContainer, listRunningNodes } from "./nodes";
 import { findOrder, planSpares } from "./planSpares";
 

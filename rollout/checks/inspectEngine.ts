@@ -1,8 +1,4 @@
-import { connectDocker } from "../../lib/engine/connect";
-import { hasImage } from "../../lib/engine/image";
-import { backendsOf } from "../../lib/plan/topology";
-import { readUnattended } from "../../lib/pulumi/unattended";
-import { commandToLeaveRollback } from "../../lib/settings/labConfig";
+import { checkPorts } from "../../lib/checks/checkPorts";
 import { planContainerGenerations } from "../../lib/checks/generations";
 import {
   NO_FINDINGS,
@@ -10,7 +6,11 @@ import {
   type EngineFindings,
   type Host,
 } from "../../lib/checks/host";
-import { checkPorts } from "../../lib/checks/checkPorts";
+import { connectDocker } from "../../lib/engine/connect";
+import { hasImage } from "../../lib/engine/image";
+import { backendsOf } from "../../lib/plan/topology";
+import { readUnattended } from "../../lib/pulumi/unattended";
+import { commandToLeaveRollback } from "../../lib/settings/labConfig";
 import { listNodesWithContainer, listRunningNodes } from "./nodes";
 import { planSpares } from "./planSpares";
 import { findRepairs } from "./repairs";

@@ -2,13 +2,13 @@
  * Spare nodes run the new version while an update replaces the regular nodes. There are as many as the largest group
  * has nodes, so an update takes no capacity away, and a version that does not serve replaces no node.
  */
-import { splitIntoGroups } from "../groups";
-import { containersOf, type Backend, type Topology } from "../../lib/plan/topology";
-import { suffixOf } from "../../lib/settings/nodeName";
-import { planAddresses } from "../../lib/settings/addressPlan";
-import { formatSet } from "../../lib/settings/hints";
 import type { Host, SparePlan } from "../../lib/checks/host";
 import { maxNodesForNeighbours, explainNeighbours } from "../../lib/checks/neighbours";
+import { containersOf, type Backend, type Topology } from "../../lib/plan/topology";
+import { planAddresses } from "../../lib/settings/addressPlan";
+import { formatSet } from "../../lib/settings/hints";
+import { suffixOf } from "../../lib/settings/nodeName";
+import { splitIntoGroups } from "../groups";
 import { hasNodeThatCanServe } from "./nodes";
 
 /**

@@ -1,10 +1,10 @@
 /** Finds what an update must repair although no setting has changed: containers that do not serve or are undeclared. */
-import type { ClusterView } from "../../lib/haproxy/protocol/control";
-import { findNameBeforeParking } from "../../lib/engine/containerName";
-import { backendsOf, containersOf } from "../../lib/plan/topology";
 import type { ContainerNames, DeclaredLab, EngineFindings, Host } from "../../lib/checks/host";
-import { isNodeOf } from "./nodes";
+import { findNameBeforeParking } from "../../lib/engine/containerName";
+import type { ClusterView } from "../../lib/haproxy/protocol/control";
 import { isUp } from "../../lib/haproxy/serverStatus";
+import { backendsOf, containersOf } from "../../lib/plan/topology";
+import { isNodeOf } from "./nodes";
 
 type Repairs = Pick<EngineFindings, "toRestore" | "surplus" | "unrecorded">;
 

@@ -4,8 +4,8 @@ import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { listReplaced } from "../../lib/provider/diff";
 import { LabResource, type LabResourceOptions } from "../../lib/site/labResource";
 import { planGroups, type Group } from "../groups";
-import { buildGuardHooks } from "./guardHooks";
 import type { GroupProperties, RollingStepInputs, SpareNodesInputs } from "../inputs";
+import { buildGuardHooks } from "./guardHooks";
 import {
   buildGroupInputs,
   buildLastInputs,

@@ -1,10 +1,10 @@
 /** How the lab's resources send requests to the configurator in the balancer, and how long they wait for it. */
-import { ignoreRefusal } from "../../lib/engine/errors";
-import { NodeFailure, pathOf, type ControlRequest } from "../../lib/haproxy/protocol/control";
-import { callConfigurator, type ControlOutcome } from "../../lib/haproxy/client";
-import { formatCheckResult, isServing } from "../../lib/haproxy/serverStatus";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { ignoreRefusal } from "../../lib/engine/errors";
 import { poll } from "../../lib/engine/poll";
+import { callConfigurator, type ControlOutcome } from "../../lib/haproxy/client";
+import { NodeFailure, pathOf, type ControlRequest } from "../../lib/haproxy/protocol/control";
+import { formatCheckResult, isServing } from "../../lib/haproxy/serverStatus";
 import type { Context } from "../../lib/provider/resourceType";
 import { StartupWatcher, type WatchTargets } from "./health/watch";
 

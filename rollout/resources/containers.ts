@@ -5,12 +5,12 @@ import { isLostImage } from "../../lib/engine/image";
 import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../../lib/engine/labels";
 import { startAgain, stopContainer } from "../../lib/engine/lifecycle";
 import { stopAndRemoveContainer } from "../../lib/engine/remove";
-import { suffixOf } from "../../lib/settings/nodeName";
 import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
+import { suffixOf } from "../../lib/settings/nodeName";
 import { containerNameOf, type SurgeInputs, type StepProperties } from "../inputs";
 import { saveRejectedLog } from "./rejectedLog";
-import type { NodeStarter } from "./starter";
 import type { Containers, ContainerIds } from "./stage";
+import type { NodeStarter } from "./starter";
 
 /** The containers that `surge` starts. */
 export interface Surge extends SurgeInputs {

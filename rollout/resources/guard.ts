@@ -7,8 +7,8 @@
  */
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { Context, ProviderFunction } from "../../lib/provider/resourceType";
-import { connectContainers } from "./containers";
 import { GUARD, serviceKeyOf, type GuardRequest } from "../inputs";
+import { connectContainers } from "./containers";
 import { Session } from "./session";
 import type { ContainerIds } from "./stage";
 import type { NodeStarter } from "./starter";

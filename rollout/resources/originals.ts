@@ -12,12 +12,8 @@ import {
 import { poll } from "../../lib/engine/poll";
 import { reloadProxy } from "../../lib/engine/reloadProxy";
 import { BALANCER_NAME, RELAY_NAME } from "../../lib/plan/topology";
-import { isReachable, readListeners } from "./health/listeners";
-import { probeNodes } from "./health/probe";
 import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
-import { finishAll } from "./containers";
 import { containerNameOf, type StepProperties } from "../inputs";
-import type { Originals } from "./stage";
 import {
   awaitPath,
   explainUnconfirmed,
@@ -26,6 +22,10 @@ import {
   tryPath,
   type VisitorPath,
 } from "../visitorPath";
+import { finishAll } from "./containers";
+import { isReachable, readListeners } from "./health/listeners";
+import { probeNodes } from "./health/probe";
+import type { Originals } from "./stage";
 
 /** Time for open requests once the application has closed its port. Kept short, because the site is down meanwhile. */
 const FINISH_MS = 1000;

@@ -1,8 +1,8 @@
 /** The work of each phase in machine.ts. */
 import { reportedElsewhere } from "../../lib/engine/errors";
 import { poll } from "../../lib/engine/poll";
-import { suffixOf } from "../../lib/settings/nodeName";
 import { formatUnset } from "../../lib/settings/hints";
+import { suffixOf } from "../../lib/settings/nodeName";
 import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
 import { namesOf, type StageState, type RolloutTools, type BalancerNodes } from "./stage";
 

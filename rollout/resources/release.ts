@@ -1,9 +1,9 @@
 import { connectDocker } from "../../lib/engine/connect";
 import { hasImage } from "../../lib/engine/image";
 import { removeIfUntagged, removeImage } from "../../lib/engine/removeImage";
-import { imagesOf, type Version } from "../../lib/settings/version";
-import type { ResourceType } from "../../lib/provider/resourceType";
 import { diffParts } from "../../lib/provider/diff";
+import type { ResourceType } from "../../lib/provider/resourceType";
+import { imagesOf, type Version } from "../../lib/settings/version";
 import {
   addVersion,
   currentVersionOf,

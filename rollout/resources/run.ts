@@ -1,6 +1,8 @@
 /** Follows the table of machine.ts, and tells the user what a failure has left behind. */
-import { suffixOf } from "../../lib/settings/nodeName";
+import { NodeFailure } from "../../lib/haproxy/protocol/control";
+import { CodedError } from "../../lib/provider/failureCode";
 import { formatSet } from "../../lib/settings/hints";
+import { suffixOf } from "../../lib/settings/nodeName";
 import {
   isFirstStage,
   isForPulumi,
@@ -14,8 +16,6 @@ import {
 } from "./machine";
 import { explainReturnToCompose, listServing, PHASES } from "./phases";
 import { CanaryFailure, namesOf, type StageState, type RolloutTools } from "./stage";
-import { CodedError } from "../../lib/provider/failureCode";
-import { NodeFailure } from "../../lib/haproxy/protocol/control";
 
 /** Returns tools whose waits end when the signal aborts. */
 export type Connect = (signal: AbortSignal) => RolloutTools;

@@ -1,9 +1,9 @@
 /** Decides which stage a call from Pulumi runs, and connects it to the engine and the balancer. */
 import type { Context } from "../../lib/provider/resourceType";
+import { containerNameOf, type StepProperties } from "../inputs";
 import { BalancerCannotStart, startBalancer } from "./balancer";
 import { connectContainers, listSpares, type Surge } from "./containers";
 import { startStopped } from "./health/restart";
-import { containerNameOf, type StepProperties } from "../inputs";
 import type { Stage } from "./machine";
 import { connectOriginals } from "./originals";
 import type { Connect } from "./run";

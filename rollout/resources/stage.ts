@@ -1,8 +1,8 @@
 /** The data that the phases of a stage work on, and the interfaces through which they act. */
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../../lib/settings/version";
-import type { Stage } from "./machine";
 import type { PathResults } from "../visitorPath";
+import type { Stage } from "./machine";
 
 /** Container ids by node name. */
 export type ContainerIds = Record<string, string>;

@@ -9,8 +9,8 @@ import {
   type Context,
   type ResourceType,
 } from "../../lib/provider/resourceType";
-import { checkImage, listSpares } from "./containers";
 import type { GroupProperties, SpareNodesInputs, SurgeInputs } from "../inputs";
+import { checkImage, listSpares } from "./containers";
 import { listServing } from "./phases";
 import { Session } from "./session";
 import { namesOf, type RolloutTools } from "./stage";

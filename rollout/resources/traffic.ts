@@ -4,12 +4,12 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { NodeFailure, type RollRequest } from "../../lib/haproxy/protocol/control";
-import { suffixOf } from "../../lib/settings/nodeName";
-import { retryUntilDone, nameById, startBalancer } from "./balancer";
-import type { Context } from "../../lib/provider/resourceType";
-import type { StepProperties } from "../inputs";
-import { CanaryFailure, type ContainerIds, type TrafficControl, type BalancerNodes } from "./stage";
 import { isDraining, isInRotation, isLastResort } from "../../lib/haproxy/serverStatus";
+import type { Context } from "../../lib/provider/resourceType";
+import { suffixOf } from "../../lib/settings/nodeName";
+import type { StepProperties } from "../inputs";
+import { retryUntilDone, nameById, startBalancer } from "./balancer";
+import { CanaryFailure, type ContainerIds, type TrafficControl, type BalancerNodes } from "./stage";
 
 const POLL_INTERVAL_MS = 500;
 /** A drain fails after this long without a serving successor. HAProxy holds requests for 6 s, which leaves 4 s for `restore`. */

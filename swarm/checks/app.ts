@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
+import type { DeclaredLab, Host } from "../../lib/checks/host";
 import { callConfigurator } from "../../lib/haproxy/client";
-import { findLocalTaskContainer } from "../tasks";
 import { EXAMPLE_APP_HEALTH } from "../../lib/plan/app";
 import { formatInvalidSetting } from "../../lib/settings/labConfig";
-import type { DeclaredLab, Host } from "../../lib/checks/host";
+import { findLocalTaskContainer } from "../tasks";
 
 const RECREATE_HINT = "interrupt the service: npx pulumi destroy && npx pulumi up";
 

@@ -1,9 +1,9 @@
-import { connectDocker } from "../../lib/engine/connect";
-import { formatInvalidSetting } from "../../lib/settings/labConfig";
-import { containersOf } from "../../lib/plan/topology";
 import type { DeclaredLab, Host } from "../../lib/checks/host";
 import { createOwnershipTest } from "../../lib/checks/inspectHost";
 import { FREE_PREFIX, listConflictErrors } from "../../lib/checks/messages";
+import { connectDocker } from "../../lib/engine/connect";
+import { containersOf } from "../../lib/plan/topology";
+import { formatInvalidSetting } from "../../lib/settings/labConfig";
 import { formatShortList } from "../../lib/text/formatList";
 
 /** The facts about the Swarm that can conflict with the lab. */

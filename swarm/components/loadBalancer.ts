@@ -1,12 +1,12 @@
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { hashForHaproxy } from "../../components/haproxyConfig";
-import type { Findings } from "../../lib/site/planSite";
 import { revisionOf } from "../../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
 import { LabResource, LabComponent, type Args } from "../../lib/site/labResource";
+import type { Findings } from "../../lib/site/planSite";
 import type { ServingInputs } from "../resources/serving";
 import { createSecret, fileAt, secretFile } from "./secret";
 import { createService, type SwarmContext } from "./service";

@@ -2,11 +2,11 @@
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
-import { poll } from "../../lib/engine/poll";
-import { readServices, type Task } from "../tasks";
 import { LAB_LABEL } from "../../lib/engine/labels";
-import type { Context, ResourceType } from "../../lib/provider/resourceType";
+import { poll } from "../../lib/engine/poll";
 import { diffParts } from "../../lib/provider/diff";
+import type { Context, ResourceType } from "../../lib/provider/resourceType";
+import { readServices, type Task } from "../tasks";
 import type { SwarmServiceInputs } from "./service";
 
 const IMAGES = ["base", "ha", "webapp"] as const;

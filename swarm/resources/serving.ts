@@ -1,16 +1,16 @@
-import { ignoreEngineError } from "../../lib/engine/errors";
-import { findLocalTaskContainer, readServices } from "../tasks";
-import { callConfigurator } from "../../lib/haproxy/client";
-import { isServing } from "../../lib/haproxy/serverStatus";
-import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import type { ContainerNames } from "../../lib/checks/host";
+import { ignoreEngineError } from "../../lib/engine/errors";
+import { callConfigurator } from "../../lib/haproxy/client";
 import type { ProxySettings } from "../../lib/haproxy/proxySettings";
-import type { ResourceType } from "../../lib/provider/resourceType";
-import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/resources/balancer";
+import { renderHaproxyConfig } from "../../lib/haproxy/render";
+import { isServing } from "../../lib/haproxy/serverStatus";
 import { diffParts, diffReplacedNodes, listReplaced } from "../../lib/provider/diff";
+import type { ResourceType } from "../../lib/provider/resourceType";
 import { formatOutcome } from "../../resources/outcome";
-import { isUp, listWaiting } from "./waiting";
+import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/resources/balancer";
 import type { WatchTargets } from "../../rollout/resources/health/watch";
+import { findLocalTaskContainer, readServices } from "../tasks";
+import { isUp, listWaiting } from "./waiting";
 
 /**
  * The inputs of the two `lab` resources that wait on a Swarm. `SwarmNodesReady` completes one step of a rolling update

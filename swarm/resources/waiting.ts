@@ -1,7 +1,7 @@
 /** Pure functions that list what an update on a Swarm still waits for. */
-import type { ServiceTasks, Task } from "../tasks";
 import type { BalancerView, ControlReply } from "../../lib/haproxy/protocol/control";
 import { formatCheckResult, isServing } from "../../lib/haproxy/serverStatus";
+import type { ServiceTasks, Task } from "../tasks";
 
 /** State of the Swarm and its balancers at one moment. */
 export interface SwarmSnapshot {

@@ -8,10 +8,10 @@ import { poll } from "../../engine/poll";
 import { removeContainer } from "../../engine/remove";
 import { MEBIBYTE } from "../../engine/units";
 import type { ResourceType } from "../resourceType";
+import { toApi } from "./inputs";
 import { toContainerOutputs } from "./outputs";
 import { containerCheckAndDiff, ENDPOINT, LIMITS, PROPERTIES, type Inputs } from "./properties";
 import { pullMissing } from "./remoteImage";
-import { toApi } from "./inputs";
 
 export const container: ResourceType<Inputs> = {
   ...containerCheckAndDiff,

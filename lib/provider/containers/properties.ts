@@ -1,9 +1,9 @@
 /** Maps the properties of `docker.Container` to Docker's API. */
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
+import { MEBIBYTE } from "../../engine/units";
 import { readDuration } from "../../text/duration";
 import { compareInputs, LABELS, buildPropertyTable, type PropertyTable } from "./inputs";
-import { MEBIBYTE } from "../../engine/units";
 
 export type Inputs = Unwrap<ContainerArgs>;
 

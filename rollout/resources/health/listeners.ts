@@ -1,9 +1,9 @@
 /** The ports on which the application in a container listens. */
 import type Docker from "dockerode";
 import { runInContainer } from "../../../lib/engine/exec";
-import { suffixOf } from "../../../lib/settings/nodeName";
-import { formatSet } from "../../../lib/settings/hints";
 import { parseListeners, type Listener } from "../../../lib/engine/listeners";
+import { formatSet } from "../../../lib/settings/hints";
+import { suffixOf } from "../../../lib/settings/nodeName";
 
 const LIST_SOCKETS = ["cat", "/proc/net/tcp", "/proc/net/tcp6"];
 

@@ -9,12 +9,12 @@ import { ignoreEngineError, ignoreRefusal } from "../../../lib/engine/errors";
 import { runInContainer } from "../../../lib/engine/exec";
 import { PROCESSES, readLastLines, type Process } from "../../../lib/engine/logs";
 import { MEBIBYTE } from "../../../lib/engine/units";
-import { suffixOf } from "../../../lib/settings/nodeName";
-import { formatSet } from "../../../lib/settings/hints";
+import { NodeFailure } from "../../../lib/haproxy/protocol/control";
 import { parseUrn } from "../../../lib/provider/protocol";
 import type { Context } from "../../../lib/provider/resourceType";
+import { formatSet } from "../../../lib/settings/hints";
+import { suffixOf } from "../../../lib/settings/nodeName";
 import { explainPort, readListeners } from "./listeners";
-import { NodeFailure } from "../../../lib/haproxy/protocol/control";
 
 const POLL_INTERVAL_MS = 500;
 /** Longer than Docker needs to restart a container. */

@@ -90,7 +90,7 @@ export class ShopSite {
     if (isPulled) shop.useRegistry(await Registry.start(lab.stack));
   }
 
-  /** @param step see shopSequences.ts */
+  /** @param step see sequences.ts */
   async take(step: string): Promise<void> {
     const [command, ...rest] = step.split(" ");
     if (!HARMLESS.includes(command)) this.isSettled = false;
