@@ -31,7 +31,7 @@ describe.each(STORED_STATES)("the state %s", (name) => {
     expect([...state.imageIds.values()]).toContain(state.release!.image);
     // 4f30ce2 has not built the web service's image under its Compose name, so only `release` names that image.
     expect(state.deployed[""]).toBe(name === "4f30ce2-shop" ? undefined : state.release!.image);
-    expect(listEarlierVersions(state.release!)).toEqual([]);
+    expect(listEarlierVersions(state.release)).toEqual([]);
   });
 
   test("has only resource types that the lab provider knows", () => {

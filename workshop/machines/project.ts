@@ -171,7 +171,8 @@ async function buildComposeModel(numbers: number[]): Promise<ComposeModel> {
 function readOrCreatePassword(): string {
   if (!existsSync(PASSWORD_FILE)) {
     mkdirSync(dirname(PASSWORD_FILE), { recursive: true, mode: 0o700 });
-    writeFileSync(PASSWORD_FILE, randomBytes(24).toString("base64url"), { mode: 0o600 });
+    // In hex, the password cannot begin with a hyphen and look like an option.
+    writeFileSync(PASSWORD_FILE, randomBytes(24).toString("hex"), { mode: 0o600 });
   }
   return readFileSync(PASSWORD_FILE, "utf8");
 }

@@ -64,7 +64,7 @@ test("five earlier versions are kept, and older images only if they are in use o
     if (i === 3) mockImages.get("v3")!.push("shop:keep");
   }
   const earlier = ["v11", "v10", "v9", "v8", "v7"];
-  expect(listEarlierVersions(state!).map(({ image }) => image)).toEqual(earlier);
+  expect(listEarlierVersions(state).map(({ image }) => image)).toEqual(earlier);
   const others = ["image of another site", "v2", "v3", "v12", "balancer of v12"];
   expect([...mockImages.keys()].sort()).toEqual([...earlier, ...others].sort());
 
