@@ -70,7 +70,7 @@ test("a syntax error in a file that loads late stops the update before it remove
   const { code, output } = await attempt(lab, "pulumi up --skip-preview").finally(restore);
   await lab.configure("nodeCount", 2);
   expect(await identity(lab, "s2")).toEqual(s2);
-  expect(output).toMatch(/summary\/outcome\.ts:\d+/);
+  expect(output).toMatch(/resources\/outcome\.ts:\d+/);
   expect(code).not.toBe(0);
 });
 
