@@ -1,6 +1,6 @@
 /** The lab with plain `pulumi`, on the Docker provider that this machine has. No test may depend on the launcher. */
 import { rmSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { poll } from "../../lib/engine/poll";
 import {
   hasLock,
@@ -104,7 +104,8 @@ describe("Pulumi's internals", () => {
 
   test("the workspace file has the selected stack", () => {
     const { url } = readProjectFile(lab.folder).backend!;
-    expect(readSelectedStack(lab.folder, [url!])).toBe(lab.stack);
+    // Pulumi can store the name with its organization and project.
+    expect(basename(readSelectedStack(lab.folder, [url!])!)).toBe(lab.stack);
   });
 
   test("the credentials file has the login", async () => {
