@@ -22,7 +22,15 @@ import { previewUpdate } from "../shop/preview";
 const original = resolve(__dirname, "../../..");
 
 /** The releases whose labs every later version must be able to update, newest last. Add each new release here. */
-export const RELEASES = ["0d1d77e", "4f30ce2", "605d0f1", "7727e8d", "4566c3a6", "4a6a03d8"];
+export const RELEASES = [
+  "0d1d77e",
+  "4f30ce2",
+  "605d0f1",
+  "7727e8d",
+  "4566c3a6",
+  "4a6a03d8",
+  "13d104ec",
+];
 
 /** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
 export function findOldestRelease(): string {
