@@ -21,7 +21,11 @@ interface Labelled {
   labels?: Label[];
 }
 
-/** Builds the resource option `hooks`. */
+/**
+ * Builds the resource option `hooks`.
+ *
+ * @param hook occupies one of Pulumi's workers, so it may await only outputs on which its own resource depends
+ */
 function beforeCreate<Inputs>(hook: (inputs: Inputs) => Promise<void>) {
   // `review` must not change the engine, and under `setMocks` Pulumi would wait for a hook forever.
   if (isReviewDryRun || isMocked()) return undefined;

@@ -84,8 +84,8 @@ export const GUARD = {
 /** What the program tells the guard about a node that Pulumi creates. */
 export interface GuardInputs {
   node: DeclaredNode;
-  /** The node's step, as if it were the first one and had only this node. */
-  step: RollingStepInputs;
+  /** The node's step, as if it were the first one and had only this node. Absent if the node has no container. */
+  step?: RollingStepInputs;
   /** Whether the first step has seen the version that the node gets. */
   isChecked: pulumi.Input<boolean>;
 }

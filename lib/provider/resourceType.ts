@@ -98,6 +98,9 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
   /**
    * Creates or updates the resource. A preview does not call it.
    *
+   * The call occupies one of Pulumi's workers. It may wait only for what its resource depends on, because any other
+   * resource may need this worker, or may have failed.
+   *
    * @param last the state, merged with the previous inputs, which can change without an update; undefined on creation
    * @returns the outputs, and `id` for a new resource whose id is not its name
    */

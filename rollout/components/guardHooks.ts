@@ -11,7 +11,8 @@ import { FORMAT_VERSION } from "../../lib/state/format";
 import { GUARD, type GuardInputs } from "../inputs";
 
 /**
- * @param buildInputs is called only if Pulumi creates the node
+ * @param buildInputs is called only if Pulumi creates the node. The hook awaits the result while it occupies one of
+ *   Pulumi's workers, so an output of a resource on which the node does not depend can hang the update.
  * @param timeoutSeconds the time limit of the node's step
  */
 export function buildGuardHooks(

@@ -67,14 +67,16 @@ export class Rollout {
     });
     this.steps.push(step);
     const [firstStep] = this.steps;
+    // A node without a container has no requests, and only needs a checked version, so it depends on the first step.
+    // Its guard must not get `inputs`, which would make it wait for the nodes of the earlier groups.
+    const needsDrain = ({ name }: ContainerPlan) => plan.nodesWithContainer.has(name);
     const buildGuardInputs = (node: ContainerPlan) => ({
       node: toDeclaredNode(node, plan),
-      step: { ...inputs, __spares: buildSurge([node], args) },
+      step: needsDrain(node) ? { ...inputs, __spares: buildSurge([node], args) } : undefined,
       isChecked: firstStep.hasSeenVersion,
     });
     return {
-      // A node without a container has no requests, and only needs a checked version.
-      drained: ({ name }) => (plan.nodesWithContainer.has(name) ? step : firstStep),
+      drained: (node) => (needsDrain(node) ? step : firstStep),
       guard: (node) => buildGuardHooks(() => buildGuardInputs(node), timeoutSeconds),
     };
   }

@@ -7,7 +7,7 @@
  */
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { Context, ProviderFunction } from "../../lib/provider/resourceType";
-import { GUARD, serviceKeyOf, type GuardRequest } from "../inputs";
+import { GUARD, serviceKeyOf, type GroupProperties, type GuardRequest } from "../inputs";
 import { connectContainers } from "./containers";
 import { Session } from "./session";
 import type { ContainerIds } from "./stage";
@@ -28,15 +28,25 @@ export function defineGuard(
   starter: NodeStarter,
 ): Record<string, ProviderFunction<GuardRequest>> {
   const guards = new Map<string, ServiceGuard>();
-  const guardOf = ({ step }: GuardRequest) => {
+  const guardOf = (step: GroupProperties) => {
     const key = serviceKeyOf(step);
     if (!guards.has(key)) guards.set(key, new ServiceGuard(stages, starter));
     return guards.get(key)!;
   };
   return {
-    [GUARD.beforeCreate]: (request, context) =>
-      guardOf(request).removeOldContainer(request, context),
-    [GUARD.afterCreate]: (request, context) => guardOf(request).admit(request, context),
+    async [GUARD.beforeCreate]({ isChecked, node, step }, context) {
+      if (!isChecked) {
+        throw new Error(
+          `${node.name} would get a new version without a rollout, because this update skips the rollout's steps; ` +
+            "deploy the version without --target and --exclude: npx pulumi up",
+        );
+      }
+      if (step) await guardOf(step).removeOldContainer(node, step, context);
+    },
+
+    async [GUARD.afterCreate]({ id, node, step }, context) {
+      if (step) await guardOf(step).admit(node, id!, step, context);
+    },
   };
 }
 
@@ -51,20 +61,12 @@ class ServiceGuard {
   ) {}
 
   /** @throws Error if the node cannot be drained safely; its container then stays */
-  async removeOldContainer(request: GuardRequest, context: Context): Promise<void> {
-    const { isChecked, node, step } = request;
-    if (!isChecked) {
-      throw new Error(
-        `${node.name} would get a new version without a rollout, because this update skips the rollout's steps; ` +
-          "deploy the version without --target and --exclude: npx pulumi up",
-      );
-    }
-    if (!step.__existing.includes(node.name)) return;
+  async removeOldContainer(node: DeclaredNode, step: GroupProperties, context: Context) {
     const containers = connectContainers(step, context);
     const isSuccessor = await this.takeTurn(async () => {
       const isDrained = this.stages.find(step)?.leaving.includes(node.name);
       const old = await containers.inspect(node.name);
-      if (old?.isRunning && !isDrained) await this.drain(request, context);
+      if (old?.isRunning && !isDrained) await this.drain(node, step, context);
       const current = await containers.inspect(node.name);
       return current !== undefined && current.id === this.stages.find(step)?.ids[node.name];
     });
@@ -76,12 +78,12 @@ class ServiceGuard {
   }
 
   /** Finishes an unplanned rollout after its last node. With `--target-replace`, no other resource would do that. */
-  admit({ id, node, step }: GuardRequest, context: Context): Promise<void> {
+  admit(node: DeclaredNode, id: string, step: GroupProperties, context: Context): Promise<void> {
     return this.takeTurn(async () => {
       const rollout = this.unplanned;
       if (!rollout?.pending.delete(node.name)) return;
       rollout.replaced.push(node);
-      rollout.ids[node.name] = id!;
+      rollout.ids[node.name] = id;
       if (rollout.pending.size > 0) return;
       this.unplanned = undefined;
       const lastStep = { ...step, __arrived: rollout.replaced, __containers: rollout.ids };
@@ -91,7 +93,7 @@ class ServiceGuard {
   }
 
   /** Runs the stage that the node's step has not run. */
-  private async drain({ node, step }: GuardRequest, context: Context): Promise<void> {
+  private async drain(node: DeclaredNode, step: GroupProperties, context: Context): Promise<void> {
     const hasBegun = this.stages.find(step) !== undefined;
     const surge = { ...step.__spares!, starter: this.starter };
     // A rollout that has begun already has its spare nodes.

@@ -24,7 +24,10 @@ export class Scenario {
   flags: Flags = {};
   private wasInterrupted = false;
 
-  constructor(settings: Partial<LabConfig>) {
+  constructor(
+    settings: Partial<LabConfig>,
+    private readonly hasOneWorker = false,
+  ) {
     this.config = { ...DEFAULTS, stack: "model", ...settings };
   }
 
@@ -41,8 +44,8 @@ export class Scenario {
   }
 
   async up(interruption?: Interruption): Promise<Update> {
-    const { config, flags, image, site } = this;
-    const update = new Update(this.state, { config: { ...config }, image, ...flags });
+    const { config, flags, hasOneWorker, image, site } = this;
+    const update = new Update(this.state, { config: { ...config }, image, hasOneWorker, ...flags });
     this.flags = {};
     let changeCount = 0;
     site.onChange = () => {

@@ -46,6 +46,8 @@ export interface UpdateOptions {
   replace?: string[];
   /** The names for `--target`. */
   target?: string[];
+  /** As with `--parallel 1`: a resource and its hooks occupy the only worker. By default, there is no limit. */
+  hasOneWorker?: boolean;
 }
 
 /** Pulumi's state, by URN. */
@@ -95,6 +97,7 @@ export class Update {
   private readonly resourceOptions = new Map<string, pulumi.CustomResourceOptions>();
   /** Resources that Pulumi deletes at the end, because their replacement was created first. */
   private readonly replaced: Recorded[] = [];
+  private workerIsFree = Promise.resolve();
 
   constructor(
     private readonly state: State,
@@ -163,14 +166,21 @@ export class Update {
 
   private async register({ custom, inputs, name, type }: pulumi.runtime.MockResourceArgs) {
     const resource = { name, type };
-    // After a failure, the rest of the program runs without any effect.
-    if (custom && this.errors.length === 0 && this.isTargeted(resource)) {
+    await this.runInWorker(async () => {
+      // After a failure, the rest of the program runs without any effect.
+      if (!custom || this.errors.length > 0 || !this.isTargeted(resource)) return;
       await this.reconcile(resource, toPlain(inputs as object)).catch((error: Error) =>
         this.errors.push(`${name}: ${error.message}`),
       );
-    }
+    });
     const { id = name, outputs = {} } = this.state.get(urnOf(resource)) ?? {};
     return { id, state: outputs };
+  }
+
+  private runInWorker(work: () => Promise<void>): Promise<void> {
+    if (!this.options.hasOneWorker) return work();
+    this.workerIsFree = this.workerIsFree.then(work);
+    return this.workerIsFree;
   }
 
   private async reconcile(resource: Resource, declared: Values): Promise<void> {

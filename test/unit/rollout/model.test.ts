@@ -74,9 +74,13 @@ const KINDS = {
 interface Case {
   kind: keyof typeof KINDS;
   settings: Partial<LabConfig>;
+  hasOneWorker?: boolean;
   starts: [Start, variant: number][];
   changes: [Change, variant: number][];
 }
+
+// An update that deadlocks never returns.
+jest.setTimeout(240_000);
 
 beforeAll(() => {
   // Pulumi's SDK records a stack trace for each promise, which would take most of the time.
@@ -86,15 +90,21 @@ beforeAll(() => {
   });
 });
 
-async function deploy(kind: Case["kind"], settings: Case["settings"]): Promise<Scenario> {
-  mockScenario = new Scenario({ ...KINDS[kind], ...settings });
+async function deploy(kind: Case["kind"], settings: Case["settings"], hasOneWorker = false) {
+  mockScenario = new Scenario({ ...KINDS[kind], ...settings }, hasOneWorker);
   expect((await mockScenario.up()).errors).toEqual([]);
   return mockScenario;
 }
 
 /** Runs a case. @returns everything that went wrong */
-async function findFaults({ changes, kind, settings, starts }: Case): Promise<string[]> {
-  const scenario = await deploy(kind, settings);
+async function findFaults({
+  changes,
+  hasOneWorker,
+  kind,
+  settings,
+  starts,
+}: Case): Promise<string[]> {
+  const scenario = await deploy(kind, settings, hasOneWorker);
   const { site } = scenario;
   for (const [start, variant] of starts) await STARTS[start](scenario, variant);
   for (const [change, variant] of changes) CHANGES[change](scenario, variant);
@@ -147,6 +157,20 @@ describe.each(Object.keys(KINDS) as Case["kind"][])("%s", (kind) => {
     expect(await findFaults({ kind, settings: {}, ...steps })).toEqual([]);
   });
 
+  test("with one worker, an update ends that adds, restores and replaces nodes of several groups", async () => {
+    const faults = await findFaults({
+      kind,
+      settings: { nodeCount: 6 },
+      hasOneWorker: true,
+      starts: [["missing", 3]],
+      changes: [
+        ["one more node", 0],
+        ["a good version", 0],
+      ],
+    });
+    expect(faults).toEqual([]);
+  });
+
   test("--target-replace drains the node, and leaves it serving without a spare node", async () => {
     const scenario = await deploy(kind, { nodeCount: 1 });
     const { id } = scenario.site.find("s1")!;
@@ -180,10 +204,11 @@ const anyCaseFrom = (start: Start): fc.Arbitrary<Case> =>
   fc.record({
     kind: anyKeyOf(KINDS),
     settings: fc.record({
-      nodeCount: fc.integer({ min: 1, max: 4 }),
+      nodeCount: fc.integer({ min: 1, max: 5 }),
       rollingSteps: fc.constantFrom(0, 0, 2),
       updateOrder: fc.constantFrom("start-first", "start-first", "stop-first"),
     }),
+    hasOneWorker: fc.boolean(),
     starts: fc.tuple(
       fc.tuple(fc.oneof(fc.constant<Start>("running"), anyKeyOf(STARTS)), anyVariant),
       fc.tuple(fc.constant(start), anyVariant),
