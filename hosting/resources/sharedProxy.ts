@@ -35,8 +35,8 @@ export interface SharedProxyInputs extends Omit<SharedSite, "network"> {
   version: number;
   network: { name: string; address: string };
   __ports: PublishedPort[];
-  /** Name of the site's balancer, which may still hold these ports. */
-  __balancer: string;
+  /** Id of the site's next balancer, if the last one may hold these ports. It only makes Pulumi replace that one first. */
+  __balancer?: string;
   /** Image of the balancer. */
   __image: string;
 }
@@ -165,7 +165,7 @@ async function ensureRunning(
   await connectDocker().getImage(site.__image).tag({ repo: site.container });
   try {
     if (existing) await replaceProxy(site, existing, signal);
-    else await createProxy(site, signal);
+    else await createProxy(site);
   } catch (error) {
     ignoreConflict(error);
     await ensureRunning(site, lastImage, signal);
@@ -181,7 +181,7 @@ async function replaceProxy(
   const docker = connectDocker();
   signal.throwIfAborted();
   await removeContainer(docker.getContainer(old.Id));
-  await createProxy(site, signal);
+  await createProxy(site);
   // Ctrl-C must not leave the other sites unreachable.
   await connectSites(site, new AbortController().signal);
 
@@ -192,8 +192,8 @@ async function replaceProxy(
     await image.remove().catch(ignoreNotFound).catch(ignoreConflict);
 }
 
-async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
-  const { container: name, __balancer, __ports } = site;
+async function createProxy(site: Inputs): Promise<void> {
+  const { container: name, __ports } = site;
   const docker = connectDocker();
   const network = sharedProxyNetworkOf(name);
   await docker.createNetwork({ Name: network, CheckDuplicate: true }).catch(ignoreConflict);
@@ -233,14 +233,6 @@ async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
   // Add the site before the start, so that the very first visitors reach it.
   const file = `${SITES_FOLDER}/${site.network.name}.cfg`;
   await created.putArchive(archiveOf(file, renderSite(site)), { path: "/" });
-  const isHeld = async () => {
-    const balancer = await docker.getContainer(__balancer).inspect().catch(ignoreNotFound);
-    const held = Object.values((balancer?.HostConfig.PortBindings ?? {}) as Docker.PortMap).flat();
-    return __ports.some(({ external }) =>
-      held.some((binding) => binding?.HostPort === String(external)),
-    );
-  };
-  await poll(isHeld, (held) => !held, { everyMs: 50, withinMs: 60_000, signal });
   await created.start();
 }
 
