@@ -66,9 +66,9 @@ export const defineHaproxyConfig = (
   diff: (last, news) => ({
     ...diffParts(COMPARED_PROPERTIES, last, news),
     ...diffReplacedNodes("backends", last.backends, news.backends),
-    ...(news.waiting ? { waiting: "add" } : {}),
   }),
 
+  triggers: ["waiting"],
   bookkeeping: { inputs: ["backends", "container"], action: "wait until the nodes are healthy" },
 
   async apply(news, context, last) {

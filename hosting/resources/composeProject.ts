@@ -25,9 +25,9 @@ export interface ComposeProjectInputs {
 export const composeProject: ResourceType<ComposeProjectInputs> = {
   diff: (last, news) => ({
     ...diffParts(["__web", "externalVolumes"], last, news),
-    ...(news.volumeRecords && { volumeRecords: "add" }),
     ...(news.name === last.name ? {} : { name: "update-replace" }),
   }),
+  triggers: ["volumeRecords"],
 
   async apply({ name, volumeRecords = {} }) {
     for (const [node, volumes] of Object.entries(volumeRecords)) {

@@ -30,13 +30,8 @@ interface Outputs {
  * return if the next update fails.
  */
 export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
-  diff(last, news) {
-    const changes = diffParts(["__parts", "__workers"], last, news);
-    if (news.removed) changes.removed = "add";
-    if (news.restored) changes.restored = "add";
-    return changes;
-  },
-
+  diff: (last, news) => diffParts(["__parts", "__workers"], last, news),
+  triggers: ["removed", "restored"],
   bookkeeping: { inputs: [], action: "record the services of this release" },
 
   async apply(news, { log, signal }) {

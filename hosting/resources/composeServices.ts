@@ -57,15 +57,8 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     return checked;
   },
 
-  diff(last, news) {
-    const changes = diffFile(last, news);
-    if (news.stopped) changes.stopped = "add";
-    if (news.outdated) changes.outdated = "add";
-    if (news.__removals) changes.__removals = "add";
-    if (news.__isRetry) changes.__isRetry = "add";
-    return changes;
-  },
-
+  diff: diffFile,
+  triggers: ["stopped", "outdated", "__removals", "__isRetry"],
   bookkeeping: { inputs: ["images"], action: "prepare the services for this version" },
 
   begin(news, { log, preview }, last) {

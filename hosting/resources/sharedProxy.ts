@@ -55,10 +55,11 @@ export const sharedProxyResource: ResourceType<Inputs, { __effects?: Effects }> 
     const moved = Object.keys(diffParts(["container", "network"], last, news));
     return {
       ...diffParts(["names", "version", "title", "address", "__image"], last, news),
-      ...(news.replacesProxy && { replacesProxy: "add" }),
       ...Object.fromEntries(moved.map((path) => [path, "update-replace"])),
     };
   },
+
+  triggers: ["replacesProxy"],
 
   begin({ container, replacesProxy }, { log, preview }) {
     if (!replacesProxy) return;

@@ -1,6 +1,6 @@
 /** Finds the changes between the previous inputs of a resource and its new inputs. */
 import { isDeepStrictEqual } from "node:util";
-import type { Changes, DiffKind } from "./resourceType";
+import type { Changes, DiffKind, ResourceType } from "./resourceType";
 
 type Parts = Record<string, unknown>;
 
@@ -13,6 +13,16 @@ export const diffParts = <K extends string>(
   olds: Partial<Record<K, unknown>>,
   news: Partial<Record<K, unknown>>,
 ): Changes => Object.fromEntries(parts.flatMap((part) => diffValue(part, olds[part], news[part])));
+
+/** Reports the `triggers` of a resource type that the inputs set. */
+export function diffTriggers({ triggers = [] }: ResourceType<object>, news: object): Changes {
+  const changes: Changes = {};
+  for (const name of triggers) {
+    const value = (news as Parts)[name];
+    if (Array.isArray(value) ? value.length > 0 : value) changes[name] = "add";
+  }
+  return changes;
+}
 
 function diffValue(path: string, last: unknown, next: unknown): [string, DiffKind][] {
   if (isDeepStrictEqual(last, next)) return [];

@@ -22,6 +22,7 @@ import { OFFICIAL_MARKS } from "../pulumi/internals/dockerOutputs";
 import { nameArguments } from "../settings/siteArguments";
 import { isInSite } from "../state/stackState";
 import { upgradeInputs } from "../state/upgradeState";
+import { diffTriggers } from "./diff";
 import { CodedError, formatFailureCode } from "./failureCode";
 import { ACTION, pack, parseUrn, SEVERITIES, toDiffResponse, unpack } from "./protocol";
 import {
@@ -178,6 +179,12 @@ async function serve(
       return runForResource(call, (context) => work(type, request, context));
     });
 
+  /**
+   * URNs of the resources that a refresh has read, until an update checks their next inputs. Meanwhile, `diff` gets the
+   * stored inputs as the new ones, and their triggers name work that is done.
+   */
+  const refreshing = new Set<string>();
+
   const server = new grpc.Server({ "grpc.max_receive_message_length": -1 });
   server.addService(ResourceProviderService, {
     getPluginInfo: handle(() => new PluginInfo().setVersion(version)),
@@ -210,7 +217,8 @@ async function serve(
       return new Empty();
     }),
 
-    check: handleResource(async (type, request: rpc.CheckRequest, { name }) => {
+    check: handleResource(async (type, request: rpc.CheckRequest, { name, urn }) => {
+      refreshing.delete(urn);
       // With `ignoreChanges`, the new inputs are the stored ones.
       const news = upgradeStored(request, unpack(request.getNews()));
       const inputs = (await type.check?.(news, unpack(request.getOlds()), name)) ?? news;
@@ -219,12 +227,13 @@ async function serve(
     }),
 
     // Pulumi also calls `diff` for resources that the program no longer declares.
-    diff: handleResource(async (type, request: rpc.DiffRequest, { id }) => {
+    diff: handleResource(async (type, request: rpc.DiffRequest, { id, urn }) => {
       const olds = upgradeStored(request, unpack(request.getOldInputs()));
       const news = asOriginal(unpack(request.getNews()) ?? {});
       const outputs = unpack(request.getOlds());
-      const changes = (await type.diff?.(olds, news, id, outputs)) ?? {};
-      return toDiffResponse(changes, type.bookkeeping?.inputs);
+      const changes = await type.diff?.(olds, news, id, outputs);
+      const triggered = refreshing.has(urn) ? {} : diffTriggers(type, news);
+      return toDiffResponse({ ...changes, ...triggered }, type.bookkeeping?.inputs);
     }),
 
     create: handleResource(async (type, request: rpc.CreateRequest, context) => {
@@ -237,6 +246,7 @@ async function serve(
     }),
 
     read: handleResource(async (type, request: rpc.ReadRequest, context) => {
+      refreshing.add(context.urn);
       const state = unpack(request.getProperties());
       const inputs = unpack(request.getInputs());
       if (!request.getInputs()) throw unsupported(`the import of ${context.id}`);

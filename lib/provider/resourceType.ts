@@ -84,6 +84,11 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
     outputs?: Partial<Outputs>,
   ): Changes | Promise<Changes>;
   /**
+   * Inputs that name work for one update, such as nodes to remove. Unless it is absent or an empty list, each of them
+   * causes an update, even if the previous update had the same value.
+   */
+  triggers?: readonly string[];
+  /**
    * Inputs whose values mean nothing to a reader, such as digests and ids. A preview leaves them out of a diff, and shows
    * `action` if nothing else is left.
    */

@@ -32,11 +32,10 @@ export const defineRollingStep = (
     for (const name of listChangedVersions(last, news)) {
       changes[isUnknown(news.versions) ? "versions" : `versions.${name}`] = "update";
     }
-    if (news.surplus) changes.surplus = "add";
-    if (news.unrecorded) changes.unrecorded = "add";
     return changes;
   },
 
+  triggers: ["surplus", "unrecorded"],
   bookkeeping: { inputs: ["versions"], action: "drain a group of nodes for the new version" },
 
   async apply(news, context, last) {
@@ -69,14 +68,10 @@ export const defineRollingStep = (
 export const defineSpareNodes = (
   stages: WaitingStages,
 ): ResourceType<Unwrap<SpareNodesInputs>> => ({
-  diff(last, news) {
-    const changes: Changes = {};
-    if (hasStepRun(last.__steps, news.__steps)) changes.__steps = "update";
-    if (news.left.length > 0) changes.left = "update";
-    if (news.former) changes.former = "update";
-    return changes;
-  },
+  diff: (last, news): Changes =>
+    hasStepRun(last.__steps, news.__steps) ? { __steps: "update" } : {},
 
+  triggers: ["left", "former"],
   bookkeeping: { inputs: [], action: "wait until all nodes serve, and remove any spare nodes" },
 
   async apply(news, context) {

@@ -40,8 +40,8 @@ export const swarmServing: ResourceType<ServingInputs> = {
   diff: (last, news) => ({
     ...diffParts(["text", "balancerRun", "__proxy"], last, news),
     ...diffReplacedNodes("runs", last.runs, news.runs),
-    ...(news.waiting ? { waiting: "add" } : {}),
   }),
+  triggers: ["waiting"],
   bookkeeping: { inputs: ["runs", "balancerRun"], action: "wait until the nodes are healthy" },
 
   /**

@@ -7,6 +7,7 @@ import declareSite from "../../../index";
 import { ignoreNotFound } from "../../../lib/engine/connect";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import { container } from "../../../lib/provider/containers/container";
+import { diffTriggers } from "../../../lib/provider/diff";
 import { defineLabProvider } from "../../../plugins/lab/main";
 import type { ServerOptions } from "../../../lib/provider/pluginServer";
 import type { Context, ResourceType } from "../../../lib/provider/resourceType";
@@ -191,7 +192,10 @@ export class Update {
     if (!old) return this.create(resource, inputs);
     if (!REAL_TYPES.test(resource.type)) return this.save(resource, inputs, old);
 
-    const changes = Object.values((await type.diff?.(old.inputs, inputs, old.id)) ?? {});
+    const changes = Object.values({
+      ...(await type.diff?.(old.inputs, inputs, old.id)),
+      ...diffTriggers(type, inputs),
+    });
     const isReplacedByProvider = changes.some((kind) => kind.endsWith("-replace"));
     if (isReplacedByProvider || this.options.replace?.includes(resource.name)) {
       if (this.resourceOptions.get(urn)!.deleteBeforeReplace ?? isReplacedByProvider) {

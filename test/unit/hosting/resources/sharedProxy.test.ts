@@ -1,4 +1,5 @@
 /** What a preview says about the shared proxy. */
+import { diffTriggers } from "../../../../lib/provider/diff";
 import { sharedProxyResource } from "../../../../hosting/resources/sharedProxy";
 import { SHARED_PROXY_LABEL } from "../../../../lib/engine/labels";
 import { UNKNOWN, type Context } from "../../../../lib/provider/resourceType";
@@ -39,7 +40,8 @@ async function preview(olds: Inputs | undefined, declared: Inputs) {
   const warnings: string[] = [];
   const context = { log: (_, message) => void warnings.push(message) } as Context;
   sharedProxyResource.begin!(news, context);
-  return { news, warnings, changes: olds && (await sharedProxyResource.diff!(olds, news)) };
+  const changes = olds && (await sharedProxyResource.diff!(olds, news));
+  return { news, warnings, changes: { ...changes, ...diffTriggers(sharedProxyResource, news) } };
 }
 
 test.each([

@@ -1,6 +1,7 @@
 import { composeStarter } from "../../../../hosting/resources/starter";
 import { defineRollingStep, defineSpareNodes } from "../../../../rollout/resources/steps";
 import { WaitingStages } from "../../../../rollout/resources/waitingStages";
+import { diffTriggers } from "../../../../lib/provider/diff";
 import { UNKNOWN } from "../../../../lib/provider/resourceType";
 
 const stages = new WaitingStages();
@@ -49,13 +50,17 @@ test.each([
   ["scaling, which adds idle steps", [], ["a", "", UNKNOWN], false],
   ["a new step that has work", [], ["a", "b"], true],
   ["an update that was interrupted", ["spare1"], ["a"], true],
-])("after %s, the spare nodes are removed if there are any", (_what, left, steps, changes) => {
-  const olds = { ...old, left: [], __steps: ["a"] };
-  const diff = spareNodes.diff!(olds, { ...olds, left, __steps: steps });
-  expect(Object.keys(diff).length > 0).toBe(changes);
-});
+])(
+  "after %s, the spare nodes are removed if there are any",
+  async (_what, left, steps, changes) => {
+    const olds = { ...old, left: [], __steps: ["a"] };
+    const news = { ...olds, left, __steps: steps };
+    const diff = { ...(await spareNodes.diff!(olds, news)), ...diffTriggers(spareNodes, news) };
+    expect(Object.keys(diff).length > 0).toBe(changes);
+  },
+);
 
 test("with a state from before a route, the nodes of its service count as replaced", () => {
   const news = { ...old, versions: { "api.1": "a" }, unrecorded: ["api.1"] };
-  expect(rollingStep.diff!({ ...old, versions: {} }, news)).toEqual({ unrecorded: "add" });
+  expect(diffTriggers(rollingStep, news)).toEqual({ unrecorded: "add" });
 });
