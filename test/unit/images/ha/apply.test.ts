@@ -21,7 +21,7 @@ jest.mock("../../../../images/ha/src/paths", () =>
 
 const textFor = (nodeCount: number) => renderFor({ ...LAB, nodeCount });
 const [two, three] = [2, 3].map(textFor);
-const otherTemplate = three.replace("balance roundrobin", "balance leastconn");
+const otherTemplate = three.replace(/^ {2}balance .*/m, "  balance hdr(X-Test)");
 
 describe("how a change is applied", () => {
   const serversOf = (text: string) =>

@@ -22,7 +22,7 @@ test.each<[string, string, string, boolean]>([
   ["eight new servers", two, ten, true],
   ["eight removed servers", ten, two, true],
   ["one server instead of another", two.replace(`${s1}\n`, ""), two.replace(`${s2}\n`, ""), true],
-  ["a line of the template", two, two.replace("balance roundrobin", "balance source"), false],
+  ["a line of the template", two, two.replace(/^ {2}balance .*/m, "  balance hdr(X-Test)"), false],
   ["the argument of a server", two, two.replace("check inter 500", "check inter 501"), false],
   ["the address of a server", two, two.replace("10.20.30.11:", "10.20.30.19:"), false],
   ["all arguments and a new server", two, three.replaceAll("fall 2", "fall 3"), false],

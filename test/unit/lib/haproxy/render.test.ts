@@ -150,9 +150,7 @@ test("an error of Handlebars or HAProxy is located in the file of the template t
       return locateError((error as Error).message);
     }
   };
-  expect(broken("  balance roundrobin")).toMatch(
-    /^lib\/haproxy\/haproxy.cfg.hbs:\d+: "nothing" not/,
-  );
+  expect(broken("  balance ")).toMatch(/^lib\/haproxy\/haproxy.cfg.hbs:\d+: "nothing" not/);
   expect(broken("  timeout queue 5s")).toMatch(
     /^lib\/haproxy\/parts\/defaults.hbs:\d+: "nothing" not/,
   );
