@@ -1,4 +1,4 @@
-import { execFile, execFileSync, spawn, type ChildProcess } from "node:child_process";
+import { execFile, spawn, type ChildProcess } from "node:child_process";
 import {
   chmodSync,
   cpSync,
@@ -22,6 +22,7 @@ import { isOpenToLocalNetwork, type EngineKind } from "../../../lib/checks/local
 import { listProjectVolumes } from "../../../hosting/compose/anonymousVolumes";
 import { PUBLIC_SALT } from "../../../lib/settings/passphrase";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
+import { listCheckoutFiles } from "../data/checkoutFiles";
 import { pathWithCli } from "../projects/userEnvironment";
 
 const original = resolve(__dirname, "../../..");
@@ -63,9 +64,7 @@ export class LabCheckout {
     readonly config: Record<string, string | number>,
   ) {
     this.folder = mkdtempSync(join(tmpdir(), `${stack}-`));
-    const list = ["ls-files", "--cached", "--others", "--exclude-standard", "-z"];
-    const files = execFileSync("git", list, { cwd: original, encoding: "utf8" }).split("\0");
-    for (const file of files.filter(Boolean)) {
+    for (const file of listCheckoutFiles(original)) {
       mkdirSync(dirname(join(this.folder, file)), { recursive: true });
       // npm ci would run in the copy if package-lock.json were newer than the installed packages.
       cpSync(join(original, file), join(this.folder, file), { preserveTimestamps: true });
@@ -73,6 +72,8 @@ export class LabCheckout {
       const isExecutable = statSync(join(original, file)).mode & 0o100;
       chmodSync(join(this.folder, file), isExecutable ? 0o755 : 0o644);
     }
+    // In the copy, the stack dev has the defaults, whatever this checkout sets.
+    writeFileSync(join(this.folder, "Pulumi.dev.yaml"), SALT);
     symlinkSync(join(original, "node_modules"), join(this.folder, "node_modules"));
     // The bundles are not in git. Copying them saves each copy from bundling them again.
     const bundled = "images/dist";

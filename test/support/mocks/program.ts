@@ -1,4 +1,5 @@
 /** Runs index.ts with a mocked Pulumi engine. Import this file before any file of the program. */
+import "./noStackFiles";
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { MockMonitor } from "@pulumi/pulumi/runtime/mocks";

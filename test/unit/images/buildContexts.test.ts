@@ -15,15 +15,14 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { buildSync } from "esbuild";
 import { BUNDLING } from "../../../images/buildContexts";
+import { listCheckoutFiles } from "../../support/data/checkoutFiles";
 import { leaveFiles, listStrayFiles } from "../../support/data/strayFiles";
 
 const original = resolve(__dirname, "../../..");
 let folder: string;
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), "build-contexts-"));
-  const options = { cwd: original, encoding: "utf8" } as const;
-  const listed = execFileSync("git", ["ls-files", "-co", "--exclude-standard", "-z"], options);
-  for (const file of listed.split("\0").filter(Boolean)) {
+  for (const file of listCheckoutFiles(original)) {
     cpSync(join(original, file), join(folder, "repository", file), { force: true });
   }
   const git = (...args: string[]) =>

@@ -1,3 +1,4 @@
+import "../../support/mocks/noStackFiles";
 import { stripVTControlCharacters } from "node:util";
 import status from "../../../tools/status";
 import { readModel } from "../../../tools/site/observe";

@@ -1,4 +1,5 @@
 /** How commands choose their stack, and how often they run Pulumi for it. */
+import "../../../support/mocks/noStackFiles";
 import { createContext } from "../../../../tools/cli/context";
 import { inspectLab } from "../../../../tools/site/inventory";
 import { findLab } from "../../../../tools/site/lab";
