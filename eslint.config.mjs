@@ -81,6 +81,21 @@ export default tseslint.config(
     },
   },
   {
+    files: ["test/unit/**"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        ...UNCLEAR,
+        {
+          selector:
+            "CallExpression[arguments.0.value=git][arguments.1.elements.0.value=/^(archive|check-ignore|grep|log|ls-files|rev-parse|show)$/]",
+          message:
+            "A download has no .git. Move this check to test/repository, or name the test's own repository with -C.",
+        },
+      ],
+    },
+  },
+  {
     files: ["test/e2e/**"],
     rules: {
       "no-restricted-syntax": [

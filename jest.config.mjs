@@ -18,7 +18,6 @@ const HEAVY = [
   "images/buildContexts",
   "images/ha/canary",
   "rollout/model",
-  "sdk/publicApi",
   "sdk/userProgram",
   "tools/passphrase",
 ].map((name) => `<rootDir>/test/unit/${name}.test.ts`);
@@ -36,6 +35,12 @@ export default {
       ...common,
     },
     { displayName: "heavy", testMatch: HEAVY, ...common },
+    // `npm run lint` runs these checks of the documents, the workflows and the rules for contributors.
+    {
+      displayName: "repository",
+      testMatch: ["<rootDir>/test/repository/[a-z]*.test.ts"],
+      ...common,
+    },
     onEngine("e2e", "e2e"),
     // `npm run test:long` runs these, and the simulations with more cases.
     onEngine(

@@ -19,9 +19,6 @@ jobs:
         node: [20, 24]
     steps:
       - uses: actions/checkout@v5
-        with:
-          # The tests also use released versions.
-          fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
           node-version: ${{ matrix.node }}
@@ -38,6 +35,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          # The tests also deploy released versions.
           fetch-depth: 0
       - uses: actions/setup-node@v5
         with:

@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { basename, delimiter, join, resolve } from "node:path";
 import { poll } from "../../../lib/engine/poll";
 import { findOnPath } from "../../../tools/setup/programs";
-import { listSteps, runsJob } from "../../support/manual/workflow";
+import { listSteps } from "../../support/manual/workflow";
 
 /** The scripts run on a Linux server, and need its flock, setsid and /proc. */
 const onLinux = process.platform === "linux" ? test : test.skip;
@@ -338,15 +338,4 @@ onLinux("the documented workflow deploys a merge, and previews a pull request", 
   expect(readFileSync(at("server/page"), "utf8")).toBe("new");
   expect(readFileSync(at(".ssh/id_ed25519"), "utf8")).toBe("the DEPLOY_KEY\n");
   expect(readFileSync(at(".ssh/known_hosts"), "utf8")).toBe("the KNOWN_HOSTS\n");
-});
-
-test.each([
-  ["a pull request of the repository", "me/shop", "me", true],
-  ["one from a fork, which gets no secrets", "you/shop", "you", false],
-  ["one of Dependabot, which gets none either", "me/shop", "dependabot[bot]", false],
-])("the documented workflow previews %s: %s %s", (_, full_name, login, runs) => {
-  const event = { pull_request: { head: { repo: { full_name } }, user: { login } } };
-  const github = { event, event_name: "pull_request", repository: "me/shop" };
-  expect(runsJob("docs/server.md", github)).toBe(runs);
-  expect(runsJob("docs/server.md", { event: {}, event_name: "push" })).toBe(true);
 });

@@ -1,5 +1,4 @@
 import { hasPublicPassphrase, PUBLIC_SALT } from "../../../../lib/settings/passphrase";
-import { readStackFile } from "../../../../lib/settings/pulumiFiles";
 
 test.each([
   ["the clone's salt, with Enter at the prompt", { encryptionsalt: PUBLIC_SALT }, undefined, true],
@@ -13,7 +12,3 @@ test.each([
     expect(hasPublicPassphrase(stackFile, { PULUMI_CONFIG_PASSPHRASE })).toBe(isPublic);
   },
 );
-
-test("the clone's stack has the public salt", () => {
-  expect(readStackFile("dev", ".").encryptionsalt).toBe(PUBLIC_SALT);
-});

@@ -1,5 +1,4 @@
 import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,7 +13,6 @@ import {
 } from "../../../../lib/settings/readConfig";
 import { DEFAULTS, type LabConfig } from "../../../../lib/settings/labConfig";
 import { SETTINGS } from "../../../../lib/settings/settings";
-import { regenerateTables } from "../../../../workshop/reference";
 import { fc } from "../../../support/data/random";
 
 const defaults: LabConfig = { stack: "dev", ...DEFAULTS };
@@ -29,27 +27,12 @@ function setKeys(values: object, secrets: string[] = []): void {
   pulumi.runtime.setAllConfig({ ...(Object.fromEntries(entries) as object), ...others }, secrets);
 }
 
-test("docs/reference.md is as `npm run format` writes it", () => {
-  const text = readFileSync("docs/reference.md", "utf8");
-  // Prettier aligns the columns.
-  const [written, expected] = [regenerateTables(text), text].map((page) =>
-    page.replace(/[ -]+/g, " "),
-  );
-  expect(written).toBe(expected);
-});
-
 test("Pulumi.yaml has the defaults, so `npx pulumi config` lists every key", () => {
   const { config } = parse(readFileSync("Pulumi.yaml", "utf8")) as { config: object };
   const simple = Object.entries(SETTINGS).filter(([, { type }]) => type !== "object");
   expect(config).toEqual(
     Object.fromEntries(simple.map(([key, setting]) => [key, setting.default])),
   );
-});
-
-// `pulumi config set` changes this file, so a value can be committed by mistake.
-test("the committed Pulumi.dev.yaml sets no values, so a new clone has the defaults", () => {
-  const committed = execFileSync("git", ["show", "HEAD:Pulumi.dev.yaml"], { encoding: "utf8" });
-  expect(Object.keys(parse(committed) as object)).toEqual(["encryptionsalt"]);
 });
 
 /** The error message for a configuration, without the first line. */

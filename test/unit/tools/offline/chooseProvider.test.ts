@@ -176,11 +176,4 @@ describe("a project from `init`", () => {
     execFileSync("sh", ["-ec", command], { cwd: folder });
     expect(await start()).toMatch(/^official/);
   });
-
-  test("has the entry that the manual names for it", () => {
-    const [, entry] = /^\| A project from `init` +\| `(.*?)`/m.exec(
-      readFileSync("docs/pulumi.md", "utf8"),
-    )!;
-    expect(readFileSync(join(folder, "Pulumi.yaml"), "utf8")).toContain(entry);
-  });
 });

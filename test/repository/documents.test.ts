@@ -2,8 +2,11 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { SETTINGS } from "../../../lib/settings/settings";
-import { COMMANDS } from "../../../tools/cli/commands";
+import { OLDEST_CLI } from "../../lib/pulumi/versions";
+import { SETTINGS } from "../../lib/settings/settings";
+import { COMMANDS } from "../../tools/cli/commands";
+import { buildProjectFiles } from "../../tools/init/files";
+import { regenerateTables } from "../../workshop/reference";
 
 const DOCUMENTS = [
   "README.md",
@@ -82,4 +85,24 @@ test("each arrow of the sequence diagram names a file", () => {
 test("the README names the package's version", () => {
   const { version } = JSON.parse(read("package.json")) as { version: string };
   expect(read("README.md")).toContain(`This is version ${version.replace(/\.\d+$/, "")},`);
+});
+
+test("docs/reference.md is as `npm run format` writes it", () => {
+  const text = read("docs/reference.md");
+  // Prettier aligns the columns.
+  const [written, expected] = [regenerateTables(text), text].map((page) =>
+    page.replace(/[ -]+/g, " "),
+  );
+  expect(written).toBe(expected);
+});
+
+test("the manual promises the oldest CLI that the weekly workflow runs", () => {
+  expect(read("docs/pulumi.md")).toContain(`Pulumi ${OLDEST_CLI} or newer`);
+  expect(read(".github/workflows/long.yml")).toContain(`[${OLDEST_CLI}, latest]`);
+});
+
+test("a project from `init` has the provider entry that the manual names for it", () => {
+  const [, entry] = /^\| A project from `init` +\| `(.*?)`/m.exec(read("docs/pulumi.md"))!;
+  const files = buildProjectFiles("package", { name: "lab" });
+  expect(files.find(({ path }) => path === "Pulumi.yaml")!.text).toContain(entry);
 });

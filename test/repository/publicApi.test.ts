@@ -1,6 +1,6 @@
 /** What the package promises to a Pulumi program. test/e2e/slow/library.test.ts uses the installed package. */
 import { readFileSync } from "node:fs";
-import { generateTypes, TYPES_FILE } from "../../../workshop/types";
+import { generateTypes, TYPES_FILE } from "../../workshop/types";
 
 const types = readFileSync(TYPES_FILE, "utf8");
 

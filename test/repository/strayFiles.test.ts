@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
-import { readIgnored } from "../../../../lib/engine/dockerignore";
-import { isStray } from "../../../../lib/engine/strayFiles";
-import { listStrayFiles } from "../../../support/data/strayFiles";
+import { readIgnored } from "../../lib/engine/dockerignore";
+import { isStray } from "../../lib/engine/strayFiles";
+import { listStrayFiles } from "../support/data/strayFiles";
 
 const PATHS = listStrayFiles("run").map((name) => `rootfs/etc/s6/dns/${name}`);
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
-import { listSteps } from "../../support/manual/workflow";
+import { listSteps, runsJob } from "../support/manual/workflow";
 
 let folder: string;
 beforeEach(() => {
@@ -53,6 +53,17 @@ describe("the workflow in docs/server.md", () => {
     fake("ssh", `echo 'error: the reason' >&2; exit ${code}`);
     expect(runStep(preview)).toMatchObject({ isGreen: false, summary: "    error: the reason\n" });
   });
+});
+
+test.each([
+  ["a pull request of the repository", "me/shop", "me", true],
+  ["one from a fork, which gets no secrets", "you/shop", "you", false],
+  ["one of Dependabot, which gets none either", "me/shop", "dependabot[bot]", false],
+])("the documented workflow previews %s: %s %s", (_, full_name, login, runs) => {
+  const event = { pull_request: { head: { repo: { full_name } }, user: { login } } };
+  const github = { event, event_name: "pull_request", repository: "me/shop" };
+  expect(runsJob("docs/server.md", github)).toBe(runs);
+  expect(runsJob("docs/server.md", { event: {}, event_name: "push" })).toBe(true);
 });
 
 describe("review.yml", () => {

@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
-import { contextOf } from "../../../images/buildContexts";
-import { SETTINGS } from "../../../lib/settings/settings";
-import { COMMANDS, loadCommand } from "../../../tools/cli/commands";
-import { formatCommandUsage } from "../../../tools/cli/command";
-import { compareInterface } from "../../support/releases/interface";
+import { contextOf } from "../../images/buildContexts";
+import { SETTINGS } from "../../lib/settings/settings";
+import { COMMANDS, loadCommand } from "../../tools/cli/commands";
+import { formatCommandUsage } from "../../tools/cli/command";
+import { compareInterface } from "../support/releases/interface";
 
 /** Paths that something outside of this version names. */
 const FILES = [
