@@ -1,8 +1,9 @@
+import { setMaxListeners } from "node:events";
 import { statSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { styleText } from "node:util";
 import type Docker from "dockerode";
-import { connectDocker } from "../lib/engine/connect";
+import { connectDocker, liftConnectionLimit } from "../lib/engine/connect";
 import { formatStoppedHint } from "../lib/engine/containerState";
 import { ignoreAbort, ignoreCodes, ignoreEngineError } from "../lib/engine/errors";
 import { runInContainer } from "../lib/engine/exec";
@@ -210,6 +211,9 @@ async function follow(
   onLine: (line: LogLine) => void,
   signal: AbortSignal,
 ): Promise<void> {
+  // Each container keeps a connection open, and adds a listener to the signal.
+  liftConnectionLimit();
+  setMaxListeners(0, signal);
   const followed = new Set<string>();
   const listen = async (source: LogSource) => {
     const { id, name } = source;

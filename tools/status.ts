@@ -1,6 +1,7 @@
 import { styleText } from "node:util";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
+import { compareNames } from "../lib/text/compareNames";
 import { command, STACK } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import { EVERY_KIND } from "./cli/scope";
@@ -56,7 +57,9 @@ function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
     ...rows.map((row, i) => styleText(colourOf(allNodes[i]), row)),
   ];
   if (services.length > 0) {
-    const serviceRows = services.map(({ name, state, version }) => [name, state, version]);
+    const serviceRows = services
+      .toSorted((a, b) => compareNames(a.name, b.name))
+      .map(({ name, state, version }) => [name, state, version]);
     lines.push("", ...formatTable(["service", "state", "version"], serviceRows));
   }
   const isHealthy = problems.length === 0 && waiting.length === 0;

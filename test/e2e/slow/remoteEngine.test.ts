@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { parse } from "yaml";
 import { findFreePorts } from "../../../lib/checks/freePorts";
 import { LabCheckout, type LabHost } from "../../support/lab/checkout";
-import { eventually } from "../../support/lab/observe";
+import { eventually, names } from "../../support/lab/observe";
+import { expectFollowedLogs, whileRunning } from "../../support/lab/whileRunning";
 import { SshServer } from "../../support/engine/sshServer";
 
 const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
@@ -56,31 +57,8 @@ test.each([
   });
 });
 
-/** Runs a command that continues until Ctrl-C. @param work is called with the first match of `wanted` in the output */
-async function whileRunning(
-  args: string[],
-  wanted: RegExp,
-  work: (match: RegExpExecArray) => Promise<void> = () => Promise.resolve(),
-): Promise<void> {
-  const command = ["tools/pulumi/bin/scaling-lab", ...args, "--stack", lab.stack];
-  const env = { ...process.env, DOCKER_HOST: server.dockerHost };
-  const child = spawn(process.execPath, command, { cwd: lab.folder, env });
-  let printed = "";
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on("data", (text: Buffer) => (printed += text.toString()));
-  }
-  const exited = new Promise((resolve) => child.on("close", resolve));
-  try {
-    await eventually(() => Promise.resolve(expect(printed).toMatch(wanted)));
-    await work(wanted.exec(printed)!);
-  } finally {
-    child.kill("SIGINT");
-    await exited;
-  }
-}
-
 test("the live page shows the nodes of the server", () =>
-  whileRunning(["live"], /http:\S+/, async ([url]) => {
+  whileRunning(lab, ["live"], /http:\S+/, async ([url]) => {
     const { body } = await fetch(new URL("/events", url));
     for await (const part of body!) {
       if (Buffer.from(part as Uint8Array).includes('"state":"serving"')) return;
@@ -89,7 +67,13 @@ test("the live page shows the nodes of the server", () =>
   }));
 
 test("the autoscaler reads the load and changes the site", () =>
-  whileRunning(["autoscale", "--min", "3", "--max", "3"], /load \d+: 2 → 3 nodes; done in/));
+  whileRunning(lab, ["autoscale", "--min", "3", "--max", "3"], /load \d+: 2 → 3 nodes; done in/));
+
+test("logs follows more containers than sshd allows sessions for one login", async () => {
+  await lab.scale(20);
+  await expectFollowedLogs(lab, `http://${server.address}`, names(20));
+  await lab.scale(3);
+});
 
 test("the preview is empty if DOCKER_HOST has another name for the same server", async () => {
   host.dockerHost = `ssh://root@${server.address}`;
