@@ -30,6 +30,8 @@ jobs:
       # The tests of proxies install Traefik.
       - uses: mamba-org/setup-micromamba@v2
       - uses: ./.github/actions/containerd-store
+      # By default, the kernel's neighbour table has room for 31 nodes, and the tests run more.
+      - run: sudo sysctl -w net.ipv4.neigh.default.gc_thresh{1,2,3}=8192
       - run: npm run test:long -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
 
   # Plain `pulumi` can be any version, and lib/pulumi/internals relies on more than its public API.

@@ -1,11 +1,13 @@
 /** What `npm test` runs on the machine's own engine: deploy, preview, scale under load, destroy. */
 import { execFileSync } from "node:child_process";
 import { LabCheckout } from "../support/lab/checkout";
-import { expectConfig } from "../support/lab/expectConfig";
+import { expectConfig, expectNoDrift } from "../support/lab/expectConfig";
+import { upWithOneWorker } from "../support/lab/hangs";
 import { underLoad } from "../support/traffic/load";
 import {
   runHaproxyCommand,
   CONFIG_PATH,
+  configOnDisk,
   countResponsesByNode,
   eventually,
   get,
@@ -13,6 +15,7 @@ import {
   inContainer,
   names,
   portOf,
+  runningServers,
 } from "../support/lab/observe";
 
 let lab: LabCheckout;
@@ -24,17 +27,21 @@ afterAll(() => lab.remove());
 
 const port = (key: string) => portOf(lab, key);
 
-/** Expects that all nodes get an equal share of the requests, soon after the last change of the servers. */
-const expectEvenDistribution = (nodeCount: number) =>
+/** Expects that all nodes are in rotation, soon after the last change of the servers. */
+const expectAllServing = (nodeCount: number) =>
   eventually(async () => {
+    expect(Object.values(await runningServers(lab))).toEqual(Array(nodeCount).fill("UP L7OK"));
     const counts = await countResponsesByNode(lab, 10 * nodeCount);
+    expect(names(nodeCount)).toEqual(expect.arrayContaining(Object.keys(counts)));
+    // Another algorithm in the template may send all requests of one client to the same node.
+    if (!/^ *balance roundrobin$/m.test(await configOnDisk(lab))) return;
     expect(Object.keys(counts).sort()).toEqual(names(nodeCount));
     for (const count of Object.values(counts)) expect(Math.abs(count - 10)).toBeLessThanOrEqual(1);
   });
 
 test("after up, both nodes share the requests, have their own ports and are on the stats page", async () => {
   await expectConfig(lab, 2);
-  await expectEvenDistribution(2);
+  await expectAllServing(2);
   for (const [i, name] of names(2).entries()) {
     const { body } = await get(port("nodePorts") + i);
     expect(JSON.parse(body)).toMatchObject({ tag: name, host: name });
@@ -75,7 +82,9 @@ test("the preview from 2 to 3 nodes shows only one container and one line of hap
 test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers ha and s1", async () => {
   const before = { ha: await identity(lab, "ha"), s1: await identity(lab, "s1") };
   const work = async () => {
-    await lab.scale(5);
+    // With one worker, a hook that waits for another node hangs as soon as there are several groups.
+    await lab.configure("nodeCount", 5);
+    await upWithOneWorker(lab);
     await expectConfig(lab, 5);
     await lab.scale(3);
     await expectConfig(lab, 3);
@@ -83,7 +92,8 @@ test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers h
   const { lost } = await underLoad(lab, work, { atLeast: 250 });
   expect(lost).toEqual([]);
   expect({ ha: await identity(lab, "ha"), s1: await identity(lab, "s1") }).toEqual(before);
-  await expectEvenDistribution(3);
+  await expectAllServing(3);
+  await expectNoDrift(lab);
   // s3 was added through the Runtime API. The sixth column is the timeout for idle connections, in ms.
   const [, ...servers] = (await runHaproxyCommand(lab, "show servers conn nodes"))
     .trim()

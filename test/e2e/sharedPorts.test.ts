@@ -13,6 +13,7 @@ import { removeContainer } from "../../lib/engine/remove";
 import { sharedProxyNameOf, sharedProxyNetworkOf } from "../../hosting/sharedProxy";
 import { engine, type LabCheckout } from "../support/lab/checkout";
 import { addressIn } from "../support/lab/cluster";
+import { upWithOneWorker } from "../support/lab/hangs";
 import { listLostApartFromOutage, underLoads, type LoadResult } from "../support/traffic/load";
 import { readStateFile } from "../support/lab/balancer";
 import {
@@ -146,7 +147,7 @@ test("a second site on the same ports is refused, and the error names the comman
 
 test("the first site has one interruption when it starts sharing its ports", async () => {
   await shop.configure("sharePorts", "true");
-  const update = () => underHttpAndHttpsLoad(() => shop.up());
+  const update = () => underHttpAndHttpsLoad(() => upWithOneWorker(shop));
   const { result: loads, stoppedAt } = await watchBalancer(shop, update);
   expect(loads.flatMap((load) => listLostApartFromOutage(load, stoppedAt))).toEqual([]);
 });
