@@ -72,8 +72,6 @@ export async function readServices(names: string[]): Promise<ServiceTasks[]> {
     docker.listNodes(),
     docker.info(),
   ])) as unknown as [ServiceInfo[], TaskInfo[], NodeInfo[], { Swarm: { NodeID: string } }];
-  const isDown = ({ NodeID }: TaskInfo) =>
-    nodes.some(({ ID, Status }) => ID === NodeID && Status.State === "down");
   tasks.sort((a, b) => b.CreatedAt.localeCompare(a.CreatedAt));
   const engineOf = ({ NodeID }: TaskInfo) =>
     nodes.find(({ ID }) => ID === NodeID)?.Description?.Hostname ?? "";
@@ -85,7 +83,7 @@ export async function readServices(names: string[]): Promise<ServiceTasks[]> {
       isGlobal: Spec.Mode?.Global !== undefined,
       isRolledBack: UpdateStatus?.State?.startsWith("rollback") ?? false,
       tasks: tasks
-        .filter((task) => task.ServiceID === ID && !isDown(task))
+        .filter((task) => task.ServiceID === ID && !isEngineDown(task, nodes))
         .map((task) => ({
           id: task.ID,
           state: task.Status.State,
@@ -104,6 +102,22 @@ export async function readServices(names: string[]): Promise<ServiceTasks[]> {
           isWanted: ["running", "ready"].includes(task.DesiredState),
         })),
     }));
+}
+
+const isEngineDown = ({ NodeID }: TaskInfo, nodes: NodeInfo[]) =>
+  nodes.some(({ ID, Status }) => ID === NodeID && Status.State === "down");
+
+/** Whether a task of the service runs on any engine. Swarm lists the tasks of a removed service until they have exited. */
+export async function hasRunningTask(serviceId: string): Promise<boolean> {
+  const docker = connectDocker();
+  const [tasks, nodes] = (await Promise.all([docker.listTasks(), docker.listNodes()])) as [
+    TaskInfo[],
+    NodeInfo[],
+  ];
+  return tasks.some(
+    (task) =>
+      task.ServiceID === serviceId && task.Status.State === "running" && !isEngineDown(task, nodes),
+  );
 }
 
 /** Id of the service's running container on the connected engine; undefined if there is none. */

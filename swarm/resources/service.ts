@@ -2,14 +2,11 @@ import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
-import { SERVICE_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
-import { poll } from "../../lib/engine/poll";
+import { toLabelMap, type Label } from "../../lib/engine/labels";
 import { compareInputs, LABELS } from "../../lib/provider/containers/inputs";
 import { diffParts } from "../../lib/provider/diff";
 import { UNKNOWN, type ResourceType } from "../../lib/provider/resourceType";
-
-/** Time in which a Swarm removes the container of a task that has exited. */
-const REMOVAL_MS = 10_000;
+import { removeService } from "./removal";
 
 /** What a service runs, in the terms of Docker's API. */
 export interface ServiceSpec extends Docker.ServiceSpec {
@@ -80,14 +77,9 @@ export const swarmService: ResourceType<SwarmServiceInputs, { run?: string }> = 
     return UpdateStatus?.State.startsWith("rollback") ? { ...actual, login: undefined } : actual;
   },
 
-  async delete({ spec }, { id }) {
-    const docker = connectDocker();
-    await docker.getService(id).remove();
-    // The tasks keep their ports until they exit, and their image until the Swarm has removed their containers.
-    const filters = { label: [`${SERVICE_LABEL}=${id}`] };
-    const withinMs = (spec?.TaskTemplate.ContainerSpec.StopGracePeriod ?? 0) / 1e6 + REMOVAL_MS;
-    const list = () => docker.listContainers({ all: true, filters });
-    await poll(list, (left) => left.length === 0, { everyMs: 100, withinMs });
+  delete({ spec }, { id, signal }) {
+    const graceMs = (spec?.TaskTemplate.ContainerSpec.StopGracePeriod ?? 0) / 1e6;
+    return removeService(id, graceMs, signal);
   },
 };
 

@@ -73,6 +73,14 @@ test.each(SWARM_FAULTS)("$name: the other engines lose no request", async (fault
   }
 });
 
+test("scaling to 20 nodes and back loses no request", async () => {
+  await swarm.startWith(4);
+  for (const nodeCount of [20, 4]) {
+    await withoutLoss(() => swarm.scale(nodeCount));
+    await swarm.awaitAgreement();
+  }
+});
+
 test("every balancer uses a manually added node until the node is removed", async () => {
   await swarm.startWith(4);
   await withoutLoss(async () => {
