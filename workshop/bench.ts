@@ -9,7 +9,7 @@ import { formatTable } from "../tools/cli/table";
 import { Stack } from "../tools/stack/stack";
 import { quantile, sendDuring } from "../tools/live/load";
 import { measureBalancerCpu } from "./bench/balancerCpu";
-import { timePulumi } from "./bench/pulumiTimes";
+import { MANY_NODES, timePulumi } from "./bench/pulumiTimes";
 import { deploy, withTemporarySite } from "./temporarySite";
 
 const STACK = "bench";
@@ -28,6 +28,9 @@ const PULUMI_JOBS = [
   ["preview", "pulumi preview, without a change", 1.35],
   ["oneMore", "pulumi up --skip-preview, one more node", 1.5],
   ["oneLess", "pulumi up --skip-preview, one node less", 2],
+  ["manyMore", `2 → ${MANY_NODES} nodes, until all respond`, 1.25],
+  // The plain program does not drain, so this has no target.
+  ["manyLess", `${MANY_NODES} → 2 nodes`, undefined],
 ] as const;
 const RESPONSE_TIMEOUT_MS = 180_000;
 
@@ -46,12 +49,12 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 /**
  * Formats a table row with the median durations and the median ratio.
  *
- * @param target the highest acceptable ratio
+ * @param target the highest acceptable ratio, if there is one
  */
 export function formatBenchmarkRow(
   label: string,
   otherName: string,
-  target: number,
+  target: number | undefined,
   pairs: Pair[],
   unit = "s",
 ): string[] {
@@ -59,7 +62,8 @@ export function formatBenchmarkRow(
   const ratio = median(([site, other]) => site / other);
   const siteTime = median(([site]) => site).toFixed(1);
   const otherTime = median(([, other]) => other).toFixed(1);
-  const verdict = `at most ${target}${ratio > target ? ", missed" : ""}`;
+  const verdict =
+    target === undefined ? "" : `at most ${target}${ratio > target ? ", missed" : ""}`;
   return [
     label,
     `${siteTime} ${unit}`,
@@ -168,7 +172,7 @@ async function compareWithMinimalConfig(url: string): Promise<string[]> {
 export default command({
   about: "Compares its speed with Compose, a plain Pulumi program and a minimal HAProxy.",
   details:
-    "All are measured in one run, because durations depend on the machine. Takes about 15 minutes, and prints a table.",
+    "All are measured in one run, because durations depend on the machine. Takes about 20 minutes, and prints a table.",
   supports: "independent",
   touches: ["temporary", "machine"],
   options: {},

@@ -4,7 +4,8 @@ import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
 import { stringify } from "yaml";
 import { contextOf } from "../../images/buildContexts";
-import { readPlatform } from "../../lib/engine/connect";
+import { connectDocker, readPlatform } from "../../lib/engine/connect";
+import { runInContainer } from "../../lib/engine/exec";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { removeImage } from "../../lib/engine/removeImage";
 import { PUBLIC_SALT } from "../../lib/settings/passphrase";
@@ -15,14 +16,23 @@ import { writeStackConfig } from "../../tools/stack/stackConfig";
 
 const ROUNDS = 9;
 const PREFIX = "bench-plain-";
+export const MANY_NODES = 20;
+
+/** Waits until each node in its arguments returns status 200. */
+const AWAIT_NODES = String.raw`
+responds() (exec 3<>"/dev/tcp/$1/3000" && printf 'GET / HTTP/1.0\r\n\r\n' >&3 && read -r _ status _ <&3 && [ "$status" = 200 ])
+for node; do until responds "$node"; do sleep 0.05; done; done`;
+const RESPONSE_TIMEOUT_S = 180;
 
 /** Durations in seconds. */
-export type JobTimes = Record<"preview" | "oneMore" | "oneLess", number>;
+export type JobTimes = Record<"preview" | "oneMore" | "oneLess" | "manyMore" | "manyLess", number>;
 
 /** A Pulumi project with a deployed stack of two nodes. */
 interface Program {
   cwd: string;
   env: NodeJS.ProcessEnv;
+  /** Name of the balancer's container. */
+  balancer: string;
 }
 
 /** @param stack a deployed stack of two nodes, in the backend that the environment selects */
@@ -35,10 +45,14 @@ export async function timePulumi(stack: string): Promise<Record<"site" | "plain"
     PULUMI_SKIP_UPDATE_CHECK: "true",
     SCALING_LAB_FOLDER: programFolder,
   };
-  const site = { cwd: project, env };
+  const site = { cwd: project, env, balancer: `${stack}-ha` };
   // The folder stays after a kill, so that the next run finds the containers in its state.
   const folder = join(cache, "bench");
-  const plain = { cwd: folder, env: { ...env, PULUMI_BACKEND_URL: `file://${folder}` } };
+  const plain = {
+    cwd: folder,
+    env: { ...env, PULUMI_BACKEND_URL: `file://${folder}` },
+    balancer: `${PREFIX}ha`,
+  };
 
   const time = async (program: Program, command: string, nodeCount: number) => {
     writeStackConfig(stack, "nodeCount", String(nodeCount), program.cwd);
@@ -47,10 +61,14 @@ export async function timePulumi(stack: string): Promise<Record<"site" | "plain"
     return (performance.now() - began) / 1000;
   };
   const up = "up --yes --skip-preview";
+  const timeUntilResponding = async (program: Program, nodeCount: number) =>
+    (await time(program, up, nodeCount)) + (await timeResponses(program, nodeCount));
   const timeJobs = async (program: Program) => ({
     preview: await time(program, "preview --expect-no-changes", 2),
     oneMore: await time(program, up, 3),
     oneLess: await time(program, up, 2),
+    manyMore: await timeUntilResponding(program, MANY_NODES),
+    manyLess: await timeUntilResponding(program, 2),
   });
 
   await writePlainProject(folder, stack);
@@ -70,6 +88,21 @@ export async function timePulumi(stack: string): Promise<Record<"site" | "plain"
     for (const image of ["ha", "webapp", "base"]) await removeImage(PREFIX + image);
     rmSync(folder, { recursive: true });
   }
+}
+
+/**
+ * Requests each node from the balancer's container, because the plain program publishes no port.
+ *
+ * @returns the seconds until all have responded
+ */
+async function timeResponses({ balancer }: Program, nodeCount: number): Promise<number> {
+  const nodes = Array.from({ length: nodeCount }, (_, i) => `s${i + 1}`);
+  const command = ["timeout", `${RESPONSE_TIMEOUT_S}`, "bash", "-c", AWAIT_NODES, "bash", ...nodes];
+  const began = performance.now();
+  const { exitCode } = await runInContainer(connectDocker().getContainer(balancer), command);
+  if (exitCode !== 0)
+    throw new Error(`some nodes of ${balancer} do not respond after ${RESPONSE_TIMEOUT_S} s`);
+  return (performance.now() - began) / 1000;
 }
 
 async function writePlainProject(folder: string, stack: string): Promise<void> {

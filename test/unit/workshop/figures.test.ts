@@ -10,7 +10,7 @@ test("a quantile is the smallest value that this fraction of the values does not
 });
 
 test("the benchmark shows the median durations, the median ratio and whether it meets the target", () => {
-  const rows = [2, 1.9].map((target) =>
+  const rows = [2, 1.9, undefined].map((target) =>
     formatBenchmarkRow("deploy", "peer", target, [
       [3, 1],
       [2, 2],
@@ -20,6 +20,7 @@ test("the benchmark shows the median durations, the median ratio and whether it 
   expect(rows).toEqual([
     ["deploy", "3.0 s", "peer: 2.0 s", "2.00", "at most 2"],
     ["deploy", "3.0 s", "peer: 2.0 s", "2.00", "at most 1.9, missed"],
+    ["deploy", "3.0 s", "peer: 2.0 s", "2.00", ""],
   ]);
 });
 
