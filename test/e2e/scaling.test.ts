@@ -18,8 +18,6 @@ let lab: LabCheckout;
 beforeAll(async () => {
   lab = await LabCheckout.create("e2e-scaling");
   await lab.up();
-  // With the official provider, the first refresh adds outputs, such as a volume's empty options.
-  await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
 });
 afterAll(() => lab.remove());
 
