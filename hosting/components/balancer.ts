@@ -31,8 +31,6 @@ export interface PublicBalancerArgs {
   timeoutSeconds: number;
   /** Changes with the other services of a compose file. The nodes then have to pass their health check again. */
   serviceChanges?: pulumi.Input<string | undefined>;
-  /** Whether the site is behind the shared proxy before and after this update. */
-  keepsSharedProxy: boolean;
   nodes: DeclaredNodes;
   network: LabNetwork;
   identity: SiteIdentity;
@@ -81,12 +79,8 @@ export function declareBalancer(
     },
     opts,
   );
-  // A site that begins to share its ports releases them by replacing its balancer. In later updates, the two containers
-  // are replaced at the same time, so that visitors notice only one interruption.
-  const portsReleased = args.keepsSharedProxy ? undefined : balancer.containerId;
-  const sharedProxies = config.sharePorts
-    ? declareSharedProxies(proxy.names, args, balancer, portsReleased)
-    : [];
+  // The shared proxy takes the ports as soon as the old balancer releases them, and holds visitors until the new one runs.
+  const sharedProxies = config.sharePorts ? declareSharedProxies(proxy.names, args, balancer) : [];
 
   const { alertUrl, domain, sitePassword, stack, statsPassword, tlsCertificate } = config;
   const extraInputs: HaproxyConfigArgs["extraInputs"] = {};
@@ -127,13 +121,11 @@ function buildCertificateMount({ namePrefix, stack }: LabConfig) {
  * Registers the site with the shared proxy of each address family.
  *
  * @param names the site's host names; none to leave the shared proxy
- * @param portsReleased the id of the balancer for which the shared proxy has to wait
  */
 function declareSharedProxies(
   names: string[],
   { image, network, nodes, topology }: PublicBalancerArgs,
   parent: pulumi.Resource,
-  portsReleased?: pulumi.Output<string>,
 ): SharedProxyEntry[] {
   const { address, containerName, ports, proxy } = topology.balancer;
   return listVisitorPorts(ports, "http").map(({ ip }) => {
@@ -147,7 +139,7 @@ function declareSharedProxies(
       gateway: ipv6?.client || proxy.gateway,
       network: { name: network.name, address: ipv6?.entrance ?? proxy.entrance },
       __ports: listSharedPorts(ports, ip),
-      __balancer: portsReleased,
+      __balancer: containerName,
       __image: image,
     };
     const name = isIPv4(ip) ? "entrance" : "entrance-ipv6";

@@ -35,8 +35,8 @@ export interface SharedProxyInputs extends Omit<SharedSite, "network"> {
   version: number;
   network: { name: string; address: string };
   __ports: PublishedPort[];
-  /** Id of the site's next balancer, if the last one may hold these ports. It only makes Pulumi replace that one first. */
-  __balancer?: string;
+  /** Name of the site's balancer, which may still hold these ports. */
+  __balancer: string;
   /** Image of the balancer. */
   __image: string;
 }
@@ -159,6 +159,7 @@ async function ensureRunning(
     const withinMs = existing.State.Status === "created" ? 5000 : 0;
     const isRunning = async () => (await container.inspect()).State.Running;
     await poll(isRunning, Boolean, { everyMs: 100, withinMs, signal });
+    if (!existing.State.Running) await releasePorts(site, signal);
     await container.start();
     return;
   }
@@ -166,7 +167,7 @@ async function ensureRunning(
   await connectDocker().getImage(site.__image).tag({ repo: site.container });
   try {
     if (existing) await replaceProxy(site, existing, signal);
-    else await createProxy(site);
+    else await createProxy(site, signal);
   } catch (error) {
     ignoreConflict(error);
     await ensureRunning(site, lastImage, signal);
@@ -182,7 +183,7 @@ async function replaceProxy(
   const docker = connectDocker();
   signal.throwIfAborted();
   await removeContainer(docker.getContainer(old.Id));
-  await createProxy(site);
+  await createProxy(site, signal);
   // Ctrl-C must not leave the other sites unreachable.
   await connectSites(site, new AbortController().signal);
 
@@ -193,7 +194,7 @@ async function replaceProxy(
     await image.remove().catch(ignoreNotFound).catch(ignoreConflict);
 }
 
-async function createProxy(site: Inputs): Promise<void> {
+async function createProxy(site: Inputs, signal: AbortSignal): Promise<void> {
   const { container: name, __ports } = site;
   const docker = connectDocker();
   const network = sharedProxyNetworkOf(name);
@@ -234,7 +235,27 @@ async function createProxy(site: Inputs): Promise<void> {
   // Add the site before the start, so that the very first visitors reach it.
   const file = `${SITES_FOLDER}/${site.network.name}.cfg`;
   await created.putArchive(archiveOf(file, renderSite(site)), { path: "/" });
+  await releasePorts(site, signal);
   await created.start();
+}
+
+/**
+ * Stops the site's old balancer if it publishes the ports. This update replaces it anyway, but Pulumi may need this call's
+ * worker for that. With a dependency on the new balancer, the ports would be closed about twice as long.
+ */
+async function releasePorts({ __balancer, __ports }: Inputs, signal: AbortSignal): Promise<void> {
+  const docker = connectDocker();
+  const balancer = await docker.getContainer(__balancer).inspect().catch(ignoreNotFound);
+  const held = Object.values((balancer?.HostConfig.PortBindings ?? {}) as Docker.PortMap).flat();
+  const isHeld = ({ external }: PublishedPort) =>
+    held.some((binding) => binding?.HostPort === String(external));
+  if (!balancer || !__ports.some(isHeld)) return;
+  // After Ctrl-C, Pulumi would not create the next balancer.
+  signal.throwIfAborted();
+  const old = docker.getContainer(balancer.Id);
+  await old.stop().catch(ignoreNotFound);
+  // `stop` can return while the engine still cleans up the container's ports. `inspect` waits for that.
+  await old.inspect().catch(ignoreNotFound);
 }
 
 /** Connects the proxy to the networks of all sites. Removes sites whose network is gone after an interrupted update. */
