@@ -75,10 +75,13 @@ test.each(SWARM_FAULTS)("$name: the other engines lose no request", async (fault
 
 test("scaling to 20 nodes and back loses no request", async () => {
   await swarm.startWith(4);
+  // Sixteen nodes start at once, on machines that share their cores with each other and with other tests.
+  await swarm.lab.configure("readyTimeout", 180);
   for (const nodeCount of [20, 4]) {
     await withoutLoss(() => swarm.scale(nodeCount));
     await swarm.awaitAgreement();
   }
+  await swarm.lab.succeed("config", "rm", "readyTimeout", "--stack", swarm.lab.stack);
 });
 
 test("every balancer uses a manually added node until the node is removed", async () => {

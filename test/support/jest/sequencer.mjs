@@ -3,7 +3,7 @@ import Sequencer from "@jest/test-sequencer";
 
 /**
  * The files that take longest start first, so that no worker runs alone at the end. Those that need the machines of a
- * Swarm are far apart, because they have to wait for each other.
+ * Swarm are far apart, because they have to wait for each other. So are those with many nodes, which need the CPU.
  */
 const FIRST = [
   "wholeRelease",
@@ -21,7 +21,6 @@ const FIRST = [
   "userProgram",
   "scaling",
   "swarmFaults",
-  "largeLab",
   "releaseFaults",
   "releaseLosses",
   "recipes",
@@ -34,6 +33,7 @@ const FIRST = [
   "existingProxies",
   "exercises",
   "sequences",
+  "largeLab",
   "unattended",
   "https",
   "swarmApp",
