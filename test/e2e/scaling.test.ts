@@ -16,7 +16,7 @@ const WORKERS = 8;
 
 let lab: LabCheckout;
 beforeAll(async () => {
-  lab = await LabCheckout.create("e2e-scaling");
+  lab = await LabCheckout.create("e2e-twenty");
   await lab.up();
 });
 afterAll(() => lab.remove());

@@ -19,7 +19,6 @@ const FIRST = [
   "sharedPorts",
   "userApp",
   "userProgram",
-  "scaling",
   "swarmFaults",
   "releaseFaults",
   "releaseLosses",
@@ -47,10 +46,15 @@ const FIRST = [
   "machines",
 ];
 
+/** This file starts so many containers that other tests would lack CPU time. */
+const LAST = "scaling";
+
 export default class LongestFirst extends Sequencer {
   sort(tests) {
     const rank = ({ path }) => {
-      const index = FIRST.indexOf(basename(path, ".test.ts"));
+      const name = basename(path, ".test.ts");
+      if (name === LAST) return FIRST.length + 1;
+      const index = FIRST.indexOf(name);
       return index < 0 ? FIRST.length : index;
     };
     return super.sort(tests).toSorted((a, b) => rank(a) - rank(b));
