@@ -30,7 +30,8 @@ const port = (key: string) => portOf(lab, key);
 /** Expects that all nodes are in rotation, soon after the last change of the servers. */
 const expectAllServing = (nodeCount: number) =>
   eventually(async () => {
-    expect(Object.values(await runningServers(lab))).toEqual(Array(nodeCount).fill("UP L7OK"));
+    const healthy = names(nodeCount).map((name) => [name, "UP L7OK"]);
+    expect(Object.entries(await runningServers(lab))).toEqual(healthy);
     const counts = await countResponsesByNode(lab, 10 * nodeCount);
     expect(names(nodeCount)).toEqual(expect.arrayContaining(Object.keys(counts)));
     // Another algorithm in the template may send all requests of one client to the same node.
