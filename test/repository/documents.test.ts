@@ -90,10 +90,8 @@ test("the README names the package's version", () => {
 test("docs/reference.md is as `npm run format` writes it", () => {
   const text = read("docs/reference.md");
   // Prettier aligns the columns.
-  const [written, expected] = [regenerateTables(text), text].map((page) =>
-    page.replace(/[ -]+/g, " "),
-  );
-  expect(written).toBe(expected);
+  const removePadding = (page: string) => page.replace(/[ -]+/g, " ");
+  expect(removePadding(regenerateTables(text))).toBe(removePadding(text));
 });
 
 test("the manual promises the oldest CLI that the weekly workflow runs", () => {

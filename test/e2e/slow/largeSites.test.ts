@@ -3,10 +3,10 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { stringify } from "yaml";
 import { findFreeSubnet } from "../../../lib/checks/freePorts";
-import { STACK_LABEL } from "../../../lib/engine/labels";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { succeedUnlessHung, UP, upWithOneWorker } from "../../support/lab/hangs";
 import { get, inContainer, listContainers, portOf } from "../../support/lab/observe";
+import { readVersions } from "../../support/lab/rolloutSite";
 import { underLoads } from "../../support/traffic/load";
 
 const STACK = "e2e-large-sites";
@@ -49,12 +49,8 @@ async function writeProject(services: Record<string, object>, routed: string[]):
 /** The number of running nodes with each value of VERSION. */
 async function countVersions(): Promise<Record<string, number>> {
   const counts: Record<string, number> = {};
-  for (const { Id } of await engine.listContainers({
-    filters: { label: [`${STACK_LABEL}=${STACK}`] },
-  })) {
-    const { Config } = await engine.getContainer(Id).inspect();
-    const version = Config.Env.find((entry) => entry.startsWith("VERSION="))?.split("=")[1];
-    if (version) counts[version] = (counts[version] ?? 0) + 1;
+  for (const version of Object.values(await readVersions(lab))) {
+    counts[version] = (counts[version] ?? 0) + 1;
   }
   return counts;
 }

@@ -5,11 +5,10 @@ import type { LabCheckout } from "./checkout";
 
 /** Runs the autoscaler with `count` as both limits, and stops it after its first decision. @returns its output */
 export async function autoscaleTo(lab: LabCheckout, count: number): Promise<string> {
-  const { dockerHost } = lab.host;
   const options = ["--min", `${count}`, "--max", `${count}`, "--window=1", "--stack", lab.stack];
   const child = spawn(process.execPath, ["tools/pulumi/bin/scaling-lab", "autoscale", ...options], {
     cwd: lab.folder,
-    env: { ...process.env, ...(dockerHost && { DOCKER_HOST: dockerHost }) },
+    env: lab.buildEnv(),
   });
   const decisionLine = new RegExp(`starts with ${count} nodes| → `);
   let output = "";

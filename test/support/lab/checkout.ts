@@ -159,11 +159,15 @@ export class LabCheckout {
     return this.execute(script, [command, "--", ...args, "--stack", this.stack]);
   }
 
+  /** The environment for a command in the copy, which selects the lab's engine. */
+  buildEnv(): NodeJS.ProcessEnv {
+    const { dockerHost } = this.host;
+    return { ...process.env, ...(dockerHost && { DOCKER_HOST: dockerHost }) };
+  }
+
   /** @param script has to redirect standard error to standard output, so that the lines keep their order */
   private async execute(script: string, args: string[] = []): Promise<Outcome> {
-    const { dockerHost } = this.host;
-    const env = { ...process.env, ...(dockerHost && { DOCKER_HOST: dockerHost }) };
-    const options = { cwd: this.folder, maxBuffer: 2 ** 26, env };
+    const options = { cwd: this.folder, maxBuffer: 2 ** 26, env: this.buildEnv() };
     try {
       const { stdout } = await run("sh", ["-c", script, "sh", ...args], options);
       return { code: 0, output: stdout };

@@ -26,9 +26,8 @@ export async function runUnlessHung(
   [program, ...args]: string[],
   { parallel, onLine }: WatchOptions = {},
 ): Promise<Outcome> {
-  const env = { ...process.env };
+  const env = lab.buildEnv();
   if (parallel) env.PULUMI_PARALLEL = String(parallel);
-  if (lab.host.dockerHost) env.DOCKER_HOST = lab.host.dockerHost;
   const child = spawn(`tools/pulumi/bin/${program}`, [...args, "--stack", lab.stack], {
     cwd: lab.folder,
     env,

@@ -34,6 +34,19 @@ export const SWITCH = { after: /SpareNodes spare/, hold: "stop" } as const;
 /** One for each node. */
 const HELD_REQUESTS = 2;
 
+/** The version of each running node, from its container. */
+export async function readVersions(lab: LabCheckout): Promise<Record<string, string>> {
+  const filters = { label: [`${STACK_LABEL}=${lab.stack}`] };
+  const versions: Record<string, string> = {};
+  for (const info of await engine.listContainers({ filters })) {
+    const { Config } = await engine.getContainer(info.Id).inspect();
+    const variable = Config.Env.find((entry) => entry.startsWith("VERSION="));
+    const version = variable?.slice("VERSION=".length);
+    if (version) versions[nameOf(info).replace(String(lab.config.namePrefix), "")] = version;
+  }
+  return versions;
+}
+
 export class RolloutSite {
   /** The version in the compose file. */
   version = "";
@@ -188,17 +201,8 @@ export class RolloutSite {
     return { ...outcome!, load };
   }
 
-  /** The version of each running node, from its container. */
-  async readVersions(): Promise<Record<string, string>> {
-    const filters = { label: [`${STACK_LABEL}=${this.lab.stack}`] };
-    const versions: Record<string, string> = {};
-    for (const info of await engine.listContainers({ filters })) {
-      const { Config } = await engine.getContainer(info.Id).inspect();
-      const variable = Config.Env.find((entry) => entry.startsWith("VERSION="));
-      const version = variable?.slice("VERSION=".length);
-      if (version) versions[nameOf(info).replace(String(this.lab.config.namePrefix), "")] = version;
-    }
-    return versions;
+  readVersions(): Promise<Record<string, string>> {
+    return readVersions(this.lab);
   }
 
   /** Expects that a failed update reports the true version of each node it names, and that one of them responds. */

@@ -14,9 +14,7 @@ export async function whileRunning(
   work?: (match: RegExpExecArray, readOutput: () => string) => Promise<void>,
 ): Promise<void> {
   const command = ["tools/pulumi/bin/scaling-lab", ...args, "--stack", lab.stack];
-  const { dockerHost } = lab.host;
-  const env = { ...process.env, ...(dockerHost && { DOCKER_HOST: dockerHost }) };
-  const child = spawn(process.execPath, command, { cwd: lab.folder, env });
+  const child = spawn(process.execPath, command, { cwd: lab.folder, env: lab.buildEnv() });
   let printed = "";
   for (const stream of [child.stdout, child.stderr]) {
     stream.on("data", (text: Buffer) => (printed += text.toString()));
