@@ -5,10 +5,12 @@ import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { imagesOf, WEB_SERVICE, type Version } from "../lib/settings/version";
 import { formatUnset } from "../lib/settings/hints";
-import { listVersions, releasedImagesOf } from "../lib/state/versions";
+import { listEarlierVersions, listVersions, releasedImagesOf } from "../lib/state/versions";
 import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { inspectLab, toShortId, type SiteInventory } from "./site/inventory";
+import { repair } from "./repair";
+import { inspectLab, toShortId, type LabContainer, type SiteInventory } from "./site/inventory";
+import { isLocked } from "./stack/lock";
 import type { Stack } from "./stack/stack";
 import { changeSettings, writeStackConfig } from "./stack/stackConfig";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
@@ -30,36 +32,63 @@ interface Choice {
   changes: Change[];
 }
 
-/** The short ids of the images that a service runs, in nodes or as a worker. */
-function listRunningImages(service: string, site?: SiteInventory): string[] {
+type Running = Pick<LabContainer, "image" | "state">;
+
+const listImagesOf = (containers: Running[]) =>
+  containers.filter(({ state }) => hasProcesses(state)).flatMap(({ image }) => image ?? []);
+
+/** The short ids of the images that the nodes of a service run. */
+function listNodeImages(service: string, site?: SiteInventory): string[] {
   const nodes = (site?.containers ?? []).filter(
     ({ isSpare, name, origin, role }) =>
       role === "backend" && (origin === "pulumi" || isSpare) && suffixOf(name).slice(1) === service,
   );
+  return listImagesOf(nodes);
+}
+
+/** The same for a service that runs in nodes or as a worker. */
+function listRunningImages(service: string, site?: SiteInventory): string[] {
   const workers = (site?.services ?? []).filter(({ name }) => name === service);
-  return [...nodes, ...workers]
-    .filter(({ state }) => hasProcesses(state))
-    .flatMap(({ image }) => image ?? []);
+  return [...listNodeImages(service, site), ...listImagesOf(workers)];
+}
+
+/** The earlier version that a node already runs, unless the last deployment has built that image again. */
+function findUnfinishedRollback({ deployed, release }: HostingState, site?: SiteInventory) {
+  const released = releasedImagesOf(release);
+  const isRolledBack = ([service, image]: [string, string]) =>
+    image !== released[service] &&
+    toShortId(image) !== toShortId(deployed[service]) &&
+    listNodeImages(service, site).includes(toShortId(image)!);
+  return listEarlierVersions(release).find((version) =>
+    Object.entries(imagesOf(version)).some(isRolledBack),
+  );
 }
 
 /**
  * The released versions that differ from what runs, in rollback order. The engine says what runs, because the state
- * also has the images of a rejected version.
+ * also has the images of a rejected version. The target of an unfinished rollback comes first.
  */
 function listChoices(state: HostingState, site?: SiteInventory): Choice[] {
   const versions = listVersions(state.release);
   const [current] = versions;
+  const unfinished = findUnfinishedRollback(state, site);
   const choices: Choice[] = [];
-  for (const version of versions) {
-    const changes = listChanges(version, state, site);
+  for (const recorded of versions) {
     // A service that was added after this version keeps its image.
-    const services = current.services && { ...current.services, ...version.services };
-    if (changes.length > 0) choices.push({ version: { ...version, services }, changes });
+    const services = current.services && { ...current.services, ...recorded.services };
+    const version = { ...recorded, services };
+    if (recorded === unfinished)
+      choices.unshift({ version, changes: listChanges(recorded, state) });
+    else choices.push({ version, changes: listChanges(recorded, state, site) });
   }
-  return choices;
+  return choices.filter(({ changes }) => changes.length > 0);
 }
 
-/** The services that would get another image with this version. */
+/**
+ * The services that would get another image with this version.
+ *
+ * @param site what runs; by default, the last release
+ */
 function listChanges(
   version: Version,
   { release, services }: HostingState,
@@ -81,6 +110,14 @@ async function formatVersion(id: string): Promise<string> {
   const image = await connectDocker().getImage(id).inspect().catch(ignoreNotFound);
   const built = image ? ` (built ${new Date(image.Created).toLocaleString()})` : "";
   return (toShortId(id) ?? id) + built;
+}
+
+async function formatChanges(changes: Change[]): Promise<string> {
+  let lines = "";
+  for (const { service, from, to } of changes) {
+    lines += `\n  ${service ?? "the nodes"} from ${from} to ${await formatVersion(to)}`;
+  }
+  return lines;
 }
 
 /** Lets the user choose one of several versions. The default is the newest. */
@@ -107,7 +144,7 @@ async function runWithPin(stack: Stack, pin: string, ...args: string[]): Promise
     await stack.run([...args, "--config-file", file], { inTerminal: true });
   } catch (error) {
     console.error(
-      `\nThe rollback is not complete, and no setting was changed. To see what runs:\n\n  npx scaling-lab status --stack ${stack.name}\n`,
+      `\nThe rollback is not complete, and no setting was changed. To finish it, repeat the command. To see what runs:\n\n  npx scaling-lab status --stack ${stack.name}\n`,
     );
     throw error;
   } finally {
@@ -116,6 +153,8 @@ async function runWithPin(stack: Stack, pin: string, ...args: string[]): Promise
 }
 
 async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
+  // A rollback or an update that was killed has left its lock.
+  if (isLocked(stack.name)) await repair(stack);
   const state = await stack.readState();
   const choices = listChoices(state, await inspectLab(stack.name, state));
   if (choices.length === 0) {
@@ -126,13 +165,10 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   const hasChoice = choices.length > 1 && !isConfirmed && process.stdin.isTTY;
   const { version, changes } = hasChoice ? await choose(choices) : choices[0];
   const pin = JSON.stringify(version);
-  let summary = "";
-  for (const { service, from, to } of changes) {
-    summary += `\n  ${service ?? "the nodes"} from ${from} to ${await formatVersion(to)}`;
-  }
 
-  await runWithPin(stack, pin, "preview", "--diff");
-  console.log(`\nThis rolls back:${summary}\n`);
+  // The update makes the same checks as a preview before it changes anything.
+  if (!isConfirmed) await runWithPin(stack, pin, "preview", "--diff");
+  console.log(`\nThis rolls back:${await formatChanges(changes)}\n`);
   if (!isConfirmed && !(await confirm("Roll back?"))) {
     console.log(
       "Nothing was changed. To roll back without confirmation: npx scaling-lab rollback --yes",
@@ -142,7 +178,12 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   await runWithPin(stack, pin, "up", "--yes", "--skip-preview", "--suppress-outputs");
   writeStackConfig(stack.name, "rollback", pin);
   const hint = commandToLeaveRollback(stack.name);
-  console.log(`\nRolled back:${summary}`);
+  // The update leaves a service alone that has turned out to be a job.
+  const { services = [] } = (await inspectLab(stack.name, state)) ?? {};
+  const done = changes.filter(({ service, to }) =>
+    services.every(({ image, name }) => name !== service || image === toShortId(to)),
+  );
+  console.log(`\nRolled back:${await formatChanges(done)}`);
   console.log(`The site stays on this version. To deploy the application again, run:\n\n  ${hint}`);
   return 0;
 }
@@ -150,7 +191,7 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
 export default command({
   about: "Rolls back to one of the last five versions of the application.",
   details:
-    "Lets you choose in a terminal; with --yes, it takes the one before the version that serves. Shows a preview and asks first. " +
+    "Lets you choose in a terminal, shows a preview and asks. With --yes, it takes the one before the version that serves, or finishes a failed rollback. " +
     "Restores the images of the nodes and the workers, but no variables or data. Builds nothing, and runs no job. The site keeps this version until you run: " +
     formatUnset("rollback", { deploys: true }),
   supports: {
@@ -158,7 +199,7 @@ export default command({
     program: { instead: "Set the earlier image in the program, then run: npx pulumi up" },
   },
   touches: ["site", "settings", "state"],
-  options: { yes: { about: "skips the confirmation" }, stack: STACK },
+  options: { yes: { about: "skips the preview and the confirmation" }, stack: STACK },
   async run({ yes }, _operands, { chooser }) {
     return rollBack(await chooser.choose(), yes);
   },

@@ -88,14 +88,14 @@ test("the settings change only after the update, so that not even a kill leaves 
   });
   expect(await rollback.run({ yes: true }, [], context)).toBe(0);
   const pinned = `${SETTINGS}  shop:rollback: '{"image":"${id(1)}"}'\n`;
-  expect(seen).toEqual({ preview: [SETTINGS, pinned], up: [SETTINGS, pinned] });
+  expect(seen).toEqual({ up: [SETTINGS, pinned] });
   expect(readSettings()).toBe(pinned);
 });
 
 test("if the user declines, or the update fails, the settings are unchanged", async () => {
   jest.mocked(confirm).mockResolvedValue(false);
   expect(await rollback.run({ yes: false }, [], context)).toBe(1);
-  jest.mocked(runPulumi).mockResolvedValueOnce("").mockRejectedValueOnce(new Error("unhealthy"));
+  jest.mocked(runPulumi).mockRejectedValueOnce(new Error("unhealthy"));
   await expect(rollback.run({ yes: true }, [], context)).rejects.toThrow("unhealthy");
   expect(readSettings()).toBe(SETTINGS);
 });
@@ -104,11 +104,28 @@ test.each<[Record<string, number>, number, string]>([
   [{ s1: 2, s2: 2 }, 2, "the nodes from 222222222222 to 111111111111"],
   [{}, 2, "the nodes from 222222222222 to 111111111111"],
   [{ s1: 2, s2: 3 }, 2, "the nodes from 333333333333 to 222222222222"],
+  [{ s1: 1, s2: 2 }, 2, "the nodes from 222222222222 to 111111111111"],
+  [{ s1: 1, s2: 1 }, 1, "the nodes from 222222222222 to 111111111111"],
   [{ s1: 2, s2: 2 }, 3, "worker from 333333333333 to 222222222222"],
 ])("with the nodes %j and worker %d, it rolls back %s", async (nodes, worker, expected) => {
   setRunning(nodes, worker);
   await rollback.run({ yes: true }, [], context);
-  expect(console.log).toHaveBeenCalledWith(`\nRolled back:\n  ${expected}`);
+  expect(console.log).toHaveBeenCalledWith(`\nThis rolls back:\n  ${expected}\n`);
+});
+
+test("the result does not name a service that has kept its image", async () => {
+  setRunning({ s1: 3 }, 3);
+  await rollback.run({ yes: true }, [], context);
+  expect(console.log).toHaveBeenCalledWith(
+    "\nRolled back:\n  the nodes from 333333333333 to 222222222222",
+  );
+});
+
+test("half a deployment of an abandoned version is undone, not finished", async () => {
+  mockResources[1] = releaseResource({ image: id(2), __previous: { image: id(3) } });
+  setRunning({ s1: 3, s2: 2 });
+  await rollback.run({ yes: true }, [], context);
+  expect(stack.readSetting("rollback")).toEqual({ image: id(2) });
 });
 
 test("a rejected version alone is no reason to report a rollback", async () => {
