@@ -21,8 +21,15 @@ export interface RecordReleaseArgs {
   identity: SiteIdentity;
 }
 
-/** Declares the last resources of a site. Neither of them creates anything on the engine. */
-export function recordRelease(args: RecordReleaseArgs, opts: pulumi.ResourceOptions): void {
+/**
+ * Declares the last resources of a site. Neither of them creates anything on the engine.
+ *
+ * @returns the resource that is complete when the version is recorded
+ */
+export function recordRelease(
+  args: RecordReleaseArgs,
+  opts: pulumi.ResourceOptions,
+): pulumi.Resource {
   const { version, imageName, built, serving, others, network, identity } = args;
   const { image, ...settings } = version;
   const release = { image, __settings: settings, __imageName: imageName, __built: built };
@@ -42,6 +49,7 @@ export function recordRelease(args: RecordReleaseArgs, opts: pulumi.ResourceOpti
     { labId: identity.labId, network: network.id },
     { ...opts, dependsOn: [last, ...others].filter((resource) => resource !== undefined) },
   );
+  return last;
 }
 
 /** An image, with the settings that it needs to serve again after a rollback. */

@@ -1,4 +1,5 @@
 import type { ContainerNames } from "../lib/checks/host";
+import { withoutServers } from "../lib/haproxy/configLines";
 import { formatClosedNotice, type ConfigStatus } from "../lib/haproxy/protocol/control";
 import type { Declaration } from "../lib/haproxy/protocol/declaration";
 import { diffParts, diffReplacedNodes } from "../lib/provider/diff";
@@ -12,7 +13,7 @@ import {
 } from "../rollout/resources/balancer";
 import { restartFailing, startStopped } from "../rollout/resources/health/restart";
 import type { WaitingStages } from "../rollout/resources/waitingStages";
-import { formatOutcome } from "./outcome";
+import { reportOutcome, type Serving } from "./outcome";
 
 /** haproxy.cfg in the balancer; see components/haproxyConfig.ts. */
 export interface HaproxyConfigInputs {
@@ -72,11 +73,10 @@ export const defineHaproxyConfig = (
   bookkeeping: { inputs: ["backends", "container"], action: "wait until the nodes are healthy" },
 
   async apply(news, context, last) {
-    const { backends, container } = news;
+    const { backends } = news;
     // A migration can still fail after the push, so the verdict waits for it.
     await stages.publish(Object.values(backends), () => push(news, context, last), context.signal);
-    const before = last && { nodes: last.backends, balancer: last.container };
-    context.log("info", formatOutcome(before, { nodes: backends, balancer: container }));
+    reportOutcome(context, last && toServing(last), toServing(news));
   },
 
   async read(inputs, context) {
@@ -87,6 +87,12 @@ export const defineHaproxyConfig = (
     return "done" in outcome && outcome.status ? toRefreshedState(inputs, outcome.status) : {};
   },
 });
+
+function toServing(inputs: HaproxyConfigInputs): Serving {
+  const { backends, container, sitePasswordHash, statsPasswordHash, text, tlsCertificate } = inputs;
+  const rules = [withoutServers(text), sitePasswordHash, statsPasswordHash, tlsCertificate].join();
+  return { nodes: backends, balancer: container, rules };
+}
 
 /**
  * The state after a refresh. If a person edited haproxy.cfg, `text` is the edited file. Otherwise it contains only the

@@ -1,5 +1,6 @@
 /** The verdict at the end of an update. */
 import { listReplaced } from "../lib/provider/diff";
+import type { Context } from "../lib/provider/resourceType";
 import { compareNames } from "../lib/text/compareNames";
 import { formatList } from "../lib/text/formatList";
 
@@ -8,14 +9,21 @@ export interface Serving {
   /** By node name. */
   nodes: Record<string, string>;
   balancer?: string;
+  /** Changes when HAProxy has to reload. */
+  rules?: string;
 }
 
 /**
  * Such as `Done: added s3. All nodes are healthy.`
  *
  * @param last undefined for a new site
+ * @param others clauses on changes besides those of the nodes and the balancer
  */
-export function formatOutcome(last: Serving | undefined, next: Serving): string {
+export function formatOutcome(
+  last: Serving | undefined,
+  next: Serving,
+  others: string[] = [],
+): string {
   const names = Object.keys(next.nodes).sort(compareNames);
   const health = names.length > 1 ? "All nodes are healthy." : "The node is healthy.";
   if (!last) return `Done. ${health}`;
@@ -32,5 +40,33 @@ export function formatOutcome(last: Serving | undefined, next: Serving): string 
   const clauses = Object.entries(changes)
     .filter(([, changed]) => changed.length > 0)
     .map(([verb, changed]) => `${verb} ${formatList(changed)}`);
+  clauses.push(...others);
+  if (last.balancer === next.balancer && last.rules !== next.rules)
+    clauses.push("reloaded HAProxy");
   return `Done: ${clauses.join("; ") || "replaced no node"}. ${health}`;
+}
+
+/** The sites whose update has steps after haproxy.cfg, each with its change of the nodes once these serve. */
+const deferred = new Map<string, { last?: Serving; next?: Serving }>();
+
+/** In your Pulumi program, the name of a resource begins with that of its site. */
+const siteOf = ({ name }: Context) => name.replace(/[^-]*$/, "");
+
+/** Logs the verdict, unless a later step can still fail the update. */
+export function reportOutcome(context: Context, last: Serving | undefined, next: Serving): void {
+  if (deferred.has(siteOf(context))) deferred.set(siteOf(context), { last, next });
+  else context.log("info", formatOutcome(last, next));
+}
+
+/** Leaves the verdict to the step that calls {@link takeDeferredOutcome}. */
+export function deferOutcome(context: Context): void {
+  deferred.set(siteOf(context), {});
+}
+
+/** @returns undefined if there is nothing to say */
+export function takeDeferredOutcome(context: Context, others: string[]): string | undefined {
+  const { last, next } = deferred.get(siteOf(context)) ?? {};
+  deferred.delete(siteOf(context));
+  if (next) return formatOutcome(last, next, others);
+  return others.length > 0 ? `Done: ${others.join("; ")}.` : undefined;
 }

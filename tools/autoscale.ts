@@ -12,6 +12,7 @@ import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import type { SiteInventory } from "./site/inventory";
 import { findLab, SiteNotRunning, requireBalancer } from "./site/lab";
+import { createStepReporter } from "./stack/events";
 import { applyLimited, previewLimited } from "./stack/limitedUpdate";
 import type { Stack } from "./stack/stack";
 import { readStackConfig, writeStackConfig } from "./stack/stackConfig";
@@ -106,8 +107,11 @@ export async function runAutoscaler(
       throw error;
     }
     isIncomplete = true;
+    const showWarnings = createStepReporter((line) => {
+      if (line.startsWith("warning: the service ")) console.log(line);
+    });
     // Ctrl-C stops the autoscaler only after the update, so that the state is complete.
-    await applyLimited(stack, NO_SERVICES, () => undefined, new AbortController().signal);
+    await applyLimited(stack, NO_SERVICES, showWarnings, new AbortController().signal);
     isIncomplete = false;
   };
   const takeSample = async (at: number): Promise<LoadSample | undefined> => {

@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import { command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
+import { isRunning } from "./stack/lock";
 import { formatResources, hasOtherProvider } from "./stack/ownership";
 import type { Stack } from "./stack/stack";
 
@@ -70,14 +71,6 @@ async function refuseForeignPending(stack: Stack): Promise<void> {
     `an update has not finished creating ${formatResources(foreign)}, and only you can check whether it exists. ` +
       `If no update runs any more, run: npx pulumi cancel --stack ${stack.name}; npx pulumi refresh --stack ${stack.name}`,
   );
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== "ESRCH";
-  }
 }
 
 export default command({

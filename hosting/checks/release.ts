@@ -4,12 +4,12 @@ import type { DeclaredLab, EngineFindings } from "../../lib/checks/host";
 import type { StackState } from "../../lib/state/stackState";
 import { backendsOf, containersOf, type Topology } from "../../lib/plan/topology";
 import { readUnattended } from "../../lib/pulumi/unattended";
-import type { Version } from "../../lib/settings/version";
+import { listChanged, type Version } from "../../lib/settings/version";
 import { assumeHealthy } from "../../rollout/checks/assumeHealthy";
 import { listReplicas } from "../compose/containers";
 import { listServiceDependencies } from "../compose/model";
 import { listJobs } from "../compose/stopped";
-import { planRemovals, type Removal } from "../release/order";
+import { findSuccessor, planRemovals, type Removal } from "../release/order";
 import { nameImages, readDeployedProject, type DeployedProject } from "../release/record";
 import {
   alwaysRestarts,
@@ -85,7 +85,11 @@ function findRemovals(
   const sitePorts = ports.map(({ external }) => external);
   // What a failed update has added is still new to the previous version.
   const services = { ...pick(deployed.model.services, names), ...released.model.services };
-  return planRemovals(names, { ...deployed.model, services }, model, sitePorts);
+  const nodeServices = backendsOf(topology).map(({ app }) => app.compose!.service);
+  return planRemovals(names, { ...deployed.model, services }, model, sitePorts).map((removal) => ({
+    ...removal,
+    successor: findSuccessor(removal.name, released, { model, nodeServices }),
+  }));
 }
 
 const pick = <T>(values: Record<string, T>, keys: string[]) =>
@@ -114,12 +118,22 @@ async function planRollback(
   containers: Docker.ContainerInfo[],
   stopped: string[],
 ) {
-  const target = { ...released, images: nameImages(version, released.nodeServices[0]) };
+  const pinned = nameImages(version, released.nodeServices[0]);
+  // Once the rollback is recorded, that record also has the workers that the version lacks.
+  const isRecorded = listChanged(released.images, pinned).length === 0;
+  const target = { ...released, images: isRecorded ? { ...released.images, ...pinned } : pinned };
   const workers = findWorkers(released);
   const restored: Record<string, string> = {};
   const warnings: string[] = [];
   for (const [name, leader] of Object.entries(readUnattended() ? {} : workers)) {
-    if (!(leader in target.images) || !isLongRunning(name, target, containers)) continue;
+    if (!(leader in target.images)) continue;
+    if (!isLongRunning(name, target, containers)) {
+      warnings.push(
+        `rollback: ${name} keeps its version, because it may be a job, such as a migration; ` +
+          "a worker needs `restart: unless-stopped`",
+      );
+      continue;
+    }
     const image = await findReleasedImage(name, target);
     if (!image) {
       warnings.push(

@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { readUnattended } from "../../lib/pulumi/unattended";
+import { isScalingOnly, readUnattended } from "../../lib/pulumi/unattended";
 import { LabComponent, LabResource, type Args } from "../../lib/site/labResource";
 import type { Findings, FoundBackend } from "../../lib/site/planSite";
 import type { Effects } from "../../summary/effects";
@@ -18,7 +18,10 @@ import {
 import { splitProject } from "../compose/split";
 import { listCompletedServices } from "../compose/stopped";
 import type { ProjectChange } from "../release/project";
+import { listQueueWorkers, listStoppableWorkers } from "../release/requests";
+import { findTraits } from "../release/verdict";
 import { findWorkers } from "../release/workers";
+import type { ComposeOutcomeInputs } from "../resources/composeOutcome";
 import type { ComposeProjectInputs } from "../resources/composeProject";
 import type { ComposeReleaseInputs } from "../resources/composeRelease";
 import type { ComposeServicesInputs } from "../resources/servicesInputs";
@@ -52,6 +55,8 @@ export class ComposeServices extends LabComponent {
   readonly effects: pulumi.Output<Effects | undefined>[] = [];
 
   private readonly builtByName: Record<string, ComposeImage>;
+  /** The results of the steps that can change a service. */
+  private readonly steps: pulumi.Output<unknown>[] = [];
   private readonly routed: string[];
   private readonly project: pulumi.Resource;
   private readonly dependents?: ComposeModel;
@@ -120,7 +125,7 @@ export class ComposeServices extends LabComponent {
   /**
    * Declares the steps after the rollout: the services that depend on the nodes, such as a proxy, and the removals.
    *
-   * @returns the image ids of the workers; undefined if the project has none
+   * @returns the last of these steps, and the image ids of the workers, if the project has any
    */
   finish(haproxyConfig: pulumi.CustomResource, relays: pulumi.Resource[]) {
     const { balancer, compose, findings } = this.args;
@@ -148,7 +153,23 @@ export class ComposeServices extends LabComponent {
       .apply(() => listCompletedServices(compose.model.name))
       .apply((names) => names.filter((name) => !leftStopped.includes(name)));
     this.registerOutputs({ ended });
-    return Object.keys(findWorkers(this.change.next)).length > 0 ? release.workerImages : undefined;
+    this.steps.push(release.workerImages);
+    const hasWorkers = Object.keys(findWorkers(this.change.next)).length > 0;
+    return { lastStep: release, workers: hasWorkers ? release.workerImages : undefined };
+  }
+
+  /** Declares the check of the services, which comes after the record of the release. */
+  verify(recorded: pulumi.Resource): void {
+    const { change } = this;
+    const inputs: Args<ComposeOutcomeInputs> = {
+      __project: change.next.model.name,
+      __services: findTraits(change),
+      __steps: this.steps,
+      __onlyWarns: this.args.isRollback || isScalingOnly(),
+      __canRollBack: Object.keys(change.previous?.images ?? {}).length > 0,
+    };
+    const opts = { parent: this, dependsOn: recorded };
+    new LabResource<ComposeOutcomeInputs>("ComposeOutcome", "outcome", inputs, opts);
   }
 
   private declareRelease(serving: pulumi.Resource, dependents?: ServiceGroup): ComposeRelease {
@@ -167,7 +188,8 @@ export class ComposeServices extends LabComponent {
     if (removals.length > 0) inputs.removed = removals.map(({ name }) => name);
     if (Object.keys(restored).length > 0) {
       inputs.restored = restored;
-      this.effects.push(pulumi.output(listRollbackEffects(Object.keys(restored))));
+      const queueWorkers = listQueueWorkers(this.change.next);
+      this.effects.push(pulumi.output(listRollbackEffects(Object.keys(restored), queueWorkers)));
     }
     const opts = {
       parent: this,
@@ -232,8 +254,13 @@ export class ComposeServices extends LabComponent {
     if (unattended) inputs.__selected = inGroup(unattended.selected);
     const withVolumes = inGroup(findings.withAnonymousVolumes);
     if (withVolumes.length > 0) inputs.__withAnonymousVolumes = withVolumes;
-    if (this.keepsServices) inputs.__isRollback = true;
-    else inputs.__workers = findWorkers(this.change.next);
+    if (this.keepsServices) {
+      inputs.__isRollback = true;
+    } else {
+      inputs.__workers = findWorkers(this.change.next);
+      inputs.__queueWorkers = listQueueWorkers(this.change.next);
+      inputs.__stoppable = listStoppableWorkers(this.change.next);
+    }
 
     const outputs = ["webImage", "otherImages", "done", "__effects"];
     const declared = new ServiceGroup("ComposeServices", name, inputs, {
@@ -244,6 +271,7 @@ export class ComposeServices extends LabComponent {
       ignoreChanges: this.keepsServices ? [...Object.keys(fromFile), ...outputs, "__restarts"] : [],
     });
     this.effects.push(declared.__effects);
+    this.steps.push(declared.done);
     return declared;
   }
 }

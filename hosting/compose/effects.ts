@@ -3,7 +3,7 @@ import { formatList } from "../../lib/text/formatList";
 import { isUnknown } from "../../lib/provider/resourceType";
 import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../summary/effects";
 import type { Removal } from "../release/order";
-import type { Workers } from "../release/workers";
+import { alwaysRestarts, type Workers } from "../release/workers";
 import { isServiceChanged, type Replaceable } from "./changes";
 import { mapValues, omit, type ComposeModel, type Service } from "./model";
 import { isScratch, listSharedMounts } from "./sharedData";
@@ -24,12 +24,15 @@ export interface PartChange {
   /** The services that are no longer in the compose file. */
   removed: Removal[];
   workers: Workers;
+  /** See hosting/release/requests.ts. */
+  queueWorkers: string[];
+  stoppable: string[];
   /** The services that exit when they have done their work. No request waits for them. */
   jobs: string[];
 }
 
 export function listServiceEffects(change: PartChange): Effects {
-  const { last, next, onNodes, removed, jobs, workers } = change;
+  const { last, next, onNodes, removed, jobs, queueWorkers } = change;
   const effects = noEffects();
   const added: string[] = [];
   const replaced: string[] = [];
@@ -52,12 +55,11 @@ export function listServiceEffects(change: PartChange): Effects {
   );
   addAction("Starts", started);
   addAction("Replaces", replaced);
-  const needed = replaced.filter((name) => !jobs.includes(name));
-  if (needed.length > 0) {
-    effects.interruptions.push(`requests that need ${formatList(needed)} can fail meanwhile`);
-  }
-  for (const { name, conflict } of removed) {
-    if (conflict) {
+  effects.interruptions.push(...listInterruptions(replaced, [...jobs, ...queueWorkers]));
+  for (const { name, conflict, successor } of removed) {
+    if (successor) {
+      effects.notes.push(`${name} goes before ${successor} starts, so that no task runs twice.`);
+    } else if (conflict) {
       effects.interruptions.push(
         `${name} goes before the rollout, because ${conflict}; requests that need ${name} fail until the new version serves`,
       );
@@ -65,27 +67,47 @@ export function listServiceEffects(change: PartChange): Effects {
       effects.notes.push(`${name} stays until the new version serves.`);
     }
   }
-  const replacedWorkers = formatList(replaced.filter((name) => name in workers));
-  if (replacedWorkers && onNodes.next.length > 0) {
-    effects.notes.push(
-      `The update replaces ${replacedWorkers} before the nodes, and undoes that if they reject the release.`,
-    );
-  } else if (replacedWorkers) {
-    effects.notes.push(
-      `Because of depends_on, a new image stops ${replacedWorkers} until the nodes have it.`,
-    );
-  }
+  effects.notes.push(...listWorkerNotes(replaced, change));
   if (replaced.some((name) => isUnknown(next.images[name]))) effects.notes.push(DEPENDS_ON_IMAGE);
   if (last) effects.risks.push(...listDataRisks(last, change));
   return effects;
 }
 
 /** @param workers the ones that a rollback replaces */
-export const listRollbackEffects = (workers: string[]): Effects => ({
+export const listRollbackEffects = (workers: string[], queueWorkers: string[]): Effects => ({
   ...noEffects(),
   actions: [`Rolls back ${formatList(workers)}.`],
-  interruptions: [`requests that need ${formatList(workers)} can fail meanwhile`],
+  interruptions: listInterruptions(workers, queueWorkers),
 });
+
+function listInterruptions(replaced: string[], withoutRequests: string[]): string[] {
+  const needed = replaced.filter((name) => !withoutRequests.includes(name));
+  return needed.length > 0 ? [`requests that need ${formatList(needed)} can fail meanwhile`] : [];
+}
+
+/** When the workers get the release. Any service that does not always restart may be a job, which is never undone. */
+function listWorkerNotes(replaced: string[], change: PartChange): string[] {
+  const { next, onNodes, stoppable, workers } = change;
+  const select = (isChosen: (name: string) => boolean) =>
+    formatList(replaced.filter((name) => name in workers && isChosen(name)));
+  const notes: string[] = [];
+  if (onNodes.next.length > 0) {
+    const early = select((name) => alwaysRestarts(next.services[name]));
+    if (early) {
+      notes.push(
+        `The update replaces ${early} before the nodes, and undoes that if they reject the release.`,
+      );
+    }
+    return notes;
+  }
+  const stopped = select((name) => stoppable.includes(name));
+  const late = select((name) => !stoppable.includes(name));
+  if (stopped) {
+    notes.push(`Because of depends_on, a new image stops ${stopped} until the nodes have it.`);
+  }
+  if (late) notes.push(`Because of depends_on, the update replaces ${late} after the nodes.`);
+  return notes;
+}
 
 function getsNewContainer(name: string, last: ProjectPart, next: ProjectPart): boolean {
   // Compose does not compare these keys.

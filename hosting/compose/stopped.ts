@@ -25,6 +25,9 @@ type ContainerSummary = Pick<Docker.ContainerInfo, "Labels" | "State" | "Status"
 
 export const hasCompleted = ({ Status }: ContainerSummary) => Status.startsWith("Exited (0)");
 
+/** A worker can exit on purpose, such as after a number of tasks, and leave its restart to Docker. */
+const isRecycling = ({ Status }: ContainerSummary) => Status.startsWith("Restarting (0)");
+
 /** The services that exit when they have done their work, such as a migration. */
 export function listJobs({
   services,
@@ -47,7 +50,9 @@ export function listStopped(recorded: RecordedServices, containers: ContainerSum
   const { project, services, web, others = [] } = recorded;
   const jobs = new Set(listJobs(recorded));
   const isStopped = (container: ContainerSummary, isJob: boolean) =>
-    !["running", "paused"].includes(container.State) && !(isJob && hasCompleted(container));
+    !["running", "paused"].includes(container.State) &&
+    !isRecycling(container) &&
+    !(isJob && hasCompleted(container));
   return Object.keys(services)
     .filter((name) => name !== web && !others.includes(name))
     .filter((name) => services[name].provider === undefined)

@@ -10,10 +10,13 @@
  * | 4. Nodes               | rollout/resources/machine.ts        | `RollingStep`, `ComposeNode`   |
  * | 5. Dependents          | `splitProject`            | `ComposeServices` "dependents" |
  * | 6. Removals            | {@link planRemovals}      | `ComposeRelease`               |
+ * | 7. Check               | verdict.ts                | `ComposeOutcome`               |
  */
 import { listServiceDependencies, type ComposeModel, type Service } from "../compose/model";
 import { listSharedMounts, listWritable } from "../compose/sharedData";
 import { listJobs } from "../compose/stopped";
+import type { Project } from "./project";
+import { listQueueWorkers } from "./requests";
 import type { Workers } from "./workers";
 
 /**
@@ -44,6 +47,17 @@ export interface Removal {
   name: string;
   /** Why the service goes before the rollout instead of after it, such as `cache2 needs its port 6379`. */
   conflict?: string;
+  /** A queue worker that the release adds, and which may be this one with a new name. This one then goes first too. */
+  successor?: string;
+}
+
+export const goesFirst = ({ conflict, successor }: Removal): boolean =>
+  conflict !== undefined || successor !== undefined;
+
+/** A renamed scheduler that ran beside its successor would fire each task twice. */
+export function findSuccessor(removed: string, previous: Project, next: Project) {
+  if (!listQueueWorkers(previous).includes(removed)) return undefined;
+  return listQueueWorkers(next).find((name) => !(name in previous.model.services));
 }
 
 /**

@@ -6,8 +6,9 @@ import { currentVersionOf } from "../../lib/state/versions";
 import type { ComposeModel } from "../compose/model";
 import { listOutputs, readRecordedServices } from "../compose/stopped";
 import type { ComposeServicesInputs } from "../resources/servicesInputs";
+import { explainHalfRelease } from "./halfRelease";
 import type { ProjectChange, ReleasedProject } from "./project";
-import { listMismatchedWorkers, type Workers } from "./workers";
+import type { Workers } from "./workers";
 
 /** See hosting/resources/composeRelease.ts. */
 export interface ReleaseRecord {
@@ -45,14 +46,19 @@ export function nameImages(version: Version, web: string): Record<string, string
 const readReleasedImages = ({ release }: StackState, web: string) =>
   release ? nameImages(currentVersionOf(release), web) : {};
 
-/** The workers that run another release than their nodes. Needs no secret of the state. */
-export function findMismatchedWorkers(state: StackState, containers: Docker.ContainerInfo[]) {
-  const record = findReleaseRecord(state);
+/** See {@link explainHalfRelease}. Needs no secret of the state. */
+export function findHalfRelease(state: StackState, containers: Docker.ContainerInfo[]) {
   const services = readRecordedServices(state.resources);
-  if (!record || !services) return [];
+  if (!services) return undefined;
   const { project: name, web } = services;
   const released = { model: { name }, nodeServices: [web], images: readReleasedImages(state, web) };
-  return listMismatchedWorkers(record.__workers, released, containers);
+  return explainHalfRelease(released, containers);
+}
+
+/** Clock time at which the last release was recorded, ms. */
+export function findReleaseTime({ resources }: StackState): number {
+  const record = resources.find(({ type }) => type === "lab:index:ComposeRelease");
+  return record?.modified ? Date.parse(record.modified) : 0;
 }
 
 /** Needs the state's secrets. @returns undefined if the state has no project with this name */

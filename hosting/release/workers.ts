@@ -18,10 +18,10 @@ export const RESTORED_LABEL = "dynamic-scaling-lab.restored";
 /** For each worker, the service with nodes whose code it runs. */
 export type Workers = Record<string, string>;
 
-type Container = Pick<Docker.ContainerInfo, "ImageID" | "Labels" | "State" | "Status">;
+export type Container = Pick<Docker.ContainerInfo, "ImageID" | "Labels" | "State" | "Status">;
 
 /** What `status` knows of a project without the passphrase. */
-interface ProjectNames extends Pick<Project, "nodeServices"> {
+export interface ProjectNames extends Pick<Project, "nodeServices"> {
   model: Pick<ComposeModel, "name">;
 }
 
@@ -41,7 +41,7 @@ export function findWorkers({ model, nodeServices }: Project): Workers {
 }
 
 /** Whether one service could run the image of the other. */
-function hasSameImage(model: ComposeModel, a: string, b: string): boolean {
+export function hasSameImage(model: ComposeModel, a: string, b: string): boolean {
   const { services } = model;
   const nameImage = (name: string) => imageOf(model, name, services[name]).replace(/:latest$/, "");
   const { build } = services[a];
@@ -63,12 +63,12 @@ export const alwaysRestarts = ({ restart }: Service): boolean =>
 
 export const isActive = ({ State }: Pick<Container, "State">): boolean => hasProcesses(State);
 
-/** Whether a service is certainly no job, so that it is safe to start with an earlier image. */
+/** Whether a service is no job, so that it is safe to start with its image of a release. */
 export function isLongRunning(name: string, released: ReleasedProject, containers: Container[]) {
   const { images, model } = released;
+  if (alwaysRestarts(model.services[name])) return true;
+  // A release also records a slow job as running. Such a job has completed since, or was pruned.
   const replicas = listReplicas(containers, model.name, name);
-  if (alwaysRestarts(model.services[name]) || replicas.some(isActive)) return true;
-  // The release has recorded the service as running, and it has crashed since.
   return name in images && replicas.length > 0 && !replicas.some(hasCompleted);
 }
 
@@ -85,32 +85,20 @@ export function listActiveNodes<T extends Container>(
   });
 }
 
-/** The workers that have the image of the last release while one of their nodes does not, or the other way round. */
-export function listMismatchedWorkers(
-  workers: Workers,
-  released: ProjectNames & Pick<ReleasedProject, "images">,
-  containers: Container[],
-): string[] {
-  const { images, model } = released;
-  return Object.keys(workers).filter((name) => {
-    const leader = workers[name];
-    const nodes = listActiveNodes(containers, released, leader);
-    const differsFromNodes = ({ ImageID }: Container) =>
-      nodes.some((node) => (node.ImageID === images[leader]) !== (ImageID === images[name]));
-    const replicas = listReplicas(containers, model.name, name).filter(isActive);
-    return name in images && replicas.some(differsFromNodes);
-  });
-}
-
 /**
- * The image that a worker had in a release. Older releases have recorded only the image of the nodes.
+ * The image that a worker had in a release. The image of its nodes stands in, unless the worker was added later.
  *
  * @returns undefined if the engine has no such image
  */
 export async function findReleasedImage(name: string, released: ReleasedProject) {
   const { images, model } = released;
   const leader = findWorkers(released)[name];
-  const candidates = [images[name], hasSameImage(model, name, leader) && images[leader]];
+  // Older releases have recorded no workers, and a worker may have had another name.
+  const recorded = Object.keys(images).filter((other) => !released.nodeServices.includes(other));
+  const isAdded =
+    recorded.length > 0 && recorded.every((other) => other !== name && other in model.services);
+  const candidates = [images[name]];
+  if (!isAdded && hasSameImage(model, name, leader)) candidates.push(images[leader]);
   for (const image of candidates) {
     if (image && (await hasImage(connectDocker(), image))) return image;
   }

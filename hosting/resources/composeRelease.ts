@@ -1,11 +1,14 @@
 import { connectDocker } from "../../lib/engine/connect";
 import { hasImage } from "../../lib/engine/image";
 import { diffParts } from "../../lib/provider/diff";
-import type { ResourceType } from "../../lib/provider/resourceType";
+import type { Context, ResourceType } from "../../lib/provider/resourceType";
+import { readUnattended } from "../../lib/pulumi/unattended";
+import { CANNOT_START } from "../../rollout/resources/run";
 import { listReplicas } from "../compose/containers";
 import { listContainers } from "../compose/stopped";
 import type { ReleaseRecord } from "../release/record";
-import { isActive } from "../release/workers";
+import { isActive, isLongRunning } from "../release/workers";
+import { beginServiceStep } from "./composeOutcome";
 import { listOldNetworkWarnings } from "./oldNames";
 import { removeServices } from "./startServices";
 import { restoreWorkers } from "./workerContainers";
@@ -26,7 +29,7 @@ interface Outputs {
 }
 
 /**
- * The last step of an update, once the old nodes have stopped serving. Its state is the project to which the workers
+ * The last change of an update, once the old nodes have stopped serving. Its state is the project to which the workers
  * return if the next update fails.
  */
 export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
@@ -34,21 +37,48 @@ export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
   triggers: ["removed", "restored"],
   bookkeeping: { inputs: [], action: "record the services of this release" },
 
-  async apply(news, { log, signal }) {
-    const { __change: change, __folder: folder, __workers: workers } = news;
+  async apply(news, context) {
+    const { log, signal } = context;
+    const { __change: change, __folder: folder } = news;
     const project = change.next.model.name;
+    await beginServiceStep(project, context);
     await WorkerUpdate.finish(project, signal);
-    await restoreWorkers(change.next, news.restored ?? {}, { folder, signal });
+    await rollBackWorkers(news, context);
     await removeServices({ project, folder, signal }, news.removed ?? []);
     for (const warning of await listOldNetworkWarnings(change)) log("warning", warning);
-
-    const containers = await listContainers(project);
-    const workerImages: Outputs["workerImages"] = {};
-    for (const name of Object.keys(workers)) {
-      const image = listReplicas(containers, project, name).find(isActive)?.ImageID;
-      // The containerd image store can delete the image of a running container.
-      if (image && (await hasImage(connectDocker(), image))) workerImages[name] = image;
-    }
-    return { workerImages };
+    return { workerImages: await readWorkerImages(news) };
   },
 };
+
+async function rollBackWorkers(inputs: ComposeReleaseInputs, { log, signal }: Context) {
+  const { __change: change, __folder: folder, restored = {} } = inputs;
+  for (const [name, image] of Object.entries(restored)) {
+    try {
+      await restoreWorkers(change.next, { [name]: image }, { folder, signal });
+    } catch (error) {
+      // An image from before the worker was added can lack its program, and no repetition would help.
+      const { message } = error as Error;
+      if (!CANNOT_START.test(message)) throw error;
+      log("warning", `rollback: ${name} does not start with the earlier image: ${message}`);
+      const current = change.previous?.images[name];
+      if (current) await restoreWorkers(change.next, { [name]: current }, { folder, signal });
+    }
+  }
+}
+
+/** A container that has crashed counts only for a known worker, because a rollback must not start a failed migration. */
+async function readWorkerImages({ __change, __workers }: ComposeReleaseInputs) {
+  const known = { ...__change.next, images: __change.previous?.images ?? {} };
+  const all = await listContainers(known.model.name);
+  // An unattended update leaves stopped workers on their old image.
+  const containers = readUnattended() ? all.filter(isActive) : all;
+  const images: Outputs["workerImages"] = {};
+  for (const name of Object.keys(__workers)) {
+    const image = listReplicas(containers, known.model.name, name).find(
+      ({ State }) => State === "running" || isLongRunning(name, known, containers),
+    )?.ImageID;
+    // The containerd image store can delete the image of a running container.
+    if (image && (await hasImage(connectDocker(), image))) images[name] = image;
+  }
+  return images;
+}

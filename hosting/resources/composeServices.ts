@@ -9,6 +9,8 @@ import { imageOf, mapValues, omit } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
 import { listJobs } from "../compose/stopped";
+import { goesFirst } from "../release/order";
+import { beginServiceStep } from "./composeOutcome";
 import { checkImageVolumes, recordVolumes, returnToCompose, trimRecord } from "./composeVolumes";
 import {
   isPrebuilt,
@@ -71,11 +73,12 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
 
   async apply(news, context, last) {
     const { __change: change, __folder: folder, __isRetry: isRetry = false } = news;
+    await beginServiceStep(news.__project, context);
     const workers = change && (await WorkerUpdate.begin(change, folder, isRetry, context));
     const outputs = news.__selected
       ? await updateUnattended(news, news.__selected, last, context)
       : await update(news, last, context);
-    await workers?.stopDependents(context);
+    await workers?.stopDependents(news.__stoppable ?? [], context);
     return outputs;
   },
 
@@ -115,7 +118,7 @@ async function update(
   for (const message of warnings) context.log("warning", message);
 
   const run = { project: news.__project, folder: news.__folder, signal: context.signal };
-  const inTheWay = (news.__removals ?? []).filter(({ conflict }) => conflict);
+  const inTheWay = (news.__removals ?? []).filter(goesFirst);
   await removeServices(
     run,
     inTheWay.map(({ name }) => name),
@@ -219,6 +222,8 @@ function predictEffects(next: ComposeServicesInputs, last?: ComposeServicesInput
     onNodes: { last: last ? listNodeServices(last) : [], next: listNodeServices(next) },
     removed: next.__removals ?? [],
     workers: next.__workers ?? {},
+    queueWorkers: next.__queueWorkers ?? [],
+    stoppable: next.__stoppable ?? [],
     jobs: listJobs(next),
   });
 }

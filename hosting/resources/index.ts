@@ -1,6 +1,7 @@
 /** The resource types of the `lab` provider that only hosting uses. */
 import { composeImage } from "./composeImage";
 import { composeNode } from "./composeNode";
+import { composeOutcome } from "./composeOutcome";
 import { composeProject } from "./composeProject";
 import { composeRelay } from "./composeRelay";
 import { composeRelease } from "./composeRelease";
@@ -11,6 +12,7 @@ import { siteImage } from "./siteImage";
 export const HOSTING_RESOURCES = {
   "lab:index:ComposeImage": composeImage,
   "lab:index:ComposeNode": composeNode,
+  "lab:index:ComposeOutcome": composeOutcome,
   "lab:index:ComposeProject": composeProject,
   "lab:index:ComposeRelay": composeRelay,
   "lab:index:ComposeRelease": composeRelease,

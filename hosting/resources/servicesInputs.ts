@@ -31,6 +31,9 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   __balancer?: string;
   /** The workers of both parts. Absent in a rollback, which restores them after the nodes. */
   __workers?: Workers;
+  /** The workers that get no requests, and those of them that stop for a rollout; see hosting/release/requests.ts. */
+  __queueWorkers?: string[];
+  __stoppable?: string[];
   /** The whole project; secret. Only the part before the nodes has it, and not in a rollback. */
   __change?: ProjectChange;
   /** The services of both parts that are no longer in the file; absent if there are none. */

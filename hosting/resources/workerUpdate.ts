@@ -4,6 +4,7 @@
  */
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
+import { reportedElsewhere } from "../../lib/engine/errors";
 import type { Context } from "../../lib/provider/resourceType";
 import { readUnattended } from "../../lib/pulumi/unattended";
 import { formatList } from "../../lib/text/formatList";
@@ -13,6 +14,7 @@ import { imageOf } from "../compose/model";
 import { readLocalImageId } from "../compose/outdated";
 import { runCompose } from "../compose/run";
 import { splitProject } from "../compose/split";
+import { explainHalfRelease } from "../release/halfRelease";
 import type { Project, ProjectChange, ReleasedProject } from "../release/project";
 import {
   findReleasedImage,
@@ -30,6 +32,11 @@ type Containers = Docker.ContainerInfo[];
 const listAll = () => connectDocker().listContainers({ all: true });
 
 const TO_REPAIR = "To give the workers and the nodes the same version, run: npx pulumi up";
+
+const TO_END_HALF_RELEASE = [
+  "To complete it, fix the cause and run: npx pulumi up",
+  "To undo it: npx scaling-lab rollback",
+];
 
 /** By project. An update begins in the resource `ComposeServices`, and ends in `ComposeRelease`. */
 const inProgress = new Map<string, WorkerUpdate>();
@@ -72,18 +79,17 @@ export class WorkerUpdate {
     update?.end();
   }
 
-  /** Stops the old workers that `depends_on` starts only after the new nodes, as Compose does. Their tasks queue up. */
-  async stopDependents({ log, signal }: Context): Promise<void> {
+  /** Stops those of the workers that get a new image together with their nodes. Their tasks queue up. */
+  async stopDependents(stoppable: string[], { log, signal }: Context): Promise<void> {
     const { before, folder, next } = this;
-    const { model, nodeServices } = next;
-    const { services: dependents = {} } = splitProject(model, nodeServices).after ?? {};
+    const { model } = next;
     const getsNewImage = async (name: string, containers: Containers) => {
       const id = await readLocalImageId(imageOf(model, name, model.services[name]));
       return containers.some((container) => isActive(container) && container.ImageID !== id);
     };
     for (const [name, leader] of Object.entries(findWorkers(next))) {
       const isSelected = readUnattended()?.outdated.includes(name) ?? true;
-      if (!(name in dependents) || !isSelected) continue;
+      if (!stoppable.includes(name) || !isSelected || !this.shouldRun(name)) continue;
       if (!(await getsNewImage(leader, listActiveNodes(before, next, leader)))) continue;
       if (await getsNewImage(name, this.replicasOf(name, before))) this.stopped.push(name);
     }
@@ -95,6 +101,16 @@ export class WorkerUpdate {
   /** Runs after the rollout's own recovery. Ctrl-C does not cancel it. @returns lines for the update's error */
   private async recover(): Promise<string[]> {
     this.end();
+    const lines = await this.recoverWorkers();
+    // The update's own error matters more than an engine that no longer responds.
+    const half = explainHalfRelease(
+      this.previous,
+      (await listAll().catch(reportedElsewhere)) ?? [],
+    );
+    return half ? [...lines, half, ...TO_END_HALF_RELEASE] : lines;
+  }
+
+  private async recoverWorkers(): Promise<string[]> {
     const workers = { ...findWorkers(this.next), ...findWorkers(this.previous) };
     const names = Object.keys(workers);
     if (names.length === 0) return [];
@@ -102,13 +118,7 @@ export class WorkerUpdate {
       const now = await listAll();
       const returning = names.filter((name) => this.hasOnlyOldNodes(workers[name], now));
       const lines = await this.restore(returning, now);
-      const staying = names.filter(
-        (name) => !returning.includes(name) && this.isChanged(name, now),
-      );
-      await this.startStopped(this.stopped.filter((name) => staying.includes(name)));
-      if (staying.length > 0) {
-        lines.push(`Workers on the new version: ${formatList(staying)}. ${TO_REPAIR}`);
-      }
+      await this.startStopped(this.stopped.filter((name) => !returning.includes(name)));
       return lines;
     } catch (error) {
       return [`Could not restore ${formatList(names)}: ${(error as Error).message}`, TO_REPAIR];
@@ -116,34 +126,45 @@ export class WorkerUpdate {
   }
 
   private async restore(names: string[], now: Containers): Promise<string[]> {
-    const { before, folder, previous } = this;
+    const { folder, next, previous } = this;
     const added = names.filter(
       (name) => !(name in previous.model.services) && this.replicasOf(name, now).some(isActive),
     );
     await removeServices({ project: previous.model.name, folder }, added);
 
-    // An unattended update starts nothing that the owner has stopped.
-    const shouldRun = (name: string) =>
-      readUnattended()
-        ? this.replicasOf(name, before).some(isActive)
-        : isLongRunning(name, previous, before);
-    const wanted = names.filter((name) => name in findWorkers(previous) && shouldRun(name));
+    const wanted = names.filter((name) => name in findWorkers(previous) && this.shouldRun(name));
+    const { services: dependents = {} } = splitProject(next.model, next.nodeServices).after ?? {};
     const images: Record<string, string> = {};
     for (const name of wanted) {
       if (!this.isRetry && !this.isChanged(name, now)) continue;
       const image = await findReleasedImage(name, this.findServing(name));
       if (!image) throw new Error(`the engine no longer has the previous image of ${name}`);
-      const isSame = hasSameSettings(previous.model.services[name], this.next.model.services[name]);
+      // A dependent gets its new settings only after the nodes.
+      const isSame =
+        name in dependents ||
+        hasSameSettings(previous.model.services[name], next.model.services[name]);
       if (!isSame || !runsImage(this.replicasOf(name, now), image)) images[name] = image;
     }
     await restoreWorkers(previous, images, { folder });
 
     const lines: string[] = [];
+    const leaders = [...new Set(wanted.map((name) => findWorkers(previous)[name]))];
+    const nodes = previous.nodeServices.length > 1 ? leaders : ["The nodes"];
     if (wanted.length > 0)
-      lines.push(`The nodes and ${formatList(wanted)} have the previous version.`);
+      lines.push(`${formatList([...nodes, ...wanted])} have the previous version.`);
     if (added.length > 0)
       lines.push(`Removed ${formatList(added)}, which only the new version has.`);
     return lines;
+  }
+
+  /** Whether a service runs again after a failure. One that only keeps restarting can be a failed migration. */
+  private shouldRun(name: string): boolean {
+    const { before, previous } = this;
+    const replicas = this.replicasOf(name, before);
+    if (replicas.some(({ State }) => State === "running")) return true;
+    // An unattended update starts nothing that the owner has stopped.
+    if (readUnattended() && !replicas.some(isActive)) return false;
+    return name in previous.model.services && isLongRunning(name, previous, before);
   }
 
   /** The release that a worker's nodes run. If the state does not have it, the containers supply the images. */
@@ -182,6 +203,9 @@ export class WorkerUpdate {
 
   private async reportChanged(): Promise<void> {
     const now = await listAll();
+    const half = explainHalfRelease(this.previous, now);
+    if (half)
+      throw new Error(["the update has ended early", half, ...TO_END_HALF_RELEASE].join("\n"));
     const names = Object.keys(findWorkers(this.next)).filter((name) => this.isChanged(name, now));
     if (names.length === 0) return;
     throw new Error(

@@ -34,7 +34,8 @@ interface Failure {
 }
 
 /** The errors of the engine and of the hooks for a container that cannot start with its image. */
-const CANNOT_START = /exec: "|exec format error|unable to find (user|group)|(pre|post)_start\b/;
+export const CANNOT_START =
+  /exec: "|exec format error|unable to find (user|group)|(pre|post)_start\b/;
 
 const PREVIOUS_VERSION = "previous version";
 
@@ -193,7 +194,9 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   }
   // In these phases, an old container can be gone.
   if (phase === "commit" || phase === "replace") return [TO_CONTINUE];
-  const untouched = "No node was replaced.";
+  const untouched = rollout.before.hasOtherServices
+    ? "No node of this service was replaced."
+    : "No node was replaced.";
   if (error instanceof CanaryFailure) {
     return [`${untouched} To update without a canary check: ${formatSet("compareSeconds", 0)}`];
   }

@@ -78,11 +78,11 @@ export class Session {
     if (surge.inPlace) {
       state.isAdopted = surge.isAdopted;
       // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
-      const { declared, serving } = state.before;
+      const { declared } = state.before;
       const undeclared = listSuccessors(previous.__appPort).filter(
         ({ name }) => leaving.includes(name) && !namesOf(declared).includes(name),
       );
-      state.before = { declared: [...declared, ...undeclared], serving };
+      state.before = { ...state.before, declared: [...declared, ...undeclared] };
     }
     await this.run(state);
   }

@@ -12,6 +12,8 @@ export interface BalancerNodes {
   declared: DeclaredNode[];
   /** Names of the declared nodes that pass their health check. */
   serving: string[];
+  /** Whether the balancer also has nodes of other services, which have their own rollouts. */
+  hasOtherServices?: boolean;
 }
 
 /** One stage of a rollout. Nodes are given by their names. */

@@ -82,7 +82,8 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
             (!mustBeHealthy && isLastResort(server, all)),
         );
         const serving = declared.filter(({ name }) => used.some((server) => server.name === name));
-        result = { declared, serving: serving.map(({ name }) => name) };
+        const hasOtherServices = declared.length < allDeclared.length;
+        result = { declared, serving: serving.map(({ name }) => name), hasOtherServices };
         return undefined;
       },
       { seconds: VIEW_WITHIN_S },

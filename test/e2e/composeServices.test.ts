@@ -73,7 +73,7 @@ async function update(extraInputs: Partial<ComposeServicesInputs> = {}, cancelAt
     if (severity === "warning") warnings.push(message);
     if (cancelAt?.test(message)) cancellation.abort(new Error("cancelled"));
   };
-  const context = { log, signal: cancellation.signal } as Context;
+  const context = { log, name: "services", signal: cancellation.signal } as Context;
   context.onFailure = context.onExit = () => () => undefined;
   const outputs = await composeServices.apply!(inputs, context, state);
   state = { ...inputs, ...outputs! };

@@ -1,5 +1,5 @@
 /** Releases a project with a worker, a migration and a database. Each test continues with the site of the one before. */
-import { ReleasingTeam, UP } from "../support/projects/releasingTeam";
+import { ReleasingTeam, ROLLBACK, UP } from "../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-whole");
 const NO_LOSS = { requests: 0, jobs: 0 };
@@ -8,7 +8,6 @@ const CACHE = `  cache:
     command: redis-server --protected-mode no
 `;
 const USE_CACHE = '    __import__("redis").Redis("cache").incr("orders")\n';
-const ROLLBACK = "npx scaling-lab rollback --yes";
 let databaseStart: string;
 
 beforeAll(async () => {
@@ -44,7 +43,10 @@ function removeCache(): void {
 
 test("a release with a new task loses no request and no job", async () => {
   await site.merge(() => site.addVersion("v2"));
-  expect((await site.underLoad(() => site.type(UP))).lost).toMatchObject(NO_LOSS);
+  const { lost, result } = await site.underLoad(() => site.type(UP));
+  expect(lost).toMatchObject(NO_LOSS);
+  expect(result).toContain("Done: replaced s1; ran the job migrate; replaced the worker worker.");
+  expect(result).not.toContain("watching");
   await expectServing("v2");
   expect(await site.type("npx pulumi preview --expect-no-changes")).not.toContain("warning");
 });
@@ -69,7 +71,7 @@ test("after Ctrl-C, the worker has the version that serves", async () => {
     site.addVersion("v4");
     site.edit("shop/wsgi.py", /$/, '__import__("time").sleep(1000)\n');
   });
-  const interrupt = () => site.interruptUp("SIGINT", () => site.container("spare1").inspect());
+  const interrupt = () => site.interrupt(UP, "SIGINT", () => site.container("spare1").inspect());
   const { lost, result } = await site.underLoad(interrupt);
   expect(result).toContain("The nodes and worker have the previous version.");
   expect(lost).toMatchObject(NO_LOSS);
@@ -112,6 +114,7 @@ test("a removed service stays until the old version has stopped serving", async 
   });
   const { lost, result } = await site.underLoad(() => site.type("npx pulumi up --yes"));
   expect(result).toContain("cache stays until the new version serves.");
+  expect(result).not.toContain("Interruption:");
   expect(lost).toMatchObject(NO_LOSS);
   await expect(site.container("cache-1").inspect()).rejects.toThrow(/no such container/i);
   await expectServing("v6");

@@ -2,8 +2,9 @@
 import type Docker from "dockerode";
 import { addressOn } from "../../lib/engine/address";
 import { serviceOf } from "../../hosting/compose/containers";
+import type { Crash } from "../../hosting/compose/crashes";
 import { listStopped, type RecordedServices } from "../../hosting/compose/stopped";
-import { findMismatchedWorkers } from "../../hosting/release/record";
+import { findHalfRelease, findReleaseTime } from "../../hosting/release/record";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
 import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
@@ -14,6 +15,7 @@ import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engin
 import { COLLECTOR_NAME, NETWORK_NAME } from "../../lib/plan/topology";
 import type { Role } from "../../lib/engine/containerPlan";
 import type { HostingState } from "../../hosting/state";
+import { isUpdating } from "../stack/lock";
 import { listRefused, type RefusedImage } from "./imageMarks";
 
 /** One container of the site, running or not. */
@@ -43,7 +45,11 @@ export interface LabContainer {
 }
 
 /** A container that Docker Compose runs next to the nodes. `name` is the name of its service. */
-export type ServiceContainer = ReturnType<typeof summarizeContainer> & { name: string };
+export type ServiceContainer = ReturnType<typeof summarizeContainer> & {
+  name: string;
+  /** A recent crash, after which Docker has restarted the container. Only `status` and `live` look for one. */
+  crash?: Crash;
+};
 
 /** What the declared nodes run. A manually added node copies these settings. */
 export interface DeclaredNodeSpec {
@@ -70,8 +76,10 @@ export interface SiteInventory {
   web?: string;
   /** Names of the services that should be running, but are not. */
   stopped?: string[];
-  /** Names of the workers that run another release than their nodes. */
-  mismatched?: string[];
+  /** A sentence on the services that an unfinished update has left with other images than the recorded release. */
+  halfRelease?: string;
+  /** Clock time at which the last release of the compose file was recorded, ms. */
+  releasedAt?: number;
   /** The newer images that `update` does not deploy, because nodes have failed with them. */
   refused?: RefusedImage[];
   /** The log collector, if `centralLogs` is set. */
@@ -111,12 +119,14 @@ export async function inspectLab(
     if (proxy?.State !== "running") stopped.push(name);
   }
   const namePrefix = prefixOf(network.Name, NETWORK_NAME);
+  const halfRelease = findHalfRelease(state, containers);
   const lab = {
     ...toSiteInventory({ id, stack }, network, containers),
     web: recorded?.web,
     services: others,
     stopped,
-    mismatched: findMismatchedWorkers(state, containers),
+    halfRelease: halfRelease && !isUpdating(stack) ? halfRelease : undefined,
+    releasedAt: findReleaseTime(state),
     ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),
   };
   if (network.Driver !== "overlay") return lab;

@@ -10,13 +10,15 @@ export class SiteNotRunning extends Error {}
 
 /** Commands that keep running read the state again after this time, because another update can change the services. */
 const MAX_STATE_AGE_MS = 60_000;
+/** Against an older state, a release that has just been completed would look like half a release. */
+const FRESH_STATE_MS = 2000;
 
 /** @throws SiteNotRunning; Error with the command that helps, if an older version deployed the site without an id */
 export async function findLab(stack: Stack): Promise<SiteInventory> {
   const { name } = stack;
   if (stack.hasRecentState(MAX_STATE_AGE_MS)) {
     const lab = await inspectLab(name, await stack.readState());
-    if (lab) return lab;
+    if (lab && (!lab.halfRelease || stack.hasRecentState(FRESH_STATE_MS))) return lab;
   }
   // Another update may have replaced the site's network.
   stack.discardState();

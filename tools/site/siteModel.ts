@@ -164,9 +164,14 @@ function listProblems(
     const command = state === "paused" ? `docker unpause ${containerName}` : inspect;
     report(`${name} is unhealthy: ${status}.`, command);
   }
-  for (const name of lab.mismatched ?? []) {
-    const text = `${name} runs another version than the nodes, which is normal only during an update.`;
-    report(text, `npx pulumi up --stack ${stack}`);
+  for (const { crash, name, status } of services) {
+    if (!crash) continue;
+    const text = `${name} has crashed with exit code ${crash.exitCode}, and Docker has restarted it: ${status}.`;
+    report(text, `npx scaling-lab logs ${name} --stack ${stack}`);
+  }
+  if (lab.halfRelease) {
+    const text = `${lab.halfRelease} \`npx pulumi up\` completes it, and a rollback undoes it.`;
+    report(text, `npx scaling-lab rollback --stack ${stack}`);
   }
   for (const image of lab.refused ?? []) report(formatRefused(image), commandToRetry(stack));
   return problems;

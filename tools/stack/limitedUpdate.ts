@@ -70,9 +70,10 @@ export const keepsDeclaration = ({ declarations }: PreviewStep): boolean =>
   declarations !== undefined &&
   isDeepStrictEqual(omit(declarations[0], "nodes"), omit(declarations[1], "nodes"));
 
-/** Every update adds missing records of the site's volumes, which changes no container. */
+/** Every update adds missing records of the site's volumes and checks the services, which deploys nothing. */
 const isBookkeeping = (step: PreviewStep) =>
-  step.type === "ComposeProject" && changesOnly(step, "volumeRecords");
+  step.type === "ComposeOutcome" ||
+  (step.type === "ComposeProject" && changesOnly(step, "volumeRecords"));
 
 /**
  * Previews an update.

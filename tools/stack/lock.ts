@@ -1,6 +1,6 @@
 /** Detects whether another Pulumi command is working on a stack. */
 import { join } from "node:path";
-import { hasLock } from "../../lib/pulumi/internals/files";
+import { hasLock, listLockHolders } from "../../lib/pulumi/internals/files";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { project, STATE } from "../setup/paths";
 
@@ -8,6 +8,20 @@ import { project, STATE } from "../setup/paths";
 export function isLocked(stack: string): boolean {
   const { name = "" } = readProjectFile(project);
   return hasLock(join(project, STATE), name, stack);
+}
+
+/** Like {@link isLocked}, but false for the lock of an update that was killed. */
+export function isUpdating(stack: string): boolean {
+  const { name = "" } = readProjectFile(project);
+  return listLockHolders(join(project, STATE), name, stack).some(isRunning);
+}
+
+export function isRunning(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== "ESRCH";
+  }
 }
 
 export const isLockError = ({ message }: Error): boolean =>

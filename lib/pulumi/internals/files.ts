@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
+import { ifAccessible } from "../../engine/errors";
 import { explainChangedInternal } from "./changed";
 
 /** The Pulumi CLI's own folder, which the user's other projects share. */
@@ -89,7 +90,17 @@ export function listLocks(backend: string): string[] {
   return files.filter((file) => file.endsWith(".json") && !basename(file).startsWith("."));
 }
 
+const listLocksOf = (backend: string, project: string, stack: string) =>
+  listLocks(backend).filter((file) => file.startsWith(`organization/${project}/${stack}/`));
+
 export const hasLock = (backend: string, project: string, stack: string): boolean =>
-  listLocks(backend).some((file) => file.startsWith(`organization/${project}/${stack}/`));
+  listLocksOf(backend, project, stack).length > 0;
+
+/** The process ids in a stack's locks. A lock can vanish at any time. */
+export const listLockHolders = (backend: string, project: string, stack: string): number[] =>
+  listLocksOf(backend, project, stack).flatMap((file) => {
+    const path = join(backend, ".pulumi/locks", file);
+    return ifAccessible(() => readJson<{ pid?: number }>(path).pid) ?? [];
+  });
 
 const readJson = <T>(file: string) => JSON.parse(readFileSync(file, "utf8") || "{}") as T;

@@ -1,9 +1,8 @@
 /** The rarer cases of wholeRelease.test.ts. Each test continues with the site of the one before. */
-import { ReleasingTeam, UP } from "../../support/projects/releasingTeam";
+import { ReleasingTeam, ROLLBACK, UP } from "../../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-faulty");
 const NO_LOSS = { requests: 0, jobs: 0 };
-const ROLLBACK = "npx scaling-lab rollback --yes";
 
 async function expectServing(version: string): Promise<void> {
   expect(await site.readVersions()).toEqual({ web: version, worker: `${version}hello` });
@@ -80,9 +79,9 @@ test("after a kill, status names the worker, and its command helps", async () =>
     site.addVersion("v4");
     site.edit("shop/wsgi.py", /$/, '__import__("time").sleep(1000)\n');
   });
-  await site.interruptUp("SIGKILL", () => site.container("spare1").inspect());
+  await site.interrupt(UP, "SIGKILL", () => site.container("spare1").inspect());
   const report = await site.fail("npx scaling-lab status");
-  const [, command] = /^worker runs another version.*\n +(.*)/m.exec(report)!;
+  const [, command] = /^Half a release: .*worker.* `(.*)` completes it/m.exec(report)!;
   await site.revert();
   await site.type("npx scaling-lab repair", `${command} --yes --skip-preview`);
   await expectServing("v2");
@@ -97,7 +96,7 @@ test("Ctrl-C while Compose replaces the worker leaves one worker, with the versi
     site.edit("compose.yaml", "    stop_signal: SIGCONT\n", "");
   });
   const listWorkers = () => site.type("docker ps -a -f name=shop-worker --format '{{.Names}}'");
-  await site.interruptUp("SIGINT", async () => expect(await listWorkers()).toContain("_"));
+  await site.interrupt(UP, "SIGINT", async () => expect(await listWorkers()).toContain("_"));
   await expectServing("v2");
   expect(await listWorkers()).toBe(`${site.name}-worker-1\n`);
   await site.type(UP);
@@ -127,9 +126,7 @@ test("a renamed worker that needs the old one's container name is announced, and
     site.addVersion("v6");
     site.edit("compose.yaml", "  worker:", "  celery:");
   });
-  expect(result).toContain(
-    "Interruption: worker goes before the rollout, because celery needs its container name",
-  );
+  expect(result).toContain("worker goes before celery starts");
   expect(await site.readVersions()).toEqual({ web: "v5", worker: "v5hello" });
   await mendWebService();
   await site.type(UP);

@@ -8,6 +8,7 @@ import Sequencer from "@jest/test-sequencer";
 const FIRST = [
   "wholeRelease",
   "lastNode",
+  "verdict",
   "docs",
   "swarm",
   "rollout",
@@ -22,6 +23,7 @@ const FIRST = [
   "swarmFaults",
   "releaseFaults",
   "releaseLosses",
+  "unfinishedReleases",
   "recipes",
   "reviewTruth",
   "realApps",

@@ -1,13 +1,17 @@
 /** A user who follows the manual in a project that was not written for it. */
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { text as readAll } from "node:stream/consumers";
 import { findFreePorts, findFreeSubnet } from "../../../lib/checks/freePorts";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
 import { engine } from "../lab/checkout";
 import { commandsIn } from "./commandsIn";
 import { copyInstalledPackage } from "../projects/installedPackage";
-import { get } from "../lab/observe";
+import { eventually, get } from "../lab/observe";
 import { removeByPrefix } from "../projects/realSite";
+import { userEnvironment } from "../projects/userEnvironment";
 import { UserProject } from "../projects/userProject";
 
 export class ManualReader extends UserProject {
@@ -63,6 +67,27 @@ export class ManualReader extends UserProject {
   /** Runs a command that has to fail. @returns its output */
   fail = (command: string): Promise<string> => this.type(`! (${command})`);
 
+  /** Runs a command, and signals its process group as soon as the check passes. @returns its output */
+  async interrupt(
+    command: string,
+    signal: NodeJS.Signals,
+    check: () => Promise<unknown>,
+  ): Promise<string> {
+    const cwd = join(this.folder, this.directory);
+    const env = userEnvironment(this.home);
+    const update = spawn("sh", ["-c", `exec ${command} 2>&1`], { cwd, env, detached: true });
+    const finished = Promise.all([readAll(update.stdout), once(update, "close")]);
+    try {
+      await eventually(check);
+    } finally {
+      // A provider that outlived Pulumi would still recover.
+      if (signal === "SIGKILL")
+        spawnSync("kill", ["-KILL", ...listProcessTree(String(update.pid))]);
+      else process.kill(-update.pid!, signal);
+    }
+    return (await finished)[0];
+  }
+
   /** Types the commands below a heading of a page in docs. */
   follow = (page: string, heading: string): Promise<string> =>
     this.type(...commandsIn(`docs/${page}.md`, heading));
@@ -112,4 +137,9 @@ export class ManualReader extends UserProject {
     await removeByPrefix(this.name);
     this.remove();
   }
+}
+
+function listProcessTree(pid: string): string[] {
+  const { stdout } = spawnSync("pgrep", ["--parent", pid], { encoding: "utf8" });
+  return [pid, ...stdout.split("\n").filter(Boolean).flatMap(listProcessTree)];
 }

@@ -1,14 +1,11 @@
 /** A team that releases the project of fullStack.ts: each change arrives by `git merge`, while visitors place orders. */
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
 import { FullStack } from "./fullStack";
 import { runSenders } from "../traffic/load";
 import { eventually } from "../lab/observe";
-import { userEnvironment } from "./userEnvironment";
 
 export const UP = "npx pulumi up --yes --skip-preview";
+export const ROLLBACK = "npx scaling-lab rollback --yes";
 
 /** A stop-first update holds a request for 30 s. */
 const REQUEST_TIMEOUT_MS = 40_000;
@@ -97,26 +94,4 @@ export class ReleasingTeam extends FullStack {
     lost.jobs = (await countOpen()) - openBefore;
     return { result, lost };
   }
-
-  /** Runs `up`, and signals its process group as soon as the check passes. @returns its output */
-  async interruptUp(signal: NodeJS.Signals, check: () => Promise<unknown>): Promise<string> {
-    const cwd = join(this.folder, this.directory);
-    const env = userEnvironment(this.home);
-    const update = spawn("sh", ["-c", `exec ${UP} 2>&1`], { cwd, env, detached: true });
-    const finished = Promise.all([text(update.stdout), once(update, "close")]);
-    try {
-      await eventually(check);
-    } finally {
-      // A provider that outlived Pulumi would still recover.
-      if (signal === "SIGKILL")
-        spawnSync("kill", ["-KILL", ...listProcessTree(String(update.pid))]);
-      else process.kill(-update.pid!, signal);
-    }
-    return (await finished)[0];
-  }
-}
-
-function listProcessTree(pid: string): string[] {
-  const { stdout } = spawnSync("pgrep", ["--parent", pid], { encoding: "utf8" });
-  return [pid, ...stdout.split("\n").filter(Boolean).flatMap(listProcessTree)];
 }

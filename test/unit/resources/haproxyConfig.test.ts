@@ -117,7 +117,13 @@ describe("in a migration", () => {
   const log = jest.fn();
   const { signal } = new AbortController();
   const onExit = () => () => undefined;
-  const context = { log, onExit, signal, timeoutSeconds: 120 } as unknown as Context;
+  const context = {
+    log,
+    name: "haproxy.cfg",
+    onExit,
+    signal,
+    timeoutSeconds: 120,
+  } as unknown as Context;
 
   beforeEach(async () => {
     jest.clearAllMocks();

@@ -28,6 +28,27 @@ const DB_UPGRADED = {
   risks: ["another image of db opens the data in shop_data, which no rollback undoes"],
 };
 
+const UNCHANGED: PartChange = {
+  last: LAST,
+  next: LAST,
+  onNodes: { last: ["web"], next: ["web"] },
+  removed: [],
+  jobs: ["migrate"],
+  workers: {},
+  queueWorkers: [],
+  stoppable: [],
+};
+
+/** A release for the service `other`, which has the application's image and data. */
+const releaseWorker = (restart: string) => ({
+  last: withServices({ other: { ...WEB, restart } }).next,
+  ...withServices({ other: { ...WEB, restart, image: "shop:2" } }),
+  workers: { other: "web" },
+  queueWorkers: ["other"],
+});
+const OTHER_REPLACED = { actions: ["Replaces the service other."] };
+const AFTER_NODES = { onNodes: { last: [], next: [] } };
+
 test.each<[string, Partial<PartChange>, Partial<Effects>]>([
   ["nothing", {}, {}],
   ["a new version of the nodes", withServices({ web: { ...WEB, image: "shop:2" } }), {}],
@@ -46,6 +67,34 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
     "a job",
     withServices({ migrate: { image: "shop:2" } }),
     { actions: ["Replaces the service migrate."] },
+  ],
+  [
+    "a queue worker",
+    releaseWorker("always"),
+    {
+      ...OTHER_REPLACED,
+      notes: [
+        "The update replaces other before the nodes, and undoes that if they reject the release.",
+      ],
+    },
+  ],
+  ["a job that nothing waits for", releaseWorker("on-failure"), OTHER_REPLACED],
+  [
+    "a queue worker that depends on the nodes",
+    { ...releaseWorker("always"), ...AFTER_NODES, stoppable: ["other"] },
+    {
+      ...OTHER_REPLACED,
+      notes: ["Because of depends_on, a new image stops other until the nodes have it."],
+    },
+  ],
+  [
+    "a proxy from the application's Dockerfile",
+    { ...releaseWorker("always"), ...AFTER_NODES, queueWorkers: [] },
+    {
+      ...OTHER_REPLACED,
+      interruptions: ["requests that need other can fail meanwhile"],
+      notes: ["Because of depends_on, the update replaces other after the nodes."],
+    },
   ],
   ["a command", withServices({ db: { ...DB, command: ["x"] } }), DB_REPLACED],
   ["a pulled image", { next: { ...LAST, outdated: ["db"] } }, DB_UPGRADED],
@@ -92,22 +141,12 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
     },
   ],
 ])("the effects of %s", (_what, change, expected) => {
-  const onNodes = { last: ["web"], next: ["web"] };
-  const base = { last: LAST, next: LAST, onNodes, removed: [], jobs: ["migrate"], workers: {} };
-  expect(listServiceEffects({ ...base, ...change })).toEqual({ ...noEffects(), ...expected });
+  expect(listServiceEffects({ ...UNCHANGED, ...change })).toEqual({ ...noEffects(), ...expected });
 });
 
 test("a mounted image holds no data", () => {
   const volumes = [...DB.volumes!, { type: "image", source: "tools:1", target: "/tools" }];
   const { next: last } = withServices({ db: { ...DB, volumes } });
-  const onNodes = { last: ["web"], next: ["web"] };
-  const effects = listServiceEffects({
-    last,
-    next: LAST,
-    onNodes,
-    removed: [],
-    jobs: [],
-    workers: {},
-  });
+  const effects = listServiceEffects({ ...UNCHANGED, last });
   expect(effects).toEqual({ ...noEffects(), ...DB_REPLACED });
 });

@@ -1,11 +1,8 @@
 import { COMPOSE_SERVICE_LABEL } from "../../../../hosting/compose/containers";
 import type { Service } from "../../../../hosting/compose/model";
 import { COMPOSE_LABEL } from "../../../../hosting/compose/nodeModel";
-import {
-  findWorkers,
-  isLongRunning,
-  listMismatchedWorkers,
-} from "../../../../hosting/release/workers";
+import { explainHalfRelease } from "../../../../hosting/release/halfRelease";
+import { findWorkers, isLongRunning } from "../../../../hosting/release/workers";
 import { ROLE_LABEL } from "../../../../lib/engine/labels";
 
 const build = { context: "/shop", dockerfile: "Dockerfile" };
@@ -39,7 +36,8 @@ test.each<[Service, string | undefined]>([
 });
 
 test.each([
-  ["no", "Up", false, true],
+  ["no", "Up", true, true],
+  ["on-failure", "Up", false, false],
   ["always", "Exited (0)", false, true],
   ["no", "Exited (1)", true, true],
   ["on-failure", "Exited (1)", false, false],
@@ -53,17 +51,16 @@ test.each([
 );
 
 test.each([
-  ["worker1", ["web1", "web1"], []],
-  ["worker2", ["web2", "web2"], []],
-  ["worker2", ["web1", "web1"], ["other"]],
-  ["worker2", ["web2", "web1"], ["other"]],
-  ["worker1", ["web2", "web2"], ["other"]],
-])("%s beside %j is reported: %j", (worker, nodes, expected) => {
-  const released = withService({ build }, { web: "web1", other: "worker1" });
+  ["worker1", ["web1", "web1"], undefined],
+  ["worker2", ["web2", "web2"], "web and other, but not for api"],
+  ["worker2", ["web1", "web1"], "other, but not for web and api"],
+  ["worker1", ["web2", "web1"], "a part of web, but not for api and other"],
+])("%s beside %j is half a release for: %s", (worker, nodes, expected) => {
+  const released = withService({ build }, { web: "web1", api: "api1", other: "worker1" });
   const containers = [
     container("other", worker),
     container("api.1", "api1"),
     ...nodes.map((image, i) => container(`s${i + 1}`, image)),
   ];
-  expect(listMismatchedWorkers({ other: "web" }, released, containers)).toEqual(expected);
+  expect(explainHalfRelease(released, containers)?.match(/release for (.*)\./)?.[1]).toBe(expected);
 });

@@ -1,0 +1,44 @@
+/** Finds out whether the container of a service has crashed. Docker's status does not show that once it has restarted. */
+import { text } from "node:stream/consumers";
+import type Docker from "dockerode";
+import { connectDocker } from "../../lib/engine/connect";
+
+export interface Crash {
+  exitCode: number;
+  /** Clock time, ms. */
+  at: number;
+}
+
+/** A container that has run for this long has recovered from its crash. */
+const RECOVERED_AFTER_MS = 5 * 60_000;
+
+export const isUnhealthy = ({ State }: Docker.ContainerInspectInfo): boolean =>
+  State.Status === "running" && State.Health?.Status === "unhealthy";
+
+/** @returns the container's last exit, if that was with an error, and the container has not recovered */
+export async function findCrash(info: Docker.ContainerInspectInfo): Promise<Crash | undefined> {
+  const { ExitCode, FinishedAt, Status } = info.State;
+  const at = Date.parse(FinishedAt);
+  // A manual start resets the count.
+  const hasJustRestarted =
+    Status === "running" && info.RestartCount > 0 && Date.now() < at + RECOVERED_AFTER_MS;
+  const exitCode = hasJustRestarted ? await readLastExitCode(info) : ExitCode;
+  return exitCode ? { exitCode, at } : undefined;
+}
+
+/**
+ * A restart erases the exit code, so only Docker's events have it.
+ *
+ * @returns undefined if the exit is not among the 256 events that Docker keeps
+ */
+async function readLastExitCode({ Id, State }: Docker.ContainerInspectInfo) {
+  const events = await connectDocker().getEvents({
+    since: 1,
+    until: Date.parse(State.StartedAt) / 1000,
+    filters: { container: [Id], event: ["die"] },
+  });
+  const line = (await text(events)).trim().split("\n").at(-1);
+  if (!line) return undefined;
+  const { Actor } = JSON.parse(line) as { Actor: { Attributes: { exitCode: string } } };
+  return Number(Actor.Attributes.exitCode);
+}

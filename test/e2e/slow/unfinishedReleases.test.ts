@@ -1,0 +1,99 @@
+/** The rarer cases of verdict.test.ts: releases and rollbacks that end halfway, and workers that come and go. */
+import { eventually } from "../../support/lab/observe";
+import { ROLLBACK, UP } from "../../support/projects/releasingTeam";
+import { APP, IDLE, SmallServices, WEB } from "../../support/projects/smallServices";
+
+const STATUS = "npx scaling-lab status";
+
+let site: SmallServices;
+beforeEach(() => {
+  site = new SmallServices("e2e-halfway");
+});
+afterEach(() => site.removeSite());
+
+function release(version: number): Promise<string> {
+  site.write({ "app/version": String(version) });
+  return site.type(UP);
+}
+
+test("half a release is called that, and `rollback` undoes it", async () => {
+  await site.prepare({ web: WEB, api: { ...APP, expose: [8000], environment: { IS_API: 1 } } });
+  await site.type("npx pulumi config set --path routes.api /api", UP);
+  site.write({ "app/version": "2", "app/start.sh": 'test "$IS_API"' });
+  for (const command of [UP, STATUS, UP]) {
+    const output = await site.fail(command);
+    expect(output).toMatch(/Half a release: .* for api, but not for web\.[^]*scaling-lab rollback/);
+    expect(output).not.toContain("No node was replaced");
+  }
+  expect((await site.get("/api")).body).toBe("2");
+  await site.type(ROLLBACK);
+  expect((await site.get("/api")).body).toBe("1");
+  expect(await site.type(STATUS)).toContain("No problems");
+});
+
+test.each(["SIGINT", "SIGKILL"] as const)(
+  "after %s, a second rollback finishes the first, and a third goes further back",
+  async (signal) => {
+    await site.prepare({ web: WEB }, { "app/start.sh": "sleep 3" });
+    for (const version of [1, 2, 3]) await release(version);
+    const { Id } = await site.container("s1").inspect();
+    const isReplaced = async () => expect((await site.container("s1").inspect()).Id).not.toBe(Id);
+    await site.interrupt(ROLLBACK, signal, isReplaced);
+    expect(site.read("infra/Pulumi.dev.yaml")).not.toContain("rollback");
+    for (const version of ["2", "1"]) {
+      await site.type(ROLLBACK);
+      expect(await site.readPage()).toBe(version);
+    }
+    expect(await site.type(STATUS)).toContain("No problems");
+  },
+);
+
+test("a worker that the earlier image cannot run keeps its version, and does not fail the rollback", async () => {
+  await site.prepare({ web: WEB });
+  await release(1);
+  site.setServices({ web: WEB, worker: { ...APP, init: false, command: "./work" } });
+  site.write({ "app/work": `#!/bin/sh\n${IDLE}` });
+  await site.run("chmod +x app/work");
+  expect(await release(2)).toContain("Done: replaced s1; added the worker worker.");
+  expect(await site.type(ROLLBACK)).toContain("worker does not start with the earlier image");
+  expect(await site.readPage()).toBe("1");
+  expect(await site.type("docker exec shop-worker-1 cat version")).toBe("2");
+  await site.type("npx pulumi preview --expect-no-changes", STATUS);
+});
+
+test("a renamed worker never runs twice, returns after a rejection, and follows a rollback", async () => {
+  const command = `sh -c 'flock --nonblock /tmp/lock ${IDLE} || touch /tmp/twice'`;
+  const worker = { ...APP, command, volumes: ["./out:/tmp"] };
+  await site.prepare({ web: WEB, beat: worker }, { "out/lock": "" });
+  await release(1);
+  site.setServices({ web: WEB, scheduler: worker });
+  site.write({ "app/version": "2", "app/start.sh": "false" });
+  expect(await site.fail("npx pulumi up --yes")).toContain("beat goes before scheduler starts");
+  expect(await site.type("docker exec shop-beat-1 cat version")).toBe("1");
+
+  site.write({ "app/start.sh": "true" });
+  expect(await release(2)).toContain("added the worker scheduler; removed the service beat.");
+  await site.type(ROLLBACK);
+  expect(await site.type("docker exec shop-scheduler-1 cat version")).toBe("1");
+  expect(await site.run("ls out")).toBe("lock\n");
+});
+
+test("an unhealthy worker and one that exits for good fail `up`, but the autoscaler only warns", async () => {
+  const healthcheck = { test: "grep 1 version", interval: "1s", retries: 1 };
+  await site.prepare({
+    web: WEB,
+    worker: { ...APP, command: IDLE, healthcheck },
+    plain: { ...APP, command: `sh -c 'grep 1 version && ${IDLE}'`, restart: "no" },
+  });
+  await site.type("npx pulumi config set nodeCapacity 5", UP);
+  site.write({ "app/version": "2" });
+  const output = await site.fail(`${UP} --parallel 1`);
+  expect(output).toContain("the service worker is unhealthy");
+  expect(output).toContain("the service plain has exited with code 1");
+
+  const autoscale = "npx scaling-lab autoscale --min 2 --max 2";
+  const scaled = await site.interrupt(autoscale, "SIGINT", () => site.container("s2").inspect());
+  expect(scaled).toContain("warning: the service worker is unhealthy");
+  await site.type(ROLLBACK);
+  await eventually(async () => expect(await site.type(STATUS)).toContain("No problems. 2 of 2"));
+});

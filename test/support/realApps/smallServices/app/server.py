@@ -1,0 +1,17 @@
+"""Runs start.sh, and then responds with the version. Returns 500 for the path in the file `broken`."""
+import subprocess
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_GET(self):
+        broken = Path("broken")
+        self.send_response(500 if broken.exists() and broken.read_text() == self.path else 200)
+        self.end_headers()
+        self.wfile.write(Path("version").read_bytes())
+
+
+if Path("start.sh").exists():
+    subprocess.run(["sh", "start.sh"], check=True)
+ThreadingHTTPServer(("", 8000), Handler).serve_forever()
