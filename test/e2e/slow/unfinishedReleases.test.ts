@@ -54,7 +54,9 @@ test("a worker that the earlier image cannot run keeps its version, and does not
   site.setServices({ web: WEB, worker: { ...APP, init: false, command: "./work" } });
   site.write({ "app/work": `#!/bin/sh\n${IDLE}` });
   await site.run("chmod +x app/work");
-  expect(await release(2)).toContain("Done: replaced s1; added the worker worker.");
+  expect(await release(2)).toContain(
+    "Done: replaced s1; added the worker worker; reloaded HAProxy.",
+  );
   expect(await site.type(ROLLBACK)).toContain("worker does not start with the earlier image");
   expect(await site.readPage()).toBe("1");
   expect(await site.type("docker exec shop-worker-1 cat version")).toBe("2");
