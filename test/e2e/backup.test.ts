@@ -15,9 +15,16 @@ const USER = "Web-Owner";
 const query = (sql: string, database = DATABASE) =>
   site.type(`docker exec shop-db-1 psql -U ${USER} -d "${database}" -Atc "${sql}"`);
 
+/** Only a connection to the container's network address needs a password. */
+const logIn = (user: string, password: string) =>
+  site.type(
+    `docker exec -e PGPASSWORD=${password} shop-db-1 psql -h db -U ${user} -d postgres -Atc "select user"`,
+  );
+
 const readData = async () => ({
   orders: await query("select * from shop_order order by id"),
   reports: await query("select * from report", "reports"),
+  templates: await query("select datname from pg_database where datistemplate order by 1"),
   files: await site.type(
     "docker exec shop-s1 find /files -printf '%p %u %m\\n' -type f -exec sha256sum {} ';' | sort",
   ),
@@ -41,6 +48,12 @@ beforeAll(async () => {
   // The compose file does not name this database.
   await query("create database reports");
   await query("create table report as select 42", "reports");
+  await query("create database template_postgis is_template true");
+  // The dump drops the users before the database `postgres`, in which this one has a privilege.
+  await query(
+    "create user analyst password 'old'; grant create on schema public to analyst",
+    "postgres",
+  );
   await site.upload(Buffer.from([0, 13, 10, 255]));
   await site.upload(Buffer.alloc(1_000_000, "photo"));
   saved = await readData();
@@ -61,14 +74,19 @@ test("a lost state returns, and no container changes", async () => {
   expect(await site.onServer(modes)).toBe("700\n600\n700\n");
 });
 
-test("damaged data is replaced, but only after the user has stopped the site", async () => {
+test("damaged data is replaced, but only after the user has stopped the site, and changed passwords stay", async () => {
   await query("delete from shop_order; create table later (id int references shop_order)");
   await site.type("docker exec shop-s1 rm -r /files/photos");
+  await query("alter user current_user password 'changed'; alter user analyst password 'new'");
+  await site.onServer("sed -i s/example-only/changed/ ../.env");
   expect(await site.fail(restore)).toContain("The site is running");
   await site.onServer("npx scaling-lab clean --yes --stack server");
   await site.type(restore);
   expect(await readData()).toEqual(saved);
   expect(await query("select count(*) from pg_tables where tablename = 'later'")).toBe("0\n");
+  expect(await site.readPage()).toContain("orders=3");
+  expect(await logIn("analyst", "new")).toBe("analyst\n");
+  await expect(logIn(USER, "example-only")).rejects.toThrow("password authentication failed");
 });
 
 test("a backup without tables or without the database fails, and keeps the previous one", async () => {
@@ -93,6 +111,7 @@ test("after the loss of the server, a new one has the same rows, files and secre
   expect(await readData()).toEqual(saved);
   expect(saved.orders).toContain("2|v1hello|Zoë's order");
   expect(saved.files.match(/^\w{64} /gm)).toHaveLength(2);
+  expect(await logIn("analyst", "old")).toBe("analyst\n");
   // The sequences and the owners of the folders are right too.
   await site.order();
   await site.upload(Buffer.from("new"));
