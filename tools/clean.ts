@@ -44,7 +44,7 @@ export async function clean(
   retryCommand: string,
   print: Print,
 ): Promise<void> {
-  await repair(stack, false, print);
+  await repair(stack);
   const state = await stack.readState();
   const { composeProject: project, ids, images, labId, services } = state;
   const removesData = flags.includes("--volumes");

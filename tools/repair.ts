@@ -13,18 +13,18 @@ const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
  * resource.
  *
  * @param isForced whether to unlock the stack without asking
- * @param print receives the changes to the state
+ * @returns what has changed in the state
  * @throws if another update may still be running
  */
-export async function repair(stack: Stack, isForced = false, print = console.log): Promise<void> {
+export async function repair(stack: Stack, isForced = false): Promise<string> {
   try {
-    print(await refresh(stack));
+    return await refresh(stack);
   } catch (error) {
     // Throws a clearer error if a newer version of this program wrote the state.
     await stack.readState();
     await requireUnlockable(error as Error, stack.name, isForced);
     await stack.run(["cancel", "--yes"], { inTerminal: true });
-    print(await refresh(stack));
+    return refresh(stack);
   }
 }
 
@@ -47,7 +47,6 @@ async function requireUnlockable(error: Error, stack: string, isForced: boolean)
   throw new Error(`${problem}: ${help}`, { cause: error });
 }
 
-/** @returns what has changed in the state */
 async function refresh(stack: Stack): Promise<string> {
   await refuseForeignPending(stack);
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
@@ -85,6 +84,6 @@ export default command({
     stack: STACK,
   },
   async run({ yes }, _operands, { chooser }) {
-    await repair(await chooser.choose(), yes);
+    console.log(await repair(await chooser.choose(), yes));
   },
 });

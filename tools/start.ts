@@ -78,7 +78,8 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
       await runPulumi(["stack", "select", stack.name]);
     }
     // The state can be stale after an interrupted update, or if somebody removed a container.
-    await repair(stack);
+    const changes = await repair(stack);
+    if (isVerbose) console.log(changes);
   } else {
     await createStack(stack.name);
   }

@@ -24,7 +24,7 @@ const NO_COMPOSE_FILE = "No newer images: only those of a compose file on one en
  */
 async function unlock(stack: Stack): Promise<boolean> {
   try {
-    await repair(stack);
+    console.log(await repair(stack));
     return true;
   } catch (error) {
     console.log((error as Error).message);

@@ -68,6 +68,28 @@ test("start exports the state once before the repair, and once after the update"
   expect(commands).toEqual(["stack ls", "stack export", "refresh", "up", "stack export"]);
 });
 
+describe("the refresh before start", () => {
+  function mockRefresh(refresh: () => Promise<string>): void {
+    const runOther = jest.mocked(runPulumi).getMockImplementation()!;
+    jest
+      .mocked(runPulumi)
+      .mockImplementation((args) => (args[0] === "refresh" ? refresh() : runOther(args)));
+  }
+
+  test.each([false, true])("is printed only with --verbose: %s", async (verbose) => {
+    mockRefresh(async () => "Refreshing (second):\nResources:\n    ~ 1 updated\n");
+    await start.run({ verbose }, [], createContext(start));
+    expect(jest.mocked(console.log).mock.calls.join().includes("Refreshing")).toBe(verbose);
+  });
+
+  test("shows its error", async () => {
+    mockRefresh(() => Promise.reject(new Error("incorrect passphrase")));
+    await expect(start.run({ verbose: false }, [], createContext(start))).rejects.toThrow(
+      "incorrect passphrase",
+    );
+  });
+});
+
 test("start exports the state of a new stack only after the update", async () => {
   stacks = [];
   await start.run({ verbose: false }, [], createContext(start));
