@@ -16,6 +16,7 @@ import { runPulumi } from "./stack/runPulumi";
 import { setUp } from "./setup";
 import { suffixOf } from "../lib/settings/nodeName";
 import { formatSet } from "../lib/settings/hints";
+import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { FIRST_STACK, project } from "./setup/paths";
 import { command, PROGRAM, STACK } from "./cli/command";
 import type { StackChooser } from "./stack/chooser";
@@ -93,6 +94,10 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
   const option = isDefault ? "" : ` --stack ${stack.name}`;
   const unconfirmed = await listUnconfirmedPaths(stack);
   console.log(`\n${formatStartSummary(await readModel(stack), url, access, option, unconfirmed)}`);
+  if (stack.readSetting("rollback")) {
+    const hint = commandToLeaveRollback(stack.name);
+    console.log(`\nThe site is rolled back. To deploy the application's current files:\n  ${hint}`);
+  }
 }
 
 /** Returns an error handler that adds which nodes still serve, and what to do next. */

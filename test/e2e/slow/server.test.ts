@@ -109,9 +109,29 @@ test("after the first deployment, the site responds and the worker works", async
 
 test("the next deployment deploys the newest commit", async () => {
   await runCommand("git push origin main:more-nodes");
+  // `init` writes numbers without quotes, and Pulumi adds them when it ends the rollback of the next test.
+  site.edit("infra/Pulumi.server.yaml", /"(\d+)"/, "$1");
   await commit("second");
   await runSection("The next deployments");
   expect(await read()).toMatch(/^second /);
+});
+
+test("after a rollback, a new commit fails until the user follows the error's advice", async () => {
+  const [rollBack, unpin, deploy] = commandsIn(document, "Roll back");
+  for (const command of [rollBack, unpin, deploy]) executed.add(command);
+  await onServer(rollBack);
+  const restarted = await onServer(deploy);
+  expect(restarted).toContain("The site is rolled back");
+  expect(restarted).not.toContain("Refreshing");
+
+  await runCommand("npx pulumi config set readyTimeout 200 --stack server");
+  await commit("fixed");
+  await runCommand("git push");
+  expect(await onServer(`${deploy} || echo "exit $?"`)).toContain(`\n  ${unpin}\nexit 1\n`);
+  expect(await read()).toMatch(/^v1 /);
+  await onServer(`${unpin} && ${deploy}`);
+  expect(await read()).toMatch(/^fixed /);
+  expect(await onServer("git status --short")).toBe("");
 });
 
 test("a workflow deploys each merge, and an older commit changes nothing", async () => {

@@ -49,8 +49,8 @@ beforeEach(() => {
   install(
     "npm",
     `if [ "$1" = root ]; then echo "$PWD/node_modules"; exit; fi
-rm -rf node_modules; mkdir -p node_modules/dynamic-scaling-lab/tools
-cp -R "${resolve("tools/server")}" node_modules/dynamic-scaling-lab/tools
+rm -rf node_modules; mkdir node_modules
+ln -s "${resolve(".")}" node_modules/dynamic-scaling-lab
 touch node_modules/.package-lock.json; echo installed`,
   );
   // The stubbed `start` runs until the file `end` exists or the test has finished.
@@ -147,6 +147,76 @@ onLinux("an older commit does not downgrade the site", async () => {
   const [output] = await deploy("192.0.2.1", first);
   expect(output).toMatch(
     /^\w+ is older than .*, so it changes nothing\.\nDeploying \w+, "second"\nstarted .*server\n$/,
+  );
+});
+
+describe("after a rollback", () => {
+  const FILE = "Pulumi.server.yaml";
+  const SETTINGS = "config:\n  shop:httpPort: 80\n";
+  const PINNED = `${SETTINGS}  shop:rollback: '{"image":"1"}'\n`;
+  /** What `pulumi config rm rollback` leaves. */
+  const REFORMATTED = 'config:\n  shop:httpPort: "80"\n';
+  const REFUSAL = /^\nNothing was deployed.*\n.*on the server[^]*rm rollback --stack server\n$/;
+  const editOnServer = (text: string) => writeFileSync(at("server", FILE), text);
+  const pushSettings = (text: string) => {
+    writeFileSync(at("shop", FILE), text);
+    commit("settings");
+  };
+  const readDeployment = async () => (await deploy("192.0.2.1"))[0];
+
+  beforeEach(() => {
+    writeFileSync(at("end"), "");
+    pushSettings(SETTINGS);
+    git("server", "pull", "--quiet");
+  });
+
+  onLinux("the same commit starts the site, and a new one fails each time", async () => {
+    editOnServer(PINNED);
+    expect(await readDeployment()).toContain("started");
+    push("fix");
+    expect(await readDeployment()).toMatch(REFUSAL);
+    const SSH_ORIGINAL_COMMAND = "server/.scaling-lab/deploy --stack server";
+    const { printed, exited } = start("192.0.2.1", "deploy", [], { SSH_ORIGINAL_COMMAND });
+    expect(await exited).toEqual([1, null]);
+    expect(printed.stdout).toMatch(REFUSAL);
+    expect(deployed()).toBe("settings");
+    expect(readFileSync(at("server", FILE), "utf8")).toBe(PINNED);
+  });
+
+  onLinux("another stack gets the commit, which is still new for this one", async () => {
+    editOnServer(PINNED);
+    push("fix");
+    // Git records the time of a merge in seconds.
+    const GIT_COMMITTER_DATE = new Date(Date.now() + 2000).toUTCString();
+    await run("192.0.2.1", "deploy", ["--stack=staging"], { GIT_COMMITTER_DATE });
+    expect(deployed()).toBe("fix");
+    expect(await readDeployment()).toMatch(REFUSAL);
+  });
+
+  onLinux("commits can add and remove the pin, but those between them fail", async () => {
+    pushSettings(PINNED);
+    expect(await readDeployment()).toContain("started");
+    push("fix");
+    expect(await readDeployment()).toMatch(/Nothing was deployed.*\n.*on your computer/);
+    pushSettings(SETTINGS);
+    expect(await readDeployment()).toContain("started");
+  });
+
+  onLinux("once the pin is removed, a changed setting arrives in a clean clone", async () => {
+    editOnServer(REFORMATTED);
+    pushSettings(`${SETTINGS}  shop:nodeCount: 3\n`);
+    expect(await readDeployment()).toContain("started");
+    expect(git("server", "status", "--short")).toBe("");
+  });
+
+  onLinux.each(["  shop:nodeCount: 3", "# A note", "encryptionsalt: a"])(
+    "another edit on the server stays: %s",
+    async (line) => {
+      editOnServer(REFORMATTED + line);
+      push("fix");
+      expect(await readDeployment()).toContain("started");
+      expect(readFileSync(at("server", FILE), "utf8")).toBe(REFORMATTED + line);
+    },
   );
 });
 
