@@ -190,11 +190,16 @@ async function addLines(
     ? `Add ${added} to ${file}?`
     : `Convert ${file} to UTF-8, so that it works?`;
   const isAllowed =
-    before.length === 0 || isConfirmed || (await confirm(wrapForTerminal(question)));
+    before.length === 0 ||
+    isConfirmed ||
+    (await confirm(wrapForTerminal(question), { defaultsToYes: true }));
   if (isAllowed) replaceUserFile(file, completed.content);
   const done = added ? `${effect} ${added}` : "converted to UTF-8";
   const missing = added ? `add these lines yourself: ${added}` : "convert it to UTF-8 yourself";
   console.log(wrapForTerminal(`${file}: ${isAllowed ? done : `unchanged; ${missing}`}`));
+  if (isAllowed && completed.added.includes(".git")) {
+    console.log(wrapForTerminal(`If your build needs .git, remove that line from ${file}.`));
+  }
 }
 
 export default command({

@@ -15,7 +15,17 @@ const hasState = (folder: string) =>
     (entry) => !entry.isSymbolicLink() && !isDesktopFile(entry.name),
   );
 
-export function checkContext(contexts: BuildFiles[], stack: string) {
+/**
+ * The project's folder in a build context, such as `infra`, if one line can exclude all of it.
+ *
+ * @param app the setting. If it names a path in the project's folder, the build may need that folder
+ */
+function findOwnFolder(files: BuildFiles, app = "."): string | undefined {
+  const folder = relative(files.folder, ".");
+  return folder !== "" && relative(".", app).startsWith("..") ? folder : undefined;
+}
+
+export function checkContext(contexts: BuildFiles[], stack: string, app?: string) {
   const state = ".pulumi-state";
   const settings = `Pulumi.${stack}.yaml`;
   const forbidden = [
@@ -34,22 +44,24 @@ export function checkContext(contexts: BuildFiles[], stack: string) {
   ].filter(({ exists }) => exists);
   const problems = new Set<string>();
   for (const files of contexts) {
+    const ownFolder = findOwnFolder(files, app);
     for (const { file, pattern, contents } of forbidden) {
       const path = relative(files.folder, file).split(sep).join("/");
       if (path.startsWith("../") || readIgnored(files).has(path)) continue;
-      const line = posix.join(dirname(path), pattern);
+      const line = ownFolder ?? posix.join(dirname(path), pattern);
       problems.add(
         `app: the image would contain ${contents}; add this line to ${findIgnoreFile(files)}: ${line}`,
       );
+      if (ownFolder) break;
     }
   }
   return [...problems];
 }
 
 /** Warns about files in a build that change although the application does not. */
-export const listContextWarnings = (contexts: BuildFiles[]): string[] => [
+export const listContextWarnings = (contexts: BuildFiles[], app?: string): string[] => [
   ...listGitWarnings(contexts),
-  ...listInitFileWarnings(contexts),
+  ...listInitFileWarnings(contexts, app),
 ];
 
 /** Warns if each commit would be a new version of the application. */
@@ -68,18 +80,20 @@ function listGitWarnings(contexts: BuildFiles[]): string[] {
 export const INIT_FILES = ["Pulumi.yaml", "scaling-lab.cjs", ".scaling-lab"];
 
 /** Warns if an edit of these files would be a new version of the application. Older versions of `init` left them in. */
-function listInitFileWarnings(contexts: BuildFiles[]): string[] {
+function listInitFileWarnings(contexts: BuildFiles[], app?: string): string[] {
   if (!INIT_FILES.every((file) => existsSync(file))) return [];
   const warnings = new Set<string>();
   for (const files of contexts) {
     const ignored = readIgnored(files);
-    const paths = INIT_FILES.map((file) => relative(files.folder, file)).filter(
-      (path) => !path.startsWith("../") && !ignored.has(path),
-    );
+    const ownFolder = findOwnFolder(files, app);
+    const ownFiles = ownFolder ? [...INIT_FILES, "node_modules"].filter(existsSync) : INIT_FILES;
+    const paths = ownFiles
+      .map((file) => relative(files.folder, file))
+      .filter((path) => !path.startsWith("../") && !ignored.has(path));
     if (paths.length === 0) continue;
     warnings.add(
       "app: the build contains files of scaling-lab, so editing them can replace all nodes; " +
-        `to avoid this, add these lines to ${findIgnoreFile(files)}: ${paths.join(", ")}`,
+        `to avoid this, add ${ownFolder ? "this line" : "these lines"} to ${findIgnoreFile(files)}: ${ownFolder ?? paths.join(", ")}`,
     );
   }
   return [...warnings];

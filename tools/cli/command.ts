@@ -134,9 +134,11 @@ export async function promptUser(question: string): Promise<string | undefined> 
   }
 }
 
-/** Asks a yes/no question. Without a terminal, the answer is no. */
-export const confirm = async (question: string): Promise<boolean> =>
-  /^y(es)?$/i.test((await promptUser(`${question} [y/N] `)) ?? "");
+/** Asks a yes/no question. Without a terminal, the answer is no, whatever the default. */
+export async function confirm(question: string, { defaultsToYes = false } = {}): Promise<boolean> {
+  const answer = await promptUser(`${question} ${defaultsToYes ? "[Y/n]" : "[y/N]"} `);
+  return answer === "" ? defaultsToYes : /^y(es)?$/i.test(answer ?? "");
+}
 
 /** Runs a command and uses its result as the exit code. If the command throws, the error message is printed last. */
 export function runCommand(work: () => Promise<number | void>, failed = FAILED): void {

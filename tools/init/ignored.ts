@@ -3,7 +3,6 @@ import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
 import { INIT_FILES } from "../../lib/checks/checkContext";
-import { readDockerfile } from "../../lib/engine/dockerfile";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../hosting/compose/buildContexts";
@@ -62,10 +61,7 @@ export function listIgnored(app: Sources, hasOwnFolder = false): Map<string, str
   const ignored = new Map([[".gitignore", GIT_IGNORED]]);
   const add = (file: string, lines: string[]) =>
     ignored.set(file, [...new Set([...(ignored.get(file) ?? []), ...lines])]);
-  const contexts = listContexts(app);
-  // A build can read its version from the repository.
-  const needsGit = contexts.some(({ dockerfile }) => /\bgit\b/.test(readDockerfile(dockerfile)));
-  for (const files of contexts) {
+  for (const files of listContexts(app)) {
     const project = relative(files.folder, ".");
     if (project.startsWith("..")) continue;
     const file = findIgnoreFile(files);
@@ -76,7 +72,7 @@ export function listIgnored(app: Sources, hasOwnFolder = false): Map<string, str
       // npm may also have installed packages at the root of the build context.
       add(file, [...PROJECT_FILES.map((line) => join(project, line)), "node_modules"]);
     }
-    add(file, needsGit ? STRAY_IGNORED : [".git", ...STRAY_IGNORED]);
+    add(file, [".git", ...STRAY_IGNORED]);
   }
   // No build context contains the project yet, but the user may add one later.
   if (ignored.size === 1 && !hasOwnFolder) {

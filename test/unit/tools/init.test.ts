@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline/promises";
 import { parse } from "yaml";
 import type { Service } from "../../../hosting/compose/model";
 import { findWebPort } from "../../../hosting/compose/webService";
@@ -15,6 +16,7 @@ import { buildProjectFiles, wrapForTerminal, listExposed } from "../../../tools/
 import { completeIgnored } from "../../../tools/init/ignored";
 import { createContextFor } from "../../support/mocks/commandContext";
 
+jest.mock("node:readline/promises", () => ({ createInterface: jest.fn() }));
 // As in an installed package.
 jest.mock("../../../tools/setup/paths", () => ({
   ...jest.requireActual<object>("../../../tools/setup/paths"),
@@ -105,6 +107,35 @@ describe("in a folder below the application", () => {
       /shop:app: \.\.\n[^]*namePrefix: shop-\n/,
     );
     expect(readFileSync("Pulumi.yaml", "utf8")).toContain("?metadata=skip");
+  });
+
+  describe("with a .dockerignore, and a Dockerfile that installs git", () => {
+    const { isTTY } = process.stdin;
+    afterEach(() => {
+      process.stdin.isTTY = isTTY;
+    });
+
+    /** @param answer undefined without a terminal @returns the ignore file afterwards */
+    async function initWith(answer?: string): Promise<string> {
+      writeFileSync("../Dockerfile", "FROM debian\nRUN apt-get install -y git\nEXPOSE 8000\n");
+      writeFileSync("../.dockerignore", "log");
+      process.stdin.isTTY = answer !== undefined;
+      const terminal = { question: async () => answer, close: jest.fn() };
+      jest.mocked(createInterface).mockReturnValue(terminal as never);
+      await init.run({ yes: false }, [], createContextFor());
+      return readFileSync("../.dockerignore", "utf8");
+    }
+
+    test("Enter excludes infra and .git, and the output says how to undo that", async () => {
+      expect(await initWith("")).toMatch(/^log\ninfra\n\.git\n/);
+      expect(console.log).toHaveBeenCalledWith(
+        "If your build needs .git, remove that line from ../.dockerignore.",
+      );
+    });
+
+    test.each(["n", undefined])("the answer %s leaves the file unchanged", async (answer) => {
+      expect(await initWith(answer)).toBe("log");
+    });
   });
 
   test("the name in a compose file wins over the folder's", async () => {

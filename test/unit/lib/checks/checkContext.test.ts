@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import {
   checkContext,
+  INIT_FILES,
   listFolderContext,
   listContextWarnings,
 } from "../../../../lib/checks/checkContext";
@@ -29,8 +30,8 @@ afterEach(() => {
 const check = (app: string) => {
   const lab = { topology: planTopology({ ...LAB, app }) };
   const contexts = listFolderContext(lab.topology.app.folder);
-  return [...checkContext(contexts, LAB.stack), ...listContextWarnings(contexts)].map((text) =>
-    text.split(": ").at(-1),
+  return [...checkContext(contexts, LAB.stack, app), ...listContextWarnings(contexts, app)].map(
+    (text) => text.split(": ").at(-1),
   );
 };
 
@@ -60,4 +61,35 @@ test("a project from an older init is told to leave its files out of the build",
   expect(check("shop")).toEqual([]);
   writeFileSync(".dockerignore", DOCKER_IGNORED.join("\n"));
   expect(check(".")).toEqual([]);
+});
+
+describe("a project below the root of the build context", () => {
+  const contexts = listFolderContext("..");
+  beforeEach(() => {
+    mkdirSync("infra/.pulumi-state/.pulumi", { recursive: true });
+    process.chdir("infra");
+    mkdirSync("node_modules");
+    for (const file of [...INIT_FILES, "Pulumi.test.yaml"]) writeFileSync(file, "");
+    writeFileSync("../.dockerignore", ".git\n");
+  });
+  afterEach(() => process.chdir(".."));
+
+  test("the error and the warning advise the one line that ends both", () => {
+    expect(check("..")).toEqual(["infra", "infra"]);
+    writeFileSync("../.dockerignore", ".git\ninfra\n");
+    expect(check("..")).toEqual([]);
+  });
+
+  test("packages in the image are only a warning", () => {
+    writeFileSync("../.dockerignore", ".git\ninfra/*\n!infra/node_modules\n");
+    expect(checkContext(contexts, LAB.stack, "..")).toEqual([]);
+    expect(check("..")).toEqual(["infra"]);
+  });
+
+  test("a folder that has the application is not excluded as a whole", () => {
+    expect(checkContext(contexts, LAB.stack, "compose.yaml")).toEqual([
+      expect.stringContaining(": infra/.pulumi-state"),
+      expect.stringContaining(": infra/Pulumi.*.yaml"),
+    ]);
+  });
 });

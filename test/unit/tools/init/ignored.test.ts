@@ -123,8 +123,3 @@ test("a folder whose files are in git is source code", () => {
     "uploads",
   ]);
 });
-
-test("a build that uses git keeps the repository", () => {
-  write("Dockerfile", "FROM x\nCOPY . .\nRUN git describe >version\n");
-  expect(listIgnored({ folder: "." }).get(".dockerignore")).not.toContain(".git");
-});
