@@ -57,6 +57,9 @@ export const PROCESSES = { app: "application", serf: "gossip agent" };
 export type Process = keyof typeof PROCESSES;
 const PREFIX = /^(?:[-\d]+ [:.\d]+ +|(?=serf: +\d{4}\/))(app|serf): /;
 
+/** A line of a stack trace that follows its error, as in Node.js, Java and Ruby. */
+const STACK_FRAME = /^\s+at |:\d+:in [`'][^']*'$/;
+
 /** Patterns for a line that explains a failure, most specific first. The first pattern that matches any line wins. */
 const REASONS = [/^[\w.]*(Error|Exception)\b/, /error|exception|fatal|panic/i, /./];
 
@@ -75,7 +78,7 @@ export async function readLastLines(
     .filter((line) => !hasNames || PREFIX.exec(line)?.[1] === process)
     .filter((line) => !/health-check| 200 /.test(line) || REASONS[1].test(line))
     .map((line) => line.replace(PREFIX, "").trimEnd().replace(/\p{C}/gu, "?"))
-    .filter((line) => /[\p{L}\p{N}]/u.test(line) && !/^\s+at /.test(line))
+    .filter((line) => /[\p{L}\p{N}]/u.test(line) && !STACK_FRAME.test(line))
     .filter((line, i, kept) => line !== kept[i - 1])
     .slice(-LAST_LINES);
 }

@@ -62,6 +62,11 @@ test.each([
     "Exception: no free connection",
   ],
   [
+    "a Ruby program",
+    ["key not found: SMTP_HOST", "/rails/shop.rb:26:in `fetch'", "\tfrom sidekiq:25:in '<main>'"],
+    "key not found: SMTP_HOST",
+  ],
+  [
     "a proxy that names the health check",
     [
       '[error] connect() failed (111: Connection refused), request: "GET /?health-check HTTP/1.1"',
