@@ -1,13 +1,15 @@
 import { setMaxListeners } from "node:events";
 import { statSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { styleText } from "node:util";
+import { stripVTControlCharacters, styleText } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker, liftConnectionLimit } from "../lib/engine/connect";
 import { formatStoppedHint } from "../lib/engine/containerState";
 import { ignoreAbort, ignoreCodes, ignoreEngineError } from "../lib/engine/errors";
 import { runInContainer } from "../lib/engine/exec";
 import { readTimedLines } from "../lib/engine/logs";
+import { isHealthyStatus } from "../lib/haproxy/serverStatus";
+import { DEFAULT_APP_HEALTH, HEALTH_PATH_STATUS } from "../lib/plan/app";
 import { suffixOf } from "../lib/settings/nodeName";
 import { readObject } from "../lib/settings/settingKinds";
 import { formatSet } from "../lib/settings/hints";
@@ -78,13 +80,27 @@ export function parseRange({ since, tail }: { since?: string; tail?: string }): 
   };
 }
 
+/** Where access logs have the status, from the most certain place to the least. */
+const STATUS_PATTERNS = [
+  /HTTP\/1\.[01]"? (\d{3})\b/,
+  /status_?(?:code)?"?[:=] ?"?(\d{3})\b/i,
+  /\[(\d{3})\]: GET /,
+  /\s([1-5]\d\d)(?=\s|$)(?! (ms|bytes))/,
+];
+
 /**
- * Whether a line logs a health check. The check's user agent or URL contains `health-check`.
+ * Whether a line logs a health check with a healthy status. The check's user agent or URL contains `health-check`.
  *
- * @param path the configured path of the health check
+ * @param path the setting `healthPath`
  */
-export function isHealthCheck({ text }: LogLine, path = "/"): boolean {
-  return text.includes("health-check") || (path !== "/" && text.includes(`GET ${path} `));
+export function isPassedCheck(line: LogLine, path = ""): boolean {
+  const text = stripVTControlCharacters(line.text);
+  const hasPath = path.length > 1 && text.includes(`GET ${path} `);
+  if (!hasPath && !text.includes("health-check")) return false;
+  const status = STATUS_PATTERNS.map((pattern) => pattern.exec(text)?.[1]).find(Boolean);
+  const isDefaultCheck = path === "" || text.includes(DEFAULT_APP_HEALTH.path);
+  const expected = isDefaultCheck ? DEFAULT_APP_HEALTH.status : HEALTH_PATH_STATUS;
+  return status !== undefined && isHealthyStatus(Number(status), expected);
 }
 
 function format({ time, name, text }: LogLine, width: number): string {
@@ -287,9 +303,9 @@ async function showLogs(
   // Each service can have a separate health path, such as `healthPath.api`.
   const setting = stack.readSetting("healthPath");
   const byService = readObject(setting);
-  const healthPaths = byService ? Object.values(byService) : [setting || "/"];
+  const healthPaths = byService ? Object.values(byService) : [setting ?? ""];
   const isWanted = (line: LogLine) =>
-    !healthPaths.some((path) => isHealthCheck(line, String(path)));
+    !healthPaths.some((path) => isPassedCheck(line, String(path)));
   // A reader such as `head` may close the pipe early.
   process.stdout.on("error", (error) => ignoreCodes("EPIPE")(error) ?? process.exit(0));
 
@@ -321,7 +337,7 @@ async function showLogs(
 export default command({
   about: "Shows the last log lines of all containers, ordered by time.",
   details:
-    "SERVICE is a service of the compose file, a node such as s2, or ha for the balancer. Lines about health checks are left out.",
+    "SERVICE is a service of the compose file, a node such as s2, or ha for the balancer. Health checks that passed are left out.",
   supports: EVERY_KIND,
   touches: [],
   operands: "[SERVICE…]",

@@ -109,3 +109,11 @@ export function formatCheckResult(server: ServerStatus, path: string): string {
   // Custom rules in haproxy.cfg can cause other codes.
   return `${reasons[check] ?? (checkDetail || "last check")} [${check}]`;
 }
+
+const TOO_MANY_REQUESTS = 429;
+
+/** @param expected the statuses of a health check, such as `200` or `200-299` */
+export function isHealthyStatus(status: number, expected: string): boolean {
+  const [lowest, highest = lowest] = expected.split("-").map(Number);
+  return (status >= lowest && status <= highest) || status === TOO_MANY_REQUESTS;
+}

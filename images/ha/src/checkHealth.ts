@@ -1,11 +1,10 @@
 import { createConnection } from "node:net";
 import type { ProxyNode } from "../../../lib/haproxy/render";
-import { formatCheckResult } from "../../../lib/haproxy/serverStatus";
+import { formatCheckResult, isHealthyStatus } from "../../../lib/haproxy/serverStatus";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { sendCheck } from "./sendCheck";
 
 const HTTP2_TIMEOUT_MS = 1000;
-const TOO_MANY_REQUESTS = 429;
 
 /** Why a node is not healthy. */
 export interface Failure {
@@ -29,11 +28,8 @@ export async function checkHealth(
 ): Promise<Failure | undefined> {
   const result = await sendCheck(node, health, signal);
   signal?.throwIfAborted();
-  const [lowest, highest = lowest] = health.status.split("-").map(Number);
   const status = Number(result.checkStatus) || undefined;
-  if (status && ((status >= lowest && status <= highest) || status === TOO_MANY_REQUESTS)) {
-    return undefined;
-  }
+  if (status && isHealthyStatus(status, health.status)) return undefined;
   const server = { ...node, ...result, status: "DOWN", unchangedFor: 0, checking: false };
   return { reason: formatCheckResult(server, health.path), check: result.check, status };
 }

@@ -1,6 +1,6 @@
 import {
   createSelection,
-  isHealthCheck,
+  isPassedCheck,
   parseCentralLines,
   parseLine,
   parseRange,
@@ -41,8 +41,23 @@ test.each([
   ['"GET /healthz HTTP/1.1" 200', "/healthz", true],
   ['"GET /healthz HTTP/1.1" 200', undefined, false],
   ['"GET / HTTP/1.1" 200', "/", false],
-])("whether %s is a health check, if the health path is %s: %s", (text, path, isCheck) =>
-  expect(isHealthCheck({ name: "s1", time: "", text }, path)).toBe(isCheck),
+  ['"GET /ready HTTP/1.1" 500 200', "/ready", false],
+  ['"GET /ready HTTP/1.1" 200 500', "/ready", true],
+  ['"GET /ready HTTP/1.1" 404 9 "-" "health-check"', "/ready", false],
+  ['"GET /?health-check HTTP/1.1" 404', undefined, true],
+  ['"GET /?health-check HTTP/1.1" 503', undefined, false],
+  ["GET /ready 500 3.1 ms - 200", "/ready", false],
+  ["GET /ready \x1b[32m200\x1b[0m 3.1 ms - 500", "/ready", true],
+  ["GET /ready => generated 200 bytes in 204 msecs (HTTP/1.1 500)", "/ready", false],
+  ["10.0.0.2:41234 [200]: GET /?health-check", undefined, true],
+  ['{"size": 200, "status": 503, "agent": "health-check"}', "/ready", false],
+  ['{"statusCode":200,"agent":"health-check"}', "/ready", true],
+  ["    at ping (/srv/health-check.js:200:7)", undefined, false],
+  ['connect() failed (111: Connection refused), request: "GET /?health-check HTTP/1.1"', "", false],
+])(
+  "whether %s is a health check that passed, if the health path is %s: %s",
+  (text, path, isCheck) =>
+    expect(isPassedCheck({ name: "s1", time: "", text }, path)).toBe(isCheck),
 );
 
 test.each([
