@@ -113,16 +113,23 @@ async function serve(
     // Each message waits for the one before it, or Pulumi would receive them in any order.
     let messages = Promise.resolve();
     const formatMessage = isInSite(call.urn) ? nameArguments : (text: string) => text;
-    let hasStatus = false;
-    const log: Context["log"] = (severity, message, ephemeral = false) => {
-      hasStatus = true;
-      const entry = new LogRequest()
-        .setSeverity(SEVERITIES[severity])
-        .setMessage(formatMessage(message))
-        .setUrn(call.urn)
-        .setEphemeral(ephemeral);
-      messages = messages.then(() => new Promise((resolve) => pulumi.log(entry, () => resolve())));
-    };
+    const urnsWithStatus = new Set<string>();
+    const logAt =
+      (urn: string): Context["log"] =>
+      (severity, message, ephemeral = false) => {
+        urnsWithStatus.add(urn);
+        const entry = new LogRequest()
+          .setSeverity(SEVERITIES[severity])
+          .setMessage(formatMessage(message))
+          .setUrn(urn)
+          .setEphemeral(ephemeral);
+        messages = messages.then(
+          () => new Promise((resolve) => pulumi.log(entry, () => resolve())),
+        );
+      };
+    const log = logAt(call.urn);
+    // A message without a URN belongs to the stack.
+    const showHeadline = (text: string) => logAt("")("info", text, true);
     const logCode = (error: unknown) => {
       if (error instanceof CodedError) log("debug", formatFailureCode(error.code));
     };
@@ -141,8 +148,9 @@ async function serve(
       };
     };
     const { name } = parseUrn(call.urn);
+    const { signal } = cancellation;
     try {
-      return await work({ ...call, name, signal: cancellation.signal, log, onExit, onFailure });
+      return await work({ ...call, name, signal, log, showHeadline, onExit, onFailure });
     } catch (error) {
       logCode(error);
       const lines = [(error as Error).message];
@@ -154,7 +162,7 @@ async function serve(
       throw error;
     } finally {
       // Pulumi would repeat the last message in each further line about the resource.
-      if (hasStatus) log("info", "", true);
+      for (const urn of urnsWithStatus) logAt(urn)("info", "", true);
       // Pulumi shows a message only while the call lasts.
       await messages;
     }

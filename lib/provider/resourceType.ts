@@ -36,6 +36,11 @@ export interface Context {
   /** Shows a message at the resource; an ephemeral message appears only in its status column. */
   log: (severity: keyof typeof SEVERITIES, message: string, ephemeral?: boolean) => void;
   /**
+   * Shows a few words in the stack's row until the call ends. In the resource's row, a message follows the list of
+   * changed inputs, which already fills a terminal of 100 columns.
+   */
+  showHeadline: (text: string) => void;
+  /**
    * Registers a handler that runs when Pulumi exits or is killed. Its error is shown at the resource.
    *
    * @returns a function that unregisters it

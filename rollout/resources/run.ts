@@ -67,7 +67,9 @@ async function runPhases(
     let outcome: PhaseOutcome = "success";
     try {
       phaseSignal.throwIfAborted();
-      await PHASES[phase](rollout, connect(phaseSignal), failure?.isInterruption ?? false);
+      const tools = connect(phaseSignal);
+      tools.showHeadline(formatHeadline(phase, rollout));
+      await PHASES[phase](rollout, tools, failure?.isInterruption ?? false);
     } catch (error) {
       outcome = phaseSignal.aborted ? "interruption" : "failure";
       if (failure) {
@@ -91,6 +93,29 @@ async function runPhases(
   const isVersionToBlame = versions.isPreviousServing && isFaultOfNodes(failure);
   const code = isVersionToBlame ? "version-failed" : "rollout-stopped";
   throw new CodedError(code, lines.join("\n"), { cause: failure.error });
+}
+
+/** What a phase does. The first 16 characters have to say it, because no more fit into 100 columns in the lab. */
+function formatHeadline(phase: Phase, { leaving, originals = [], successors }: StageState): string {
+  const format = (verb: string, names: string[]) =>
+    names.length > 0 ? `${verb} ${names.join(", ")}` : "";
+  if (isRecovery(phase)) return "recovering";
+  switch (phase) {
+    case "surge":
+      return format("starting", namesOf(successors));
+    case "drain":
+      return format("draining", leaving);
+    case "park":
+      return format("stopping", leaving);
+    case "switch":
+      return format("stopping", originals);
+    case "commit":
+      return format("replacing", leaving);
+    case "clean up":
+      return format("removing", leaving);
+    default:
+      return format("checking", namesOf(successors));
+  }
 }
 
 /** Runs before the recovery removes the containers of the new version. @returns a line for the error message */

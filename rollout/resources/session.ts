@@ -53,6 +53,7 @@ export class Session {
       containers: connectContainers(step, context, surge),
       originals: connectOriginals(step, context),
       logInfo: (line, ephemeral) => context.log("info", line, ephemeral),
+      showHeadline: context.showHeadline,
     };
   };
 

@@ -108,6 +108,7 @@ export interface RolloutTools {
   originals: Originals;
   /** Shows a line to the user. Pulumi shows an ephemeral line only as progress, and repeats any other line at the end. */
   logInfo: (line: string, ephemeral?: boolean) => void;
+  showHeadline: (text: string) => void;
 }
 
 /** The canary check has failed: visitors get worse responses from the new version than from the current one. */

@@ -66,6 +66,7 @@ export class FakeSite {
     containers: this.withChangeHook(this.engine()),
     originals: this.withChangeHook(this.originals()),
     logInfo: () => undefined,
+    showHeadline: () => undefined,
   });
 
   private withChangeHook<T extends object>(tool: T): T {

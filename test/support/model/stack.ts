@@ -64,6 +64,7 @@ const buildContext = (resource: Resource & { id?: string }): Context => ({
   timeoutSeconds: 60,
   signal: new AbortController().signal,
   log: () => undefined,
+  showHeadline: () => undefined,
   onExit: () => () => undefined,
   onFailure: () => () => undefined,
 });

@@ -113,7 +113,12 @@ describe("in a migration", () => {
     listRunning: () => Promise.resolve([]),
   };
   const traffic = { view: () => Promise.resolve({ declared: [], serving: [] }) };
-  const tools = { originals, traffic, logInfo: jest.fn() } as unknown as RolloutTools;
+  const tools = {
+    originals,
+    traffic,
+    logInfo: jest.fn(),
+    showHeadline: jest.fn(),
+  } as unknown as RolloutTools;
   const log = jest.fn();
   const { signal } = new AbortController();
   const onExit = () => () => undefined;
