@@ -55,7 +55,8 @@ export async function callConfigurator(
 /** An older balancer sends no code, so its text has to do. */
 function readRefusalCode({ code, error }: Extract<ControlReply, { error: string }>) {
   if (code) return code;
-  return error.endsWith(" stopped passing the health check") ? "node-failed" : undefined;
+  const nodeFailure = /^not serving at the deadline: (?!ha )| stopped passing the health check$/;
+  return nodeFailure.test(error) ? "node-failed" : undefined;
 }
 
 /**

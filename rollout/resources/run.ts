@@ -142,9 +142,8 @@ function isFaultOfNodes({ error, phase }: Failure): boolean {
       return CANNOT_START.test(error.message);
     case "canary":
     case "verify":
-      return true;
     case "drain":
-      // In this phase, the spare nodes receive all requests.
+      // A fault of the balancer fails these phases too.
       return error instanceof NodeFailure;
     default:
       return false;
@@ -226,6 +225,7 @@ function listHints(rollout: StageState, failure: Failure): string[] {
     return [`${untouched} To update without a canary check: ${formatSet("compareSeconds", 0)}`];
   }
   if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
+  if (phase === "canary" && !isFaultOfNodes(failure)) return [untouched];
   // A lock or a connection limit can break a program that would work if it ran alone.
   const command = formatSet(`updateOrder${suffixOf(successors[0].name)}`, "stop-first");
   return [`${untouched} If the new version only fails while the current one runs: ${command}`];

@@ -1,4 +1,5 @@
 /** The data that the phases of a stage work on, and the interfaces through which they act. */
+import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../../lib/settings/version";
 import type { PathResults } from "../visitorPath";
@@ -112,6 +113,6 @@ export interface RolloutTools {
 }
 
 /** The canary check has failed: visitors get worse responses from the new version than from the current one. */
-export class CanaryFailure extends Error {}
+export class CanaryFailure extends NodeFailure {}
 
 export const namesOf = (nodes: { name: string }[]) => nodes.map(({ name }) => name);

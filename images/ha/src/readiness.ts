@@ -11,6 +11,7 @@ import {
   isServing,
   type ServerStatus,
 } from "../../../lib/haproxy/serverStatus";
+import { NodeFailure } from "../../../lib/haproxy/protocol/control";
 import type { Declaration } from "../../../lib/haproxy/protocol/declaration";
 import { readConfigured } from "./reconciler";
 import type { Connections, Removals } from "./removals";
@@ -139,7 +140,7 @@ export async function waitUntilApplied(
   const listWaiting = async () => {
     const configured = new Set((await readConfigured()).map(({ name }) => name));
     const missing = nodes.filter(({ name }) => !configured.has(name));
-    return missing.map(({ name }) => ({ name, reason: NOT_APPLIED }));
+    return missing.map((node) => ({ name: node.name, node, reason: NOT_APPLIED }));
   };
   await waitForNodes(listWaiting, wait);
 }
@@ -177,7 +178,8 @@ async function waitForNodes(
       node && (await speaksOnlyHttp2(node))
         ? ONLY_HTTP2
         : remaining.flatMap((waiting) => findHint(waiting) ?? [])[0];
-    throw new Error(`not serving at the deadline: ${format(remaining)}${hint ? `; ${hint}` : ""}`);
+    const message = `not serving at the deadline: ${format(remaining)}${hint ? `; ${hint}` : ""}`;
+    throw node ? new NodeFailure(message) : new Error(message);
   }
 }
 

@@ -6,7 +6,7 @@ import { buildDeclaration } from "../../../../lib/plan/declaration";
 import { renderHaproxyConfig } from "../../../../lib/haproxy/render";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { serversOf } from "../../../../lib/plan/topology";
-import type { RollRequest } from "../../../../lib/haproxy/protocol/control";
+import { NodeFailure, type RollRequest } from "../../../../lib/haproxy/protocol/control";
 import { Configurator } from "../../../../images/ha/src/configurator";
 import { writeNodes } from "../../../../images/ha/src/nodesFolder";
 import { paths } from "../../../../images/ha/src/paths";
@@ -267,6 +267,7 @@ test("new nodes have readyMs to become healthy, whatever the deadline is", async
   const began = Date.now();
   const trial = roll([spare], [], { compareSeconds: 0, readyMs: 0 });
   await expect(trial).rejects.toThrow("not serving at the deadline: spare1");
+  await expect(trial).rejects.toBeInstanceOf(NodeFailure);
   // The deadline minus the balancer's drainTimeout is 5 s.
   expect(Date.now() - began).toBeLessThan(5000);
 });

@@ -1,4 +1,5 @@
 /** Injects each failure into each phase of each stage. A healthy node must still serve, and the error must name it. */
+import { NodeFailure } from "../../../../lib/haproxy/protocol/control";
 import {
   isForPulumi,
   isRecovery,
@@ -294,13 +295,19 @@ test("a spare node of an interrupted update serves again if the next version fai
 
 test.each([
   [new CanaryFailure("the canary check failed"), "compareSeconds 0"],
-  [new Error("spare1 does not serve"), "updateOrder stop-first"],
+  [new NodeFailure("spare1 does not serve"), "updateOrder stop-first"],
 ])("after %s, the message names %s", async (error, command) => {
   const scenario = setUp(STARTS["start-first"]);
   inject(scenario, "canary", () => Promise.reject(error));
   expect(await messageOf(run(scenario))).toMatch(
     new RegExp(`^${error.message}\n[^]*npx pulumi config set ${command}$`),
   );
+});
+
+test("after a fault of the balancer, the message does not advise stop-first", async () => {
+  const scenario = setUp(STARTS["start-first"]);
+  inject(scenario, "canary", () => Promise.reject(new Error("HAProxy keeps restarting")));
+  expect(await messageOf(run(scenario))).toMatch(/No node was replaced\.$/);
 });
 
 test("a migration restores the original container, although the balancer has not noticed yet that the nodes are dead", async () => {

@@ -3,7 +3,7 @@ import type { EngineEvent } from "@pulumi/pulumi/automation";
 import type { RecordedServices } from "../../../../hosting/compose/stopped";
 import type { ForwardPhase, Stage } from "../../../../rollout/resources/machine";
 import { PHASES } from "../../../../rollout/resources/phases";
-import type { StageState } from "../../../../rollout/resources/stage";
+import { CanaryFailure, type StageState } from "../../../../rollout/resources/stage";
 import { runStage } from "../../../../rollout/resources/run";
 import { nameMark } from "../../../../tools/site/imageMarks";
 import type { LabContainer } from "../../../../tools/site/inventory";
@@ -191,20 +191,22 @@ describe("an image is refused", () => {
     ["start-first", "surge", new Error("the post_start hook of spare1 failed: exit code 1"), true],
     ["start-first", "surge", new Error("no space left on device"), false],
     ["start-first", "surge", new Error("context deadline exceeded"), false],
-    ["start-first", "canary", new Error("the canary check failed: 50 % of the requests"), true],
+    ["start-first", "canary", new CanaryFailure("the canary check failed: 50 % failed"), true],
+    ["start-first", "canary", new Error("HAProxy keeps restarting during the canary check"), false],
     ["start-first", "drain", new NodeFailure("spare1 stopped passing the health check"), true],
     ["start-first", "drain", new Error("ha was removed"), false],
     ["stop-first", "drain", new Error("ha was removed"), false],
     ["stop-first", "park", new Error("the engine is busy"), false],
     ["stop-first", "canary", new NodeFailure("s1 keeps crashing: exitcode 1"), true],
-    ["stop-first", "verify", new Error("not serving after 60 s"), true],
+    ["stop-first", "verify", new NodeFailure("not serving at the deadline: s1"), true],
+    ["stop-first", "verify", new Error("ha was removed"), false],
   ])("%s, %s, %s: %s", async (stage, phase, cause, isRefused) => {
     const event = toEvent(await fail(stage, phase, cause));
     expect(findFailedService(event, "web")).toBe(isRefused ? "web" : undefined);
   });
 
   test("only for the service whose first group has failed", async () => {
-    const code = await fail("start-first", "canary", new Error("not serving"));
+    const code = await fail("start-first", "canary", new NodeFailure("not serving"));
     expect(findFailedService(toEvent(code, "group1.api"), "web")).toBe("api");
     expect(findFailedService(toEvent(code, "group2"), "web")).toBeUndefined();
   });
@@ -216,7 +218,7 @@ describe("an image is refused", () => {
   });
 
   test("only if the previous version serves", async () => {
-    const code = await fail("start-first", "canary", new Error("not serving"), true);
+    const code = await fail("start-first", "canary", new NodeFailure("not serving"), true);
     expect(findFailedService(toEvent(code), "web")).toBeUndefined();
   });
 });
