@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { reportedElsewhere } from "../../../lib/engine/errors";
@@ -126,6 +127,8 @@ export class Configurator {
     this.currentRequest.abort(new Error("a newer update has begun"));
     this.currentRequest = new AbortController();
     const { signal } = this.currentRequest;
+    // The nodes are checked at the same time, and each check adds a listener.
+    setMaxListeners(0, signal);
     const previous = this.queue.catch(reportedElsewhere);
     const done = previous.then(() => {
       signal.throwIfAborted();
