@@ -3,9 +3,11 @@ import { findVisitorPaths } from "./frontProxy/visitorPaths";
 import { classifyRules } from "../lib/haproxy/customRules";
 import { planForwarding } from "../lib/haproxy/forwarding";
 import { OTHER_RELAY_PORTS, RELAY_PORT } from "../lib/haproxy/ports";
+import { isExampleApp } from "../lib/plan/app";
 import { planHealthCheck } from "../lib/plan/healthCheck";
 import { planAddresses } from "../lib/settings/addressPlan";
 import { isSet, formatInvalidSetting, type LabConfig } from "../lib/settings/labConfig";
+import { suffixOf } from "../lib/settings/nodeName";
 import { refuse } from "../lib/settings/refuseIfAny";
 import { offsetIn } from "../lib/settings/subnet";
 import { readDuration } from "../lib/text/duration";
@@ -44,10 +46,14 @@ export function planHosting(
   const others = routed.map(({ app, config: serviceConfig, relayPort, service }) => {
     return { suffix: `.${service}`, health: planHealthCheck(serviceConfig, app), relayPort };
   });
+  const withOneNode = [site, ...routed]
+    .filter(({ nodes }) => nodes.length === 1)
+    .map(({ nodes }) => suffixOf(nodes[0].name));
   const proxy = {
     ...site.balancer.proxy,
     relayPort,
     others,
+    ...(!isExampleApp(config, site.app) && { withOneNode }),
     ...planVisitorPaths(site, routed),
     ...planForwarding(config, site.app.compose?.replaced?.config.replacement?.headers),
   };

@@ -46,12 +46,13 @@ export function renderHaproxyConfig(
   const addressed = settings.byName
     ? nodes.map((node) => ({ ...node, address: node.name }))
     : nodes;
-  const { health, nodeCapacity, others, relayPort } = settings;
+  const { health, nodeCapacity, others, relayPort, withOneNode } = settings;
   const backends = [{ suffix: "", health, relayPort }, ...others].map((backend) => ({
     ...backend,
     // The autoscaler adds no nodes to the other services.
     nodeCapacity: backend.suffix ? 0 : nodeCapacity,
-    hasRareChecks: (backend.health.intervalMs ?? 0) >= 1000,
+    hasOneNode: withOneNode?.includes(backend.suffix) ?? false,
+    isLabWithRareChecks: !withOneNode && (backend.health.intervalMs ?? 0) >= 1000,
     settings,
     changes: settings.routes.flatMap(
       (route) => (route.suffix === backend.suffix && route.change) || [],

@@ -1,7 +1,7 @@
 /** How often the balancer checks a running node, and how long it waits for the response. */
 import type { LabConfig } from "../settings/labConfig";
 import type { HealthCheck } from "../settings/version";
-import type { App, CheckTiming } from "./app";
+import { isExampleApp, type App, type CheckTiming } from "./app";
 
 /**
  * The interval is also the connect timeout of a check, so with 1 s a killed node would be DOWN after 2.6 s instead of
@@ -17,7 +17,8 @@ function chooseTiming(
   { hasAgent, rollout }: Pick<App, "hasAgent" | "rollout">,
 ): CheckTiming {
   // On a Swarm, a node with an agent keeps its server when its task is replaced, and only a check notices that.
-  if (hasAgent && (config.app === "" || config.orchestrator === "swarm")) return LAB;
+  if (hasAgent && config.orchestrator === "swarm") return LAB;
+  if (isExampleApp(config, { hasAgent })) return LAB;
   const { interval, timeout } = rollout?.checkTiming ?? {};
   if (config.healthPath !== "") {
     return { interval: interval || HEALTH_PATH.interval, timeout: timeout || HEALTH_PATH.timeout };

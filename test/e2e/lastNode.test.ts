@@ -1,10 +1,19 @@
 /** A site with one node, as `init` creates it, has no other node to hide a fault. */
 import { setTimeout as delay } from "node:timers/promises";
+import { readLogs } from "../../lib/engine/logs";
+import { autoscaleTo } from "../support/lab/autoscaler";
 import { LabCheckout } from "../support/lab/checkout";
 import { underLoad } from "../support/traffic/load";
-import { eventually, get, identity, inContainer, runningServers } from "../support/lab/observe";
+import {
+  eventually,
+  get,
+  identity,
+  inContainer,
+  names,
+  runningServers,
+} from "../support/lab/observe";
 import { RolloutSite } from "../support/lab/rolloutSite";
-import { whileVisiting } from "../support/traffic/visitors";
+import { openPage, whileVisiting } from "../support/traffic/visitors";
 
 const expectedStatuses = { GET: 200, POST: 200 };
 const WAITS_FOR_IDLE = "for idle connections from before its last reload";
@@ -14,9 +23,20 @@ beforeAll(async () => {
   site = await RolloutSite.create(await LabCheckout.create("e2e-last"));
   await site.lab.configure("healthPath", "/health");
   await site.lab.configure("healthInterval", 3600);
+  await site.lab.configure("nodeCapacity", 1000);
   await site.lab.up();
 });
 afterAll(() => site.remove());
+
+/** Sends one GET that makes the application exit. @returns how often it has run */
+async function countCrashes(nodeCount: number): Promise<number> {
+  const path = `/crash?nodes=${nodeCount}`;
+  expect((await get(site.port, path)).status).toBeGreaterThan(500);
+  const logs = await Promise.all(
+    names(nodeCount).map((name) => readLogs(site.lab.container(name))),
+  );
+  return logs.join().split(path).length - 1;
+}
 
 test("after a reload, scaling down and a rollout lose no request on connections that are idle for up to a minute", async () => {
   let output = "";
@@ -35,10 +55,33 @@ test("after a reload, scaling down and a rollout lose no request on connections 
   expect(output).toContain(WAITS_FOR_IDLE);
 });
 
+test("the canary check rejects a version that drops connections, although no request is retried", async () => {
+  site.change("resets");
+  const visit = () => openPage(site.port, "/checkout");
+  const { code, output } = await whileVisiting(visit, 100, () => site.update());
+  expect(output).toContain("the canary check failed");
+  expect(code).toBe(1);
+});
+
 test("without a recent reload, a rollout does not wait for idle connections", async () => {
-  site.change(undefined, 1000);
+  site.change(undefined, 2000);
   const { code, load, output } = await site.updateUnderLoad(undefined, { rate: 5, idleMs: 60_000 });
   expect({ code, lost: load.lost }).toEqual({ code: 0, lost: [] });
+  expect(output).not.toContain(WAITS_FOR_IDLE);
+  // Only the stack's row has room for the progress in a narrow terminal.
+  expect(output).toMatch(/:Stack .* checking spare1\n[^]*:Stack .* draining s1\n/);
+});
+
+test("scaling from and to one node loses no request, and does not wait for idle connections", async () => {
+  let output = "";
+  const work = async () => {
+    for (const nodeCount of [3, 1]) output += await site.lab.scale(nodeCount);
+    for (const nodeCount of [2, 1]) {
+      expect(await autoscaleTo(site.lab, nodeCount)).toContain("done in");
+    }
+  };
+  const { lost } = await underLoad(site.lab, work, { expectedStatuses, idleMs: 20_000 });
+  expect(lost).toEqual([]);
   expect(output).not.toContain(WAITS_FOR_IDLE);
 });
 
@@ -61,6 +104,11 @@ test.each(["GET", "POST"])(
     expect(await identity(site.lab, "s1")).not.toEqual(before);
   },
 );
+
+test("a GET that crashes the only node runs once", async () => {
+  expect(await countCrashes(1)).toBe(1);
+  await eventually(async () => expect((await get(site.port)).status).toBe(200));
+});
 
 test("an application that listens on its host name is reachable after each restart, with several networks", async () => {
   site.variables = { LISTEN_ON: "hostname" };
@@ -102,6 +150,8 @@ describe("stop-first", () => {
 
 test("up returns only when the last of several nodes is healthy", async () => {
   await inContainer(site.lab, "s1", "rm", "-f", "/tmp/status");
+  // From one node, HAProxy would get all new nodes together.
+  await site.lab.scale(2);
   await site.lab.configure("nodeCount", 3);
   const expectWaiting = async (pid: number) => {
     await eventually(async () =>
@@ -113,4 +163,8 @@ test("up returns only when the last of several nodes is healthy", async () => {
   const { code } = await site.update({ after: /waiting for .*s3/, hold: "s3", act: expectWaiting });
   expect(code).toBe(0);
   expect(Object.values(await runningServers(site.lab))).toEqual(Array(3).fill("UP L7OK"));
+});
+
+test("a GET that crashes the application runs on two of several nodes", async () => {
+  expect(await countCrashes(3)).toBe(2);
 });

@@ -65,10 +65,15 @@ export function changesOnly({ op, paths }: PreviewStep, ...inputs: string[]): bo
   return isExplained && paths.every((path) => inputs.some((input) => isWithin(path, input)));
 }
 
-/** Whether the balancer's declaration is unchanged, apart from its list of nodes. */
+const withoutNodes = (declaration: Declaration) => ({
+  ...omit(declaration, "nodes"),
+  settings: omit(declaration.settings, "withOneNode"),
+});
+
+/** Whether the balancer's declaration is unchanged, apart from its nodes and what follows from their number. */
 export const keepsDeclaration = ({ declarations }: PreviewStep): boolean =>
   declarations !== undefined &&
-  isDeepStrictEqual(omit(declarations[0], "nodes"), omit(declarations[1], "nodes"));
+  isDeepStrictEqual(withoutNodes(declarations[0]), withoutNodes(declarations[1]));
 
 /** Every update adds missing records of the site's volumes and checks the services, which deploys nothing. */
 const isBookkeeping = (step: PreviewStep) =>

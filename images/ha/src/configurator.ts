@@ -22,7 +22,7 @@ import type {
   PushRequest,
   RollRequest,
 } from "../../../lib/haproxy/protocol/control";
-import { revisionOf } from "../../../lib/haproxy/protocol/declaration";
+import { revisionOf, type Declaration } from "../../../lib/haproxy/protocol/declaration";
 import type { Views } from "../../../lib/haproxy/protocol/watch";
 import { readPushed, importDeclaration, writePushed } from "./pushed";
 import {
@@ -39,6 +39,18 @@ import { Rolls } from "./rolls";
 import { Switches } from "./switchover";
 import { parseViews } from "./views";
 import { Broadcast } from "./broadcast";
+
+/**
+ * The nodes that have to pass a health check before HAProxy reloads with new settings. It would send requests to an added
+ * node that is still starting, and none to a node that fails a changed check.
+ */
+function listUnchecked(previous: Declaration, { nodes, settings }: Declaration): ProxyNode[] {
+  if (isDeepStrictEqual(previous.settings, settings)) return [];
+  const isAdded = (name: string) => previous.nodes.every((node) => node.name !== name);
+  const hasNewCheck = (name: string) =>
+    !isDeepStrictEqual(healthOf(settings, name), healthOf(previous.settings, name));
+  return nodes.filter(({ name }) => isAdded(name) || hasNewCheck(name));
+}
 
 /** Handles the requests that main.ts receives. */
 export class Configurator {
@@ -74,11 +86,8 @@ export class Configurator {
       const previous = await readPushed();
       const secrets = { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate };
       const pushed = { ...declaration, ...secrets, versions: previous?.versions };
-      // Try a changed health check first, because HAProxy would stop sending requests to the nodes that fail it.
       const findCheck = (name: string) => healthOf(declaration.settings, name);
-      const isNew = ({ name }: ProxyNode) =>
-        previous && !isDeepStrictEqual(findCheck(name), healthOf(previous.settings, name));
-      await waitUntilHealthy(declaration.nodes.filter(isNew), findCheck, wait);
+      if (previous) await waitUntilHealthy(listUnchecked(previous, declaration), findCheck, wait);
       const worker = await readWorker();
       // Await nothing between the write and the reconcile, or a periodic run could apply the declaration first.
       await writePushed(pushed);

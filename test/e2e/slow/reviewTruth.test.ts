@@ -154,7 +154,8 @@ const COMPOSE_CHANGES: Record<string, Change> = {
       set("nodeCount", 1);
       lab.edit(COMPOSE, "volumes: []", 'volumes: ["data:/files"]');
     },
-    headline: "Removes s2. Stops s1, and then starts the new version.",
+    headline:
+      "Removes s2. Stops s1, and then starts the new version. Reloads HAProxy with a changed haproxy.cfg.",
     details: ["Interruption: requests wait until the new version serves"],
   },
 };

@@ -114,6 +114,7 @@ const PAGES = {
 async function respond(request, response) {
   const { pathname, searchParams } = new URL(request.url, "http://app.test");
   if (request.headers["user-agent"] === "health-check") checkTimes.push(Date.now());
+  if (pathname === "/crash") process.stdout.write(`${request.url}\n`);
   let received = 0;
   for await (const chunk of request) received += chunk.length;
   await delay(RESPONSE_MS);

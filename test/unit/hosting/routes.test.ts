@@ -156,6 +156,25 @@ test("a route can rewrite the path", () => {
   ]);
 });
 
+test("the declared nodes of each service decide its retries, and a spare node does not count", () => {
+  const topology = plan({ routes: { api: "/api", admin: "/admin" }, nodeCount: 1 });
+  const servers = [...serversOf(topology), { name: "spare1", address: "10.0.0.9", port: 80 }];
+  const text = renderHaproxyConfig(readTemplate(), topology.balancer.proxy, servers);
+  const listRules = (backend: string) =>
+    text
+      .split(`\nbackend ${backend}\n`)[1]
+      .split(/^\w/m)[0]
+      .match(/(?<=^ +)retr.*/gm);
+  expect(listRules("nodes")).toEqual(["retries 6", "retry-on conn-failure"]);
+  expect(listRules("nodes.admin")).toEqual(listRules("nodes"));
+  expect(listRules("nodes.api")).toEqual(["retry-on conn-failure empty-response"]);
+});
+
+test("the lab keeps its retries with one node, also as a public site", () => {
+  const { balancer } = plan({ app: "", domain: "example.com", nodeCount: 1 });
+  expect(renderHaproxyConfig(readTemplate(), balancer.proxy, [])).not.toContain("retries 6");
+});
+
 test("only nodes that the autoscaler can add have a limit of requests", () => {
   const topology = plan({ routes: { api: "/api" }, nodeCapacity: 5 });
   const text = renderHaproxyConfig(readTemplate(), topology.balancer.proxy, serversOf(topology));

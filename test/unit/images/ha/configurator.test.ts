@@ -271,3 +271,15 @@ test("new nodes have readyMs to become healthy, whatever the deadline is", async
   // The deadline minus the balancer's drainTimeout is 5 s.
   expect(Date.now() - began).toBeLessThan(5000);
 });
+
+test("a reload waits until the added nodes are healthy, because a new worker sends requests to all servers", async () => {
+  const scaled = {
+    ...declaration,
+    settings: { ...settings, serverTimeoutMs: 1 },
+    nodes: [...nodes, { ...spare, name: "s3" }],
+  };
+  respondWith(503);
+  const pushed = configurator.push({ do: "push", declaration: scaled, deadlineMs: 0 }, jest.fn());
+  await expect(pushed).rejects.toThrow("not serving at the deadline: s3");
+  expect([...haproxy.servers!.keys()]).toEqual(["s1", "s2"]);
+});

@@ -50,6 +50,7 @@ test.each<[Owner, ...Parameters<typeof toStep>]>([
   ["both", "update", "lab:index:SpareNodes::spare", [], {}],
   ["nobody", "update", "lab:index:SpareNodes::spare", ["former"], {}],
   ["autoscale", "update", CONFIG, FILE, { nodes: ["s1", "s2"] }],
+  ["autoscale", "update", CONFIG, FILE, { settings: { timeout: 1, withOneNode: [""] } }],
   ["both", "update", CONFIG, ['backends["api.1"]'], {}],
   ["nobody", "update", CONFIG, FILE, { settings: { timeout: 2 } }],
   ["nobody", "update", CONFIG, [], { drainTimeout: 7 }],
