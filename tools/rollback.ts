@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
-import { imagesOf, WEB_SERVICE, type Version } from "../lib/settings/version";
+import { imagesOf, listChanged, WEB_SERVICE, type Version } from "../lib/settings/version";
 import { formatUnset } from "../lib/settings/hints";
 import { listEarlierVersions, listVersions, releasedImagesOf } from "../lib/state/versions";
 import { promptUser, command, confirm, STACK } from "./cli/command";
@@ -15,6 +15,7 @@ import type { Stack } from "./stack/stack";
 import { changeSettings, writeStackConfig } from "./stack/stackConfig";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { hasProcesses } from "../lib/engine/containerState";
+import { reportedElsewhere } from "../lib/engine/errors";
 import { suffixOf } from "../lib/settings/nodeName";
 import { formatTable } from "./cli/table";
 
@@ -105,10 +106,16 @@ function listChanges(
   return changes;
 }
 
-/** Such as `3f1c09a2b7d4 (built 1/2/2026, 3:04:05 PM)`. On a Swarm, only the registry may have the image. */
-async function formatVersion(id: string): Promise<string> {
+/** On a Swarm, only the registry may have the image. */
+async function readBuildTime(id: string): Promise<Date | undefined> {
   const image = await connectDocker().getImage(id).inspect().catch(ignoreNotFound);
-  const built = image ? ` (built ${new Date(image.Created).toLocaleString()})` : "";
+  return image && new Date(image.Created);
+}
+
+/** Such as `3f1c09a2b7d4 (built 1/2/2026, 3:04:05 PM)`. */
+async function formatVersion(id: string): Promise<string> {
+  const time = await readBuildTime(id);
+  const built = time ? ` (built ${time.toLocaleString()})` : "";
   return (toShortId(id) ?? id) + built;
 }
 
@@ -142,14 +149,39 @@ async function runWithPin(stack: Stack, pin: string, ...args: string[]): Promise
   try {
     writeFileSync(file, changeSettings(stack.name, "rollback", pin));
     await stack.run([...args, "--config-file", file], { inTerminal: true });
-  } catch (error) {
-    console.error(
-      `\nThe rollback is not complete, and no setting was changed. To finish it, repeat the command. To see what runs:\n\n  npx scaling-lab status --stack ${stack.name}\n`,
-    );
-    throw error;
   } finally {
     rmSync(folder, { recursive: true });
   }
+}
+
+/** Pins the version if the update has recorded it, because another rollback would then go further back. */
+async function applyPin(stack: Stack, pin: string, { release }: HostingState): Promise<void> {
+  try {
+    await runWithPin(stack, pin, "up", "--yes", "--skip-preview", "--suppress-outputs");
+  } catch (error) {
+    const recorded = (await stack.readState().catch(reportedElsewhere))?.release;
+    if (listChanged(releasedImagesOf(release), releasedImagesOf(recorded)).length > 0) {
+      writeStackConfig(stack.name, "rollback", pin);
+      console.error(
+        `\nThe site stays on the earlier version, but the update is not complete. To finish it:\n\n  npx pulumi up --stack ${stack.name}\n`,
+      );
+    } else {
+      console.error(
+        `\nThe rollback is not complete, and no setting was changed. To finish it, repeat the command. To see what runs:\n\n  npx scaling-lab status --stack ${stack.name}\n`,
+      );
+    }
+    throw error;
+  }
+  writeStackConfig(stack.name, "rollback", pin);
+}
+
+/** After the oldest version, the history continues with those that rollbacks have abandoned. */
+async function isForward({ changes }: Choice): Promise<boolean> {
+  const isNewer = async ({ from, to }: Change) => {
+    const [current, next] = await Promise.all([from, to].map(readBuildTime));
+    return current !== undefined && next !== undefined && next > current;
+  };
+  return (await Promise.all(changes.map(isNewer))).every(Boolean);
 }
 
 async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
@@ -160,6 +192,13 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   if (choices.length === 0) {
     throw new Error(
       `stack ${stack.name} has no previous version: only one version has served, and the nodes still have its image`,
+    );
+  }
+  const hint = commandToLeaveRollback(stack.name);
+  if (isConfirmed && stack.readSetting("rollback") && (await isForward(choices[0]))) {
+    throw new Error(
+      `stack ${stack.name} is already rolled back, and the next version in its history is a newer one; ` +
+        `to choose a version, leave out --yes, or deploy the current files with: ${hint}`,
     );
   }
   const hasChoice = choices.length > 1 && !isConfirmed && process.stdin.isTTY;
@@ -175,9 +214,7 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
     );
     return 1;
   }
-  await runWithPin(stack, pin, "up", "--yes", "--skip-preview", "--suppress-outputs");
-  writeStackConfig(stack.name, "rollback", pin);
-  const hint = commandToLeaveRollback(stack.name);
+  await applyPin(stack, pin, state);
   // The update leaves a service alone that has turned out to be a job.
   const { services = [] } = (await inspectLab(stack.name, state)) ?? {};
   const done = changes.filter(({ service, to }) =>

@@ -15,6 +15,8 @@ declare module "../../lib/checks/host" {
     leavesSharedProxy?: boolean;
     /** Names of the services of the compose file that have to be started again. */
     stopped?: string[];
+    /** Names of the workers that have crashed since the last update, and run again. */
+    crashed?: string[];
     /** Names of the compose file's services for which the engine has a newer image. */
     outdated?: string[];
     /** The records of anonymous volumes that are missing or outdated; see hosting/compose/volumeRecord.ts. */

@@ -7,6 +7,7 @@ import { readUnattended } from "../../lib/pulumi/unattended";
 import { listChanged, type Version } from "../../lib/settings/version";
 import { assumeHealthy } from "../../rollout/checks/assumeHealthy";
 import { listReplicas } from "../compose/containers";
+import { findCrashSince } from "../compose/crashes";
 import { listServiceDependencies } from "../compose/model";
 import { listJobs } from "../compose/stopped";
 import { findSuccessor, planRemovals, type Removal } from "../release/order";
@@ -24,7 +25,7 @@ import {
 
 type ServiceFindings = Pick<
   EngineFindings,
-  "outdated" | "removals" | "restored" | "stopped" | "warnings"
+  "crashed" | "outdated" | "removals" | "restored" | "stopped" | "warnings"
 >;
 
 /**
@@ -42,6 +43,7 @@ export async function planServices(
   if (config.rollback) return planRollback(config.rollback, deployed, containers, stopped);
   return {
     stopped,
+    crashed: await listCrashedWorkers(deployed, containers),
     outdated: [...new Set([...outdated, ...listDivergedWorkers(deployed, containers)])],
     removals: findRemovals(topology, deployed, containers),
   };
@@ -95,6 +97,20 @@ function findRemovals(
 const pick = <T>(values: Record<string, T>, keys: string[]) =>
   Object.fromEntries(Object.entries(values).filter(([key]) => keys.includes(key)));
 
+/** A worker in a crash loop is not among the stopped services while it boots. */
+async function listCrashedWorkers(
+  { checkedAt, released }: DeployedProject,
+  containers: Docker.ContainerInfo[],
+) {
+  const crashed = new Set<string>();
+  for (const name of Object.keys(findWorkers(released))) {
+    for (const { Id, Status } of listReplicas(containers, released.model.name, name)) {
+      if (await findCrashSince(Id, Status, checkedAt)) crashed.add(name);
+    }
+  }
+  return [...crashed];
+}
+
 /** The workers that a failed update, a rollback or `docker compose` has left in a state that Pulumi does not record. */
 function listDivergedWorkers({ released }: DeployedProject, containers: Docker.ContainerInfo[]) {
   const { images, model } = released;
@@ -127,7 +143,8 @@ async function planRollback(
   const warnings: string[] = [];
   for (const [name, leader] of Object.entries(readUnattended() ? {} : workers)) {
     if (!(leader in target.images)) continue;
-    if (!isLongRunning(name, target, containers)) {
+    // A job can have been running at one release, but the next one has seen it complete.
+    if (![target, released].every((release) => isLongRunning(name, release, containers))) {
       warnings.push(
         `rollback: ${name} keeps its version, because it may be a job, such as a migration; ` +
           "a worker needs `restart: unless-stopped`",

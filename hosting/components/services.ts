@@ -166,7 +166,7 @@ export class ComposeServices extends LabComponent {
       __services: findTraits(change),
       __steps: this.steps,
       __onlyWarns: this.args.isRollback || isScalingOnly(),
-      __canRollBack: Object.keys(change.previous?.images ?? {}).length > 0,
+      __hasHistory: this.args.findings.deployed?.hasHistory ?? false,
     };
     const opts = { parent: this, dependsOn: recorded };
     new LabResource<ComposeOutcomeInputs>("ComposeOutcome", "outcome", inputs, opts);
@@ -250,6 +250,8 @@ export class ComposeServices extends LabComponent {
     const stopped = inGroup(findings.stopped);
     const outdated = inGroup(unattended?.outdated ?? findings.outdated);
     if (stopped.length > 0 && !unattended) inputs.stopped = stopped;
+    const crashed = inGroup(findings.crashed);
+    if (crashed.length > 0 && !unattended) inputs.crashed = crashed;
     if (outdated.length > 0) inputs.outdated = outdated;
     if (unattended) inputs.__selected = inGroup(unattended.selected);
     const withVolumes = inGroup(findings.withAnonymousVolumes);

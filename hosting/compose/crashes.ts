@@ -2,6 +2,7 @@
 import { text } from "node:stream/consumers";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
+import { ignoreEngineError } from "../../lib/engine/errors";
 
 export interface Crash {
   exitCode: number;
@@ -24,6 +25,19 @@ export async function findCrash(info: Docker.ContainerInspectInfo): Promise<Cras
     Status === "running" && info.RestartCount > 0 && Date.now() < at + RECOVERED_AFTER_MS;
   const exitCode = hasJustRestarted ? await readLastExitCode(info) : ExitCode;
   return exitCode ? { exitCode, at } : undefined;
+}
+
+/**
+ * The crash of a container that runs again.
+ *
+ * @param status Docker's text, such as `Up 3 seconds`, which saves inspecting the containers that have run for hours
+ * @param since clock time, ms
+ */
+export async function findCrashSince(id: string, status: string, since = 0) {
+  if (!/^Up .*(second|minute)/.test(status)) return undefined;
+  const inspected = connectDocker().getContainer(id).inspect();
+  const crash = await inspected.then(findCrash).catch(ignoreEngineError);
+  return crash && crash.at > since ? crash : undefined;
 }
 
 /**

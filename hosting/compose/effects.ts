@@ -58,7 +58,7 @@ export function listServiceEffects(change: PartChange): Effects {
   effects.interruptions.push(...listInterruptions(replaced, [...jobs, ...queueWorkers]));
   for (const { name, conflict, successor } of removed) {
     if (successor) {
-      effects.notes.push(`${name} goes before ${successor} starts, so that no task runs twice.`);
+      effects.notes.push(`${name} stops before ${successor} starts, so that no task runs twice.`);
     } else if (conflict) {
       effects.interruptions.push(
         `${name} goes before the rollout, because ${conflict}; requests that need ${name} fail until the new version serves`,

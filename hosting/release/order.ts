@@ -17,7 +17,7 @@ import { listSharedMounts, listWritable } from "../compose/sharedData";
 import { listJobs } from "../compose/stopped";
 import type { Project } from "./project";
 import { listQueueWorkers } from "./requests";
-import type { Workers } from "./workers";
+import { alwaysRestarts, type Workers } from "./workers";
 
 /**
  * The services that Compose must not touch until the jobs have succeeded. It would remove their old containers first,
@@ -47,17 +47,18 @@ export interface Removal {
   name: string;
   /** Why the service goes before the rollout instead of after it, such as `cache2 needs its port 6379`. */
   conflict?: string;
-  /** A queue worker that the release adds, and which may be this one with a new name. This one then goes first too. */
+  /** A queue worker that the release adds, and which may be this one with a new name. This one then stops first. */
   successor?: string;
 }
-
-export const goesFirst = ({ conflict, successor }: Removal): boolean =>
-  conflict !== undefined || successor !== undefined;
 
 /** A renamed scheduler that ran beside its successor would fire each task twice. */
 export function findSuccessor(removed: string, previous: Project, next: Project) {
   if (!listQueueWorkers(previous).includes(removed)) return undefined;
-  return listQueueWorkers(next).find((name) => !(name in previous.model.services));
+  const { services } = previous.model;
+  // A new job usually has another restart policy.
+  const isAlike = (name: string) =>
+    alwaysRestarts(next.model.services[name]) === alwaysRestarts(services[removed]);
+  return listQueueWorkers(next).find((name) => !(name in services) && isAlike(name));
 }
 
 /**

@@ -2,7 +2,7 @@
 import type Docker from "dockerode";
 import type { StackState } from "../../lib/state/stackState";
 import { imagesOf, WEB_SERVICE, type Version } from "../../lib/settings/version";
-import { currentVersionOf } from "../../lib/state/versions";
+import { currentVersionOf, listEarlierVersions } from "../../lib/state/versions";
 import type { ComposeModel } from "../compose/model";
 import { listOutputs, readRecordedServices } from "../compose/stopped";
 import type { ComposeServicesInputs } from "../resources/servicesInputs";
@@ -31,6 +31,10 @@ export interface DeployedProject {
   isUnfinished: boolean;
   /** Whether the state has the part that starts after the nodes. */
   hasDependents: boolean;
+  /** Whether the state has an earlier version than the released one. */
+  hasHistory: boolean;
+  /** See {@link findCheckTime}. */
+  checkedAt: number;
 }
 
 /** @returns undefined for older states, and before the first successful update */
@@ -55,11 +59,9 @@ export function findHalfRelease(state: StackState, containers: Docker.ContainerI
   return explainHalfRelease(released, containers);
 }
 
-/** Clock time at which the last release was recorded, ms. */
-export function findReleaseTime({ resources }: StackState): number {
-  const record = resources.find(({ type }) => type === "lab:index:ComposeRelease");
-  return record?.modified ? Date.parse(record.modified) : 0;
-}
+/** Clock time at which an update last accepted the services, ms; see hosting/resources/composeOutcome.ts. */
+export const findCheckTime = ({ resources }: StackState): number =>
+  listOutputs<{ __checkedAt?: number }>(resources, "lab:index:ComposeOutcome")[0]?.__checkedAt ?? 0;
 
 /** Needs the state's secrets. @returns undefined if the state has no project with this name */
 export function readDeployedProject(state: StackState, name: string): DeployedProject | undefined {
@@ -84,6 +86,8 @@ export function readDeployedProject(state: StackState, name: string): DeployedPr
     names: [...new Set([...Object.keys(all.services), ...(first.__all ?? []), ...due])],
     isUnfinished: record ? record.__parts[0] !== (first.done ?? "") : "__change" in first,
     hasDependents: parts.length > 1,
+    hasHistory: listEarlierVersions(state.release).length > 0,
+    checkedAt: findCheckTime(state),
   };
 }
 

@@ -31,35 +31,39 @@ export function findTraits({ next, previous }: ProjectChange): Record<string, Se
   }));
 }
 
+/** What the faults of a container mean for the update. A fault without a severity is none of its business. */
+export type Severities = Partial<Record<"crash" | "unhealthy", Severity>>;
+
 /**
- * What a fault of a container means for the update; undefined if it is none of its business.
- *
  * @param before the project's containers before the update
  * @param accepted ids of the containers after the last successful update
  */
-export function chooseSeverity(
+export function chooseSeverities(
   replica: Replica,
   { hasHealthcheck, isWorker, wasRecorded }: ServiceTraits,
   before: Replica[],
   accepted: string[],
-): Severity | undefined {
-  const { Id, RestartCount, service, State } = replica;
-  // The owner may have stopped the container.
-  if (!State.Running && !wasStarted(replica, before)) return undefined;
-  const isReplaced = !accepted.includes(Id);
-  if (RestartCount > 0) return isReplaced || isWorker ? "error" : "warning";
-
-  const predecessors = before.filter((old) => old.service === service);
-  if (!State.Running) {
+): Severities {
+  const predecessors = before.filter(({ service }) => service === replica.service);
+  if (!replica.State.Running) {
+    // The owner may have stopped the container.
+    if (!wasStarted(replica, before)) return {};
     // Any other service can be a job that nothing waits for, and that is expected to fail after its first run.
-    const isLongRunning = wasRecorded || predecessors.some((old) => old.State.Running);
-    return isLongRunning ? "error" : "warning";
+    const isLongRunning = predecessors.some(
+      (old) => old.State.Running || (wasRecorded && !hasSucceeded(old)),
+    );
+    return { crash: isLongRunning || replica.RestartCount > 0 ? "error" : "warning" };
   }
+  const isReplaced = !accepted.includes(replica.Id);
+  const crash = isReplaced || isWorker ? "error" : "warning";
   // A worker inherits the image's check of the web server, which it can never pass.
-  if (isWorker && !hasHealthcheck) return undefined;
+  if (isWorker && !hasHealthcheck) return { crash };
   const wasUnhealthy = predecessors.some((old) => accepted.includes(old.Id) && isUnhealthy(old));
-  return isReplaced && !wasUnhealthy ? "error" : "warning";
+  return { crash, unhealthy: isReplaced && !wasUnhealthy ? "error" : "warning" };
 }
+
+export const hasSucceeded = ({ State }: Replica): boolean =>
+  State.Status === "exited" && State.ExitCode === 0;
 
 /** Whether the update has created a container, or started it. */
 function wasStarted({ Id, RestartCount, State }: Replica, before: Replica[]): boolean {
@@ -76,9 +80,9 @@ export function listServiceChanges(before: Replica[], now: Replica[], workers: s
     changes.set(action, (changes.get(action) ?? new Set<string>()).add(service));
 
   for (const replica of now.filter((candidate) => wasStarted(candidate, before))) {
-    const { Id, service, State } = replica;
+    const { Id, service } = replica;
     const noun = workers.includes(service) ? "worker" : "service";
-    if (State.Status === "exited" && State.ExitCode === 0) add("ran the job", service);
+    if (hasSucceeded(replica)) add("ran the job", service);
     else if (before.some((old) => old.Id === Id)) add(`started the ${noun}`, service);
     else if (before.some((old) => old.service === service)) add(`replaced the ${noun}`, service);
     else add(`added the ${noun}`, service);

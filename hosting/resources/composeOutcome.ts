@@ -8,13 +8,13 @@ import { deferOutcome, takeDeferredOutcome } from "../../resources/outcome";
 import { serviceOf } from "../compose/containers";
 import { listContainers } from "../compose/stopped";
 import {
-  chooseSeverity,
+  chooseSeverities,
   listServiceChanges,
   type Replica,
   type ServiceTraits,
   type Severity,
 } from "../release/verdict";
-import { confirmFault, findFault, WATCH_SECONDS } from "./watchService";
+import { findFault, watchForFault, type Fault } from "./watchService";
 
 /** See hosting/components/services.ts. Pulumi does not show properties that begin with two underscores. */
 export interface ComposeOutcomeInputs {
@@ -25,20 +25,15 @@ export interface ComposeOutcomeInputs {
   __steps: unknown[];
   /** Set for a rollback and for the autoscaler, which have to succeed on a site that is in trouble. */
   __onlyWarns: boolean;
-  __canRollBack: boolean;
+  /** Whether `rollback` had a version to return to before this update. */
+  __hasHistory: boolean;
 }
 
 interface Outputs {
   /** Ids of the containers at the last success. A repeated update judges the replaced ones again. */
   __accepted: string[];
-}
-
-interface Fault {
-  /** Of the container. */
-  id: string;
-  service: string;
-  severity: Severity;
-  text: string;
+  /** Clock time of that success, ms. Earlier crashes have had their verdict. */
+  __checkedAt: number;
 }
 
 /** A worker that is younger than this has hardly had the time to crash. */
@@ -47,11 +42,17 @@ const JUST_STARTED_MS = 5000;
 /** By project: its containers before this update. */
 const beginnings = new Map<string, Replica[]>();
 
-/** Each step calls this before it changes a service, so that `ComposeOutcome` gives the verdict for the whole site. */
-export async function beginServiceStep(project: string, context: Context): Promise<void> {
-  if (beginnings.has(project)) return;
-  beginnings.set(project, await inspectReplicas(project));
-  deferOutcome(context);
+/**
+ * Each step calls this before it changes a service, so that `ComposeOutcome` gives the verdict for the whole site.
+ *
+ * @returns the project's containers before the first step
+ */
+export async function beginServiceStep(project: string, context: Context): Promise<Replica[]> {
+  if (!beginnings.has(project)) {
+    beginnings.set(project, await inspectReplicas(project));
+    deferOutcome(context);
+  }
+  return beginnings.get(project)!;
 }
 
 /** Checks the services once the release is recorded, so that `rollback` can undo it. Reverts nothing itself. */
@@ -67,19 +68,22 @@ export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
 
     const checks = now
       .filter(({ service }) => service in services)
-      .map(async (replica) => {
-        const severity = chooseSeverity(replica, services[replica.service], before, accepted);
-        return severity && checkReplica(replica, news.__onlyWarns ? "warning" : severity, context);
+      .map(async (replica): Promise<Fault | undefined> => {
+        const severities = chooseSeverities(replica, services[replica.service], before, accepted);
+        if (!news.__onlyWarns) return watchForFault(replica, severities, context);
+        const fault = await findFault(replica, severities);
+        return fault && { ...fault, severity: "warning" };
       });
     const faults = (await Promise.all(checks)).flatMap((fault) => fault ?? []);
     for (const report of await reportFaults(faults, "warning")) context.log("warning", report);
     const errors = await reportFaults(faults, "error");
-    if (errors.length > 0) throw new Error([...errors, ...listHints(news, faults)].join("\n"));
+    if (errors.length > 0)
+      throw new Error([...errors, ...listHints(news, faults, before)].join("\n"));
 
     const workers = Object.keys(services).filter((name) => services[name].isWorker);
     const verdict = takeDeferredOutcome(context, listServiceChanges(before, now, workers));
     if (verdict) context.log("info", [verdict, ...listCaveats(faults, now, workers)].join("\n"));
-    return { __accepted: now.map(({ Id }) => Id) };
+    return { __accepted: now.map(({ Id }) => Id), __checkedAt: Date.now() };
   },
 };
 
@@ -93,29 +97,12 @@ async function inspectReplicas(project: string): Promise<Replica[]> {
   return (await Promise.all((await listContainers(project)).map(inspect))).flat();
 }
 
-/** Only a fault that would fail the update is worth a wait. */
-async function checkReplica(
-  replica: Replica,
-  severity: Severity,
-  { log, signal }: Context,
-): Promise<Fault | undefined> {
-  const { Id: id, service } = replica;
-  const text = await findFault(replica);
-  if (!text) return undefined;
-  if (severity === "warning") return { id, service, severity, text };
-  log("info", `watching ${service}`, true);
-  const confirmed = await confirmFault(replica, signal);
-  if (confirmed) return { id, service, severity, text: confirmed };
-  log("info", `${service} failed at first, but not in the last ${WATCH_SECONDS} s.`);
-  return undefined;
-}
-
 /** One report for each service, with the log of one of its containers. */
 function reportFaults(faults: Fault[], severity: Severity): Promise<string[]> {
   const chosen = faults.filter((fault) => fault.severity === severity);
-  const byService = new Map(chosen.map((fault) => [fault.service, fault]));
-  const reports = [...byService.values()].map(async ({ id, service, text }) => {
-    const log = await readLastLines(connectDocker().getContainer(id));
+  const byService = new Map(chosen.map((fault) => [fault.replica.service, fault]));
+  const reports = [...byService].map(async ([service, { replica, text }]) => {
+    const log = await readLastLines(connectDocker().getContainer(replica.Id));
     return [
       `the service ${service} ${text}`,
       ...log.map((line) => `  ${line}`),
@@ -125,12 +112,20 @@ function reportFaults(faults: Fault[], severity: Severity): Promise<string[]> {
   return Promise.all(reports);
 }
 
-function listHints({ __canRollBack, __services }: ComposeOutcomeInputs, faults: Fault[]) {
+function listHints(
+  { __hasHistory, __services }: ComposeOutcomeInputs,
+  faults: Fault[],
+  before: Replica[],
+) {
   const hints = [
     "The nodes serve this release, and nothing was reverted.",
     "Fix the cause, then run: npx pulumi up",
   ];
-  if (__canRollBack && faults.some(({ service }) => __services[service].isWorker)) {
+  const hasEarlierImage = ({ Image, service }: Replica) =>
+    __hasHistory || before.some((old) => old.service === service && old.Image !== Image);
+  if (
+    faults.some(({ replica }) => __services[replica.service].isWorker && hasEarlierImage(replica))
+  ) {
     hints.push("If the new code is the cause: npx scaling-lab rollback");
   }
   return hints;
@@ -138,9 +133,9 @@ function listHints({ __canRollBack, __services }: ComposeOutcomeInputs, faults: 
 
 /** What a successful update does not vouch for. */
 function listCaveats(faults: Fault[], replicas: Replica[], workers: string[]): string[] {
-  const name = (items: { service: string }[]) =>
-    formatList([...new Set(items.map(({ service }) => service))]);
-  if (faults.length > 0) return [`But see the warning about ${name(faults)}.`];
+  const name = (items: Replica[]) => formatList([...new Set(items.map(({ service }) => service))]);
+  const failing = faults.map(({ replica }) => replica);
+  if (failing.length > 0) return [`But see the warning about ${name(failing)}.`];
   const starting = replicas.filter(
     ({ RestartCount, service, State }) =>
       workers.includes(service) &&

@@ -1,3 +1,4 @@
+import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { hasImage } from "../../lib/engine/image";
 import { diffParts } from "../../lib/provider/diff";
@@ -7,7 +8,8 @@ import { CANNOT_START } from "../../rollout/resources/run";
 import { listReplicas } from "../compose/containers";
 import { listContainers } from "../compose/stopped";
 import type { ReleaseRecord } from "../release/record";
-import { isActive, isLongRunning } from "../release/workers";
+import { hasSucceeded, type Replica } from "../release/verdict";
+import { alwaysRestarts, isActive, isLongRunning } from "../release/workers";
 import { beginServiceStep } from "./composeOutcome";
 import { listOldNetworkWarnings } from "./oldNames";
 import { removeServices } from "./startServices";
@@ -41,12 +43,12 @@ export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
     const { log, signal } = context;
     const { __change: change, __folder: folder } = news;
     const project = change.next.model.name;
-    await beginServiceStep(project, context);
+    const before = await beginServiceStep(project, context);
     await WorkerUpdate.finish(project, signal);
     await rollBackWorkers(news, context);
     await removeServices({ project, folder, signal }, news.removed ?? []);
     for (const warning of await listOldNetworkWarnings(change)) log("warning", warning);
-    return { workerImages: await readWorkerImages(news) };
+    return { workerImages: await readWorkerImages(news, before) };
   },
 };
 
@@ -66,17 +68,26 @@ async function rollBackWorkers(inputs: ComposeReleaseInputs, { log, signal }: Co
   }
 }
 
-/** A container that has crashed counts only for a known worker, because a rollback must not start a failed migration. */
-async function readWorkerImages({ __change, __workers }: ComposeReleaseInputs) {
+/** @param before the project's containers before the update */
+async function readWorkerImages({ __change, __workers }: ComposeReleaseInputs, before: Replica[]) {
   const known = { ...__change.next, images: __change.previous?.images ?? {} };
   const all = await listContainers(known.model.name);
   // An unattended update leaves stopped workers on their old image.
   const containers = readUnattended() ? all.filter(isActive) : all;
+
+  // A rollback starts what is recorded here, so a slow or failed migration must not count.
+  const isWorker = (name: string, { Id, State }: Docker.ContainerInfo) => {
+    if (alwaysRestarts(known.model.services[name])) return true;
+    const completed = before.filter((old) => old.service === name && hasSucceeded(old));
+    // A worker exits with 0 too when the machine shuts down, but the next update starts the same container.
+    if (completed.length > 0) return State === "running" && completed.some((old) => old.Id === Id);
+    return State === "running" || isLongRunning(name, known, containers);
+  };
+
   const images: Outputs["workerImages"] = {};
   for (const name of Object.keys(__workers)) {
-    const image = listReplicas(containers, known.model.name, name).find(
-      ({ State }) => State === "running" || isLongRunning(name, known, containers),
-    )?.ImageID;
+    const replicas = listReplicas(containers, known.model.name, name);
+    const image = replicas.find((replica) => isWorker(name, replica))?.ImageID;
     // The containerd image store can delete the image of a running container.
     if (image && (await hasImage(connectDocker(), image))) images[name] = image;
   }

@@ -8,8 +8,8 @@ import { listServiceEffects } from "../compose/effects";
 import { imageOf, mapValues, omit } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
+import { runCompose } from "../compose/run";
 import { listJobs } from "../compose/stopped";
-import { goesFirst } from "../release/order";
 import { beginServiceStep } from "./composeOutcome";
 import { checkImageVolumes, recordVolumes, returnToCompose, trimRecord } from "./composeVolumes";
 import {
@@ -60,7 +60,7 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   },
 
   diff: diffFile,
-  triggers: ["stopped", "outdated", "__removals", "__isRetry"],
+  triggers: ["stopped", "crashed", "outdated", "__removals", "__isRetry"],
   bookkeeping: { inputs: ["images"], action: "prepare the services for this version" },
 
   begin(news, { log, preview }, last) {
@@ -118,11 +118,11 @@ async function update(
   for (const message of warnings) context.log("warning", message);
 
   const run = { project: news.__project, folder: news.__folder, signal: context.signal };
-  const inTheWay = (news.__removals ?? []).filter(goesFirst);
-  await removeServices(
-    run,
-    inTheWay.map(({ name }) => name),
-  );
+  for (const { conflict, name, successor } of news.__removals ?? []) {
+    if (conflict) await removeServices(run, [name]);
+    // The container keeps its anonymous volumes, in case the release is rejected.
+    else if (successor) await runCompose(run, "stop", name);
+  }
 
   if (news.__isRollback) return updateInRollback(news, last, context);
   if (news.outdated || hasChanged(last, news)) return startAll(news, last, context);

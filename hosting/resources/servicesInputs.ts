@@ -10,6 +10,8 @@ import type { VolumeInputs } from "./composeVolumes";
 export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, VolumeInputs {
   /** Services that have to be restarted; absent if there are none. */
   stopped?: string[];
+  /** Workers that have crashed lately, so that even an update without changes checks them; absent if there are none. */
+  crashed?: string[];
   /** Services whose containers do not have the declared image; absent if there are none. */
   outdated?: string[];
   /** In an unattended update, the only services that Compose may start or recreate; see lib/pulumi/unattended.ts. */

@@ -59,8 +59,6 @@ export interface RecordedResource {
   urn: string;
   type: string;
   id?: string;
-  /** When Pulumi last changed the resource, ISO 8601. */
-  modified?: string;
   outputs?: {
     version?: string;
     name?: string;

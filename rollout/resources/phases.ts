@@ -61,7 +61,9 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
   async switch({ successors, originals: names = [] }, { originals, logInfo }) {
     await originals.stop(names);
     const hint = explainReturnToCompose(successors[0].name);
-    logInfo(`stopped ${names.join(", ")}, which starts again if this update fails; ${hint}`);
+    logInfo(
+      `stopped ${names.join(", ")}, which starts again if the nodes cannot take over; ${hint}`,
+    );
   },
 
   confirm: ({ visited = {} }, { originals }) => originals.confirm(visited),

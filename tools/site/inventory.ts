@@ -4,7 +4,7 @@ import { addressOn } from "../../lib/engine/address";
 import { serviceOf } from "../../hosting/compose/containers";
 import type { Crash } from "../../hosting/compose/crashes";
 import { listStopped, type RecordedServices } from "../../hosting/compose/stopped";
-import { findHalfRelease, findReleaseTime } from "../../hosting/release/record";
+import { findCheckTime, findHalfRelease } from "../../hosting/release/record";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
 import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
@@ -78,8 +78,8 @@ export interface SiteInventory {
   stopped?: string[];
   /** A sentence on the services that an unfinished update has left with other images than the recorded release. */
   halfRelease?: string;
-  /** Clock time at which the last release of the compose file was recorded, ms. */
-  releasedAt?: number;
+  /** Clock time at which an update last accepted the services, ms. */
+  checkedAt?: number;
   /** The newer images that `update` does not deploy, because nodes have failed with them. */
   refused?: RefusedImage[];
   /** The log collector, if `centralLogs` is set. */
@@ -126,7 +126,7 @@ export async function inspectLab(
     services: others,
     stopped,
     halfRelease: halfRelease && !isUpdating(stack) ? halfRelease : undefined,
-    releasedAt: findReleaseTime(state),
+    checkedAt: findCheckTime(state),
     ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),
   };
   if (network.Driver !== "overlay") return lab;

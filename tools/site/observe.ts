@@ -1,8 +1,8 @@
 /** Reads the running site, once or continuously, and builds its model. */
 import { setTimeout as delay } from "node:timers/promises";
-import { findCrash } from "../../hosting/compose/crashes";
+import { findCrashSince } from "../../hosting/compose/crashes";
 import { connectDocker } from "../../lib/engine/connect";
-import { ignoreAbort, ignoreEngineError, reportedElsewhere } from "../../lib/engine/errors";
+import { ignoreAbort, reportedElsewhere } from "../../lib/engine/errors";
 import { readLastLoggedError } from "../../lib/engine/logs";
 import { watchConfigurator } from "../../lib/haproxy/client";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
@@ -11,7 +11,7 @@ import { findLab, findLabIfRunning, requireBalancer } from "./lab";
 import { followTimes } from "../live/containerTimes";
 import { HISTORY_MS, Recorder, type LiveSnapshot } from "../live/recorder";
 import { buildSiteModel, listUnexplained, type LabModel } from "./siteModel";
-import type { ServiceContainer, SiteInventory } from "./inventory";
+import type { SiteInventory } from "./inventory";
 import type { Stack } from "../stack/stack";
 
 const POLL_EVERY_MS = 250;
@@ -78,14 +78,9 @@ async function buildModelWithLogs(lab: SiteInventory, cluster?: ClusterView): Pr
     return [node.name, await readLastLoggedError(log, process)] as const;
   });
   const lastErrors = Object.fromEntries(await Promise.all(logErrors));
-  const services = (lab.services ?? []).map((service) => withCrash(service, lab));
+  const services = (lab.services ?? []).map(async (service) => ({
+    ...service,
+    crash: await findCrashSince(service.id, service.status, lab.checkedAt),
+  }));
   return buildSiteModel({ ...lab, services: await Promise.all(services) }, cluster, lastErrors);
-}
-
-/** A crash from before the release was recorded does not count: a worker may fail until the nodes have migrated. */
-async function withCrash(service: ServiceContainer, { releasedAt = 0 }: SiteInventory) {
-  if (!/^Up .*(second|minute)/.test(service.status)) return service;
-  const inspected = connectDocker().getContainer(service.id).inspect();
-  const crash = await inspected.then(findCrash).catch(ignoreEngineError);
-  return crash && crash.at > releasedAt ? { ...service, crash } : service;
 }

@@ -170,7 +170,7 @@ function listProblems(
     report(text, `npx scaling-lab logs ${name} --stack ${stack}`);
   }
   if (lab.halfRelease) {
-    const text = `${lab.halfRelease} \`npx pulumi up\` completes it, and a rollback undoes it.`;
+    const text = `${lab.halfRelease} \`npx pulumi up\` deploys the current files, and a rollback restores a complete release.`;
     report(text, `npx scaling-lab rollback --stack ${stack}`);
   }
   for (const image of lab.refused ?? []) report(formatRefused(image), commandToRetry(stack));

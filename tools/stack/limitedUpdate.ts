@@ -78,6 +78,8 @@ export const keepsDeclaration = ({ declarations }: PreviewStep): boolean =>
 /** Every update adds missing records of the site's volumes and checks the services, which deploys nothing. */
 const isBookkeeping = (step: PreviewStep) =>
   step.type === "ComposeOutcome" ||
+  // If that check has failed, Pulumi has not yet dropped the image of a removed service from its state.
+  (step.type === "ComposeImage" && step.op === "delete") ||
   (step.type === "ComposeProject" && changesOnly(step, "volumeRecords"));
 
 /**

@@ -1,5 +1,6 @@
 /** Detects whether another Pulumi command is working on a stack. */
 import { join } from "node:path";
+import { ifAccessible } from "../../lib/engine/errors";
 import { hasLock, listLockHolders } from "../../lib/pulumi/internals/files";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { project, STATE } from "../setup/paths";
@@ -13,7 +14,8 @@ export function isLocked(stack: string): boolean {
 /** Like {@link isLocked}, but false for the lock of an update that was killed. */
 export function isUpdating(stack: string): boolean {
   const { name = "" } = readProjectFile(project);
-  return listLockHolders(join(project, STATE), name, stack).some(isRunning);
+  const holders = ifAccessible(() => listLockHolders(join(project, STATE), name, stack)) ?? [];
+  return holders.some(isRunning);
 }
 
 export function isRunning(pid: number): boolean {

@@ -3,7 +3,6 @@ import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
-import { ifAccessible } from "../../engine/errors";
 import { explainChangedInternal } from "./changed";
 
 /** The Pulumi CLI's own folder, which the user's other projects share. */
@@ -96,11 +95,11 @@ const listLocksOf = (backend: string, project: string, stack: string) =>
 export const hasLock = (backend: string, project: string, stack: string): boolean =>
   listLocksOf(backend, project, stack).length > 0;
 
-/** The process ids in a stack's locks. A lock can vanish at any time. */
+/** The process ids in a stack's locks. @throws if a lock vanishes meanwhile */
 export const listLockHolders = (backend: string, project: string, stack: string): number[] =>
   listLocksOf(backend, project, stack).flatMap((file) => {
     const path = join(backend, ".pulumi/locks", file);
-    return ifAccessible(() => readJson<{ pid?: number }>(path).pid) ?? [];
+    return readJson<{ pid?: number }>(path).pid ?? [];
   });
 
 const readJson = <T>(file: string) => JSON.parse(readFileSync(file, "utf8") || "{}") as T;

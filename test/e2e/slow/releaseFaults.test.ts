@@ -81,7 +81,7 @@ test("after a kill, status names the worker, and its command helps", async () =>
   });
   await site.interrupt(UP, "SIGKILL", () => site.container("spare1").inspect());
   const report = await site.fail("npx scaling-lab status");
-  const [, command] = /^Half a release: .*worker.* `(.*)` completes it/m.exec(report)!;
+  const [, command] = /^Half a release: .*worker.* `(.*)` deploys/m.exec(report)!;
   await site.revert();
   await site.type("npx scaling-lab repair", `${command} --yes --skip-preview`);
   await expectServing("v2");
@@ -126,7 +126,7 @@ test("a renamed worker that needs the old one's container name is announced, and
     site.addVersion("v6");
     site.edit("compose.yaml", "  worker:", "  celery:");
   });
-  expect(result).toContain("worker goes before celery starts");
+  expect(result).toContain("worker stops before celery starts");
   expect(await site.readVersions()).toEqual({ web: "v5", worker: "v5hello" });
   await mendWebService();
   await site.type(UP);

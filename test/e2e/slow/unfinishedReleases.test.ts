@@ -61,17 +61,20 @@ test("a worker that the earlier image cannot run keeps its version, and does not
   expect(await site.readPage()).toBe("1");
   expect(await site.type("docker exec shop-worker-1 cat version")).toBe("2");
   await site.type("npx pulumi preview --expect-no-changes", STATUS);
+  expect(await site.fail(ROLLBACK)).toContain("is already rolled back");
+  expect(await site.readPage()).toBe("1");
 });
 
 test("a renamed worker never runs twice, returns after a rejection, and follows a rollback", async () => {
   const command = `sh -c 'flock --nonblock /tmp/lock ${IDLE} || touch /tmp/twice'`;
-  const worker = { ...APP, command, volumes: ["./out:/tmp"] };
+  const worker = { ...APP, command, volumes: ["./out:/tmp", "/spool"] };
   await site.prepare({ web: WEB, beat: worker }, { "out/lock": "" });
   await release(1);
+  await site.type("docker exec shop-beat-1 cp version /spool");
   site.setServices({ web: WEB, scheduler: worker });
   site.write({ "app/version": "2", "app/start.sh": "false" });
-  expect(await site.fail("npx pulumi up --yes")).toContain("beat goes before scheduler starts");
-  expect(await site.type("docker exec shop-beat-1 cat version")).toBe("1");
+  expect(await site.fail("npx pulumi up --yes")).toContain("beat stops before scheduler starts");
+  expect(await site.type("docker exec shop-beat-1 cat version /spool/version")).toBe("11");
 
   site.write({ "app/start.sh": "true" });
   expect(await release(2)).toContain("added the worker scheduler; removed the service beat.");
@@ -82,12 +85,14 @@ test("a renamed worker never runs twice, returns after a rejection, and follows 
 
 test("an unhealthy worker and one that exits for good fail `up`, but the autoscaler only warns", async () => {
   const healthcheck = { test: "grep 1 version", interval: "1s", retries: 1 };
-  await site.prepare({
+  const services = {
     web: WEB,
     worker: { ...APP, command: IDLE, healthcheck },
     plain: { ...APP, command: `sh -c 'grep 1 version && ${IDLE}'`, restart: "no" },
-  });
+  };
+  await site.prepare({ ...services, removed: { ...APP, command: IDLE } });
   await site.type("npx pulumi config set nodeCapacity 5", UP);
+  site.setServices(services);
   site.write({ "app/version": "2" });
   const output = await site.fail(`${UP} --parallel 1`);
   expect(output).toContain("the service worker is unhealthy");
@@ -98,4 +103,27 @@ test("an unhealthy worker and one that exits for good fail `up`, but the autosca
   expect(scaled).toContain("warning: the service worker is unhealthy");
   await site.type(ROLLBACK);
   await eventually(async () => expect(await site.type(STATUS)).toContain("No problems. 2 of 2"));
+});
+
+test("a job that was still running at one release fails no later one, and no rollback runs it", async () => {
+  const command = "sh -c 'grep 1 version && until test -e done; do sleep 1; done'";
+  await site.prepare({ web: WEB, seed: { ...APP, command, restart: "no" } });
+  await release(1);
+  await site.type("docker exec --detach shop-seed-1 touch done", "docker wait shop-seed-1");
+  expect(await release(2)).toContain("But see the warning about seed.");
+  await site.type(UP);
+  const start = await site.startTimeOf("seed-1");
+  expect(await site.type(ROLLBACK)).not.toMatch(/Rolled back:[^]*seed/);
+  expect(await site.startTimeOf("seed-1")).toBe(start);
+});
+
+test("an update without changes watches a worker that has crashed, and ignores the web server's HEALTHCHECK", async () => {
+  await site.prepare({ web: WEB, worker: { ...APP, command: IDLE, depends_on: ["web"] } });
+  const check = "HEALTHCHECK --interval=2s --retries=1 CMD grep server.py /proc/1/cmdline\n";
+  site.edit("Dockerfile", /$/, check);
+  await release(1);
+  await site.type("docker exec --detach shop-worker-1 sh -c 'kill 1'");
+  await eventually(async () => expect(await site.fail(STATUS)).toContain("worker has crashed"));
+  expect(await site.type(UP)).toContain("worker failed at first");
+  await site.type("npx pulumi preview --expect-no-changes");
 });

@@ -113,6 +113,15 @@ test.each<[Record<string, number>, number, string]>([
   expect(console.log).toHaveBeenCalledWith(`\nThis rolls back:\n  ${expected}\n`);
 });
 
+test("an update that fails after it has recorded the version leaves the pin", async () => {
+  jest.mocked(runPulumi).mockImplementation(async () => {
+    mockResources = [releaseResource({ image: id(1), __previous: { image: id(2) } })];
+    throw new Error("cancelled");
+  });
+  await expect(rollback.run({ yes: true }, [], context)).rejects.toThrow("cancelled");
+  expect(stack.readSetting("rollback")).toEqual({ image: id(1) });
+});
+
 test("the result does not name a service that has kept its image", async () => {
   setRunning({ s1: 3 }, 3);
   await rollback.run({ yes: true }, [], context);

@@ -87,6 +87,7 @@ test.each([
   [`old: { ${APP} }`, `new: { ${APP} }`, "new"],
   [`old: { ${APP} }, new: { ${APP} }`, `new: { ${APP} }`, undefined],
   [`old: { ${APP}, expose: [1] }`, `new: { ${APP} }`, undefined],
+  [`old: { ${APP}, restart: always }`, `new: { ${APP} }`, undefined],
   ["old: { image: redis }", `new: { ${APP} }`, undefined],
 ])("from %s to %s, the successor is: %s", (previous, next, expected) => {
   expect(findSuccessor("old", toProject(previous), toProject(next))).toBe(expected);

@@ -1,5 +1,5 @@
 import {
-  chooseSeverity,
+  chooseSeverities,
   listServiceChanges,
   type Replica,
   type ServiceTraits,
@@ -30,7 +30,7 @@ test.each<[string, string, Partial<ServiceTraits>, string | undefined]>([
   ["1 restarted", "1 restarted", { isWorker: true }, "error"],
   ["1 running", "2 failed", {}, "error"],
   ["1 failed", "2 failed", { wasRecorded: true }, "error"],
-  ["1 completed", "2 failed", { isWorker: true }, "warning"],
+  ["1 completed", "2 failed", { isWorker: true, wasRecorded: true }, "warning"],
   ["1 failed", "1 failed", { wasRecorded: true }, undefined],
   ["1 running", "2 unhealthy", { isWorker: true, hasHealthcheck: true }, "error"],
   ["1 running", "2 unhealthy", { isWorker: true }, undefined],
@@ -39,7 +39,8 @@ test.each<[string, string, Partial<ServiceTraits>, string | undefined]>([
 ])("after a success with container 1, from %s to %s with %j: %s", (before, now, set, expected) => {
   const traits = { hasHealthcheck: false, isWorker: false, wasRecorded: false, ...set };
   const predecessors = [toReplica(`a ${before}`)];
-  expect(chooseSeverity(toReplica(`a ${now}`), traits, predecessors, ["a1"])).toBe(expected);
+  const severities = chooseSeverities(toReplica(`a ${now}`), traits, predecessors, ["a1"]);
+  expect(now.endsWith("unhealthy") ? severities.unhealthy : severities.crash).toBe(expected);
 });
 
 test.each([
