@@ -123,9 +123,8 @@ function listHints(
   ];
   const hasEarlierImage = ({ Image, service }: Replica) =>
     __hasHistory || before.some((old) => old.service === service && old.Image !== Image);
-  if (
-    faults.some(({ replica }) => __services[replica.service].isWorker && hasEarlierImage(replica))
-  ) {
+  const ofWorkers = faults.filter(({ replica }) => __services[replica.service].isWorker);
+  if (ofWorkers.some(({ replica }) => hasEarlierImage(replica))) {
     hints.push("If the new code is the cause: npx scaling-lab rollback");
   }
   return hints;
