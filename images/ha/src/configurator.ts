@@ -15,12 +15,13 @@ import { readNodes } from "./nodesFolder";
 import { checkHealth } from "./checkHealth";
 import type { CanaryResult } from "./canaryReport";
 import { paths } from "./paths";
-import type {
-  BalancerView,
-  ClusterView,
-  ConfigStatus,
-  PushRequest,
-  RollRequest,
+import {
+  NodeFailure,
+  type BalancerView,
+  type ClusterView,
+  type ConfigStatus,
+  type PushRequest,
+  type RollRequest,
 } from "../../../lib/haproxy/protocol/control";
 import { revisionOf, type Declaration } from "../../../lib/haproxy/protocol/declaration";
 import type { Views } from "../../../lib/haproxy/protocol/watch";
@@ -32,6 +33,7 @@ import {
   waitUntilDrained,
   waitUntilHealthy,
   waitUntilServing,
+  type NodeWaitOptions,
 } from "./readiness";
 import { readConfigured, Reconciler } from "./reconciler";
 import { queryBalancers } from "./serf";
@@ -41,15 +43,31 @@ import { parseViews } from "./views";
 import { Broadcast } from "./broadcast";
 
 /**
- * The nodes that have to pass a health check before HAProxy reloads with new settings. It would send requests to an added
- * node that is still starting, and none to a node that fails a changed check.
+ * Waits for the nodes before HAProxy reloads with new settings. It would send no requests to a node that fails a changed
+ * health check, and some to an added node that is still starting.
+ *
+ * @returns the failure of added nodes, which must not keep out the others, or those that are only late
+ * @throws NodeFailure if a node fails a changed check
  */
-function listUnchecked(previous: Declaration, { nodes, settings }: Declaration): ProxyNode[] {
-  if (isDeepStrictEqual(previous.settings, settings)) return [];
-  const isAdded = (name: string) => previous.nodes.every((node) => node.name !== name);
-  const hasNewCheck = (name: string) =>
-    !isDeepStrictEqual(healthOf(settings, name), healthOf(previous.settings, name));
-  return nodes.filter(({ name }) => isAdded(name) || hasNewCheck(name));
+async function prepareReload(
+  previous: Declaration,
+  { nodes, settings }: Declaration,
+  wait: NodeWaitOptions,
+): Promise<NodeFailure | undefined> {
+  if (isDeepStrictEqual(previous.settings, settings)) return undefined;
+  const findCheck = (name: string) => healthOf(settings, name);
+  const hasNewCheck = ({ name }: ProxyNode) =>
+    !isDeepStrictEqual(findCheck(name), healthOf(previous.settings, name));
+  await waitUntilHealthy(nodes.filter(hasNewCheck), findCheck, wait);
+
+  const added = nodes.filter(({ name }) => previous.nodes.every((node) => node.name !== name));
+  try {
+    await waitUntilHealthy(added, findCheck, wait);
+    return undefined;
+  } catch (error) {
+    if (error instanceof NodeFailure) return error;
+    throw error;
+  }
 }
 
 /** Handles the requests that main.ts receives. */
@@ -86,8 +104,7 @@ export class Configurator {
       const previous = await readPushed();
       const secrets = { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate };
       const pushed = { ...declaration, ...secrets, versions: previous?.versions };
-      const findCheck = (name: string) => healthOf(declaration.settings, name);
-      if (previous) await waitUntilHealthy(listUnchecked(previous, declaration), findCheck, wait);
+      const failure = previous && (await prepareReload(previous, declaration, wait));
       const worker = await readWorker();
       // Await nothing between the write and the reconcile, or a periodic run could apply the declaration first.
       await writePushed(pushed);
@@ -102,6 +119,7 @@ export class Configurator {
         }
         throw error;
       }
+      if (failure) throw failure;
       await waitUntilServing(pushed, worker, wait, this.switches.catchingUp);
       await waitUntilDrained(this.reconciler.removals, pushed.drainTimeout, wait);
       if (declaration.settings.acmeServer) onProgress("waiting for the certificates", []);

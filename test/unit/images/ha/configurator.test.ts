@@ -272,14 +272,18 @@ test("new nodes have readyMs to become healthy, whatever the deadline is", async
   expect(Date.now() - began).toBeLessThan(5000);
 });
 
-test("a reload waits until the added nodes are healthy, because a new worker sends requests to all servers", async () => {
+test("a reload waits for the added nodes, but one that is late still gets its server", async () => {
   const scaled = {
     ...declaration,
     settings: { ...settings, serverTimeoutMs: 1 },
     nodes: [...nodes, { ...spare, name: "s3" }],
   };
   respondWith(503);
-  const pushed = configurator.push({ do: "push", declaration: scaled, deadlineMs: 0 }, jest.fn());
+  const listServers = () => [...haproxy.servers!.keys()];
+  const whileWaiting: string[] = [];
+  const request = { do: "push", declaration: scaled, deadlineMs: 0 } as const;
+  const pushed = configurator.push(request, () => whileWaiting.push(...listServers()));
   await expect(pushed).rejects.toThrow("not serving at the deadline: s3");
-  expect([...haproxy.servers!.keys()]).toEqual(["s1", "s2"]);
+  expect(whileWaiting).toEqual(["s1", "s2"]);
+  expect(listServers()).toEqual(["s1", "s2", "s3"]);
 });
