@@ -88,8 +88,12 @@ const STATUS_PATTERNS = [
   /\s([1-5]\d\d)(?=\s|$)(?! (ms|bytes))/,
 ];
 
+/** Rails and Fastify also log a request when it arrives, without a status. */
+const REQUEST_START = /\bGET\b|\?health-check|"health-check" ?=>/;
+const FAILURE = /error|fail|exception|refused|unavailable|timed? ?out/i;
+
 /**
- * Whether a line logs a health check with a healthy status. The check's user agent or URL contains `health-check`.
+ * Whether a line logs a health check, and no failure of it. The check's user agent or URL contains `health-check`.
  *
  * @param path the setting `healthPath`
  */
@@ -98,9 +102,10 @@ export function isPassedCheck(line: LogLine, path = ""): boolean {
   const hasPath = path.length > 1 && text.includes(`GET ${path} `);
   if (!hasPath && !text.includes("health-check")) return false;
   const status = STATUS_PATTERNS.map((pattern) => pattern.exec(text)?.[1]).find(Boolean);
+  if (status === undefined) return REQUEST_START.test(text) && !FAILURE.test(text);
   const isDefaultCheck = path === "" || text.includes(DEFAULT_APP_HEALTH.path);
   const expected = isDefaultCheck ? DEFAULT_APP_HEALTH.status : HEALTH_PATH_STATUS;
-  return status !== undefined && isHealthyStatus(Number(status), expected);
+  return isHealthyStatus(Number(status), expected);
 }
 
 function format({ time, name, text }: LogLine, width: number): string {

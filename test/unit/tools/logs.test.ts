@@ -52,6 +52,9 @@ test.each([
   ["10.0.0.2:41234 [200]: GET /?health-check", undefined, true],
   ['{"size": 200, "status": 503, "agent": "health-check"}', "/ready", false],
   ['{"statusCode":200,"agent":"health-check"}', "/ready", true],
+  ['Started GET "/?health-check" for 10.0.0.2', undefined, true],
+  ['  Parameters: {"health-check"=>nil}', undefined, true],
+  ["GET /ready timed out", "/ready", false],
   ["    at ping (/srv/health-check.js:200:7)", undefined, false],
   ['connect() failed (111: Connection refused), request: "GET /?health-check HTTP/1.1"', "", false],
 ])(
