@@ -357,6 +357,7 @@ const DRY_RUN_OUTPUTS: object = {
   repoDigest: `sha256:${"0".repeat(64)}`,
   run: "",
   webImage: "",
+  workerImages: {},
   gossipKey: markAsSecret(""),
 };
 

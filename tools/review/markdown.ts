@@ -87,7 +87,8 @@ function listFacts(stack: StackReview): string[] {
 /** A unified diff without the file header. */
 function formatDiff({ before, after }: PreviewFacts["config"]): string {
   const patch = createTwoFilesPatch("", "", before, after, "", "", { context: 2 });
-  return patch.slice(patch.indexOf("@@")).trimEnd();
+  // An empty line of context ends with a space, which belongs to the patch.
+  return patch.slice(patch.indexOf("@@")).replace(/\n$/, "");
 }
 
 /** Such as `1 to create, 1 to update`. */
