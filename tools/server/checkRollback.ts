@@ -42,6 +42,9 @@ function findRemedy(stack: string, file: string, commit: string): string | undef
   const isNew = hasNewCommits("HEAD", commit);
   if (pin === findPin(readCommitted("HEAD", file))) {
     if (!isNew || pin !== findPin(readCommitted(commit, file))) return undefined;
+    // Settings take effect during a rollback too.
+    if (queryGit("diff", "--name-only", "HEAD", commit, "--", ":/", ":!Pulumi.*.yaml") === "")
+      return undefined;
     return `run this on your computer, then commit, push and deploy again:\n\n  ${unset}`;
   }
   // The deployment of another stack may have merged the commit since the rollback.
@@ -71,6 +74,7 @@ runCommand(async () => {
   if (remedy) {
     throw new Error(
       `Nothing was deployed: stack ${stack} is rolled back, so the new commit would not serve.\n` +
+        `To only start the earlier version, run on the server: npx scaling-lab start --stack ${stack}\n` +
         `To end the rollback, ${remedy}`,
     );
   }

@@ -193,11 +193,13 @@ describe("after a rollback", () => {
     expect(await readDeployment()).toMatch(REFUSAL);
   });
 
-  onLinux("commits can add and remove the pin, but those between them fail", async () => {
+  onLinux("commits can add and remove the pin, and change settings, but not the code", async () => {
     pushSettings(PINNED);
     expect(await readDeployment()).toContain("started");
+    pushSettings(`${PINNED}  shop:nodeCount: 3\n`);
+    expect(await readDeployment()).toContain("started");
     push("fix");
-    expect(await readDeployment()).toMatch(/Nothing was deployed.*\n.*on your computer/);
+    expect(await readDeployment()).toMatch(/Nothing was deployed[^]*on your computer/);
     pushSettings(SETTINGS);
     expect(await readDeployment()).toContain("started");
   });
