@@ -119,9 +119,10 @@ async function update(
 
   const run = { project: news.__project, folder: news.__folder, signal: context.signal };
   for (const { conflict, name, successor } of news.__removals ?? []) {
-    if (conflict) await removeServices(run, [name]);
-    // The container keeps its anonymous volumes, in case the release is rejected.
-    else if (successor) await runCompose(run, "stop", name);
+    // A stopped worker keeps its anonymous volumes, in case the release is rejected. Only its name can be in the way.
+    const holdsName = conflict && news.__change?.previous?.model.services[name]?.container_name;
+    if (successor && !holdsName) await runCompose(run, "stop", name);
+    else if (conflict) await removeServices(run, [name]);
   }
 
   if (news.__isRollback) return updateInRollback(news, last, context);
