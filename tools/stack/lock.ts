@@ -1,4 +1,5 @@
 /** Detects whether another Pulumi command is working on a stack. */
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ifAccessible } from "../../lib/engine/errors";
 import { hasLock, listLockHolders } from "../../lib/pulumi/internals/files";
@@ -20,7 +21,9 @@ export function isUpdating(stack: string): boolean {
 
 export function isRunning(pid: number): boolean {
   try {
-    return process.kill(pid, 0);
+    // A killed process stays a zombie until its parent reaps it, which can take long in a container.
+    const status = ifAccessible(() => readFileSync(`/proc/${pid}/status`, "utf8")) ?? "";
+    return !/^State:\s+Z/m.test(status) && process.kill(pid, 0);
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== "ESRCH";
   }
