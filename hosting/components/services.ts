@@ -61,6 +61,7 @@ export class ComposeServices extends LabComponent {
   private readonly project: pulumi.Resource;
   private readonly dependents?: ComposeModel;
   private readonly change: ProjectChange;
+  private readonly queueWorkers: string[];
   /** Whether this is a rollback, which neither runs a job nor applies a change of the compose file to a service. */
   private readonly keepsServices: boolean;
 
@@ -80,6 +81,7 @@ export class ComposeServices extends LabComponent {
     // Without a deployed project, as after `destroy`, even a rollback has to create the services from the file.
     this.keepsServices = args.isRollback && previous !== undefined;
     this.change = { previous, next: this.keepsServices ? omit(previous!, "images") : declared };
+    this.queueWorkers = listQueueWorkers(this.change.next);
 
     const isFrozen = (service: string) =>
       rollbackImages.has(service) ? rollbackImages.get(service) !== undefined : this.keepsServices;
@@ -188,8 +190,9 @@ export class ComposeServices extends LabComponent {
     if (removals.length > 0) inputs.removed = removals.map(({ name }) => name);
     if (Object.keys(restored).length > 0) {
       inputs.restored = restored;
-      const queueWorkers = listQueueWorkers(this.change.next);
-      this.effects.push(pulumi.output(listRollbackEffects(Object.keys(restored), queueWorkers)));
+      this.effects.push(
+        pulumi.output(listRollbackEffects(Object.keys(restored), this.queueWorkers)),
+      );
     }
     const opts = {
       parent: this,
@@ -260,8 +263,8 @@ export class ComposeServices extends LabComponent {
       inputs.__isRollback = true;
     } else {
       inputs.__workers = findWorkers(this.change.next);
-      inputs.__queueWorkers = listQueueWorkers(this.change.next);
-      inputs.__stoppable = listStoppableWorkers(this.change.next);
+      inputs.__queueWorkers = this.queueWorkers;
+      inputs.__stoppable = listStoppableWorkers(this.change.next, this.queueWorkers);
     }
 
     const outputs = ["webImage", "otherImages", "done", "__effects"];

@@ -23,10 +23,10 @@ export function listQueueWorkers(project: Project): string[] {
 }
 
 /** The queue workers that `depends_on` starts only after the new nodes, and that may stop until then. */
-export function listStoppableWorkers(project: Project): string[] {
+export function listStoppableWorkers(project: Project, queueWorkers: string[]): string[] {
   const { model, nodeServices } = project;
   const leaders = findWorkers(project);
-  return listQueueWorkers(project).filter(
+  return queueWorkers.filter(
     (name) =>
       hasSameImage(model, name, leaders[name]) &&
       listDependents(model, name).length === 0 &&

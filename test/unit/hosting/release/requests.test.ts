@@ -33,8 +33,9 @@ function toProject(services: string) {
 
 function classify(services: string): string {
   const project = toProject(services);
-  if (listStoppableWorkers(project).includes("other")) return "stops";
-  return listQueueWorkers(project).includes("other") ? "keeps running" : "may get requests";
+  const queueWorkers = listQueueWorkers(project);
+  if (listStoppableWorkers(project, queueWorkers).includes("other")) return "stops";
+  return queueWorkers.includes("other") ? "keeps running" : "may get requests";
 }
 
 test.each([
