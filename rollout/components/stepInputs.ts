@@ -14,7 +14,10 @@ import type { VisitorPath } from "../visitorPath";
 /** What a rollout has to know about the nodes, which are a `docker.Container` in the lab, or run by Docker Compose. */
 export interface NodeTemplate {
   /** The inputs of a node or a spare node. A step starts a container from them before Pulumi does. */
-  buildInputs(node: ContainerPlan, isSpare: boolean): { name: string; labels: Label<unknown>[] };
+  buildInputs(
+    node: ContainerPlan,
+    isSpare: boolean,
+  ): { name: string; labels: pulumi.Input<Label<unknown>[]> };
   /** Changes with the image, and with anything else that replaces all nodes. */
   version: pulumi.Input<string>;
   /** The settings of a node that cannot change without a new container. */
@@ -119,7 +122,9 @@ export function buildSurge(group: ContainerPlan[], { template, plan }: RolloutAr
     const inputs = template.buildInputs(node, isSpare);
     // Like a manually added node, a spare node is not in Pulumi's state, and `destroy` has to find it by this label.
     const spareLabels = [MANUAL_NODE_LABEL, SPARE_LABEL].map((label) => ({ label, value: name }));
-    const labels = isSpare ? [...inputs.labels, ...spareLabels] : inputs.labels;
+    const labels = isSpare
+      ? pulumi.output(inputs.labels).apply((own) => [...own, ...spareLabels])
+      : inputs.labels;
     return { name, address, hasAgent: !isSpare && app.hasAgent, container: { ...inputs, labels } };
   });
   return {

@@ -1,7 +1,9 @@
 /** A rollout starts containers of the new version before Pulumi does, from the same inputs that Pulumi gets. */
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
-import { container, createContainerFromInputs } from "../../lib/provider/containers/container";
+import { SPARE_LABEL } from "../../lib/engine/labels";
+import { createContainerFromInputs } from "../../lib/provider/containers/container";
+import { withDefaults } from "../../lib/provider/containers/properties";
 import type { Context } from "../../lib/provider/resourceType";
 
 export interface NodeStarter {
@@ -11,12 +13,14 @@ export interface NodeStarter {
   start(inputs: object, context: Context): Promise<string>;
 }
 
-/** Starts nodes from the inputs of a `docker.Container`. */
+/** Starts nodes from the inputs of a `docker.Container`. ../components/checkNodeArgs.ts names what they do not get. */
 export const dockerStarter: NodeStarter = {
   imageOf: ({ image }: Unwrap<ContainerArgs>) => image,
 
   async start(inputs: Unwrap<ContainerArgs>, { signal }) {
-    const checked = await container.check!(inputs, undefined);
-    return (await createContainerFromInputs(checked, signal)).id;
+    // A spare node runs beside the node that needs the host port.
+    const isSpare = inputs.labels?.some(({ label }) => label === SPARE_LABEL);
+    const ports = inputs.ports?.filter(({ external }) => !(isSpare && external));
+    return (await createContainerFromInputs(withDefaults({ ...inputs, ports }), signal)).id;
   },
 };
