@@ -42,6 +42,8 @@ export interface SiteChange {
   isNetworkReplaced: boolean;
   /** Whether haproxy.cfg changes in more than its list of servers. */
   hasNewRules: boolean;
+  /** An edit can change the nodes in a way that does not reach the spare nodes. */
+  isProgramEdited?: boolean;
 }
 
 /** How long it takes until another container serves a port. */
@@ -73,13 +75,13 @@ export function listContainerEffects(site: SiteChange): Effects {
   addRepairs(effects, all);
 
   if (site.isNetworkReplaced) {
-    effects.actions.push("Replaces the network and all containers.");
+    effects.actions.push("Replaces the network and the site's containers.");
     effects.interruptions.push("the site is down until its nodes serve in the new network");
     return effects;
   }
   for (const service of services) {
     addMigration(effects, service);
-    addRollout(effects, service);
+    addRollout(effects, service, site.isProgramEdited);
   }
   const replaced = namesWith("replace", [theBalancer, ...others]);
   if (replaced.length > 0) effects.actions.push(`Replaces ${formatList(replaced)}.`);
@@ -117,7 +119,7 @@ function addMigration(effects: Effects, { originalContainers, service }: Service
   );
 }
 
-function addRollout(effects: Effects, service: ServiceChange): void {
+function addRollout(effects: Effects, service: ServiceChange, isProgramEdited = false): void {
   const { groupCount, nodes, spares } = service;
   const replaced = namesWith("replace", nodes);
   if (replaced.length === 0) return;
@@ -138,7 +140,10 @@ function addRollout(effects: Effects, service: ServiceChange): void {
   if (hasSpares || (groupCount > 1 && staying.length > 1)) {
     effects.actions.push(`Replaces ${names} in a rolling update.`);
     if (spares?.names.length) {
-      effects.notes.push(`The ${successor} is checked on ${formatList(spares.names)} first.`);
+      const limit = isProgramEdited ? ", without any resource transforms" : "";
+      effects.notes.push(
+        `The ${successor} is checked on ${formatList(spares.names)} first${limit}.`,
+      );
     }
     if (spares?.warning) effects.notes.push(`Note: ${spares.warning}.`);
   } else {

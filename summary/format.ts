@@ -10,23 +10,39 @@ export interface SummaryMessage {
 
 /**
  * @param causes the settings and files that have changed since the last update
+ * @param others names of the deployed resources that a user has added, whose changes can interrupt the site too
  * @returns undefined if there is nothing to say
  */
-export function formatSummary(effects: Effects, causes: string[]): SummaryMessage | undefined {
+export function formatSummary(
+  effects: Effects,
+  causes: string[],
+  others: string[] = [],
+): SummaryMessage | undefined {
   const { actions, interruptions, notes, risks } = effects;
   if ([actions, interruptions, risks, causes].every((list) => list.length === 0)) return undefined;
 
-  const headline = actions.length > 0 ? [...actions] : ["Replaces no container."];
-  if (interruptions.length === 0) headline.push("No interruption.");
-  const lines = [headline.join(" ")];
+  const lines = [formatHeadline(effects, others.length > 0)];
   for (const text of interruptions) lines.push(`Interruption: ${text}.`);
   for (const text of risks) lines.push(`Data at risk: ${text}.`);
   if (causes.length > 0) lines.push(`Changed: ${formatList(causes)}.`);
   lines.push(...notes);
+  if (others.length > 0) lines.push(`This summary does not cover ${formatList(others)}.`);
   return {
     text: lines.map(withoutControls).join("\n"),
     isWarning: interruptions.length > 0 || risks.length > 0,
   };
+}
+
+function formatHeadline({ actions, interruptions }: Effects, hasOthers: boolean): string {
+  const sentences = [...actions];
+  if (actions.length === 0) {
+    if (hasOthers) return "Keeps the balancer and the nodes.";
+    sentences.push("Replaces no container.");
+  }
+  if (interruptions.length === 0) {
+    sentences.push(hasOthers ? "That causes no interruption." : "No interruption.");
+  }
+  return sentences.join(" ");
 }
 
 /** Sets the summary off from the lines of a diff: with empty lines, and in a terminal with Pulumi's markup for bold. */

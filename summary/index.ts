@@ -8,9 +8,11 @@ import { mergeEffects, type Effects } from "./effects";
 import { listChangedFiles, readFileSources, type SourceFolder } from "./files";
 import { formatSummary, highlight } from "./format";
 import { observeSite, type SiteResources } from "./observe";
-import { listChangedSources, mergeSources, readSettingSources } from "./sources";
+import { readProgramSources, type ProgramSources } from "./program";
+import { listChangedSources, listDifferentKeys, mergeSources, readSettingSources } from "./sources";
 import type { SettingSources } from "./sources";
 import { findRecordedSources } from "./state";
+import { listDroppedEffects, listNames } from "./userResources";
 
 export interface SummaryArgs extends SiteResources {
   /** The build contexts of your application. */
@@ -19,6 +21,15 @@ export interface SummaryArgs extends SiteResources {
   sources?: SettingSources;
   /** Effects of other resources than the containers. */
   effects?: pulumi.Output<Effects | undefined>[];
+  /** Set by the functions that run instead of `declareLab`. */
+  skipsLab?: true;
+}
+
+/** Everything that can be the cause of an update. */
+interface Sources {
+  settings: SettingSources;
+  program: ProgramSources;
+  folders: SourceFolder[];
 }
 
 /**
@@ -30,15 +41,17 @@ export class Summary extends LabComponent {
     super("Summary", name, opts);
     const folders = [...(args.folders ?? []), ...listImageSources()];
     const settings = mergeSources(readSettingSources(args.plan.config), args.sources);
+    const program = readProgramSources(args.plan.config);
 
     if (pulumi.runtime.isDryRun()) {
-      const logged = logSummary(args, settings, folders, this);
+      const logged = logSummary(args, { settings, program, folders }, this);
       this.registerOutputs(logged.then(() => ({ __sources: pulumi.unknown })));
       return;
     }
     // The files are read just after the builds, but count as deployed only once the site serves.
     const files = pulumi.all(args.images.built).apply(() => readFileSources(folders));
-    const sources = args.haproxyConfig.text.apply(() => ({ settings, files }));
+    const { skipsLab } = args;
+    const sources = args.haproxyConfig.text.apply(() => ({ settings, program, files, skipsLab }));
     // A short secret could be guessed from its digest.
     this.registerOutputs({ __sources: pulumi.secret(sources) });
   }
@@ -46,26 +59,38 @@ export class Summary extends LabComponent {
 
 async function logSummary(
   args: SummaryArgs,
-  settings: SettingSources,
-  folders: SourceFolder[],
+  { settings, program, folders }: Sources,
   resource: pulumi.Resource,
 ): Promise<void> {
-  const effects = [listContainerEffects(await observeSite(args))];
+  const { config, recorded: state } = args.plan;
+  const last = findRecordedSources(state);
+  const lastProgram = last?.program ?? program;
+  const editedCode = listDifferentKeys(lastProgram.code, program.code);
+
+  const isProgramEdited = editedCode.length > 0;
+  const parts = [listContainerEffects({ ...(await observeSite(args)), isProgramEdited })];
   for (const output of args.effects ?? []) {
     const more = await peek(output);
-    if (more) effects.push(more);
+    if (more) parts.push(more);
   }
+  // Your Pulumi program declares its resources outside of `declareLab`.
+  if (args.skipsLab && !last?.skipsLab && !config.site) {
+    parts.push(await listDroppedEffects(state.userResources));
+  }
+  const effects = mergeEffects(parts);
 
-  const recorded = findRecordedSources(args.plan.recorded);
-  const causes = recorded ? listChangedSources(recorded.settings, settings) : [];
+  const causes = last ? listChangedSources(last.settings, settings) : [];
+  causes.push(...listDifferentKeys(lastProgram.templates, program.templates));
   // Reading all files takes time, and only a build can have them as its cause.
-  if (recorded && (await isUnknown(pulumi.all(args.images.built)))) {
-    causes.push(...listChangedFiles(recorded.files, folders));
+  if (last && (await isUnknown(pulumi.all(args.images.built)))) {
+    causes.push(...listChangedFiles(last.files, folders));
   }
+  // An edit that does nothing to the site can be about other resources, so it is no reason for a summary.
+  if (effects.actions.length > 0) causes.push(...editedCode);
 
-  const summary = formatSummary(mergeEffects(effects), causes);
+  const summary = formatSummary(effects, [...new Set(causes)], listNames(state.userResources));
   if (!summary) return;
   const log = summary.isWarning ? pulumi.log.warn : pulumi.log.info;
-  const text = args.plan.config.site ? nameArguments(summary.text) : summary.text;
+  const text = config.site ? nameArguments(summary.text) : summary.text;
   await log(highlight({ ...summary, text }), resource);
 }

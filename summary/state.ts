@@ -1,13 +1,19 @@
 /** What Pulumi's state records of the last update, for comparing a preview with it. */
 import { parseUrn } from "../lib/provider/protocol";
 import type { StackState } from "../lib/state/stackState";
+import { isUserResource } from "../lib/state/userResources";
 import { compareNames } from "../lib/text/compareNames";
 import type { FileSources } from "./files";
+import type { ProgramSources } from "./program";
 import type { SettingSources } from "./sources";
 
 interface RecordedSources {
   settings: SettingSources;
   files: FileSources;
+  /** Older states have none. */
+  program?: ProgramSources;
+  /** See SummaryArgs. */
+  skipsLab?: true;
 }
 
 const CONTAINER_TYPE = /:(Container|Service|ComposeNode|ComposeRelay|SwarmService)$/;
@@ -16,7 +22,7 @@ const CONTAINER_TYPE = /:(Container|Service|ComposeNode|ComposeRelay|SwarmServic
 export function listRecordedContainers({ resources, site }: StackState): string[] {
   const prefix = site ? `${site}-` : "";
   return resources
-    .filter(({ type }) => CONTAINER_TYPE.test(type))
+    .filter(({ type, urn }) => CONTAINER_TYPE.test(type) && !isUserResource(urn))
     .map(({ urn }) => parseUrn(urn).name.slice(prefix.length))
     .sort(compareNames);
 }

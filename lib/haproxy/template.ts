@@ -26,6 +26,11 @@ const joinLines = (lines: string[]) => lines.map((line) => `${line}\n`).join("")
 /** The template with all parts inlined, as the balancer receives it. */
 export const readTemplate = (root?: string) => joinLines(readLines(root).map(({ text }) => text));
 
+/** The template and the parts that it includes. */
+export const listTemplateFiles = (): string[] => [
+  ...new Set(readLines().map(({ location }) => location.split(":")[0])),
+];
+
 /** Prefixes a Handlebars error with the file and line. Handlebars only knows the line in the inlined template. */
 export function locateError(message: string): string {
   const number = /^Parse error on line (\d+)|- (\d+):\d+$/.exec(message)?.slice(1).find(Boolean);

@@ -20,8 +20,8 @@ import { isReviewDryRun } from "../engine/pretend";
 import { asOriginal } from "../pulumi/asOriginal";
 import { OFFICIAL_MARKS } from "../pulumi/internals/dockerOutputs";
 import { nameArguments } from "../settings/siteArguments";
-import { isInSite } from "../state/stackState";
 import { upgradeInputs } from "../state/upgradeState";
+import { isInSite } from "../state/userResources";
 import { diffTriggers } from "./diff";
 import { CodedError, formatFailureCode } from "./failureCode";
 import { ACTION, pack, parseUrn, SEVERITIES, toDiffResponse, unpack } from "./protocol";
@@ -350,11 +350,14 @@ async function createOrUpdate(
   return { ...news, ...known, ...(await type.apply?.(news, context, last)) };
 }
 
+const NO_IMAGE = `sha256:${"0".repeat(64)}`;
+
 /** Placeholders for the outputs that the program reads in a dry run, in which no resource exists. */
 const DRY_RUN_OUTPUTS: object = {
   done: "",
+  imageId: NO_IMAGE,
   labId: "review",
-  repoDigest: `sha256:${"0".repeat(64)}`,
+  repoDigest: NO_IMAGE,
   run: "",
   webImage: "",
   workerImages: {},

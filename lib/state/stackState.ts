@@ -6,6 +6,7 @@ import { readBuildArgs } from "../pulumi/internals/dockerOutputs";
 import { findStateWriter, type DockerProvider } from "./dockerProvider";
 import { FORMAT_VERSION, PROVIDER_TYPE, refuseFormat } from "./format";
 import { upgradeSite } from "./upgradeState";
+import { isInSite, isUserResource } from "./userResources";
 import type { RecordedRelease } from "./versions";
 
 export interface StackState {
@@ -35,6 +36,8 @@ export interface StackState {
   imageIds: Map<string, string>;
   /** The images that your Pulumi program builds outside of its sites. */
   userImages: UserImage[];
+  /** URNs of the resources in the whole stack that belong to no site. */
+  userResources: string[];
   /** The provider that wrote the Docker resources of the whole stack. */
   dockerProvider?: DockerProvider;
   /** Whether the state already records the format of this version. */
@@ -82,9 +85,6 @@ const listBuilt = (resources: RecordedResource[]): UserImage[] =>
 /** Whether a component is a complete site in a user's Pulumi program. */
 export const isSite = (type: string): boolean => /^lab:index:(LoadBalancedSite|Lab)$/.test(type);
 
-/** Whether a resource is a part of such a site. */
-export const isInSite = (urn: string): boolean => /lab:index:(LoadBalancedSite|Lab)\$/.test(urn);
-
 type Identified = Pick<RecordedResource, "urn" | "type">;
 
 const nameIn = (urn: string) => urn.slice(urn.lastIndexOf("::") + 2);
@@ -124,7 +124,9 @@ export function parseStackState(
   return {
     labId: identity?.labId,
     ids: new Set(resources.flatMap(({ id }) => id ?? [])),
-    network: resources.find(({ type }) => type === "docker:index/network:Network")?.id,
+    network: resources.find(
+      ({ type, urn }) => type === "docker:index/network:Network" && !isUserResource(urn),
+    )?.id,
     haproxyConfig: config?.text,
     proxy: (config?.__declaration ?? onSwarm?.__proxy)?.settings,
     site,
@@ -138,6 +140,7 @@ export function parseStackState(
     imageIds: new Map(listBuilt(resources).map(({ name, id }) => [name, id])),
     userImages:
       site === undefined ? [] : listBuilt(stackResources).filter(({ urn }) => !isInSite(urn)),
+    userResources: stackResources.map(({ urn }) => urn).filter(isUserResource),
     mounts: new Map(
       resources.flatMap(({ outputs: { name, mounts } = {} }) =>
         name && mounts ? [[name, mounts]] : [],

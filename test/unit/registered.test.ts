@@ -12,6 +12,7 @@ import { Document, visit } from "yaml";
 import { runProgram, type Found, type Registered } from "../support/mocks/program";
 import { planContainer } from "../../lib/plan/topology";
 import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
+import { isUserResource } from "../../lib/state/userResources";
 import { Lab, LoadBalancedSite } from "../../sdk/sites";
 import { createTestCertificate } from "../support/data/certificate";
 import { LAB, SWARM_LAB } from "../support/data/labConfig";
@@ -169,6 +170,7 @@ test.each(Object.entries(COMPONENTS))("component %s", async (_name, create) => {
 /** Runs the program, and formats its resources and outputs as YAML. Short values get one line. */
 async function record(config: LabConfig, found = EMPTY_ENGINE, program?: () => Promise<object>) {
   const { registered, outputs } = await runProgram(config, found, program);
+  expect(registered.map(toUrn).filter(isUserResource)).toEqual([]);
   const run = { ...Object.fromEntries(registered.map(toEntry)), outputs };
   const options = { sortMapEntries: true, aliasDuplicateObjects: false };
   const document = new Document(run, maskValue, options);
@@ -182,6 +184,12 @@ async function record(config: LabConfig, found = EMPTY_ENGINE, program?: () => P
     .replaceAll(FOLDER, "FOLDER")
     .replaceAll(CHECKOUT, "CHECKOUT")
     .replace(/-(tls|declaration)-[0-9a-f]+/g, "-$1-DIGEST");
+}
+
+function toUrn({ type, name, options }: Registered): string {
+  const parents = (options.parent!.split("::")[2] ?? "").split("$");
+  const types = [...parents.filter((parent) => parent.startsWith("lab:")), type];
+  return `urn:pulumi:dev::lab::${types.join("$")}::${name}`;
 }
 
 /** A resource with its inputs and the options that are set. */

@@ -1,5 +1,7 @@
 /** Formats a review as Markdown, for a comment on a pull request. */
 import { createTwoFilesPatch } from "diff";
+import { isUserResource } from "../../lib/state/userResources";
+import { formatList } from "../../lib/text/formatList";
 import { formatBlock, formatCode, formatText } from "./escape";
 import type { PreviewFacts } from "./events";
 import type { GitRevision } from "./git";
@@ -11,6 +13,8 @@ const MARKER = "<!-- npx scaling-lab review -->";
 /** GitHub limits a comment to 65,536 characters. The code blocks of all stacks share this part of it. */
 const MAX_BLOCK_BYTES = 45_000;
 const BLOCKS_PER_STACK = 3;
+
+const OPERATIONS = ["create", "update", "replace", "delete"];
 
 /** The affected stacks come first. Each begins with the effect and its cause, and ends with the folded preview. */
 export function formatReview({ base, head, stacks }: Review): string {
@@ -51,7 +55,7 @@ function formatStack(stack: StackReview, maxBytes: number): string[] {
   if (steps.length > 0) {
     const resources = text.replace(/^Previewing update.*\n+/, "").trimEnd();
     parts.push(
-      `<details><summary>Pulumi's preview: ${countSteps(preview)}</summary>`,
+      `<details><summary>Pulumi's preview: ${countSteps(steps)}</summary>`,
       formatBlock(resources, "diff", maxBytes),
       "</details>",
     );
@@ -63,11 +67,29 @@ function findHeadline({ error, kind, notes, preview, unexamined }: StackReview):
   if (error) return "Not examined, because of an error.";
   if (kind === "removed") return "Not examined, because its file is deleted.";
   if (unexamined.some(({ hasChanged }) => hasChanged)) return "Only partly examined.";
-  if (preview && preview.steps.length > 0) {
-    return preview.summary[0] ?? `Resources: ${countSteps(preview)}.`;
-  }
+  if (preview && preview.steps.length > 0) return formatEffect(preview);
   if (notes.length > 0) return "Changes mounted files.";
   return unexamined.length > 0 ? "No change in what was examined." : "No change.";
+}
+
+/** The program's summary covers only the site, so the changes of other resources follow it. */
+function formatEffect({ steps, summary }: PreviewFacts): string {
+  const others = steps.filter(({ urn }) => isUserResource(urn));
+  if (summary.length === 0) {
+    const subject = others.length === steps.length ? "Your resources" : "Resources";
+    return `${subject}: ${countSteps(steps)}.`;
+  }
+  return others.length > 0 ? `${summary[0]} Your resources: ${countSteps(others)}.` : summary[0];
+}
+
+/** Such as `To replace: redis (Container).` */
+function listUserChanges({ steps }: PreviewFacts): string[] {
+  return OPERATIONS.flatMap((operation) => {
+    const names = steps
+      .filter(({ op, urn }) => op === operation && isUserResource(urn))
+      .map(({ name, type }) => `${name} (${type})`);
+    return names.length > 0 ? `To ${operation}: ${formatList(names.sort())}.` : [];
+  });
 }
 
 function listFacts(stack: StackReview): string[] {
@@ -77,7 +99,11 @@ function listFacts(stack: StackReview): string[] {
     unexamined.filter(({ hasChanged }) => hasChanged === isChanged).map(({ name }) => name);
   for (const name of namesIf(true)) facts.push(`Changed, with an unknown effect: ${name}.`);
   const headline = findHeadline(stack);
-  facts.push(...(preview?.summary ?? []).filter((line) => line !== headline), ...notes);
+  if (preview) {
+    facts.push(...preview.summary.filter((line) => !headline.startsWith(line)));
+    facts.push(...listUserChanges(preview));
+  }
+  facts.push(...notes);
   if (kind === "new") facts.push("The stack's file is new, so the stack counts as not deployed.");
   if (kind === "removed") facts.push("A deployed site keeps running until someone destroys it.");
   if (namesIf(false).length > 0) facts.push(`Not examined: ${namesIf(false).join("; ")}.`);
@@ -92,9 +118,9 @@ function formatDiff({ before, after }: PreviewFacts["config"]): string {
 }
 
 /** Such as `1 to create, 1 to update`. */
-function countSteps({ steps }: PreviewFacts): string {
+function countSteps(steps: PreviewFacts["steps"]): string {
   const counts: string[] = [];
-  for (const operation of ["create", "update", "replace", "delete"]) {
+  for (const operation of OPERATIONS) {
     const { length } = steps.filter(({ op }) => op === operation);
     if (length > 0) counts.push(`${length} to ${operation}`);
   }

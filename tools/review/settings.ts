@@ -22,6 +22,9 @@ export interface ReviewSettings {
 /** The settings that name a file or a folder. */
 const PATH_KEYS = ["app", "haproxyLines"];
 
+/** A key in a namespace that neither Pulumi nor the Docker provider reads. */
+const USER_KEY = /^(?!docker:|pulumi:).+:/;
+
 /** Reads the settings with stand-ins for the secrets, and empties the stack's file, which Pulumi could not decrypt. */
 export function takeSettings(stack: string, { root, cwd }: Copy): ReviewSettings {
   const { config = {}, environment } = readStackFile(stack, cwd);
@@ -29,15 +32,17 @@ export function takeSettings(stack: string, { root, cwd }: Copy): ReviewSettings
   const settings: ReviewSettings = { values: {}, app: readProjectApp(cwd), unknown: {} };
   if (environment) settings.unknown["the stack's ESC environment"] = JSON.stringify(environment);
 
+  const namespace = `${readProjectFile(cwd).name}:`;
   for (const [fullKey, stored] of Object.entries(config)) {
-    const key = fullKey.slice(fullKey.indexOf(":") + 1);
+    const key = fullKey.startsWith(namespace) ? fullKey.slice(namespace.length) : fullKey;
     const json = JSON.stringify(stored, replaceCiphertext);
     const secret = json !== JSON.stringify(stored);
     let value = json.startsWith('"') ? (JSON.parse(json) as string) : json;
     if (secret && !SETTINGS[key as Key]?.isSecret && key !== "appEnv") {
       // Unlike a password, this value decides what the site consists of.
       settings.unknown[`the encrypted setting ${key}`] = value;
-      continue;
+      // A program may require a key that a user has added, so that one gets a stand-in.
+      if (!USER_KEY.test(key)) continue;
     }
     if (secret) value = buildStandIn(key, value);
     if (PATH_KEYS.includes(key) && value !== "") {

@@ -23,6 +23,18 @@ export async function readStackResources<Resource>(): Promise<Record<string, Res
   return response.outputs;
 }
 
+/** The resources that the program has constructed so far. */
+export function listDeclaredResources(): pulumi.Resource[] {
+  const listBelow = (parent?: object): pulumi.Resource[] => {
+    const { __childResources = [] } = (parent ?? {}) as { __childResources?: Set<pulumi.Resource> };
+    return [...__childResources].flatMap((child) => [child, ...listBelow(child)]);
+  };
+  const resources = listBelow(pulumi.runtime.getStackResource());
+  if (resources.length === 0)
+    throw explainChangedInternal("Resource.__childResources", INSTALL_SDK);
+  return resources;
+}
+
 /** False if a preview does not know the value. `apply` would then never call its function. */
 export function isKnown(output: pulumi.Output<unknown>): Promise<boolean> {
   // For any property that it lacks, an output returns another output.

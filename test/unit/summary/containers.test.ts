@@ -98,7 +98,7 @@ test.each<[string, Partial<SiteChange>, string[]]>([
     "the network",
     { ...withWeb(REPLACED), balancer: "replace", isNetworkReplaced: true },
     [
-      "Replaces the network and all containers.",
+      "Replaces the network and the site's containers.",
       "Interruption: the site is down until its nodes serve in the new network.",
     ],
   ],
@@ -125,4 +125,12 @@ test("a file's name adds no line and no colour", () => {
     "Replaces no container. No interruption.",
     "Changed: a?No interruption.?[31m<{?fg 1%}>.",
   ]);
+});
+
+test.each([
+  [[], "Keeps the balancer and the nodes."],
+  [["Adds s3."], "Adds s3. That causes no interruption."],
+])("beside a user's resources, the actions %j promise nothing about these", (actions, headline) => {
+  const { text } = formatSummary({ ...noEffects(), actions }, ["a"], ["redis"])!;
+  expect(text.split("\n")).toEqual([headline, "Changed: a.", "This summary does not cover redis."]);
 });

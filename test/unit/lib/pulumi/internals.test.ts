@@ -9,6 +9,7 @@ import {
   isInline,
   isKnown,
   isMocked,
+  listDeclaredResources,
   readStackResources,
 } from "../../../../lib/pulumi/internals/runtime";
 
@@ -47,6 +48,18 @@ test("setMocks is recognized", async () => {
 test("a response without resources does not count as an empty stack", async () => {
   await setMocks();
   await expect(readStackResources()).rejects.toThrow(/readStackResourceOutputs.*tested CLI/);
+});
+
+test("the stack knows the resources below it", async () => {
+  await setMocks();
+  await pulumi.runtime.runInPulumiStack(async () => ({}));
+  const parent = new pulumi.ComponentResource("my:index:Parent", "parent");
+  const child = new pulumi.ComponentResource("my:index:Child", "child", {}, { parent });
+  expect(
+    listDeclaredResources().map((resource) => [parent, child].findIndex((own) => own === resource)),
+  ).toEqual([0, 1]);
+  Reflect.deleteProperty(pulumi.runtime.getStackResource()!, "__childResources");
+  expect(listDeclaredResources).toThrow(/__childResources.*npm install/);
 });
 
 test("an output says whether it is known", async () => {

@@ -11,6 +11,8 @@ const { marked } = jest.requireActual<typeof Marked>(
 );
 
 const TICKS = "```";
+const URN = "urn:pulumi:server::lab::";
+const CONTAINER = "docker:index/container:Container";
 
 const PREVIEW: NonNullable<StackReview["preview"]> = {
   summary: ["Adds s3. No interruption.", "Changed: nodeCount 2 → 3."],
@@ -18,8 +20,20 @@ const PREVIEW: NonNullable<StackReview["preview"]> = {
   warnings: [],
   config: { before: "a\nb\nc\n", after: "a\nb\nc\n  server s3\n" },
   steps: [
-    { op: "update", urn: "", type: "HaproxyConfig", name: "haproxy.cfg", paths: [] },
-    { op: "create", urn: "", type: "Container", name: "s3", paths: [] },
+    {
+      op: "update",
+      urn: `${URN}lab:index:HaproxyConfig::haproxy.cfg`,
+      type: "HaproxyConfig",
+      name: "haproxy.cfg",
+      paths: [],
+    },
+    {
+      op: "create",
+      urn: `${URN}lab:index:WebApp$${CONTAINER}::s3`,
+      type: "Container",
+      name: "s3",
+      paths: [],
+    },
   ],
   text: "+ docker:index/container:Container: (create)",
 };
@@ -32,6 +46,18 @@ const format = (...stacks: Partial<StackReview>[]) =>
     head: { name: "this checkout" },
     stacks: stacks.map((stack) => ({ ...SERVER, ...stack })),
   });
+
+test.each([
+  [QUIET, "Your resources: 1 to replace."],
+  [PREVIEW, "Adds s3. No interruption. Your resources: 1 to replace."],
+])("a review lists the changes of the user's resources: %#", (preview, headline) => {
+  const redis = { urn: `${URN}${CONTAINER}::redis`, type: "Container", name: "redis", paths: [] };
+  const text = format({
+    preview: { ...preview, steps: [...preview.steps, { op: "replace", ...redis }] },
+  });
+  expect(text).toContain(`### Stack \`server\`: ${headline}\n`);
+  expect(text.match(/^- (To|Adds) .*/gm)).toEqual(["- To replace: redis (Container)."]);
+});
 
 test("a review begins with the effect and its cause, then has the diff, and folds the rest", () => {
   expect(format({ name: "dev", kind: "untouched" }, { preview: PREVIEW }))

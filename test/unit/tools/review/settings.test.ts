@@ -9,11 +9,15 @@ import { takeSettings } from "../../../../tools/review/settings";
 let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "review-"));
+  writeFileSync(join(folder, "Pulumi.yaml"), "name: lab\n");
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
 function take(settings: Record<string, unknown>) {
-  const entries = Object.entries(settings).map(([key, value]) => [`lab:${key}`, value]);
+  const entries = Object.entries(settings).map(([key, value]) => [
+    key.includes(":") ? key : `lab:${key}`,
+    value,
+  ]);
   const config = Object.fromEntries(entries) as object;
   writeFileSync(join(folder, "Pulumi.server.yaml"), stringify({ config, encryptionsalt: "v1:a" }));
   return takeSettings("server", { root: folder, cwd: folder, suppliedFiles: [] });
@@ -36,6 +40,24 @@ test("settings keep their values, and each secret becomes a digest of its cipher
   });
   // Pulumi could not read the secrets with the empty passphrase.
   expect(readFileSync(join(folder, "Pulumi.server.yaml"), "utf8")).not.toContain("secure");
+});
+
+test("a key in another namespace is no setting, and the program can require its secret", () => {
+  const secret = { secure: "v1:a:b" };
+  const { app, unknown, values } = take({
+    "my:app": "mine",
+    "my:token": secret,
+    "docker:host": secret,
+  });
+  expect(app).toBe("");
+  expect(values).toEqual({
+    "my:app": { value: "mine", secret: false },
+    "my:token": { value: expect.stringMatching(/^\w{16}$/) as string, secret: true },
+  });
+  expect(Object.keys(unknown)).toEqual([
+    "the encrypted setting my:token",
+    "the encrypted setting docker:host",
+  ]);
 });
 
 test.each(KEYS)("if %s is encrypted, it stays valid and a change of it is noticed", (key) => {

@@ -1,0 +1,21 @@
+/** Tells the resources of a site from those that a user has added to the program. */
+
+/** The end of the URN of each `docker:` resource of the lab's program, in this version and in earlier ones. */
+const SITE_URNS = [
+  /(::|:LabNetwork\$)docker:[^:]*:Network::heig$/,
+  /:LabImages\$docker:[^:]*:Image::(base|ha|webapp)$/,
+  /:WebApp\$docker:[^:]*:(Container|Service)::s\d+$/,
+  /:LoadBalancer\$docker:[^:]*:(Container::ha|Volume::closed)$/,
+  /::docker:[^:]*:((Container|Service)::logs|Secret::gossip)$/,
+  /lab:index:(Compose|Swarm)\w*\$docker:/,
+];
+
+/** Whether a resource is a part of a complete site in a user's Pulumi program. */
+export const isInSite = (urn: string): boolean => /lab:index:(LoadBalancedSite|Lab)\$/.test(urn);
+
+/** Pulumi's built-in types, such as the stack and the providers, create nothing and do not count. */
+export function isUserResource(urn: string): boolean {
+  const types = urn.split("::")[2] ?? "";
+  if (/(^|\$)(lab|pulumi):[^$]*$/.test(types) || isInSite(urn)) return false;
+  return !SITE_URNS.some((pattern) => pattern.test(urn));
+}
