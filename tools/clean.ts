@@ -202,6 +202,16 @@ function reportRemoval(removal: Removal, description: string, print: Print): voi
   if (removal === "in use") print(`Kept ${description}, because a container uses it.`);
 }
 
+/** Pulumi would take the site down first, and then fail in every attempt. */
+async function refuseProtected(stack: Stack): Promise<void> {
+  const kept = (await stack.readResources()).filter(({ protect }) => protect);
+  if (kept.length === 0) return;
+  throw new Error(
+    `the program protects ${formatResources(kept)}, so nothing was changed. ` +
+      `To delete everything else, run: npx pulumi destroy --stack ${stack.name} --exclude-protected`,
+  );
+}
+
 export default command({
   about: "Removes the site, its images and collected logs.",
   details:
@@ -220,6 +230,7 @@ export default command({
   async run({ certificates, volumes, yes }, _operands, { chooser }) {
     const stack = await chooser.choose();
     await refuseUserResources(stack);
+    await refuseProtected(stack);
     const flags = `${certificates ? " --certificates" : ""}${volumes ? " --volumes" : ""}`;
     const retryCommand = `${PROGRAM} clean --yes${flags} --stack ${stack.name}`;
     const keys = certificates ? ", certificates" : "";

@@ -4,6 +4,7 @@ import type { RecordedResource } from "./stackState";
 export interface StoredResource extends RecordedResource {
   /** False for a component, which only groups other resources. */
   custom?: boolean;
+  protect?: boolean;
   /** Whether the resource was replaced, and an interrupted update has not reached its deletion. */
   delete?: boolean;
   inputs?: object;
