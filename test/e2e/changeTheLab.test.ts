@@ -31,7 +31,7 @@ async function follow(heading: string) {
     lab.edit(file, without(/^\+.*\n/gm), without(/^-.*\n/gm));
   }
   for (const command of parseCommands(section)) {
-    expect(await lab.shell(command)).toMatchObject({ code: 0 });
+    await lab.succeed(...command.replace("npx pulumi ", "").split(" "), "--stack", lab.stack);
   }
   return deployEdit(lab);
 }

@@ -58,8 +58,12 @@ export async function previewEdit(lab: LabCheckout) {
   };
 }
 
-/** Previews, reviews, deploys and commits an edit. The three have to agree, and no request may be lost. */
-export async function deployEdit(lab: LabCheckout) {
+/**
+ * Previews, reviews, deploys and commits an edit. The three have to agree, and no request may be lost.
+ *
+ * @param observe runs during the update
+ */
+export async function deployEdit<T>(lab: LabCheckout, observe?: () => Promise<T>) {
   const preview = await previewEdit(lab);
   const { code, markdown, stderr } = await runReview(lab.folder, ["HEAD", "--stack", lab.stack]);
   expect({ code, stderr }).toMatchObject({ code: 1 });
@@ -68,8 +72,9 @@ export async function deployEdit(lab: LabCheckout) {
 
   const before = await readIds(lab.stack);
   let update = "";
+  let observed: T | undefined;
   const { lost } = await underLoad(lab, async () => {
-    update = await lab.up();
+    [update, observed] = await Promise.all([lab.up(), observe?.()]);
   });
   const after = await readIds(lab.stack);
   const changed = Object.keys({ ...before, ...after }).filter(
@@ -78,5 +83,5 @@ export async function deployEdit(lab: LabCheckout) {
   expect(changed.sort()).toEqual(preview.containers);
   expect(lost).toEqual([]);
   commitAll(lab.folder);
-  return { ...preview, headline: readHeadlines(markdown)[lab.stack], review, update };
+  return { ...preview, headline: readHeadlines(markdown)[lab.stack], review, update, observed };
 }
