@@ -34,6 +34,18 @@ export interface VisitorPaths {
   callers?: Callers;
 }
 
+/** The services that bring visitors into the project. */
+interface EntryPoints {
+  /** The proxies that visitors reach, each with its gaps. */
+  fronts: Map<string, Gap[]>;
+  tunnels: string[];
+}
+
+const SHARED_CONNECTIONS: Gap = {
+  kind: "session",
+  text: "visitors who come through a relay share its connections; write the rule with `http-request`",
+};
+
 /** Tunnel clients, which bring visitors in from a provider's network and are configured at that provider. */
 const TUNNEL = /(^|[/-])(cloudflared|ngrok|tailscale|frpc|newt|playit-agent|localtunnel)$/;
 const HOST_NAMES = ["127.0.0.1", "localhost", "host.docker.internal"];
@@ -57,62 +69,98 @@ export function findVisitorPaths(
   config: SiteSettings,
   isGuarded = false,
 ): VisitorPaths {
+  const entries = findEntryPoints(model, served, config);
+  const visited = served.filter((app) => hasRelayVisitors(model, app, entries));
+  const gaps = listGaps(model, served, entries, config);
+  if (visited.length > 0) gaps.push(SHARED_CONNECTIONS);
+
+  const relays = (isGuarded ? served : visited).map(({ service }) => service);
+  if (relays.length === 0) return { gaps };
+  const services = matchInternalCallers(model, served, entries, config);
+  return { gaps, callers: { relays, services, proxies: matchTrustedProxies(model, entries) } };
+}
+
+function findEntryPoints(
+  model: ComposeModel,
+  served: ServedService[],
+  config: SiteSettings,
+): EntryPoints {
   const { services } = model;
-  const others = Object.keys(services).filter(
-    (name) => !served.some((app) => app.service === name),
-  );
+  const others = listUnserved(model, served);
   const proxies = others.filter((name) => isFrontProxy(services[name]));
   const tunnels = others.filter((name) => isTunnel(services[name]));
-  const isShared = (name: string) =>
-    Object.keys(services[name].networks ?? {}).some((key) => model.networks![key].external);
-  const isEntry = (name: string) =>
+  // A tunnel can lead to any proxy.
+  const isReachable = (name: string) =>
     tunnels.length > 0 ||
-    isShared(name) ||
+    isOnExternalNetwork(model, name) ||
     services[name].network_mode !== undefined ||
     services[name].ports?.some(isTcp);
-  const fronts = followProxies(model, proxies.filter(isEntry), proxies, served, config);
+  return {
+    fronts: followProxies(model, proxies.filter(isReachable), proxies, served, config),
+    tunnels,
+  };
+}
 
-  const hasTraefik = [...fronts.keys()].some((name) =>
-    finalBaseOf(services[name]).endsWith("traefik"),
+/** Whether visitors can come through the relay of a service. */
+function hasRelayVisitors(
+  model: ComposeModel,
+  { relayPorts, port, service }: ServedService,
+  { fronts, tunnels }: EntryPoints,
+): boolean {
+  return (
+    fronts.size + tunnels.length > 0 ||
+    isOnExternalNetwork(model, service) ||
+    isLabelled(model.services[service]) ||
+    relayPorts.some(({ target }) => target === port)
   );
-  const gaps = [
+}
+
+/** The gaps of proxies, tunnels, labels and published ports. */
+function listGaps(
+  model: ComposeModel,
+  served: ServedService[],
+  { fronts, tunnels }: EntryPoints,
+  config: SiteSettings,
+): Gap[] {
+  const proxies = [...fronts.keys()];
+  // The labels are the configuration of a Traefik in the project, so its own gaps cover them.
+  const hasTraefik = proxies.some((name) => finalBaseOf(model.services[name]).endsWith("traefik"));
+  return [
     ...[...fronts.values()].flat(),
     ...tunnels.flatMap((name) => listExternalProxyGaps(`the tunnel ${name}`)),
     ...(hasTraefik ? [] : listLabelGaps(model, served)),
-    ...listPortGaps(model, served, [...fronts.keys()], config),
+    ...listPortGaps(model, served, proxies, config),
   ];
-  const hasVisitors = ({ relayPorts, port, service }: ServedService) =>
-    fronts.size + tunnels.length > 0 ||
-    isShared(service) ||
-    isLabelled(services[service]) ||
-    relayPorts.some(({ target }) => target === port);
-  const relays = served
-    .filter((app) => isGuarded || hasVisitors(app))
-    .map(({ service }) => service);
-  if (relays.length === 0) return { gaps };
-
-  const carriers = [...fronts.keys(), ...tunnels].map((name) => findNetworkOwner(model, name));
-  const trustedProxies = [...fronts].filter(
-    ([, proxyGaps]) => !proxyGaps.some(({ kind }) => kind === "address"),
-  );
-  const text =
-    "visitors who come through a relay share its connections; write the rule with `http-request`";
-  return {
-    gaps: served.some(hasVisitors) ? [...gaps, { kind: "session", text }] : gaps,
-    callers: {
-      relays,
-      services: [
-        matchNodes(config, served.map(({ service }) => escape(service)).join("|")),
-        ...others
-          .filter((name) => !carriers.includes(name))
-          .map((name) => matchContainers(model, name)),
-      ],
-      proxies: trustedProxies.map(([name]) =>
-        matchContainers(model, findNetworkOwner(model, name)),
-      ),
-    },
-  };
 }
+
+/** Patterns for the callers that are no visitors: the nodes, and each service from whose address no visitor comes. */
+function matchInternalCallers(
+  model: ComposeModel,
+  served: ServedService[],
+  { fronts, tunnels }: EntryPoints,
+  config: SiteSettings,
+): string[] {
+  const withVisitors = [...fronts.keys(), ...tunnels].map((name) => findNetworkOwner(model, name));
+  const internal = listUnserved(model, served).filter((name) => !withVisitors.includes(name));
+  return [
+    matchNodes(config, served.map(({ service }) => escape(service)).join("|")),
+    ...internal.map((name) => matchContainers(model, name)),
+  ];
+}
+
+/** Patterns for the proxies that pass on the true address of each visitor. */
+function matchTrustedProxies(model: ComposeModel, { fronts }: EntryPoints): string[] {
+  return [...fronts]
+    .filter(([, gaps]) => !gaps.some(({ kind }) => kind === "address"))
+    .map(([name]) => matchContainers(model, findNetworkOwner(model, name)));
+}
+
+/** The services that do not run as nodes. */
+const listUnserved = ({ services }: ComposeModel, served: ServedService[]) =>
+  Object.keys(services).filter((name) => !served.some((app) => app.service === name));
+
+const isOnExternalNetwork = ({ networks, services }: ComposeModel, name: string) =>
+  Object.keys(services[name].networks ?? {}).some((key) => networks![key].external);
 
 /** The gaps of each proxy that visitors reach, directly or through another proxy. */
 function followProxies(
