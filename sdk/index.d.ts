@@ -55,59 +55,113 @@ interface Setting<T> {
 	check: (value: unknown) => string | undefined;
 }
 declare const SETTINGS: {
+	/** Registry that every engine can reach, with a path if required: `10.0.0.5:5000`, `ghcr.io/OWNER`, `docker.io/ACCOUNT`. */
 	registry: Setting<string>;
+	/** User with push and pull access to `registry`. */
 	registryUser: Setting<string>;
+	/** Password of `registryUser`. */
 	registryPassword: Setting<string>;
+	/** Constraint for the engines that run nodes, such as `node.labels.disk==ssd`. */
 	placement: Setting<string>;
+	/** How the site's ports are published. With `host`, each engine's port leads to the balancer on that engine. `ingress` uses Docker's routing mesh. */
 	publishMode: Setting<"host" | "ingress">;
+	/** Compose file of your application (docs/your-app.md), or a folder with its `Dockerfile`, relative to the project. If empty, the example application runs. */
 	app: Setting<string>;
+	/** Name of the web service: the service of the compose file that visitors open. If empty, it is detected automatically. */
 	appService: Setting<string>;
+	/** Paths or host names by which visitors reach other services (docs/your-app.md) of the compose file. For example, `routes.api` can be `/api` or `api.example.com`. */
 	routes: Setting<Record<string, string>>;
+	/** Compose project name for a separate copy of the services, with separate data. If empty, the site uses the same project as `docker compose`. */
 	appProject: Setting<string>;
+	/** Proxy service of the compose file that the balancer replaces. Set by `init`. */
 	replacedProxy: Setting<string>;
+	/** Whether the web service's other TCP ports stay published as in the compose file. Set by `init`. */
 	keepPorts: Setting<boolean>;
+	/** Port on which the application listens in its container. */
 	appPort: Setting<number>;
+	/** Environment variables of the application, such as `appEnv.LANGUAGE`. */
 	appEnv: Setting<Record<string, string>>;
+	/** Secrets that the application reads as files in `/run/secrets`, such as `appSecrets.database`. */
 	appSecrets: Setting<Record<string, string>>;
+	/** Path of the health check, which must return a 2xx status. If empty, the check requests `/`, and any status below 500 counts as healthy. */
 	healthPath: Setting<string>;
+	/** `Host` header of the health check. Set it if the application rejects `localhost`. */
 	healthHost: Setting<string>;
+	/** `X-Forwarded-Proto` header of the health check. Set it to `https` if the application redirects HTTP. */
 	healthProtocol: Setting<"http" | "https">;
+	/** Seconds between two health checks of a healthy node. With 0, the interval depends on what is checked (docs/updates.md). */
 	healthInterval: Setting<number>;
+	/** Seconds that a health check waits for the response. With 0, the timeout depends on what is checked (docs/updates.md). */
 	healthTimeout: Setting<number>;
+	/** Number of nodes, named s1 to sN. Default kernel settings allow at most 31; `up` prints the command that raises the limit. */
 	nodeCount: Setting<number>;
+	/** Memory limit per node, in MiB. With a compose file, the file's limit applies unless you set this key. */
 	nodeMemory: Setting<number>;
+	/** Host port of s1; s2 gets the next port, and so on. 0 publishes no node ports. With `domain`, these ports are reachable only from this machine. */
 	nodePorts: Setting<number>;
+	/** Host address on which the site is published. `127.0.0.1` allows only this machine. `0.0.0.0` allows all IPv4 clients, and is the default with `domain`. Also accepts an IPv6 address (docs/your-app.md), or one address of each family: `0.0.0.0,::`. */
 	publishAddress: Setting<string>;
+	/** Host port for HTTP. With `domain`, the port is 80 unless you also set `httpsPort`. */
 	httpPort: Setting<number>;
+	/** Subnet of the site's network, from a /20 (up to 1000 nodes) to a /26. A /24 holds 212 nodes. */
 	subnet: Setting<string>;
+	/** Prefix for the names of all containers, networks and images, so that several sites can run on one engine. */
 	namePrefix: Setting<string>;
+	/** What runs the containers: one Docker engine, or a Docker Swarm (docs/swarm.md). */
 	orchestrator: Setting<"swarm" | "docker">;
+	/** Comma-separated host names of a public site (docs/your-app.md). The balancer obtains their certificates automatically. */
 	domain: Setting<string>;
+	/** Host port for HTTPS, if `domain` or `tlsCertificate` is set. */
 	httpsPort: Setting<number>;
+	/** Whether the site shares its HTTP and HTTPS ports with other sites on the server (docs/server.md). Requires `domain`. */
 	sharePorts: Setting<boolean>;
+	/** ACME directory URL of the certificate authority that issues the certificates for `domain`. The default is Let's Encrypt. */
 	acmeServer: Setting<string>;
+	/** Root certificate of a private certificate authority at `acmeServer`, in PEM format. */
 	acmeRoot: Setting<string>;
+	/** Number of days for which browsers use only HTTPS for a site with `domain` (HSTS). See Security (docs/security.md). */
 	hstsDays: Setting<number>;
+	/** Certificate and private key for HTTPS in PEM format. */
 	tlsCertificate: Setting<string>;
+	/** Whether HTTP requests are redirected to HTTPS. Requires `tlsCertificate`. With `domain`, requests are always redirected once a certificate exists. */
 	httpsRedirect: Setting<boolean>;
+	/** `start-first` or `stop-first`. With `stop-first`, each group of nodes stops before its new version starts. If two versions must never run at the same time, also set `rollingSteps` to 1. See Stop first (docs/updates.md). */
 	updateOrder: Setting<string>;
+	/** Number of groups in which an update replaces the nodes. An update needs memory for one extra group. 0 means one group for up to 4 nodes, and 4 groups for more or on a Swarm. */
 	rollingSteps: Setting<number>;
+	/** Seconds that an update waits for all nodes to become healthy. Unless you set this key, an update waits at least as long as the compose file's `healthcheck` allows. */
 	readyTimeout: Setting<number>;
+	/** Maximum duration of the canary check (docs/updates.md), in seconds. 0 disables the check. */
 	compareSeconds: Setting<number>;
+	/** Seconds that a node gets to finish its open requests before an update removes or replaces it. Unless you set this key, a longer `stop_grace_period` in the compose file raises it. See Draining (docs/updates.md). */
 	drainTimeout: Setting<number>;
+	/** Minimum number of seconds that the WebSockets and event streams of a draining node may stay open, capped at `drainTimeout`. Ordinary requests always get the full `drainTimeout`. */
 	stopAfter: Setting<number>;
+	/** The earlier version that runs instead of `app`. Set by `npx scaling-lab rollback`. */
 	rollback: Setting<Version | undefined>;
+	/** Inactivity timeout of a request, in milliseconds. The balancer aborts a request that transfers no data for this long. */
 	serverTimeout: Setting<number>;
+	/** Maximum number of concurrent requests per node of the web service. Further requests queue in the balancer. 0 means no limit. */
 	nodeCapacity: Setting<number>;
+	/** Whether a cookie keeps a client on the same node. */
 	stickySessions: Setting<boolean>;
+	/** Comma-separated addresses or networks of your proxies. The balancer passes on `X-Forwarded-*`, `X-Real-IP` and `Forwarded` only from these clients. If empty, all clients are trusted, or none with `domain`. */
 	trustedProxies: Setting<string>;
+	/** Password that visitors must enter, with the user name `visitor`; 8 to 72 characters. See A test site (docs/your-app.md). */
 	sitePassword: Setting<string>;
+	/** File with custom rules (docs/reference.md) for haproxy.cfg, relative to the project. */
 	haproxyLines: Setting<string>;
+	/** Webhook URL that receives an alert when the site has a problem (docs/your-app.md), for example in Slack, Mattermost or Discord. */
 	alertUrl: Setting<string>;
+	/** Whether the `logs` container collects the logs of all containers. See Central logs (docs/reference.md). */
 	centralLogs: Setting<boolean>;
+	/** Host address for `statsPort` and `adminPort`. The admin CLI has no password. Any address other than `127.x.y.z` requires `statsPassword`. */
 	adminAddress: Setting<string>;
+	/** Host port for HAProxy's statistics page and `/metrics`. 0 publishes neither. */
 	statsPort: Setting<number>;
+	/** Password of the user `admin` on the statistics page, 8 to 72 characters. */
 	statsPassword: Setting<string>;
+	/** Host port for HAProxy's admin CLI. 0 leaves it unpublished. */
 	adminPort: Setting<number>;
 };
 declare const NOT_FOR_COMPONENTS: readonly [
