@@ -11,16 +11,18 @@ const isClone = () => process.cwd() === resolve(__dirname, "../..");
  * the stack file shows the difference. In a user's project, the user has set every key, wherever Pulumi stores it.
  *
  * @param passed the keys that the program gets from Pulumi
+ * @param prefix the project's name and a colon. A key of another namespace can have the name of a setting.
  */
 export function listExplicitKeys(
   passed: string[],
+  prefix: string,
   stack: string,
   hasDefaults = isClone(),
 ): Set<string> {
   if (!hasDefaults) return new Set(passed);
   const { config } = readStackFile(stack, process.cwd());
-  const keys = Object.keys(config ?? {}).map((key) => key.slice(key.indexOf(":") + 1));
-  return new Set(keys.filter((key) => passed.includes(key)));
+  const stored = Object.keys(config ?? {});
+  return new Set(passed.filter((key) => stored.includes(prefix + key) || stored.includes(key)));
 }
 
 /** Keys of earlier releases, with their replacements. Setting one has no effect, and causes only a warning. */
@@ -58,7 +60,9 @@ function formatUnknownKey(key: string, known: string[]): string {
   if (subpath.length === 0 || !NESTED_KEYS.includes(root)) {
     return (
       `${key}: unknown key, the closest one is ${findClosest(key, known)}; ` +
-      `to remove it: ${remove}. The keys are ${known.join(", ")}`
+      `to remove it: ${remove}. A key for your own code needs another namespace: ` +
+      `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}"). ` +
+      `The keys are ${known.join(", ")}`
     );
   }
   const set = `npx pulumi config set ${root === "appSecrets" ? "--secret " : ""}--path ${key} VALUE`;

@@ -89,10 +89,14 @@ describe("a key counts as set", () => {
     ["config:\n  shop:appPort: 3000\n", true],
     ['config:\n    "shop:appPort": 3000\n', true],
     ["config:\n  # shop:appPort: 3000\n  shop:nodeMemory: 512\n", false],
+    ["config:\n  appPort: 3000\n", true],
+    ["config:\n  my:appPort: 3000\n", false],
     [undefined, false],
   ])("in a clone if the stack's file has it: %j", (text, expected) => {
     if (text) writeFileSync("Pulumi.dev.yaml", text);
-    expect(listExplicitKeys(["appPort", "nodeMemory"], "dev", true).has("appPort")).toBe(expected);
+    expect(listExplicitKeys(["appPort", "nodeMemory"], "shop:", "dev", true).has("appPort")).toBe(
+      expected,
+    );
   });
 
   test("in a user's project, even without a stack file", () => {
@@ -320,7 +324,9 @@ describe("keys that do not exist", () => {
     setKeys({ [key]: "3" });
     expect(readConfig).toThrow(
       `nothing was changed, because\n  ${key}: unknown key, the closest one is ${closest}; ` +
-        `to remove it: npx pulumi config rm ${key}. The keys are ${Object.keys(DEFAULTS).join(", ")}`,
+        `to remove it: npx pulumi config rm ${key}. A key for your own code needs another namespace: ` +
+        `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}"). ` +
+        `The keys are ${Object.keys(DEFAULTS).join(", ")}`,
     );
   });
 
