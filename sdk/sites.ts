@@ -20,7 +20,7 @@ import {
 import { validateLabConfig } from "../lib/settings/readConfig";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
-import { nameArguments } from "../lib/settings/siteArguments";
+import { nameArgument, nameArguments } from "../lib/settings/siteArguments";
 import { LabResource, registerSite } from "../lib/site/labResource";
 import { readStackState } from "../lib/state/readStackState";
 import type { RefusalInputs } from "../resources/refusal";
@@ -88,20 +88,24 @@ function hideSecrets(args: SiteArgs & Pick<LoadBalancedSiteArgs, "secrets">): pu
 async function declareIn(
   parent: pulumi.Resource,
   name: string,
-  { httpPort = DEFAULTS.httpPort, subnet = chooseSubnet(name), ...args }: SiteArgs,
+  args: SiteArgs,
   { external, settings }: SiteDefinition,
 ): Promise<DeclaredSite> {
+  const { httpPort = DEFAULTS.httpPort, subnet = chooseSubnet(name) } = args;
   try {
+    const fromArguments = { httpPort, subnet, ...normalizeSettings(settings) };
+    const fromSettings = normalizeSettings(await readSettings(name, args.settings));
+    for (const warning of listOverrides(args, fromArguments, fromSettings)) {
+      void pulumi.log.warn(`${name}: ${warning}`);
+    }
     const config = validateLabConfig({
       ...DEFAULTS,
       // Two sites cannot have the same ports.
       adminPort: 0,
       nodePorts: 0,
       statsPort: 0,
-      httpPort,
-      subnet,
-      ...normalizeSettings(settings),
-      ...normalizeSettings(await readSettings(name, args.settings)),
+      ...fromArguments,
+      ...fromSettings,
       site: name,
       stack: pulumi.getStack(),
       namePrefix: `${name}-`,
@@ -120,6 +124,21 @@ async function declareIn(
     if (isInline() && !isMocked()) await failUpdate(parent, (error as Error).message);
     throw error;
   }
+}
+
+/** One warning for each given argument that `settings` overrides. It has no values, because any setting can be a secret. */
+function listOverrides(
+  args: SiteArgs,
+  fromArguments: Partial<LabConfig>,
+  fromSettings: Partial<LabConfig>,
+): string[] {
+  const isGiven = (argument: string) => args[argument as keyof SiteArgs] !== undefined;
+  const differs = (key: Key) => key in fromSettings && fromSettings[key] !== fromArguments[key];
+  return KEYS.filter(differs).flatMap((key) => {
+    // `Lab` has `nodeCount` where `LoadBalancedSite` has `replicas`.
+    const argument = [key, nameArgument(key)].find(isGiven);
+    return argument ? `settings.${key} overrides the argument ${argument}; remove one of them` : [];
+  });
 }
 
 /**

@@ -115,6 +115,43 @@ describe("a component normalizes its settings as a stack does", () => {
   });
 });
 
+describe("a setting that overrides an argument causes a warning without the values", () => {
+  async function listWarnings(declare: () => pulumi.ComponentResource): Promise<string[]> {
+    const warn = jest.spyOn(pulumi.log, "warn").mockResolvedValue();
+    await run(() => [declare()]);
+    const warnings = warn.mock.calls.map(([text]) => text);
+    warn.mockRestore();
+    return warnings;
+  }
+  const warnFor = (args: Partial<LoadBalancedSiteArgs>) =>
+    listWarnings(() => new LoadBalancedSite("shop", { image: "shop:1", ...args }));
+
+  test.each([
+    ["nodeCount", "replicas", 1, 3],
+    ["appPort", "port", 8000, 9000],
+    ["healthPath", "healthPath", pulumi.secret("/token"), "/health"],
+    ["domain", "domains", "a.test", ["b.test"]],
+    ["httpPort", "httpPort", 8081, 80],
+    ["subnet", "subnet", "10.1.2.0/24", "10.1.3.0/24"],
+  ])("settings.%s and %s", async (key, argument, setting, given) => {
+    expect(await warnFor({ [argument]: given, settings: { [key]: setting } })).toEqual([
+      `shop: settings.${key} overrides the argument ${argument}; remove one of them`,
+    ]);
+  });
+
+  test("in a Lab", async () => {
+    const declare = () => new Lab("lab", { nodeCount: 3, settings: { nodeCount: 1 } });
+    expect(await listWarnings(declare)).toEqual([expect.stringContaining("argument nodeCount")]);
+  });
+
+  test.each<Partial<LoadBalancedSiteArgs>>([
+    { settings: { nodeCount: 1, httpPort: 8081 } },
+    { replicas: 1, settings: { nodeCount: 1 } },
+    { replicas: 1, settings: { nodeCount: undefined } },
+    { domains: ["a.test"], settings: { publishAddress: "127.0.0.1" } },
+  ])("but %j overrides nothing", async (args) => expect(await warnFor(args)).toEqual([]));
+});
+
 test("several sites have names, networks and subnets of their own", async () => {
   const program = () => [
     shop(1),
