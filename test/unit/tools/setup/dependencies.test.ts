@@ -49,6 +49,11 @@ function run(locked: number, installed: number | undefined, env = {}, command = 
   return { status, installs: stderr.includes("→ npm packages"), stdout, stderr };
 }
 
+function expectCommand(name: string): void {
+  const target = realpathSync(join(checkout, "node_modules/.bin", name));
+  expect(target).toBe(join(checkout, "tools/pulumi/bin", name));
+}
+
 test.each([
   ["nothing is installed", undefined, true],
   ["the lock file has changed since the installation", 99, true],
@@ -58,18 +63,33 @@ test.each([
 });
 
 test("tests and reports get all packages, and the other commands only those for the site", () => {
-  const omits = (installed: number | undefined, command?: string) =>
-    / npm ci( --omit=dev)? \(/.exec(run(100, installed, {}, command).stderr)?.slice(1);
-  expect(omits(101, "report")).toEqual([undefined]);
-  expect(omits(101, "")).toEqual([undefined]);
-  expect(omits(101, "status")).toBeUndefined();
-  expect(omits(99, "status")).toEqual([" --omit=dev"]);
-  expect(realpathSync(join(checkout, "node_modules/.bin/pulumi"))).toBe(
-    join(checkout, "tools/pulumi/bin/pulumi"),
-  );
+  const findCommand = (installed: number | undefined, command?: string) =>
+    /packages: (.+) \(/.exec(run(100, installed, {}, command).stderr)?.[1];
+  expect(findCommand(101, "status")).toBeUndefined();
+  expect(findCommand(99, "status")).toBe("npm ci --omit=dev");
+  expectCommand("pulumi");
+  expect(findCommand(101, "report")).toBe("npm install --no-save");
+  expect(findCommand(101, "")).toBe("npm install --no-save");
+  expect(findCommand(99, "report")).toBe("npm ci");
   mkdirSync(join(checkout, "node_modules/jest"));
-  expect(omits(99, "status")).toEqual([undefined]);
-  expect(omits(101, "report")).toBeUndefined();
+  expect(findCommand(99, "status")).toBe("npm ci");
+  expect(findCommand(101, "report")).toBeUndefined();
+});
+
+test("after a kill while npm adds packages, the next start installs all again", () => {
+  writeFileSync(
+    join(checkout, "bin/npm"),
+    "#!/bin/sh\nmkdir node_modules/jest && kill -9 $PPID\nexit 0\n",
+  );
+  expect(run(100, 101, {}, "report").status).toBeNull();
+  expect(run(100, undefined).stderr).toContain("npm ci (");
+});
+
+test("after a kill between npm and the last link, the next start only adds the links", () => {
+  symlinkSync("../tools/pulumi", join(checkout, "node_modules/pulumi"));
+  expect(run(100, 101)).toMatchObject({ status: 0, installs: false });
+  expectCommand("pulumi");
+  expectCommand("scaling-lab");
 });
 
 test("an old version of Node.js is refused", () => {
