@@ -142,7 +142,8 @@ export class Recorder {
     const now = Date.now();
     const current = new Map([...model.balancers, ...model.nodes].map((node) => [node.name, node]));
     for (const name of new Set([...current.keys(), ...(this.previous?.keys() ?? [])])) {
-      const text = this.recordChange(name, this.previous?.get(name), current.get(name), now);
+      const before = this.previous?.get(name);
+      const text = this.recordChange(name, before, current.get(name), now, findStart(name));
       if (this.previous && text) this.events.set(`${now} ${name}`, { at: now, text });
     }
     this.previous = current;
@@ -188,7 +189,7 @@ export class Recorder {
   }
 
   /** Tracks how long a node takes to serve, and returns the text of an event if its change is worth one. */
-  private recordChange(name: string, before?: LabNode, after?: LabNode, now = 0) {
+  private recordChange(name: string, before?: LabNode, after?: LabNode, now = 0, startedAt = 0) {
     if (after?.state === before?.state) return undefined;
     if (after === undefined) {
       this.waitingSince.delete(name);
@@ -196,10 +197,12 @@ export class Recorder {
     }
     if (after.state !== "serving") {
       if (!this.waitingSince.has(name)) this.waitingSince.set(name, now);
-      if (after.command) return formatNodeState(after);
+      // A manually added node that stops is not a problem, but it is an event.
+      if (after.command || (before && after.state === "stopped")) return formatNodeState(after);
       return before ? undefined : `${name} was added.`;
     }
-    const seconds = (now - (this.waitingSince.get(name) ?? now)) / 1000;
+    // A container can exist long before it starts.
+    const seconds = (now - Math.max(this.waitingSince.get(name) ?? now, startedAt)) / 1000;
     this.waitingSince.delete(name);
     return seconds > 0 ? `${name} serves after ${seconds.toFixed(1)} s.` : `${name} serves.`;
   }

@@ -136,6 +136,18 @@ test("the startup time of a node that reuses a removed node's name is measured f
   expect(drawAt(102_000, node("spare1", "serving"))).toBe("spare1 serves after 2.0 s.");
 });
 
+test("a manually added node is timed from its container's start, and its stop is an event", () => {
+  const recorder = new Recorder();
+  const drawAt = (ms: number, state: NodeServingState, changedAt?: number) => {
+    jest.setSystemTime(NOON + ms);
+    return recorder.buildSnapshot(model(node("s9", state)), () => changedAt).events[0].text;
+  };
+  recorder.buildSnapshot(model());
+  expect(drawAt(1000, "stopped")).toBe("s9 was added.");
+  expect(drawAt(17_000, "serving", NOON + 13_000)).toBe("s9 serves after 4.0 s.");
+  expect(drawAt(30_000, "stopped", NOON + 29_900)).toBe("s9 is stopped.");
+});
+
 test("the parts of the site are in the order in which they noticed the last change of a node", () => {
   const recorder = new Recorder();
   const at = (ms: number, status: string) => {
