@@ -2,9 +2,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
+import { poll } from "../../lib/engine/poll";
 import { stopAndRemoveMatching } from "../../lib/engine/remove";
 import { imageNames } from "../../lib/plan/topology";
-import { sendDuring } from "../../tools/live/load";
+import { sendDuring, type Exchange } from "../../tools/live/load";
 import { findLab } from "../../tools/site/lab";
 import type { Stack } from "../../tools/stack/stack";
 import { NotYet } from "../exercises/notYet";
@@ -13,6 +14,7 @@ import { Cluster } from "./cluster";
 import {
   EVENTS,
   formatMeasurement,
+  hasSettled,
   RATE,
   saveMeasurement,
   summarizeEvents,
@@ -24,6 +26,8 @@ import { findTrafficProblem } from "./problems";
 /** Marks the two nodes that join the finished lab. The label's value is the lab's id. */
 const LABEL = "dynamic-scaling-lab.measurement";
 const JOINING = ["measure1", "measure2"];
+/** How long an event may last beyond its window. */
+const MAX_EXTENSION_MS = 30_000;
 
 const COMMANDS: Record<EventOutcome["command"], (node: Docker.Container) => Promise<unknown>> = {
   start: (node) => node.start(),
@@ -38,17 +42,20 @@ async function runEvents(
   signal: AbortSignal,
 ): Promise<EventOutcome[]> {
   const startedAt: number[] = [];
+  const exchanges: Exchange[] = [];
   const work = async () => {
     const began = performance.now();
+    const isOver = async () => hasSettled(exchanges, startedAt, performance.now() - began);
     // Give every running node time to get requests, so that it is not mistaken for a new one.
     await delay(2000, undefined, { signal });
     for (const { command, node } of EVENTS) {
       startedAt.push(performance.now() - began);
       const done = COMMANDS[command](joining[node]);
       await Promise.all([done, delay(WINDOW_MS, undefined, { signal })]);
+      await poll(isOver, Boolean, { everyMs: 500, withinMs: MAX_EXTENSION_MS, signal });
     }
   };
-  const exchanges = await sendDuring(url, () => RATE, work);
+  await sendDuring(url, () => RATE, work, exchanges);
   return summarizeEvents(exchanges, startedAt);
 }
 

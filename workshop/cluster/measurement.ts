@@ -10,6 +10,10 @@ import { LOGS } from "./evidence";
 export const RATE = 50;
 /** Minimum time between two events. */
 export const WINDOW_MS = 10_000;
+/** A stop or kill is over when no request has been lost for this long. */
+const QUIET_MS = 2000;
+/** What the table calls the two new nodes. */
+const NEW_NODES = ["A", "B"];
 
 /** Each event is a Docker command for one of the two new nodes. */
 export const EVENTS = [
@@ -38,7 +42,7 @@ export interface Measurement {
 
 /**
  * @param exchanges in the order in which they were sent
- * @param startedAt for each event, ms since the load began
+ * @param startedAt for each event so far, ms since the load began
  */
 export function summarizeEvents(exchanges: Exchange[], startedAt: number[]): EventOutcome[] {
   const firstRequests = new Map<string, number>();
@@ -46,13 +50,24 @@ export function summarizeEvents(exchanges: Exchange[], startedAt: number[]): Eve
     if (node !== undefined && !firstRequests.has(node)) firstRequests.set(node, at);
   }
   const newNodeTimes = [...firstRequests.values()].filter((at) => at > startedAt[0]);
-  return EVENTS.map(({ command, node }, i) => {
+  return EVENTS.slice(0, startedAt.length).map(({ command, node }, i) => {
     const from = startedAt[i];
     const until = startedAt.at(i + 1) ?? Infinity;
     const lost = exchanges.filter(({ at, lost }) => lost && at >= from && at < until);
     const settledAt = command === "start" ? newNodeTimes.at(node) : lost.at(-1)?.at;
     return { command, lost: lost.length, settledMs: settledAt && Math.round(settledAt - from) };
   });
+}
+
+/**
+ * Whether the latest event is over, so that its effects cannot count for the next one.
+ *
+ * @param now ms since the load began
+ */
+export function hasSettled(exchanges: Exchange[], startedAt: number[], now: number): boolean {
+  const { command, settledMs } = summarizeEvents(exchanges, startedAt).at(-1)!;
+  if (command === "start") return settledMs !== undefined;
+  return now >= startedAt.at(-1)! + (settledMs ?? 0) + QUIET_MS;
 }
 
 function formatOutcome({ command, lost, settledMs }: EventOutcome): string {
@@ -65,13 +80,13 @@ export const HEADER = ["Event", "Your cluster", "Finished lab"];
 
 export const listRows = ({ cluster, lab }: Measurement): string[][] =>
   cluster.map((outcome, i) => [
-    `docker ${outcome.command}`,
+    `docker ${outcome.command} ${NEW_NODES[EVENTS[i].node]}`,
     formatOutcome(outcome),
     formatOutcome(lab[i]),
   ]);
 
 export const formatConditions = ({ nodeCount }: Measurement): string =>
-  `${nodeCount} nodes at first, ${RATE} GET requests per second, ${WINDOW_MS / 1000} s for each event.`;
+  `${nodeCount} nodes at first, then ${NEW_NODES.join(" and ")} join. ${RATE} GET requests per second, at least ${WINDOW_MS / 1000} s for each event.`;
 
 export const formatMeasurement = (measurement: Measurement): string =>
   [...formatTable(HEADER, listRows(measurement)), "", formatConditions(measurement)].join("\n");
