@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { NotYet } from "./notYet";
-import type { RunningSite } from "./site";
+import { commandToResume, type RunningSite } from "./site";
 
 export interface LabCheck {
   /**
@@ -29,7 +29,15 @@ const PING = `
 async function checkDatabase(site: RunningSite): Promise<string> {
   const [{ name }] = site.nodes;
   const reply = await site.evaluate<string>(name, PING);
-  if (reply !== "+PONG") throw new NotYet(`${name} gets no PONG from database:6379: ${reply}`);
+  if (reply !== "+PONG") {
+    const problem = `${name} gets no PONG from database:6379: ${reply}`;
+    const stopped = await site.listStopped();
+    if (stopped.length === 0) throw new NotYet(problem);
+    throw new NotYet(
+      `${problem}. Stopped: ${stopped.join(", ")}. After a reboot, \`pulumi up\` is not enough; resume with:\n` +
+        commandToResume(site.stack),
+    );
+  }
   if (await site.isDeclared("database")) return `${name} gets a PONG from database:6379`;
   throw new NotYet("the container of the database is not one of Pulumi's resources");
 }

@@ -1,8 +1,10 @@
 import { join } from "node:path";
 import { connectDocker } from "../../lib/engine/connect";
+import { nameOf } from "../../lib/engine/containerName";
+import { ignoreErrors } from "../../lib/engine/errors";
 import { runInContainer } from "../../lib/engine/exec";
 import { poll } from "../../lib/engine/poll";
-import { findLab, requireBalancer } from "../../tools/site/lab";
+import { findLab, SiteNotRunning } from "../../tools/site/lab";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { programFolder } from "../../tools/setup/paths";
 import type { Stack } from "../../tools/stack/stack";
@@ -11,6 +13,9 @@ import { NotYet } from "./notYet";
 /** Name of the node that a check adds temporarily. */
 const EXTRA_NODE = "extra-node";
 const LEAVE_TIMEOUT_MS = 30_000;
+
+/** Unlike `pulumi up`, this refreshes the state first, so it also restores the containers that a student has declared. */
+export const commandToResume = ({ name }: Stack) => `npx scaling-lab start --stack ${name}`;
 
 /** The running lab, as the checks of the exercises see it. */
 export class RunningSite {
@@ -24,16 +29,15 @@ export class RunningSite {
 
   /** @throws if the site is not running, with the command that starts it */
   static async find(stack: Stack): Promise<RunningSite> {
-    const lab = await findLab(stack);
-    const isNode = ({ role, origin, state }: (typeof lab.containers)[0]) =>
-      role === "backend" && origin === "pulumi" && state === "running";
-    const nodes = lab.containers.filter(isNode);
+    const lab = await findLab(stack).catch(ignoreErrors(SiteNotRunning));
+    const running = lab?.containers.filter(({ state }) => state === "running") ?? [];
+    const balancer = running.find(({ role }) => role === "balancer");
+    const nodes = running.filter(({ role, origin }) => role === "backend" && origin === "pulumi");
+    if (balancer === undefined || nodes.length === 0) {
+      throw new Error(`the finished lab is not running; start it with: ${commandToResume(stack)}`);
+    }
     const nodeIds = nodes.map(({ name, id }) => [name, id] as const);
-    const ids = Object.fromEntries([["ha", requireBalancer(lab).id], ...nodeIds]);
-    if (nodes.length > 0) return new RunningSite(stack, nodes, ids);
-    throw new Error(
-      `no node is running; start them with: npx scaling-lab start --stack ${stack.name}`,
-    );
+    return new RunningSite(stack, nodes, Object.fromEntries([["ha", balancer.id], ...nodeIds]));
   }
 
   /**
@@ -65,6 +69,16 @@ export class RunningSite {
     const hasAddress = ({ NetworkSettings }: (typeof containers)[0]) =>
       Object.values(NetworkSettings.Networks).some((network) => network.IPAddress === address);
     return containers.some((container) => hasAddress(container) && ids.has(container.Id));
+  }
+
+  /** Names of the containers that Pulumi has created, and that have exited. */
+  async listStopped(): Promise<string[]> {
+    const { ids } = await this.stack.readState();
+    const exited = await connectDocker().listContainers({
+      all: true,
+      filters: { status: ["exited"] },
+    });
+    return exited.filter(({ Id }) => ids.has(Id)).map(nameOf);
   }
 
   /** Runs `work` while the site has one more node. */

@@ -221,6 +221,18 @@ test("a new image of the balancer interrupts the lab only briefly", async () => 
   for (const outcome of await checkChanges()) expect(outcome).toMatchObject({ code: 0 });
 });
 
+test("after all containers have stopped, the advice also restores the database", async () => {
+  const filters = { network: [`${NAME}-heig`] };
+  const containers = await engine.listContainers({ filters });
+  await Promise.all(containers.map(({ Id }) => engine.getContainer(Id).stop()));
+  const advice = `npx scaling-lab start --stack ${lab.stack}`;
+  expect((await lab.run("exercise", "0")).output).toContain(advice);
+  await lab.up();
+  expect((await lab.run("exercise", "0")).output).toContain(advice);
+  expect(await lab.run("start")).toMatchObject({ code: 0 });
+  expect(await lab.run("exercise", "0")).toMatchObject({ code: 0 });
+});
+
 test.each(REPAIRS)(
   "exercise %i names its symptom, and neither git diff, an update nor a restart solves it",
   async (number, complaint) => {
