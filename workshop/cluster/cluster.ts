@@ -11,7 +11,9 @@ import { runInContainer, type ExecResult } from "../../lib/engine/exec";
 import { poll } from "../../lib/engine/poll";
 import { Interruption, spawnAsync } from "../../lib/engine/spawnAsync";
 import { programFolder } from "../../tools/setup/paths";
+import { requireUnixScripts } from "../exercises/lineEndings";
 import { NotYet } from "../exercises/notYet";
+import { extractHandlerOutput, READ_AGENT_LOG } from "./handlerLog";
 
 export const CLUSTER_FOLDER = "workshop/start";
 
@@ -41,7 +43,8 @@ export class ClusterContainer {
   ) {}
 
   async start(): Promise<void> {
-    printAction(`Starting ${this.name}`);
+    // The name of an extra node is its container's id.
+    printAction(`Starting ${this.service === EXTRA ? `an extra node (${this.name})` : this.name}`);
     await this.container.start();
     const { NetworkSettings } = await this.container.inspect();
     this.address = addressOn(Object.values(NetworkSettings.Networks)[0]);
@@ -121,9 +124,10 @@ export class Cluster {
   /**
    * Builds the images from the student's files, and replaces all containers with new ones that do not run yet.
    *
-   * @throws NotYet if Compose fails, or if compose.yaml lacks a container that the checks need
+   * @throws NotYet if a script cannot run, if Compose fails, or if compose.yaml lacks a container that the checks need
    */
   static async recreate(extraCount: number): Promise<Cluster> {
+    requireUnixScripts(join(programFolder, CLUSTER_FOLDER));
     printAction("Building your images, and replacing the containers");
     prepareBuildContexts();
     const options = ["--build", "--force-recreate", "--remove-orphans", "--timeout", "1"];
@@ -179,7 +183,15 @@ export class Cluster {
     };
     const isGone = (problem?: string) => problem === undefined;
     const problem = await poll(check, isGone, { everyMs: 400, withinMs: TIMEOUT_MS });
-    if (problem !== undefined) throw new NotYet(problem);
+    if (problem !== undefined) throw new NotYet(await this.appendHandlerOutput(problem));
+  }
+
+  private async appendHandlerOutput(problem: string): Promise<string> {
+    if (!this.ha.shouldRun) return problem;
+    const output = extractHandlerOutput(await this.ha.read(READ_AGENT_LOG));
+    if (output === "") return problem;
+    const separator = problem.includes("\n") ? "\n" : ". ";
+    return `${problem}${separator}The last run of your handler ended with${formatOutputTail(output)}`;
   }
 
   /** Undoes what a check has done to the containers, and leaves the cluster as `docker compose up` does. */

@@ -76,12 +76,38 @@ const MISTAKES: Record<string, Mistake> = {
   },
 };
 
-/** A second mistake in the step `supervisor`. The check prints its actions, and quotes the reason from the log. */
-const NO_INTERPRETER: Mistake = {
-  file: "node/services/app/run",
-  from: "#!/bin/sh\n",
-  to: "",
-  complaint: /Starting s1\n[^]*the process `node` does not run in s1.*:\n[^]*Exec format error/,
+/** Further mistakes, whose symptom does not show their cause. The check has to name or quote it. */
+const HIDDEN_CAUSES: Record<string, Mistake[] | undefined> = {
+  supervisor: [
+    {
+      file: "node/services/app/run",
+      from: "#!/bin/sh\n",
+      to: "",
+      complaint: /Starting s1\n[^]*the process `node` does not run in s1.*:\n[^]*Exec format error/,
+    },
+    {
+      file: "node/services/app/run",
+      from: "#!/bin/sh\n",
+      to: "#!/bin/sh\r\n",
+      complaint: /two minutes\.\n.*Windows line endings.*\n +perl .*node\/services\/app\/run/,
+    },
+  ],
+  handlers: [
+    {
+      file: "ha/services/serf/run",
+      from: "/lab/handler.sh",
+      to: "/handler.sh",
+      complaint: /\/handler\.sh: not found\n +\[ERR\] .* exit status 127/,
+    },
+  ],
+  template: [
+    {
+      file: "ha/haproxy.cfg.hbs",
+      from: "{{address}}",
+      to: "{{adress}}",
+      complaint: /render: "adress" not defined.*\n +\[ERR\] .* exit status 1\n/,
+    },
+  ],
 };
 
 /** The two failures that the original lab demonstrates: what the previous step's solution gets wrong in these steps. */
@@ -187,8 +213,7 @@ test("a broken Dockerfile and a container that exits are shown with their output
 test.each(STEPS.map(({ id }) => id))("the check explains a mistake in step %s", async (id) => {
   if (id in FAILURES) expectOutcome(await lab.run("exercise", id), 1, FAILURES[id]);
   solveStep(lab.folder, id);
-  const mistakes = [MISTAKES[id]];
-  if (id === "supervisor") mistakes.push(NO_INTERPRETER);
+  const mistakes = [MISTAKES[id], ...(HIDDEN_CAUSES[id] ?? [])];
   for (const { file, from, to, complaint } of mistakes) {
     const undo = lab.edit(`${FOLDER}/${file}`, from, to);
     expectOutcome(await lab.run("exercise", id).finally(undo), 1, complaint);
@@ -198,7 +223,7 @@ test.each(STEPS.map(({ id }) => id))("the check explains a mistake in step %s", 
 });
 
 test("the measurement shows losses only in the student's cluster, and a fix removes them", async () => {
-  const table = /^docker kill +[1-9]\d* lost, the last after [\d.]+ s +0 lost$/m;
+  const table = /^docker kill B +[1-9]\d* lost, the last after [\d.]+ s +0 lost$/m;
   expectOutcome(await lab.run("exercise", "measure"), 0, table);
   lab.edit(`${FOLDER}/ha/haproxy.cfg.hbs`, "retries 1", "retries 3\n  option redispatch 1");
   expectOutcome(await lab.run("exercise", "measure"), 0, /the finished lab 0\./);
