@@ -40,6 +40,32 @@ export const isDirective = ({ words: [keyword = ""] }: ConfigLine): boolean =>
 export const parseConfigLines = (text: string): ConfigLine[] =>
   text.split(/\r*\n|\r/).map((line, index) => parseLine(line, index + 1));
 
+export interface ConfigSection {
+  /** Such as `frontend`. */
+  kind: string;
+  /** Empty if the section has none. */
+  name: string;
+  /** The `defaults` section that the header names. */
+  from?: string;
+  /** The words of each line. All branches of an `.if` are included. */
+  statements: string[][];
+}
+
+export function parseSections(text: string): ConfigSection[] {
+  const sections: ConfigSection[] = [];
+  for (const line of parseConfigLines(text)) {
+    const { words } = line;
+    if (isSectionHeader(line)) {
+      const hasFrom = words.at(-2) === "from";
+      const [kind, name = ""] = hasFrom ? words.slice(0, -2) : words;
+      sections.push({ kind, name, from: hasFrom ? words.at(-1) : undefined, statements: [] });
+    } else if (words.length > 0) {
+      sections.at(-1)?.statements.push(words);
+    }
+  }
+  return sections;
+}
+
 /** A rendered haproxy.cfg without the lines of its nodes, which can change without a reload. */
 export const withoutServers = (text: string): string =>
   text.replace(/^ +server \S+ \S+ guid .*\n/gm, "");

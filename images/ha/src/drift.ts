@@ -1,6 +1,7 @@
 import type { ProxyNode } from "../../../lib/haproxy/render";
+import { isNodeBackend } from "./extraServers";
 import { sendCommands, tolerate } from "./haproxyCli";
-import { isNodeBackend, parseTable, SHOW_FRONTENDS } from "./haproxyProcess";
+import { parseTable, SHOW_FRONTENDS } from "./haproxyProcess";
 import { DISABLED_DRIFT } from "../../../lib/haproxy/protocol/control";
 
 /** Bits of srv_admin_state and srv_check_state; management.txt, "show servers state". */

@@ -2,14 +2,13 @@ import { execFile } from "node:child_process";
 import type { Counters, Sample } from "../../../lib/haproxy/protocol/watch";
 import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 import { suffixOf } from "../../../lib/settings/nodeName";
+import { isNodeServer } from "./extraServers";
 import { writeFileAtomically } from "./files";
 import { MASTER, sendCommands, tolerate } from "./haproxyCli";
 import { paths } from "./paths";
 
 /** The backend of the main service, which visitors open. */
 const BACKEND = "nodes";
-/** Whether the servers of a proxy are nodes. Other services have backends such as `nodes.api`. */
-export const isNodeBackend = (proxy: string) => /^nodes(\.|$)/.test(proxy);
 export const backendOf = (node: string) => BACKEND + suffixOf(node);
 /** A node's server in commands of the Runtime API. */
 export const serverOf = (node: string) => `${backendOf(node)}/${node}`;
@@ -161,7 +160,7 @@ export const parseFrontend = (stat: string): Counters | undefined =>
 
 export const parseServers = (stat: string): BusyServer[] =>
   parseTable(stat, ",")
-    .filter((cell) => isNodeBackend(cell("pxname")))
+    .filter((cell) => isNodeServer(cell("pxname"), cell("svname")))
     .map((cell) => ({
       ...parseServer(cell),
       ...parseCounters(cell, "stot"),

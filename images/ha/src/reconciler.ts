@@ -13,6 +13,7 @@ import { ChangeTimes, listDifferent } from "./changeTimes";
 import { DnsNodes, joinMembers } from "./dnsNodes";
 import { readOutagePage } from "./closed";
 import { readDrift } from "./drift";
+import { recordExtraServers } from "./extraServers";
 import { readFileIfExists, writeChanged } from "./files";
 import { tolerate } from "./haproxyCli";
 import { readWorker, type Worker } from "./haproxyProcess";
@@ -161,9 +162,10 @@ export class Reconciler {
     for (const [path, text] of Object.entries(files)) {
       if (await writeChanged(path, text, 0o600)) this.running.invalidate();
     }
+    const text = renderHaproxyConfig(template, settings, nodes);
+    const withExtraServers = recordExtraServers(text, nodes);
     // A reload undoes what the admin CLI changed.
     if (isRepair && (await readDrift(await readConfigured())).length > 0) this.running.invalidate();
-    const text = renderHaproxyConfig(template, settings, nodes);
     // The file is written first, so its change is dated to the start of the apply.
     const startedAt = Date.now();
     const applied = await this.running.apply(text, isRepair);
@@ -180,7 +182,9 @@ export class Reconciler {
     }
     const currentWorker = applied ? await readWorker() : worker;
     if (currentWorker) {
-      await this.singleServers.update(currentWorker).catch(tolerate("unavailable"));
+      await this.singleServers
+        .update(currentWorker, withExtraServers)
+        .catch(tolerate("unavailable"));
       await this.removals.proceed(currentWorker, new Set(nodes.map(({ name }) => name)), pushed);
     }
     checkReturned(currentWorker?.servers ?? [], settings);

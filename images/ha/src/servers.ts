@@ -8,8 +8,9 @@ import {
   type ServerStatus,
 } from "../../../lib/haproxy/serverStatus";
 import { suffixOf } from "../../../lib/settings/nodeName";
+import { isNodeBackend, isNodeServer } from "./extraServers";
 import { sendCommands, tolerate } from "./haproxyCli";
-import { backendOf, isNodeBackend, serverOf, type Worker } from "./haproxyProcess";
+import { backendOf, serverOf, type Worker } from "./haproxyProcess";
 
 /** A haproxy.cfg, split into the server lines of the nodes and everything else. */
 interface SplitConfig {
@@ -25,15 +26,19 @@ function splitServers(text: string): SplitConfig {
   const defaults = new Map<string, string[]>();
   const rest: string[] = [];
   let backend = "";
+  let lastWithNodes = "";
   for (const line of parseConfigLines(text)) {
     const [keyword, ...args] = line.words;
     if (isSectionHeader(line)) backend = keyword === "backend" ? args[0] : "";
-    if (isNodeBackend(backend) && keyword === "server") {
+    // A second server with a node's name is left to `haproxy -c`.
+    if (keyword === "server" && isNodeServer(backend, args[0]) && !servers.has(args[0])) {
+      lastWithNodes = backend;
       servers.set(args[0], args.slice(1).join(" "));
     } else {
       rest.push(line.text);
     }
-    if (isNodeBackend(backend) && keyword === "default-server") {
+    // `default-server` applies only to the servers below it.
+    if (isNodeBackend(backend) && keyword === "default-server" && backend !== lastWithNodes) {
       defaults.set(backend, [...(defaults.get(backend) ?? []), ...args]);
     }
   }
@@ -122,11 +127,14 @@ export async function changeServers(
 export class SingleServers {
   private written = "";
 
-  async update({ id, servers }: Worker): Promise<void> {
+  /** @param withExtraServers the backends that have other servers than nodes */
+  async update({ id, servers }: Worker, withExtraServers: ReadonlySet<string>): Promise<void> {
     const suffixes = servers.map(({ name }) => suffixOf(name));
     const commands = [...new Set(suffixes)].flatMap((suffix) => {
       const map = `virt@single${suffix}`;
-      const isSingle = suffixes.indexOf(suffix) === suffixes.lastIndexOf(suffix);
+      const isSingle =
+        suffixes.indexOf(suffix) === suffixes.lastIndexOf(suffix) &&
+        !withExtraServers.has(`nodes${suffix}`);
       return [`clear map ${map}`, ...(isSingle ? [`add map ${map} on yes`] : [])];
     });
     // A new worker starts with empty maps.
