@@ -151,7 +151,7 @@ test("an error of Handlebars or HAProxy is located in the file of the template t
     }
   };
   expect(broken("  balance ")).toMatch(/^lib\/haproxy\/haproxy.cfg.hbs:\d+: "nothing" not/);
-  expect(broken("  timeout queue 5s")).toMatch(
+  expect(broken("  timeout queue ")).toMatch(
     /^lib\/haproxy\/parts\/defaults.hbs:\d+: "nothing" not/,
   );
 
@@ -159,9 +159,9 @@ test("an error of Handlebars or HAProxy is located in the file of the template t
   const locations = locateLines(render);
   const lines = render(template).split("\n");
   expect(locations).toHaveLength(lines.length);
-  const files = { "  timeout queue 5s": "parts/defaults.hbs", "backend nodes": "haproxy.cfg.hbs" };
+  const files = { "  timeout queue ": "parts/defaults.hbs", "backend nodes": "haproxy.cfg.hbs" };
   for (const [line, file] of Object.entries(files)) {
-    const [name, number] = locations[lines.indexOf(line)]!.split(":");
+    const [name, number] = locations[lines.findIndex((text) => text.startsWith(line))]!.split(":");
     expect(name).toBe(`lib/haproxy/${file}`);
     const source = readFileSync(name, "utf8").split("\n")[Number(number) - 1];
     expect(source.startsWith(line)).toBe(true);
