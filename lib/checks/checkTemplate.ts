@@ -1,11 +1,23 @@
-/** Checks a new haproxy.cfg with HAProxy itself. */
+/** Checks a new haproxy.cfg before an update. */
+import { isDeepStrictEqual } from "node:util";
 import { connectDocker } from "../engine/connect";
 import { ignoreStopped } from "../engine/errors";
 import { runInContainer } from "../engine/exec";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import { renderHaproxyConfig, renderUsers } from "../haproxy/render";
-import { locateError, locateLines, readTemplate, TEMPLATE } from "../haproxy/template";
+import {
+  digestTemplate,
+  locateError,
+  locateLines,
+  readTemplate,
+  TEMPLATE,
+  TESTED_TEMPLATE_DIGEST,
+} from "../haproxy/template";
+import { findPortProblem, listPortsToBind } from "../haproxy/visitorPorts";
 import { serversOf } from "../plan/topology";
+import type { LabConfig } from "../settings/labConfig";
+import { parsePublishAddress } from "../settings/publishAddress";
+import type { StackState } from "../state/stackState";
 import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
 
@@ -13,11 +25,16 @@ const CHECK_COMMAND = ["haproxy", "-c", "-f", "/dev/stdin"];
 const NOT_YET_IN_BALANCER =
   / (ssl crt|file \/var\/lib\/configurator|lua-load \/opt\/configurator|http-request lua\.await_node).*/g;
 
-/** Returns the errors that the renderer, and HAProxy in the running balancer, find in a new haproxy.cfg. */
+/**
+ * Checks that a new haproxy.cfg renders, that it serves the visitors' ports, and that HAProxy accepts it.
+ *
+ * @param host undefined if there is no engine to ask, as in a review
+ */
 export async function checkTemplate(
   { config, topology }: DeclaredLab,
+  recorded: StackState,
   host?: Host,
-): Promise<string[]> {
+): Promise<{ problems: string[]; warnings: string[] }> {
   const { balancer: planned } = guardHostPorts(topology, host?.engine.isOpenToLocalNetwork);
   const { containerName, proxy } = planned;
   const render = (template: string) => renderHaproxyConfig(template, proxy, serversOf(topology));
@@ -25,25 +42,71 @@ export async function checkTemplate(
   try {
     text = render(readTemplate());
   } catch (error) {
-    return [locateError((error as Error).message)];
+    return { problems: [locateError((error as Error).message)], warnings: [] };
   }
-  if (!host) return [];
+  const findings = checkVisitorPorts(text, proxy, config);
   // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.
-  if (isRenderedFrom(host.recorded.haproxyConfig ?? "", readTemplate(), proxy)) return [];
-  const balancer = host.containers.find(
+  if (isRenderedFrom(recorded.haproxyConfig ?? "", readTemplate(), proxy)) return findings;
+  const isRunning = host?.containers.some(
     ({ name, own, state }) => name === containerName && own && state === "running",
   );
-  if (balancer === undefined) return [];
-  const container = connectDocker().getContainer(balancer.name);
-  const { exitCode, stderr } = await runInContainer(container, CHECK_COMMAND, {
+  const result = isRunning ? await runHaproxyCheck(containerName, text) : undefined;
+  if (result?.exitCode === 1) {
+    findings.problems.push(
+      formatHaproxyErrors(result.stderr, config.haproxyLines, locateLines(render)),
+    );
+  } else if (result?.exitCode !== 0) {
+    const reason = explainSkippedCheck(config, recorded, host);
+    for (const file of listEditedFiles(config, proxy, recorded)) {
+      findings.warnings.push(
+        `${file}: not validated, because \`haproxy -c\` ${reason}; an invalid line fails the update later`,
+      );
+    }
+  }
+  return findings;
+}
+
+/** A site that still serves over IPv4 gets only a warning about its ports for IPv6. */
+function checkVisitorPorts(text: string, proxy: ProxySettings, { publishAddress }: LabConfig) {
+  const { ipv4 } = parsePublishAddress(publishAddress);
+  const problems: string[] = [];
+  const warnings: string[] = [];
+  for (const port of listPortsToBind(proxy)) {
+    const message = findPortProblem(text, port);
+    if (message) (port.isIpv6 && ipv4 ? warnings : problems).push(message);
+  }
+  return { problems, warnings };
+}
+
+/** @returns undefined if the balancer has stopped in the meantime */
+const runHaproxyCheck = (balancer: string, text: string) =>
+  runInContainer(connectDocker().getContainer(balancer), CHECK_COMMAND, {
     user: "haproxy",
     // The balancer receives the certificate and the maintenance page only during the update, and an older balancer
     // lacks the Lua script, so the check omits them. The user list comes last, which keeps the line numbers correct.
     stdin: `${text.replace(NOT_YET_IN_BALANCER, "")}\n${renderUsers()}`,
-  }).catch(skipCheck);
-  return exitCode === 1
-    ? [formatHaproxyErrors(stderr, config.haproxyLines, locateLines(render))]
-    : [];
+  }).catch(ignoreStopped);
+
+function explainSkippedCheck(config: LabConfig, recorded: StackState, host?: Host): string {
+  // A review hides the warnings of its base, which is a first deployment. So this reason must differ from the others.
+  if (!recorded.proxy) return "cannot run before the first deployment";
+  if (!host) return "cannot run in a review";
+  return config.orchestrator === "swarm"
+    ? "cannot run in advance on a Swarm"
+    : "needs a running balancer";
+}
+
+/** The files with lines that HAProxy has never seen. Settings alone do not make the built-in lines invalid. */
+function listEditedFiles(config: LabConfig, proxy: ProxySettings, recorded: StackState): string[] {
+  const files: string[] = [];
+  const template = readTemplate();
+  if (template !== recorded.template && digestTemplate(template) !== TESTED_TEMPLATE_DIGEST) {
+    files.push(TEMPLATE);
+  }
+  if (config.haproxyLines && !isDeepStrictEqual(proxy.ownLines, recorded.proxy?.ownLines)) {
+    files.push(`haproxyLines: ${config.haproxyLines}`);
+  }
+  return files;
 }
 
 /**
@@ -56,9 +119,6 @@ export function isRenderedFrom(text: string, template: string, settings: ProxySe
   );
   return renderHaproxyConfig(template, settings, nodes) === text;
 }
-
-/** Skips the check if the balancer has stopped in the meantime. The configurator validates the file again anyway. */
-const skipCheck = (error: unknown) => ignoreStopped(error) ?? { exitCode: 0, stderr: "" };
 
 /** Combines HAProxy's error messages into one problem, without the closing summary. */
 export function formatHaproxyErrors(

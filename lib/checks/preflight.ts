@@ -64,7 +64,9 @@ export async function preflight(
     problems.push(...(files?.problems ?? []));
     warnings.push(...(files?.warnings ?? []));
     if (isReviewDryRun || isMocked()) {
-      problems.push(...(await checkTemplate(site)));
+      const template = await checkTemplate(site, recorded);
+      problems.push(...template.problems);
+      if (isReviewDryRun) warnings.push(...template.warnings);
       findings = planner.assume?.(site, recorded) ?? NO_FINDINGS;
     } else {
       // The provider starts in parallel. If the engine does not respond, that error is the more useful one.
@@ -72,9 +74,9 @@ export async function preflight(
         ({ message }: Error) => [message],
       );
       const host = await inspectHost(site, recorded, planner.listRequirements?.(site.topology));
-      const [inspected, templateProblems, imageGenerations, cliWarnings] = await Promise.all([
+      const [inspected, template, imageGenerations, cliWarnings] = await Promise.all([
         planner.inspect(site, host),
-        checkTemplate(site, host),
+        checkTemplate(site, recorded, host),
         planImageGenerations(site.topology, recorded),
         listCliWarnings(),
       ]);
@@ -86,7 +88,7 @@ export async function preflight(
         isOpenToLocalNetwork,
         lacksIpv6: lacksIpv6(host.refused),
       };
-      warnings.push(...cliWarnings, ...(findings.warnings ?? []));
+      warnings.push(...cliWarnings, ...template.warnings, ...(findings.warnings ?? []));
       warnings.push(...listHiddenRoutes(site.config.subnet, host));
       warnings.push(...listAddressWarnings(site, host), ...listIpv6Warnings(site, host));
       warnings.push(...(await listLostImages(recorded)));
@@ -95,7 +97,7 @@ export async function preflight(
       if (diskWarning) warnings.push(`${diskWarning} ${hint}`);
       if ((await host.cluster)?.closedSince) problems.push(...checkClosed(proxy, recorded));
       problems.push(...findProblems(site, host), ...findings.problems);
-      problems.push(...templateProblems, ...(await providerProblems));
+      problems.push(...template.problems, ...(await providerProblems));
     }
   } catch (error) {
     // A bug in this program needs its stack trace.

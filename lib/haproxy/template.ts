@@ -1,4 +1,5 @@
 /** The template of haproxy.cfg: haproxy.cfg.hbs and the files in parts/ that it includes. */
+import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -13,7 +14,9 @@ interface Line {
 
 /** Reads a file, with each line `{{> parts/NAME}}` replaced by the lines of that part. */
 function readLines(root = join(__dirname, "../.."), file = TEMPLATE): Line[] {
-  const lines = readFileSync(join(root, file), "utf8").replace(/\n$/, "").split("\n");
+  const lines = readFileSync(join(root, file), "utf8")
+    .replace(/\r?\n$/, "")
+    .split(/\r?\n/);
   return lines.flatMap((text, index) => {
     const part = /^\{\{> (parts\/\w+)\}\}$/.exec(text)?.[1];
     if (part) return readLines(root, `lib/haproxy/${part}.hbs`);
@@ -30,6 +33,12 @@ export const readTemplate = (root?: string) => joinLines(readLines(root).map(({ 
 export const listTemplateFiles = (): string[] => [
   ...new Set(readLines().map(({ location }) => location.split(":")[0])),
 ];
+
+export const digestTemplate = (template: string) =>
+  createHash("sha256").update(template).digest("hex").slice(0, 12);
+
+/** Identifies the template that the tests have run in HAProxy. It needs no warning where `haproxy -c` cannot run. */
+export const TESTED_TEMPLATE_DIGEST = "5cb3da9c6c8e";
 
 /** Prefixes a Handlebars error with the file and line. Handlebars only knows the line in the inlined template. */
 export function locateError(message: string): string {

@@ -24,6 +24,8 @@ export interface StackState {
   haproxyConfig?: string;
   /** The settings of haproxy.cfg. */
   proxy?: ProxySettings;
+  /** The template of haproxy.cfg. */
+  template?: string;
   /** Name of the site's component; undefined for the lab's program. */
   site?: string;
   /** The version of the application that served after the last successful update. */
@@ -69,10 +71,10 @@ export interface RecordedResource {
     mounts?: RecordedMount[] | null;
     labId?: string;
     text?: string;
-    __declaration?: Pick<Declaration, "settings">;
+    __declaration?: Pick<Declaration, "settings" | "template">;
     imageName?: string;
     repoDigest?: string;
-    __proxy?: Pick<Declaration, "settings">;
+    __proxy?: Pick<Declaration, "settings" | "template">;
   };
 }
 
@@ -129,6 +131,7 @@ export function parseStackState(
     )?.id,
     haproxyConfig: config?.text,
     proxy: (config?.__declaration ?? onSwarm?.__proxy)?.settings,
+    template: (config?.__declaration ?? onSwarm?.__proxy)?.template,
     site,
     release: release as RecordedRelease | undefined,
     images: resources.flatMap(({ outputs }) => outputs?.imageName ?? []).toReversed(),

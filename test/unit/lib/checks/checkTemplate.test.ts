@@ -1,9 +1,19 @@
-import { isRenderedFrom } from "../../../../lib/checks/checkTemplate";
+import { checkTemplate, isRenderedFrom } from "../../../../lib/checks/checkTemplate";
+import type { Host } from "../../../../lib/checks/host";
 import { splitCustomSections } from "../../../../lib/haproxy/customSections";
 import { renderHaproxyConfig } from "../../../../lib/haproxy/render";
 import { readTemplate } from "../../../../lib/haproxy/template";
+import type { StackState } from "../../../../lib/state/stackState";
 import { LAB, planLab, SWARM_LAB } from "../../../support/data/labConfig";
 import { renderFor } from "../../../support/data/render";
+
+// The template of this clone counts as tested, even if it is edited.
+jest.mock("../../../../lib/haproxy/template", () => {
+  type Module = typeof import("../../../../lib/haproxy/template");
+  const actual = jest.requireActual<Module>("../../../../lib/haproxy/template");
+  const digest = actual.digestTemplate(actual.readTemplate());
+  return { ...actual, readTemplate: jest.fn(actual.readTemplate), TESTED_TEMPLATE_DIGEST: digest };
+});
 
 const template = readTemplate();
 const { proxy } = planLab(LAB).balancer;
@@ -40,4 +50,57 @@ describe("HAProxy checks", () => {
   });
 
   test("the first file", () => expect(isRenderedFrom("", template, proxy)).toBe(false));
+});
+
+describe("without a running balancer", () => {
+  const edited = `${template}# edited\n`;
+  const RULES = "frontend\n  http-requst deny";
+  const STOPPED = { engine: {}, containers: [] } as unknown as Host;
+  const deployed = (text: string, rules = "") => ({
+    template: text,
+    proxy: { ...proxy, ownLines: splitCustomSections(rules) },
+  });
+  const DEFAULTS = { config: LAB, text: template, rules: "", recorded: {} };
+  type Case = Partial<typeof DEFAULTS> & { host?: Host };
+
+  function check(options: Case) {
+    const { config, host, recorded, rules, text } = { ...DEFAULTS, ...options };
+    jest.mocked(readTemplate).mockReturnValue(text);
+    const topology = planLab(config);
+    topology.balancer.proxy.ownLines = splitCustomSections(rules);
+    const site = { config: { ...config, haproxyLines: rules && "rules.cfg" }, topology };
+    return checkTemplate(site, recorded as StackState, host);
+  }
+  afterEach(() => jest.mocked(readTemplate).mockReturnValue(template));
+
+  test.each<[string, Case]>([
+    ["the first deployment of the unedited lab", {}],
+    ["an upgrade", { recorded: deployed("older") }],
+    ["deployed edits", { text: edited, rules: RULES, recorded: deployed(edited, RULES) }],
+  ])("there is no warning for %s", async (_, options) => {
+    expect(await check(options)).toEqual({ problems: [], warnings: [] });
+  });
+
+  const recorded = deployed(template);
+  test.each<[RegExp, Case]>([
+    [/cfg.hbs: not validated, .* first deployment/, { text: edited, host: STOPPED }],
+    [/rules.cfg: not validated, .* first deployment/, { rules: RULES }],
+    [/rules.cfg: not validated, .* review/, { rules: RULES, recorded }],
+    [/running balancer/, { text: edited, recorded, host: STOPPED }],
+    [/Swarm/, { config: SWARM_LAB, text: edited, recorded, host: STOPPED }],
+  ])("an edit gets the warning %s", async (warning, options) => {
+    expect(await check(options)).toEqual({
+      problems: [],
+      warnings: [expect.stringMatching(warning)],
+    });
+  });
+
+  test.each([
+    ["::", "problems"],
+    ["0.0.0.0,::", "warnings"],
+  ] as const)("on %s, an unbound port for IPv6 is among the %s", async (publishAddress, kind) => {
+    const text = template.replace("bind :{{settings.ipv6.ports.http}}", "");
+    const findings = await check({ config: { ...LAB, publishAddress }, text });
+    expect(findings[kind][0]).toMatch(/ipv6.hbs: no frontend .* port 6080/);
+  });
 });
