@@ -22,6 +22,7 @@ import {
   names,
   EVENTUALLY_TIMEOUT_MS,
   portOf,
+  runHaproxyCommand,
   runningServers,
 } from "../support/lab/observe";
 
@@ -353,4 +354,32 @@ test("a changed template appears as a text diff, and does not replace the balanc
   expect(diff).toMatch(/Resources:\n {4}~ 1 updated\n {4}\d+ unchanged\n/);
   expect(await configOnDisk(lab)).toContain("  balance leastconn\n");
   expect(await identity(lab, "ha")).toEqual(ha);
+});
+
+describe("an edit of the template", () => {
+  const TEMPLATE = "lib/haproxy/haproxy.cfg.hbs";
+
+  test("the preview refuses a wrong bind, and status notices a port that does not listen", async () => {
+    const undo = lab.edit(TEMPLATE, /bind :.*/, "bind :8080");
+    const preview = await lab.pulumi("preview", "--stack", lab.stack).finally(undo);
+    expect(preview.output).toContain(`${TEMPLATE}: no frontend listens for visitors on port 80`);
+    expect(preview.code).not.toBe(0);
+
+    await runHaproxyCommand(lab, "disable frontend localnodes");
+    const status = await lab.run("status");
+    await runHaproxyCommand(lab, "enable frontend localnodes");
+    expect(status.output).toContain("HAProxy does not listen for visitors on port 80");
+    expect(status.code).toBe(1);
+  });
+
+  test("an extra server is no node, and stays until its line is removed", async () => {
+    const line = "  server sorry 127.0.0.1:8503 backup no-check\n";
+    const undo = lab.edit(TEMPLATE, /^\{\{#each nodes/m, `${line}$&`);
+    expect(await lab.scale(2)).not.toContain("not validated");
+    expect(await runningServers(lab)).toHaveProperty("sorry", expect.stringMatching(/^no check/));
+    expect((await lab.run("status")).output).toContain("No problems. 2 of 2 nodes serve.");
+    undo();
+    await lab.up();
+    expect(Object.keys(await runningServers(lab))).toEqual(["s1", "s2"]);
+  });
 });
