@@ -79,13 +79,16 @@ function mayAccept(address: string, port: number): boolean {
 /** The backend that the built-in rules use only while the site is closed. */
 const CLOSED_SITE = "closed-site";
 
+/** Neither the maintenance page nor a route takes the place of the web service. */
+const isForSomeRequests = (backend = "") => backend === CLOSED_SITE || backend.startsWith("nodes.");
+
 function leadsSomewhere(frontend: ConfigSection, sections: ConfigSection[]): boolean {
   // Some built-in rules respond under a condition, so next to them only a rule for all requests is deliberate.
   const hasBuiltInRules = listArguments(frontend, "use_backend").includes(CLOSED_SITE);
   return withDefaults(frontend, sections).some((section) => {
     const backends = section.statements
       .filter(([keyword]) => keyword === "default_backend" || keyword === "use_backend")
-      .filter((words) => words[1] !== CLOSED_SITE || isUnconditional(words));
+      .filter((words) => !isForSomeRequests(words[1]) || isUnconditional(words));
     return (
       backends.some(([, name = ""]) => mayServe(name, sections)) ||
       handlesAllRequests(section) ||

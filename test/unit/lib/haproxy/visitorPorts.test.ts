@@ -79,6 +79,7 @@ test.each([
   ["no default backend", withRule("")],
   ["a misspelt backend", withRule("default_backend node")],
   ["a rule for one path", withRule("http-request deny if { path /internal }")],
+  ["only a route", `${withRule("use_backend nodes.api if { path /api }")}\nbackend nodes.api`],
   ["no servers", renderFor(LAB).replace(/server s\d .*/g, "")],
   ["the wrong defaults", withRule("").replace("\ndefaults\n", "$& default_backend nodes\n")],
 ])("with %s, the port leads to no backend", (_, text) => {
