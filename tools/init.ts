@@ -59,7 +59,7 @@ async function init({
   if (!isPackage) {
     throw new UsageError(
       `${programFolder} is a project already: start it with npm start. To use the program in your project, ` +
-        `build a package with npm pack, and install it there: npm install --save-dev PACKAGE`,
+        `install it there from this repository's clone URL: npm install --save-dev --allow-git=all git+URL`,
     );
   }
   // With `--from`, the clone's settings say where the application is.
