@@ -149,11 +149,11 @@ declare const SETTINGS: {
 	trustedProxies: Setting<string>;
 	/** Password that visitors must enter, with the user name `visitor`; 8 to 72 characters. See A test site (docs/your-app.md). */
 	sitePassword: Setting<string>;
-	/** File with custom rules (docs/reference.md) for haproxy.cfg, relative to the project. */
+	/** File with custom rules (docs/requests.md) for haproxy.cfg, relative to the project. */
 	haproxyLines: Setting<string>;
 	/** Webhook URL that receives an alert when the site has a problem (docs/your-app.md), for example in Slack, Mattermost or Discord. */
 	alertUrl: Setting<string>;
-	/** Whether the `logs` container collects the logs of all containers. See Central logs (docs/reference.md). */
+	/** Whether the `logs` container collects the logs of all containers. See Central logs (docs/lab-images.md). */
 	centralLogs: Setting<boolean>;
 	/** Host address for `statsPort` and `adminPort`. The admin CLI has no password. Any address other than `127.x.y.z` requires `statsPassword`. */
 	adminAddress: Setting<string>;

@@ -143,9 +143,12 @@ describe("docs/lab.md", () => {
   );
 });
 
-test.each(["README.md", "docs/reference.md"])("the commands of %s work", (file) => {
+test.each([
+  ["README.md", ["README.md"]],
+  ["the reference", ["docs/reference.md", "docs/lab-images.md", "docs/requests.md"]],
+])("the commands of %s work", (_, files) => {
   directory = lab.folder;
-  const commands = commandsIn(file);
+  const commands = files.flatMap((file) => commandsIn(file));
   expect(commands.filter(isRun).length).toBeGreaterThan(4);
   return runCommands(commands);
 });

@@ -182,7 +182,7 @@ test("Other services: the route leads to the other service", async () => {
 });
 
 test("Custom rules: the example denies, redirects and adds its header", async () => {
-  const [rules] = /^frontend\n[^`]*/m.exec(readFileSync("docs/reference.md", "utf8"))!;
+  const [rules] = /^frontend\n[^`]*/m.exec(readFileSync("docs/requests.md", "utf8"))!;
   site.write({ "infra/rules.cfg": rules.replace("192.0.2.7", "127.0.0.1") });
   await setAndDeploy("set haproxyLines rules.cfg");
   expect((await site.get("/internal")).status).toBe(403);
@@ -226,7 +226,7 @@ test("When the site breaks: the webhook gets an alert, and visitors the owner's 
 });
 
 test("Central logs: the collector has the balancer's lines", async () => {
-  const commands = commandsIn("docs/reference.md", "Images with a gossip agent").slice(-3);
+  const commands = commandsIn("docs/lab-images.md", "Images with a gossip agent").slice(-3);
   await site.type(...commands);
   await eventually(async () => expect(await site.type(commands[2])).toMatch(/^\S+ ha /m));
   await expectData();

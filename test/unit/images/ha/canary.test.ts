@@ -1,4 +1,4 @@
-/** How often the canary check fails, with simulated visitors. docs/reference.md has the rates of a `LONG` run. */
+/** How often the canary check fails, with simulated visitors. docs/rollouts.md has the rates of a `LONG` run. */
 import { judgeCanary, NO_REQUESTS } from "../../../../images/ha/src/judgeCanary";
 import {
   BAD,
