@@ -1,0 +1,50 @@
+/** Messages and files of released versions name pages of the manual, which must keep their topics. */
+import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
+
+/** Headings that messages quote, or that begin the topic for which a message or a file names the page. The list only grows. */
+const TOPICS: Record<string, string[]> = {
+  architecture: ["Repository layout", "Pulumi's internals"],
+  lab: ["The course", "Change and repair the finished lab"],
+  pulumi: ["The state"],
+  reference: ["Settings", "Commands"],
+  review: ["A comment on each pull request"],
+  security: ["A public site"],
+  swarm: ["Several machines"],
+  upgrading: ["Move to a separate folder"],
+  "your-app": ["Your application", "Behind the balancer", "PHP-FPM and uWSGI"],
+};
+
+function listHeadings(page: string): string[] {
+  const text = readFileSync(`docs/${page}.md`, "utf8");
+  return [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading]) => heading);
+}
+
+/** The files that contain a text, without the tests and the documents. */
+function readSourcesWith(text: string): string {
+  const args = ["grep", "-lF", text, "--", ":!test", ":!*.md"];
+  const files = execFileSync("git", args, { encoding: "utf8" }).trim().split("\n");
+  return files.map((file) => readFileSync(file, "utf8")).join("\n");
+}
+
+test.each(Object.entries(TOPICS))("docs/%s.md keeps its released topics", (page, headings) => {
+  expect(listHeadings(page)).toEqual(expect.arrayContaining(headings));
+});
+
+test("each heading that a message quotes is in TOPICS, and its page is in the package", () => {
+  const { files } = JSON.parse(readFileSync("package.json", "utf8")) as { files: string[] };
+  const source = readSourcesWith("pathOfPage(");
+  const links = [...source.matchAll(/"([^"]+)" in:?\s+\$\{pathOfPage\("(.+?)"\)/g)];
+  // A link in another form would go unchecked.
+  expect(links).toHaveLength(source.match(/pathOfPage\(/g)!.length);
+  for (const [, heading, page] of links) {
+    expect(TOPICS[page]).toContain(heading);
+    expect(files).toContain(`docs/${page}.md`);
+  }
+});
+
+test("each page that the source names exists", () => {
+  for (const [, page] of readSourcesWith("docs/").matchAll(/\bdocs\/([\w-]+)\.md/g)) {
+    expect(listHeadings(page)).not.toEqual([]);
+  }
+});
