@@ -92,7 +92,7 @@ export default command({
       };
       return followLab(stack, show, catchInterruptions(["SIGINT"]));
     }
-    const model = await readModel(stack);
+    const model = await readModel(stack, { probesPorts: true });
     console.log(json ? JSON.stringify(model, undefined, 2) : format(stack, model, details));
     const isStarting = model.nodes.some(({ state }) => state === "starting");
     return model.problems.length > 0 || isStarting ? 1 : 0;

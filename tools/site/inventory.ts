@@ -10,7 +10,6 @@ import { nameOf, prefixOf } from "../../lib/engine/containerName";
 import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
 import { readServices, type ServiceTasks } from "../../swarm/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
-import { listPortsToBind, type VisitorPort } from "../../lib/haproxy/visitorPorts";
 import type { Origin } from "../../lib/plan/containerSettings";
 import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engine/labels";
 import { COLLECTOR_NAME, NETWORK_NAME } from "../../lib/plan/topology";
@@ -83,10 +82,6 @@ export interface SiteInventory {
   checkedAt?: number;
   /** The newer images that `update` does not deploy, because nodes have failed with them. */
   refused?: RefusedImage[];
-  /** The ports on which HAProxy has to listen. */
-  visitorPorts?: VisitorPort[];
-  /** Those on which it does not. Only `status` and `live` look for them. */
-  unboundPorts?: VisitorPort[];
   /** The log collector, if `centralLogs` is set. */
   collector?: LabContainer;
   /** The containers through which the other services call the nodes. */
@@ -132,7 +127,6 @@ export async function inspectLab(
     stopped,
     halfRelease: halfRelease && !isUpdating(stack) ? halfRelease : undefined,
     checkedAt: findCheckTime(state),
-    visitorPorts: listPortsToBind(state.proxy),
     ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),
   };
   if (network.Driver !== "overlay") return lab;

@@ -120,11 +120,6 @@ function listProblems(
   } else {
     report("The balancer is missing.");
   }
-  for (const { file, port, title } of lab.unboundPorts ?? []) {
-    report(
-      `HAProxy does not listen for visitors on port ${port} of its container (${title}). Check the \`bind\` line in ${file}.`,
-    );
-  }
   if (cluster) {
     problems.push(...listRejectedChecks(cluster, stack));
     for (const line of cluster.runtime ?? []) {
