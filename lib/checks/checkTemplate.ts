@@ -16,7 +16,6 @@ import {
 import { findPortProblem, listPortsToBind } from "../haproxy/visitorPorts";
 import { serversOf } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
-import { parsePublishAddress } from "../settings/publishAddress";
 import type { StackState } from "../state/stackState";
 import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
@@ -44,36 +43,24 @@ export async function checkTemplate(
   } catch (error) {
     return { problems: [locateError((error as Error).message)], warnings: [] };
   }
-  const findings = checkVisitorPorts(text, proxy, config);
+  const problems = listPortsToBind(proxy).flatMap((port) => findPortProblem(text, port) ?? []);
+  const warnings: string[] = [];
   // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.
-  if (isRenderedFrom(recorded.haproxyConfig ?? "", readTemplate(), proxy)) return findings;
+  if (isRenderedFrom(recorded.haproxyConfig ?? "", readTemplate(), proxy))
+    return { problems, warnings };
   const isRunning = host?.containers.some(
     ({ name, own, state }) => name === containerName && own && state === "running",
   );
   const result = isRunning ? await runHaproxyCheck(containerName, text) : undefined;
   if (result?.exitCode === 1) {
-    findings.problems.push(
-      formatHaproxyErrors(result.stderr, config.haproxyLines, locateLines(render)),
-    );
+    problems.push(formatHaproxyErrors(result.stderr, config.haproxyLines, locateLines(render)));
   } else if (result?.exitCode !== 0) {
     const reason = explainSkippedCheck(config, recorded, host);
     for (const file of listEditedFiles(config, proxy, recorded)) {
-      findings.warnings.push(
+      warnings.push(
         `${file}: not validated, because \`haproxy -c\` ${reason}; an invalid line fails the update later`,
       );
     }
-  }
-  return findings;
-}
-
-/** A site that still serves over IPv4 gets only a warning about its ports for IPv6. */
-function checkVisitorPorts(text: string, proxy: ProxySettings, { publishAddress }: LabConfig) {
-  const { ipv4 } = parsePublishAddress(publishAddress);
-  const problems: string[] = [];
-  const warnings: string[] = [];
-  for (const port of listPortsToBind(proxy)) {
-    const message = findPortProblem(text, port);
-    if (message) (port.isIpv6 && ipv4 ? warnings : problems).push(message);
   }
   return { problems, warnings };
 }

@@ -11,7 +11,6 @@ export interface VisitorPort {
   title: string;
   /** The file of the template that binds the port. */
   file: string;
-  isIpv6?: boolean;
 }
 
 const HTTPS_PART = "lib/haproxy/parts/https.hbs";
@@ -23,8 +22,8 @@ export function listPortsToBind({ ipv6, tls }: Partial<ProxySettings> = {}): Vis
   // The shared proxy sends its IPv6 visitors to the ports above.
   if (ipv6 && !ipv6.entrance) {
     const { http, https } = ipv6.ports;
-    ports.push({ port: http, title: "HTTP over IPv6", file: IPV6_PART, isIpv6: true });
-    if (tls) ports.push({ port: https, title: "HTTPS over IPv6", file: HTTPS_PART, isIpv6: true });
+    ports.push({ port: http, title: "HTTP over IPv6", file: IPV6_PART });
+    if (tls) ports.push({ port: https, title: "HTTPS over IPv6", file: HTTPS_PART });
   }
   return ports;
 }
@@ -79,8 +78,8 @@ function mayAccept(address: string, port: number): boolean {
 /** The backend that the built-in rules use only while the site is closed. */
 const CLOSED_SITE = "closed-site";
 
-/** Neither the maintenance page nor a route takes the place of the web service. */
-const isForSomeRequests = (backend = "") => backend === CLOSED_SITE || backend.startsWith("nodes.");
+/** The backend of the web service, or a name that only HAProxy can evaluate. */
+const mayBeWebService = (backend = "") => /^nodes$|[$%]/.test(backend);
 
 function leadsSomewhere(frontend: ConfigSection, sections: ConfigSection[]): boolean {
   // Some built-in rules respond under a condition, so next to them only a rule for all requests is deliberate.
@@ -88,7 +87,7 @@ function leadsSomewhere(frontend: ConfigSection, sections: ConfigSection[]): boo
   return withDefaults(frontend, sections).some((section) => {
     const backends = section.statements
       .filter(([keyword]) => keyword === "default_backend" || keyword === "use_backend")
-      .filter((words) => !isForSomeRequests(words[1]) || isUnconditional(words));
+      .filter((words) => !hasBuiltInRules || mayBeWebService(words[1]) || isUnconditional(words));
     return (
       backends.some(([, name = ""]) => mayServe(name, sections)) ||
       handlesAllRequests(section) ||

@@ -95,12 +95,12 @@ describe("without a running balancer", () => {
     });
   });
 
-  test.each([
-    ["::", "problems"],
-    ["0.0.0.0,::", "warnings"],
-  ] as const)("on %s, an unbound port for IPv6 is among the %s", async (publishAddress, kind) => {
-    const text = template.replace("bind :{{settings.ipv6.ports.http}}", "");
-    const findings = await check({ config: { ...LAB, publishAddress }, text });
-    expect(findings[kind][0]).toMatch(/ipv6.hbs: no frontend .* port 6080/);
-  });
+  test.each(["::", "0.0.0.0,::"])(
+    "on %s, an unbound port for IPv6 is refused",
+    async (publishAddress) => {
+      const text = template.replace("bind :{{settings.ipv6.ports.http}}", "");
+      const findings = await check({ config: { ...LAB, publishAddress }, text });
+      expect(findings.problems[0]).toMatch(/ipv6.hbs: no frontend .* port 6080/);
+    },
+  );
 });

@@ -80,6 +80,7 @@ test.each([
   ["a misspelt backend", withRule("default_backend node")],
   ["a rule for one path", withRule("http-request deny if { path /internal }")],
   ["only a route", `${withRule("use_backend nodes.api if { path /api }")}\nbackend nodes.api`],
+  ["only a custom route", `${withRule("use_backend files if { path /a }")}\nbackend files`],
   ["no servers", renderFor(LAB).replace(/server s\d .*/g, "")],
   ["the wrong defaults", withRule("").replace("\ndefaults\n", "$& default_backend nodes\n")],
 ])("with %s, the port leads to no backend", (_, text) => {
