@@ -2,7 +2,7 @@
 // read the command's output, so all messages go to standard error.
 require("./checkNode.cjs");
 const { spawnSync } = require("node:child_process");
-const { lstatSync, readlinkSync, rmSync, statSync, symlinkSync } = require("node:fs");
+const { lstatSync, readlinkSync, renameSync, statSync, symlinkSync } = require("node:fs");
 const { dirname, join } = require("node:path");
 const process = require("node:process");
 
@@ -16,19 +16,27 @@ function fail(message) {
   process.exit(1);
 }
 
-function runNpm(args) {
+/** @param onRefusal runs if npm fails by itself, without being killed */
+function runNpm(args, onRefusal) {
   const command = ["npm", ...args].join(" ");
   process.stderr.write(`→ npm packages: ${command} (this takes 10 to 60 s)\n`);
-  // Without the record, the next command knows that this installation was interrupted.
-  rmSync(join(cwd, INSTALL_RECORD), { force: true });
   // No package needs its install script, and some scripts need a compiler.
   const options = [...args, "--ignore-scripts", "--no-audit", "--no-fund"];
   const { error, status } = spawnSync("npm", options, { cwd, stdio: ["inherit", 2, 2] });
+  if (error || status > 0) onRefusal?.();
   if (error) {
     fail(`npm cannot be started (${error.code}). Install it, then run the same command again.`);
   }
   // `npx` finds no command while the packages are missing.
   if (status !== 0) fail(`${command} failed. Read its message above, then run: npm run setup`);
+}
+
+/** Installs the locked versions too, but keeps the packages that are there, even without a network. */
+function addDevPackages() {
+  const record = join(cwd, INSTALL_RECORD);
+  // Without the record, the next command knows that this installation was interrupted.
+  renameSync(record, `${record}.previous`);
+  runNpm(["install", "--no-save"], () => renameSync(`${record}.previous`, record));
 }
 
 /** `--omit=dev` also omits the commands for `npx`. Only a clone needs them as a dependency: an installed package has `bin`. */
@@ -59,11 +67,10 @@ function installMissing(lockFile, command) {
   if (!isUpToDate) {
     runNpm(needsDevPackages || hasDevPackages ? ["ci"] : ["ci", "--omit=dev"]);
   } else if (!isComplete) {
-    // This installs the locked versions too, but keeps the packages that are there.
-    runNpm(["install", "--no-save"]);
+    addDevPackages();
   }
   // An installation can also be interrupted after npm has finished.
-  if (!isComplete || command === "start") linkCommands();
+  if (!isComplete || /^(setup|start)$/.test(command)) linkCommands();
 }
 
 // An installed package has no package-lock.json.

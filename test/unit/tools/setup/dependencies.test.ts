@@ -85,6 +85,11 @@ test("after a kill while npm adds packages, the next start installs all again", 
   expect(run(100, undefined).stderr).toContain("npm ci (");
 });
 
+test("if npm cannot add packages, the other commands keep those that are there", () => {
+  expect(run(100, 101, { NPM_EXIT: "1" }, "report").status).toBe(1);
+  expect(run(100, undefined)).toMatchObject({ status: 0, installs: false });
+});
+
 test("after a kill between npm and the last link, the next start only adds the links", () => {
   symlinkSync("../tools/pulumi", join(checkout, "node_modules/pulumi"));
   expect(run(100, 101)).toMatchObject({ status: 0, installs: false });
