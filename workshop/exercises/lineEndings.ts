@@ -4,6 +4,8 @@ import { NotYet } from "./notYet";
 
 /** Only scripts count, because Docker, Compose and HAProxy accept both line endings in their files. */
 function isWindowsScript(file: string): boolean {
+  // Nothing runs an editor's backup, and Node.js accepts both line endings too.
+  if (/(~|\.bak|\.orig|\.[cm]?js)$/.test(file)) return false;
   if (!statSync(file, { throwIfNoEntry: false })?.isFile()) return false;
   const text = readFileSync(file, "utf8");
   return (text.startsWith("#!") || /(\.sh|\/run)$/.test(file)) && text.includes("\r\n");

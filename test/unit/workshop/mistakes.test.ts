@@ -18,6 +18,8 @@ describe("the command in the message about Windows line endings converts only sc
     ["app/run", "exec node\r\n", "exec node\n"],
     ["render", "#!/bin/sh\ndate\r\n", "#!/bin/sh\ndate\n"],
     ["handler.sh", "date\r\ndate\r\n", "date\ndate\n"],
+    ["run.sh~", "#!/bin/sh\r\n", "#!/bin/sh\r\n"],
+    ["render.js", "#!/bin/node\r\n", "#!/bin/node\r\n"],
     ["haproxy.cfg", "defaults\r\n", "defaults\r\n"],
   ])("%s", (name, before, after) => {
     writeFileSync(join(folder, name), before);
