@@ -2,44 +2,57 @@
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
-import { listUnknownProperties, type Inputs } from "../../lib/provider/containers/properties";
+import { toApi } from "../../lib/provider/containers/inputs";
+import { PROPERTIES } from "../../lib/provider/containers/properties";
+import { UNKNOWN } from "../../lib/provider/resourceType";
 import { formatSet } from "../../lib/settings/hints";
 import { formatList } from "../../lib/text/formatList";
 
+const FILE = "components/webapp.ts";
+
 /**
- * Warns about each argument that ../resources/starter.ts leaves out of a spare node.
+ * Names each argument that ../resources/starter.ts cannot give to a spare node.
  *
- * @throws pulumi.RunError if a rollout would not find the node's container
+ * @throws pulumi.RunError if a rollout would not find a node's container, or could not start a spare node
  */
 export function checkNodeArgs(
-  node: ContainerPlan,
+  nodes: ContainerPlan[],
   buildArgs: (node: ContainerPlan) => docker.ContainerArgs,
   resource: pulumi.Resource,
 ): void {
-  // The plan of a spare node has no ports.
-  const args = buildArgs({ ...node, ports: [] });
-  if (args.name !== node.containerName) {
+  const all = nodes.map((node) => {
+    // The plan of a spare node has no ports.
+    const args = buildArgs({ ...node, ports: [] });
+    if (args.name === node.containerName) return args;
     throw new pulumi.RunError(
-      `components/webapp.ts: the name of ${node.name} must stay ${node.containerName}, because updates find the ` +
+      `${FILE}: the name of ${node.name} must stay ${node.containerName}, because updates find the ` +
         `container by it; to rename all containers: ${formatSet("namePrefix", "PREFIX")}`,
     );
+  });
+
+  const refused: string[] = [];
+  for (const args of all) toApi(withoutOutputs(args) as object, PROPERTIES, refused);
+  if (refused.length > 0) {
+    throw new pulumi.RunError(
+      `${FILE}: spare nodes cannot get ${formatList([...new Set(refused)])}; if they can serve without that, ` +
+        "move it from buildNodeArgs to the call of `new docker.Container`",
+    );
   }
-  // One argument at a time, because a preview may not know some of them, such as the image.
-  for (const [name, input] of Object.entries(args)) {
-    pulumi
-      .output<Partial<docker.ContainerArgs>>({ [name]: input as unknown })
-      .apply(async (argument) => {
-        const omitted = formatList(listOmitted(argument));
-        if (!omitted) return;
-        await pulumi.log.warn(
-          `components/webapp.ts: spare nodes cannot get ${omitted}, so an update checks and serves a new version without that`,
-          resource,
-        );
-      });
-  }
+
+  pulumi.output(all.map(({ ports }) => ports)).apply(async (lists) => {
+    if (!lists.flat().some((port) => port?.external)) return;
+    await pulumi.log.warn(
+      `${FILE}: spare nodes cannot get ports with \`external\`, so these are closed while their node is replaced`,
+      resource,
+    );
+  });
 }
 
-function listOmitted(inputs: Partial<Inputs>): string[] {
-  const hasHostPort = inputs.ports?.some(({ external }) => external);
-  return [...listUnknownProperties(inputs), ...(hasHostPort ? ["ports with `external`"] : [])];
+/** The check does not wait for other resources. The provider checks what is inside an output, before it starts a spare node. */
+function withoutOutputs(value: unknown): unknown {
+  if (pulumi.Output.isInstance(value) || value instanceof Promise) return UNKNOWN;
+  if (Array.isArray(value)) return value.map(withoutOutputs);
+  if (typeof value !== "object" || value === null) return value;
+  const entries = Object.entries(value).filter(([, part]) => part !== undefined && part !== null);
+  return Object.fromEntries(entries.map(([name, part]) => [name, withoutOutputs(part)]));
 }

@@ -2,8 +2,7 @@
 import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { SPARE_LABEL } from "../../lib/engine/labels";
-import { createContainerFromInputs } from "../../lib/provider/containers/container";
-import { withDefaults } from "../../lib/provider/containers/properties";
+import { container, createContainerFromInputs } from "../../lib/provider/containers/container";
 import type { Context } from "../../lib/provider/resourceType";
 
 export interface NodeStarter {
@@ -21,6 +20,7 @@ export const dockerStarter: NodeStarter = {
     // A spare node runs beside the node that needs the host port.
     const isSpare = inputs.labels?.some(({ label }) => label === SPARE_LABEL);
     const ports = inputs.ports?.filter(({ external }) => !(isSpare && external));
-    return (await createContainerFromInputs(withDefaults({ ...inputs, ports }), signal)).id;
+    const checked = await container.check!({ ...inputs, ports }, undefined);
+    return (await createContainerFromInputs(checked, signal)).id;
   },
 };

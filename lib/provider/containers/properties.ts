@@ -3,15 +3,7 @@ import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { MEBIBYTE } from "../../engine/units";
 import { readDuration } from "../../text/duration";
-import {
-  applyDefaults,
-  compareInputs,
-  LABELS,
-  buildPropertyTable,
-  toApi,
-  type Defaults,
-  type PropertyTable,
-} from "./inputs";
+import { compareInputs, LABELS, buildPropertyTable, type PropertyTable } from "./inputs";
 
 export type Inputs = Unwrap<ContainerArgs>;
 
@@ -126,35 +118,23 @@ export const PROPERTIES: PropertyTable = {
   },
 };
 
-/** The defaults that the official provider adds to the inputs. */
-const DEFAULTS: Defaults = {
-  "": {
-    networkMode: "bridge",
-    restart: "no",
-    mustRun: true,
-    start: true,
-    removeVolumes: true,
-    waitTimeout: 60,
-    containerReadRefreshTimeoutMilliseconds: 15000,
-  },
-  devices: { permissions: "rwm" },
-  healthcheck: { interval: "0s", timeout: "0s", startPeriod: "0s", startInterval: "0s" },
-  ports: { ip: "0.0.0.0", protocol: "tcp" },
-  volumes: { readOnly: false },
-};
-
 export const containerCheckAndDiff = compareInputs<Inputs>(
   PROPERTIES,
   (property) => (property in PROVIDER_ONLY || property in LIMITS ? "update" : "replace"),
-  DEFAULTS,
+  // The defaults that the official provider adds to the inputs.
+  {
+    "": {
+      networkMode: "bridge",
+      restart: "no",
+      mustRun: true,
+      start: true,
+      removeVolumes: true,
+      waitTimeout: 60,
+      containerReadRefreshTimeoutMilliseconds: 15000,
+    },
+    devices: { permissions: "rwm" },
+    healthcheck: { interval: "0s", timeout: "0s", startPeriod: "0s", startInterval: "0s" },
+    ports: { ip: "0.0.0.0", protocol: "tcp" },
+    volumes: { readOnly: false },
+  },
 );
-
-export const withDefaults = <T extends Partial<Inputs>>(inputs: T) =>
-  applyDefaults(inputs, DEFAULTS) as T;
-
-/** The paths of the properties that only the official provider knows, such as `gpus`. */
-export function listUnknownProperties(inputs: Partial<Inputs>): string[] {
-  const paths: string[] = [];
-  toApi(withDefaults(inputs), PROPERTIES, paths);
-  return paths;
-}

@@ -10,14 +10,19 @@ jest.mock("@pulumi/pulumi", () => ({
   log: { warn: jest.fn() },
 }));
 
-/** @returns what the warnings name */
+/** Edits the second node. @returns what the warnings name */
 async function check(added: Partial<docker.ContainerArgs>) {
   const warn = jest.mocked(pulumi.log.warn).mockClear();
   // The preview of a new version does not know the image.
   const image = pulumi.output(pulumi.unknown) as unknown as pulumi.Output<string>;
   checkNodeArgs(
-    planTopology(LAB).nodes[0],
-    ({ containerName, ports }) => ({ name: containerName, image, ports, ...added }),
+    planTopology(LAB).nodes,
+    ({ containerName, name, ports }) => ({
+      name: containerName,
+      image,
+      ports,
+      ...(name === "s2" && added),
+    }),
     {} as pulumi.Resource,
   );
   await setImmediate();
@@ -29,16 +34,18 @@ test.each<[string, Partial<docker.ContainerArgs>, string[]]>([
   ["a volume", { volumes: [{ volumeName: "a", containerPath: "/a" }], mounts: undefined }, []],
   ["a port that Docker chooses", { ports: [{ internal: 9229 }] }, []],
   ["a host port", { ports: [{ internal: 9229, external: 9229 }] }, ["ports with `external`"]],
-  ["a property of the official provider", { gpus: pulumi.secret("all") }, ["gpus"]],
-  [
-    "a nested one",
-    { networksAdvanced: [{ name: "a", driverOpts: ["a=b"] }] },
-    ["networksAdvanced[0].driverOpts"],
-  ],
+  ["labels in an output", { labels: pulumi.output([{ label: "a", value: "b" }]) }, []],
 ])("what spare nodes do not get of %s is named", async (_case, added, named) => {
   expect(await check(added)).toEqual(named);
 });
 
-test("another name is refused", async () => {
-  await expect(check({ name: "web" })).rejects.toThrow(/name of s1 must stay .*namePrefix/);
+test.each<[RegExp, Partial<docker.ContainerArgs>]>([
+  [/name of s2 must stay .*namePrefix/, { name: "web" }],
+  [/cannot get gpus;/, { gpus: pulumi.secret("all") }],
+  [
+    /cannot get networksAdvanced\[0\].driverOpts;/,
+    { networksAdvanced: [{ name: "a", driverOpts: ["a=b"] }] },
+  ],
+])("a rollout that cannot work is refused with %s", async (message, added) => {
+  await expect(check(added)).rejects.toThrow(message);
 });
