@@ -77,6 +77,8 @@ const certificates = new Map<string, string>();
 function buildStandIn(key: string, digest: string): string {
   // The top-level domain never resolves.
   if (key === "alertUrl") return `https://review.invalid/${digest}`;
+  // The type is not known. Digits are a text, a number and JSON.
+  if (USER_KEY.test(key) && /^\w+$/.test(digest)) return BigInt(`0x${digest}`).toString();
   if (key !== "tlsCertificate") return digest;
   if (!certificates.has(digest)) certificates.set(digest, createCertificate());
   return certificates.get(digest)!;

@@ -52,7 +52,7 @@ test("a key in another namespace is no setting, and the program can require its 
   expect(app).toBe("");
   expect(values).toEqual({
     "my:app": { value: "mine", secret: false },
-    "my:token": { value: expect.stringMatching(/^\w{16}$/) as string, secret: true },
+    "my:token": { value: expect.stringMatching(/^[1-9]\d+$/) as string, secret: true },
   });
   expect(Object.keys(unknown)).toEqual([
     "the encrypted setting my:token",
