@@ -10,7 +10,7 @@ export interface SummaryMessage {
 
 /**
  * @param causes the settings and files that have changed since the last update
- * @param others names of the deployed resources that a user has added, whose changes can interrupt the site too
+ * @param others names of the resources that a user has added, whose changes can interrupt the site too
  * @returns undefined if there is nothing to say
  */
 export function formatSummary(

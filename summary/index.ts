@@ -3,6 +3,7 @@ import { listImageSources } from "../images/buildContexts";
 import { isUnknown, peek } from "../lib/pulumi/outputs";
 import { nameArguments } from "../lib/settings/siteArguments";
 import { LabComponent } from "../lib/site/labResource";
+import { isUserResource } from "../lib/state/userResources";
 import { listContainerEffects } from "./containers";
 import { mergeEffects, type Effects } from "./effects";
 import { listChangedFiles, readFileSources, type SourceFolder } from "./files";
@@ -12,7 +13,7 @@ import { readProgramSources, type ProgramSources } from "./program";
 import { listChangedSources, listDifferentKeys, mergeSources, readSettingSources } from "./sources";
 import type { SettingSources } from "./sources";
 import { findRecordedSources } from "./state";
-import { listDroppedEffects, listNames } from "./userResources";
+import { listDeclaredUrns, listDroppedEffects, listNames } from "./userResources";
 
 export interface SummaryArgs extends SiteResources {
   /** The build contexts of your application. */
@@ -73,9 +74,10 @@ async function logSummary(
     const more = await peek(output);
     if (more) parts.push(more);
   }
-  // Your Pulumi program declares its resources outside of `declareLab`.
+  // Your Pulumi program adds nothing to `declareLab`, and its other resources must not hold up the summary.
+  const declared = config.site ? [] : await listDeclaredUrns();
   if (args.skipsLab && !last?.skipsLab && !config.site) {
-    parts.push(await listDroppedEffects(state.userResources));
+    parts.push(listDroppedEffects(state.userResources, declared));
   }
   const effects = mergeEffects(parts);
 
@@ -88,7 +90,8 @@ async function logSummary(
   // An edit that does nothing to the site can be about other resources, so it is no reason for a summary.
   if (effects.actions.length > 0) causes.push(...editedCode);
 
-  const summary = formatSummary(effects, [...new Set(causes)], listNames(state.userResources));
+  const others = listNames([...state.userResources, ...declared.filter(isUserResource)]);
+  const summary = formatSummary(effects, [...new Set(causes)], others);
   if (!summary) return;
   const log = summary.isWarning ? pulumi.log.warn : pulumi.log.info;
   const text = config.site ? nameArguments(summary.text) : summary.text;

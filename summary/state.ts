@@ -1,7 +1,6 @@
 /** What Pulumi's state records of the last update, for comparing a preview with it. */
 import { parseUrn } from "../lib/provider/protocol";
 import type { StackState } from "../lib/state/stackState";
-import { isUserResource } from "../lib/state/userResources";
 import { compareNames } from "../lib/text/compareNames";
 import type { FileSources } from "./files";
 import type { ProgramSources } from "./program";
@@ -19,10 +18,10 @@ interface RecordedSources {
 const CONTAINER_TYPE = /:(Container|Service|ComposeNode|ComposeRelay|SwarmService)$/;
 
 /** Names of the site's containers, such as `s1` and `ha`. */
-export function listRecordedContainers({ resources, site }: StackState): string[] {
+export function listRecordedContainers({ resources, site, userResources }: StackState): string[] {
   const prefix = site ? `${site}-` : "";
   return resources
-    .filter(({ type, urn }) => CONTAINER_TYPE.test(type) && !isUserResource(urn))
+    .filter(({ type, urn }) => CONTAINER_TYPE.test(type) && !userResources.includes(urn))
     .map(({ urn }) => parseUrn(urn).name.slice(prefix.length))
     .sort(compareNames);
 }

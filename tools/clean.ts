@@ -207,7 +207,7 @@ async function refuseProtected(stack: Stack): Promise<void> {
   const kept = (await stack.readResources()).filter(({ protect }) => protect);
   if (kept.length === 0) return;
   throw new Error(
-    `the program protects ${formatResources(kept)}, so nothing was changed. ` +
+    `the program protects ${formatResources(kept)}, so nothing was changed; \`pulumi state unprotect\` lifts that. ` +
       `To delete everything else, run: npx pulumi destroy --stack ${stack.name} --exclude-protected`,
   );
 }

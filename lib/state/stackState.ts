@@ -1,5 +1,5 @@
 /** What Pulumi's state records about a site. */
-import type { Label } from "../engine/labels";
+import { STACK_LABEL, type Label } from "../engine/labels";
 import type { Declaration } from "../haproxy/protocol/declaration";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import { readBuildArgs } from "../pulumi/internals/dockerOutputs";
@@ -87,6 +87,12 @@ const listBuilt = (resources: RecordedResource[]): UserImage[] =>
 /** Whether a component is a complete site in a user's Pulumi program. */
 export const isSite = (type: string): boolean => /^lab:index:(LoadBalancedSite|Lab)$/.test(type);
 
+/** Without `centralLogs`, a user's container can have the URN of the log collector. */
+const isAddedByUser = ({ urn, outputs }: RecordedResource) =>
+  isUserResource(urn) ||
+  (urn.endsWith(":Container::logs") &&
+    !outputs?.labels?.some(({ label }) => label === STACK_LABEL));
+
 type Identified = Pick<RecordedResource, "urn" | "type">;
 
 const nameIn = (urn: string) => urn.slice(urn.lastIndexOf("::") + 2);
@@ -143,7 +149,7 @@ export function parseStackState(
     imageIds: new Map(listBuilt(resources).map(({ name, id }) => [name, id])),
     userImages:
       site === undefined ? [] : listBuilt(stackResources).filter(({ urn }) => !isInSite(urn)),
-    userResources: stackResources.map(({ urn }) => urn).filter(isUserResource),
+    userResources: stackResources.filter(isAddedByUser).map(({ urn }) => urn),
     mounts: new Map(
       resources.flatMap(({ outputs: { name, mounts } = {} }) =>
         name && mounts ? [[name, mounts]] : [],

@@ -44,7 +44,7 @@ test("a volume reaches the nodes of all groups, and the spare nodes", async () =
   addArguments('volumes: [{ volumeName: data.name, containerPath: "/data" }]');
   const { headline, observed } = await deployEdit(lab, inspectSpare);
   expect(headline).toBe(
-    "Replaces s1, s2, s3, s4 and s5 in a rolling update. No interruption. Your resources: 1 to create.",
+    "Replaces s1, s2, s3, s4 and s5 in a rolling update. That causes no interruption. Your resources: 1 to create.",
   );
   expect(observed!.Mounts).toMatchObject([{ Destination: "/data" }]);
   await inContainer(lab, "s1", "touch", "/data/file");
@@ -121,7 +121,7 @@ test("a hosting setting warns about a container in declareLab, and keeps it at t
   await lab.configure("hstsDays", 1);
   const dropped = await previewEdit(lab);
   expect(dropped.containers).toEqual(["redis"]);
-  expect(dropped.warnings.join()).toContain("Data at risk: Pulumi deletes redis, which");
+  expect(dropped.warnings.join()).toMatch(/Data at risk: .* Pulumi deletes .*, probably redis\./);
 
   undo();
   lab.edit("index.ts", MARKED_PLACE, `${declareContainer("redis", "site.network")}\n$&`);

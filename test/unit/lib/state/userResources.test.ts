@@ -14,6 +14,7 @@ test.each(readdirSync("test/states").filter((file) => /^\w.*\.json$/.test(file))
 test.each([
   ["", "docker:index/container:Container", "redis"],
   ["", "docker:index/container:Container", "s3"],
+  ["", "docker:index/container:Container", "logs"],
   ["", "docker:index/network:Network", "mine"],
   ["", "aws:ecs/service:Service", "api"],
   ["lab:index:WebApp$", "docker:index/container:Container", "s1-sidecar"],
