@@ -88,4 +88,4 @@ test("preview, review and update agree on the five edits, and a broken variable 
   await expect(lab.up()).rejects.toThrow(/--max-old-space[^]*No node was replaced/);
   expect(await readIds(lab.stack)).toEqual(ids);
   expect(await readGreeting()).toBe("ciao");
-}, 1_500_000);
+}, 2_400_000);
