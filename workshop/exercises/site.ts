@@ -31,7 +31,7 @@ export class RunningSite {
   static async find(stack: Stack): Promise<RunningSite> {
     const lab = await findLab(stack).catch(ignoreErrors(SiteNotRunning));
     const running = lab?.containers.filter(({ state }) => state === "running") ?? [];
-    const balancer = running.find(({ role }) => role === "balancer");
+    const balancer = running.find(({ role, isElsewhere }) => role === "balancer" && !isElsewhere);
     const nodes = running.filter(({ role, origin }) => role === "backend" && origin === "pulumi");
     if (balancer === undefined || nodes.length === 0) {
       throw new Error(`the finished lab is not running; start it with: ${commandToResume(stack)}`);
