@@ -18,7 +18,8 @@ import { isInline } from "../lib/pulumi/internals/runtime";
 import { refuse } from "../lib/settings/refuseIfAny";
 
 /** The root folder of this package: a checkout or an installed copy. */
-const packageRoot = join(__dirname, "..");
+export const packageRoot = join(__dirname, "..");
+export const isPackage = packageRoot.includes(`${sep}node_modules${sep}`);
 
 /** The folder of the build contexts. Git ignores it. */
 const contexts = join(__dirname, "dist");
@@ -95,7 +96,6 @@ const sourcesIn = (folder: string) => ({ folder, dockerfile: join(packageRoot, "
 
 /** The sources of the lab's images, which the summary of a preview names if they have changed. */
 export function listImageSources() {
-  const isPackage = packageRoot.includes(`${sep}node_modules${sep}`);
   return IMAGES.map((image) => {
     const folder = join(__dirname, image);
     const files = { folder, dockerfile: join(folder, "Dockerfile"), ignored: STRAY };

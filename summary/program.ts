@@ -1,7 +1,8 @@
 /** Digests of what a user edits besides the settings and the build contexts, by the name that a summary shows. */
 import { readdirSync, readFileSync } from "node:fs";
-import { join, sep } from "node:path";
+import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
+import { isPackage, packageRoot } from "../images/buildContexts";
 import { listTemplateFiles } from "../lib/haproxy/template";
 import type { LabConfig } from "../lib/settings/labConfig";
 import { digestValue } from "./sources";
@@ -15,17 +16,15 @@ export interface ProgramSources {
   code: Digests;
 }
 
-const root = join(__dirname, "..");
-
 export function readProgramSources({ haproxyLines }: LabConfig): ProgramSources {
   const templates: Digests = {};
   const code: Digests = {};
   if (haproxyLines) templates[haproxyLines] = digestText(haproxyLines);
   // Nobody edits an installed package.
-  if (root.includes(`${sep}node_modules${sep}`)) return { templates, code };
+  if (isPackage) return { templates, code };
 
-  for (const file of listTemplateFiles()) templates[file] = digestText(join(root, file));
-  for (const file of listProgramFiles()) code[file] = digestText(join(root, file));
+  for (const file of listTemplateFiles()) templates[file] = digestText(join(packageRoot, file));
+  for (const file of listProgramFiles()) code[file] = digestText(join(packageRoot, file));
   for (const [key, value] of Object.entries(pulumi.runtime.allConfig())) {
     if (!key.startsWith(`${pulumi.getProject()}:`)) code[key] = digestValue(value);
   }
@@ -36,6 +35,8 @@ const digestText = (file: string) => digestValue(readFileSync(file, "utf8"));
 
 function listProgramFiles(): string[] {
   // Editors leave files whose names begin with a dot.
-  const names = readdirSync(join(root, "components")).filter((name) => /^\w.*\.ts$/.test(name));
+  const names = readdirSync(join(packageRoot, "components")).filter((name) =>
+    /^\w.*\.ts$/.test(name),
+  );
   return ["index.ts", ...names.map((name) => `components/${name}`)];
 }

@@ -1,9 +1,8 @@
-import { join } from "node:path";
 import { styleText } from "node:util";
+import { listImageSources } from "../images/buildContexts";
 import { promptUser, command, STACK } from "../tools/cli/command";
 import { UsageError } from "../tools/cli/usageError";
 import type { CommandContext } from "../tools/cli/context";
-import { programFolder } from "../tools/setup/paths";
 import type { Stack } from "../tools/stack/stack";
 import { CLUSTER_FOLDER } from "./cluster/cluster";
 import { measureClusterAndLab } from "./cluster/measure";
@@ -38,9 +37,7 @@ async function runCheck({ id, kind }: Exercise, context: CommandContext): Promis
   if (kind === "step") return checkStep(STEPS.find((step) => step.id === id)!);
   const site = await RunningSite.find(await context.chooser.choose());
   if (kind === "measurement") return measureClusterAndLab(site, context.catchInterruptions());
-  for (const image of ["base", "ha", "webapp"]) {
-    requireUnixScripts(join(programFolder, "images", image));
-  }
+  for (const { folder } of listImageSources()) requireUnixScripts(folder);
   return LAB_CHECKS[Number(id)].check(site);
 }
 

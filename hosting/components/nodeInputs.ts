@@ -31,7 +31,7 @@ interface NodeContext {
   external?: ExternalInputs;
 }
 
-/** A rollout reads the name and the labels to start a spare node, so these two are not outputs. */
+/** A rollout reads the name and extends the labels to start a spare node. */
 export interface ComposeNodeArgs extends Args<ComposeNodeInputs> {
   name: string;
   labels: Label<pulumi.Input<string>>[];

@@ -36,18 +36,19 @@ export async function checkTemplate(
 ): Promise<{ problems: string[]; warnings: string[] }> {
   const { balancer: planned } = guardHostPorts(topology, host?.engine.isOpenToLocalNetwork);
   const { containerName, proxy } = planned;
-  const render = (template: string) => renderHaproxyConfig(template, proxy, serversOf(topology));
+  const render = (source: string) => renderHaproxyConfig(source, proxy, serversOf(topology));
+  let template: string;
   let text: string;
   try {
-    text = render(readTemplate());
+    template = readTemplate();
+    text = render(template);
   } catch (error) {
     return { problems: [locateError((error as Error).message)], warnings: [] };
   }
   const problems = listPortsToBind(proxy).flatMap((port) => findPortProblem(text, port) ?? []);
   const warnings: string[] = [];
   // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.
-  if (isRenderedFrom(recorded.haproxyConfig ?? "", readTemplate(), proxy))
-    return { problems, warnings };
+  if (isRenderedFrom(recorded.haproxyConfig ?? "", template, proxy)) return { problems, warnings };
   const isRunning = host?.containers.some(
     ({ name, own, state }) => name === containerName && own && state === "running",
   );
@@ -56,7 +57,7 @@ export async function checkTemplate(
     problems.push(formatHaproxyErrors(result.stderr, config.haproxyLines, locateLines(render)));
   } else if (result?.exitCode !== 0) {
     const reason = explainSkippedCheck(config, recorded, host);
-    for (const file of listEditedFiles(config, proxy, recorded)) {
+    for (const file of listEditedFiles(template, config, proxy, recorded)) {
       warnings.push(
         `${file}: not validated, because \`haproxy -c\` ${reason}; an invalid line fails the update later`,
       );
@@ -84,9 +85,13 @@ function explainSkippedCheck(config: LabConfig, recorded: StackState, host?: Hos
 }
 
 /** The files with lines that HAProxy has never seen. Settings alone do not make the built-in lines invalid. */
-function listEditedFiles(config: LabConfig, proxy: ProxySettings, recorded: StackState): string[] {
+function listEditedFiles(
+  template: string,
+  config: LabConfig,
+  proxy: ProxySettings,
+  recorded: StackState,
+): string[] {
   const files: string[] = [];
-  const template = readTemplate();
   if (template !== recorded.template && digestTemplate(template) !== TESTED_TEMPLATE_DIGEST) {
     files.push(TEMPLATE);
   }

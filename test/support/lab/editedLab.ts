@@ -1,4 +1,5 @@
 /** A lab whose owner edits the program, and what the commands say about each edit. */
+import { toPlainText } from "../../../tools/stack/events";
 import { underLoad } from "../traffic/load";
 import { engine, LabCheckout } from "./checkout";
 import { commitAll, readHeadlines, runGit, runReview } from "./review";
@@ -46,11 +47,7 @@ export async function previewEdit(lab: LabCheckout) {
     .filter(({ op }) => ["create", "replace", "delete"].includes(op))
     .flatMap(({ urn }) => /:Container::(.+)/.exec(urn)?.[1] ?? []);
   return {
-    summary:
-      summary?.message
-        .replace(/<\{%.*?%\}>/g, "")
-        .trim()
-        .split("\n") ?? [],
+    summary: summary ? toPlainText(summary.message).split("\n") : [],
     warnings: diagnostics
       .filter(({ severity }) => severity === "warning")
       .map(({ message }) => message),

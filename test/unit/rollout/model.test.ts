@@ -61,6 +61,7 @@ jest.mock("../../../lib/haproxy/render", () => ({
     JSON.stringify(nodes),
 }));
 jest.mock("../../../images/buildContexts", () => ({
+  ...jest.requireActual<object>("../../../images/buildContexts"),
   contextOf: (image: string) => image,
   listImageSources: () => [],
   prepareBuildContexts: () => undefined,
