@@ -6,6 +6,7 @@ import { runInContainer } from "../../lib/engine/exec";
 import { readLogs } from "../../lib/engine/logs";
 import { archiveOf } from "../../lib/engine/archive";
 import { callConfigurator } from "../../lib/haproxy/client";
+import { scenario } from "../support/jest/scenario";
 import { awaitReconciliation, balancerName } from "../support/lab/balancer";
 import { LabCheckout } from "../support/lab/checkout";
 import { addressIn, expectAgreement } from "../support/lab/cluster";
@@ -114,35 +115,50 @@ const listRogues = (): [why: string, rogue: Rogue][] => [
   ["the role of a balancer", { node_name: "hb", tags: { role: "balancer" } }],
 ];
 
-test("members with the gossip key and invalid data do not become nodes", async () => {
-  const encrypt_key = await key();
-  const rogues = listRogues().map(([, rogue]) => rogue);
-  const containers = await Promise.all(
-    rogues.map((rogue, i) => startRogue({ ...rogue, encrypt_key }, 240 + i)),
-  );
-  try {
+scenario("members with invalid data", (step) => {
+  step("members with the gossip key and invalid data do not become nodes", async () => {
+    const encrypt_key = await key();
+    const rogues = listRogues().map(([, rogue]) => rogue);
+    const containers = await Promise.all(
+      rogues.map((rogue, i) => startRogue({ ...rogue, encrypt_key }, 240 + i)),
+    );
+    try {
+      await eventually(async () => {
+        const outcome = await callConfigurator(balancerName(lab), { do: "cluster" });
+        const members = "done" in outcome ? (outcome.cluster?.members ?? []) : [];
+        const memberNames = members.map(({ name }) => name);
+        expect(memberNames).toEqual(
+          expect.arrayContaining(rogues.map(({ node_name }) => node_name)),
+        );
+      });
+      await awaitReconciliation();
+      await expectUntouched();
+    } finally {
+      // On SIGINT, an agent announces that it leaves. Otherwise the others would need 30 s to notice that it is gone.
+      const leave = (container: Docker.Container) => container.kill({ signal: "SIGINT" });
+      await Promise.all(containers.map((container) => leave(container).catch(() => undefined)));
+      await Promise.all(containers.map((container) => container.wait()));
+      await Promise.all(containers.map((container) => container.remove()));
+    }
+    // Other tests expect a cluster without these members.
     await eventually(async () => {
-      const outcome = await callConfigurator(balancerName(lab), { do: "cluster" });
-      const members = "done" in outcome ? (outcome.cluster?.members ?? []) : [];
-      const memberNames = members.map(({ name }) => name);
-      expect(memberNames).toEqual(expect.arrayContaining(rogues.map(({ node_name }) => node_name)));
+      const { members } = JSON.parse(
+        await inContainer(lab, "ha", "serf", "members", "-status=alive", "-format=json"),
+      ) as { members: { name: string }[] };
+      expect(members.map(({ name }) => name).sort()).toEqual(["ha", "s1", "s2"]);
     });
-    await awaitReconciliation();
-    await expectUntouched();
-  } finally {
-    // On SIGINT, an agent announces that it leaves. Otherwise the others would need 30 s to notice that it is gone.
-    const leave = (container: Docker.Container) => container.kill({ signal: "SIGINT" });
-    await Promise.all(containers.map((container) => leave(container).catch(() => undefined)));
-    await Promise.all(containers.map((container) => container.wait()));
-    await Promise.all(containers.map((container) => container.remove()));
-  }
-  // The next test needs a cluster without these members.
-  await eventually(async () => {
-    const { members } = JSON.parse(
-      await inContainer(lab, "ha", "serf", "members", "-status=alive", "-format=json"),
-    ) as { members: { name: string }[] };
-    expect(members.map(({ name }) => name).sort()).toEqual(["ha", "s1", "s2"]);
   });
+
+  step(
+    "serf.log has one line for each event, even if the name of a member has a line break",
+    async () => {
+      const lines = (await inContainer(lab, "ha", "cat", "/var/log/serf.log")).trim().split("\n");
+      for (const line of lines) {
+        expect(line).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\tmember-[a-z]+(\t[ -~]*){4}$/);
+      }
+      expect(lines.some((line) => line.includes("\ts1\\n server evil\t"))).toBe(true);
+    },
+  );
 });
 
 test("a member with the name of a running node does not replace it", async () => {
@@ -162,14 +178,6 @@ test("a member with the name of a running node does not replace it", async () =>
     await container.remove({ force: true });
   }
   expect(await expectAgreement(lab)).toEqual(["s1", "s2"]);
-});
-
-test("serf.log has one line for each event, even if the name of a member has a line break", async () => {
-  const lines = (await inContainer(lab, "ha", "cat", "/var/log/serf.log")).trim().split("\n");
-  for (const line of lines) {
-    expect(line).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\tmember-[a-z]+(\t[ -~]*){4}$/);
-  }
-  expect(lines.some((line) => line.includes("\ts1\\n server evil\t"))).toBe(true);
 });
 
 const asWebapp = (...command: string[]) =>

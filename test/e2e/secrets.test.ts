@@ -5,6 +5,7 @@
 import { join } from "node:path";
 import { KEY_FILE } from "../../lib/plan/containerSettings";
 import { SETTINGS } from "../../lib/settings/settings";
+import { scenario } from "../support/jest/scenario";
 import { LabCheckout } from "../support/lab/checkout";
 import { identity, inContainer } from "../support/lab/observe";
 import {
@@ -40,40 +41,42 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-test("an update encrypts a variable that has become a secret, and keeps the node", async () => {
-  expect(findMarkers(await pulumi("stack", "export"), NAMES)).toEqual(["appEnv"]);
-  const before = await identity(lab, "s1");
+scenario("a variable becomes a secret, and is rotated", (step) => {
+  step("an update encrypts a variable that has become a secret, and keeps the node", async () => {
+    expect(findMarkers(await pulumi("stack", "export"), NAMES)).toEqual(["appEnv"]);
+    const before = await identity(lab, "s1");
 
-  await configureMarkers(lab, ["appEnv"]);
-  expect(findMarkers(await up(), NAMES)).toEqual([]);
+    await configureMarkers(lab, ["appEnv"]);
+    expect(findMarkers(await up(), NAMES)).toEqual([]);
 
-  expect(findMarkers(await pulumi("stack", "export"), NAMES)).toEqual([]);
-  expect(await identity(lab, "s1")).toEqual(before);
-});
-
-test("a rollout with a new secret shows and stores no secret", async () => {
-  await pulumi("config", "set", "--secret", "--path", "appEnv.MARKED", markerOf("rotated"));
-  const shown = {
-    diff: await pulumi("preview", "--diff"),
-    json: await pulumi("preview", "--json", "--show-sames"),
-    update: await up(),
-    state: await pulumi("stack", "export"),
-    status: (await lab.run("status")).output,
-    balancer: await readLogs("ha"),
-    node: await readLogs("s1"),
-  };
-  expect(shown.update).toContain("starts spare1");
-  expect(await inContainer(lab, "s1", "printenv", "MARKED")).toBe(`${markerOf("rotated")}\n`);
-
-  const gossipKey = (await inContainer(lab, "ha", "cat", KEY_FILE.path)).trim();
-  const leaks = Object.entries(shown).flatMap(([place, text]) => {
-    const found = [
-      ...findMarkers(text, NAMES),
-      ...(text.includes(gossipKey) ? ["gossip key"] : []),
-    ];
-    return found.map((name) => `${place}: ${name}`);
+    expect(findMarkers(await pulumi("stack", "export"), NAMES)).toEqual([]);
+    expect(await identity(lab, "s1")).toEqual(before);
   });
-  expect(leaks).toEqual([]);
-  // Only the value that was once set in plain text remains in the backend's history.
-  expect(listFilesWithMarkers(lab, [...KEYS, "rotated"])).toEqual([]);
+
+  step("a rollout with a new secret shows and stores no secret", async () => {
+    await pulumi("config", "set", "--secret", "--path", "appEnv.MARKED", markerOf("rotated"));
+    const shown = {
+      diff: await pulumi("preview", "--diff"),
+      json: await pulumi("preview", "--json", "--show-sames"),
+      update: await up(),
+      state: await pulumi("stack", "export"),
+      status: (await lab.run("status")).output,
+      balancer: await readLogs("ha"),
+      node: await readLogs("s1"),
+    };
+    expect(shown.update).toContain("starts spare1");
+    expect(await inContainer(lab, "s1", "printenv", "MARKED")).toBe(`${markerOf("rotated")}\n`);
+
+    const gossipKey = (await inContainer(lab, "ha", "cat", KEY_FILE.path)).trim();
+    const leaks = Object.entries(shown).flatMap(([place, text]) => {
+      const found = [
+        ...findMarkers(text, NAMES),
+        ...(text.includes(gossipKey) ? ["gossip key"] : []),
+      ];
+      return found.map((name) => `${place}: ${name}`);
+    });
+    expect(leaks).toEqual([]);
+    // Only the value that was once set in plain text remains in the backend's history.
+    expect(listFilesWithMarkers(lab, [...KEYS, "rotated"])).toEqual([]);
+  });
 });

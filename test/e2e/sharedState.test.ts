@@ -1,6 +1,7 @@
 /** Follows "Share the state" of docs/pulumi.md with a running site, and deploys from a colleague's clone. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { scenario } from "../support/jest/scenario";
 import { commandsIn } from "../support/manual/commandsIn";
 import { FullStack } from "../support/projects/fullStack";
 
@@ -27,64 +28,69 @@ beforeAll(async () => {
 });
 afterAll(() => site.removeSite());
 
-test("if only Pulumi.yaml has changed, each command says how to finish the move", async () => {
-  // The offline CLI has no cloud backend.
-  const bucket = join(site.home, "bucket");
-  mkdirSync(bucket);
-  site.edit("infra/Pulumi.yaml", "file://./.pulumi-state?metadata=skip", `file://${bucket}`);
-  // `start` creates an empty stack, which the last command finds.
-  for (const command of [
-    "pulumi preview",
-    "scaling-lab status",
-    "scaling-lab start",
-    "pulumi up",
-  ]) {
-    const output = await site.fail(`npx ${command}`);
-    expect(output).toContain(move[0]);
-    expect(output).toContain(move[1]);
-    expect(output).not.toMatch(/No node serves|remove what uses it|appProject/);
-  }
-});
+scenario("a team moves the state, and deploys from two clones", (step) => {
+  step("if only Pulumi.yaml has changed, each command says how to finish the move", async () => {
+    // The offline CLI has no cloud backend.
+    const bucket = join(site.home, "bucket");
+    mkdirSync(bucket);
+    site.edit("infra/Pulumi.yaml", "file://./.pulumi-state?metadata=skip", `file://${bucket}`);
+    // `start` creates an empty stack, which the last command finds.
+    for (const command of [
+      "pulumi preview",
+      "scaling-lab status",
+      "scaling-lab start",
+      "pulumi up",
+    ]) {
+      const output = await site.fail(`npx ${command}`);
+      expect(output).toContain(move[0]);
+      expect(output).toContain(move[1]);
+      expect(output).not.toMatch(/No node serves|remove what uses it|appProject/);
+    }
+  });
 
-test("a colleague who finds the empty stack is told to remove nothing", async () => {
-  await site.commit();
-  await site.run(`git clone . ${COLLEAGUE} && cp .env ${COLLEAGUE} && cp -a infra/node_modules ${COLLEAGUE}/infra
+  step("a colleague who finds the empty stack is told to remove nothing", async () => {
+    await site.commit();
+    await site.run(`git clone . ${COLLEAGUE} && cp .env ${COLLEAGUE} && cp -a infra/node_modules ${COLLEAGUE}/infra
     mkdir ${COLLEAGUE}/infra/.pulumi-state && cp infra/.pulumi-state/passphrase ${COLLEAGUE}/infra/.pulumi-state`);
-  inClone(COLLEAGUE);
-  expect(await site.fail("npx pulumi preview")).toContain("remove nothing");
-});
+    inClone(COLLEAGUE);
+    expect(await site.fail("npx pulumi preview")).toContain("remove nothing");
+  });
 
-test("the manual's commands move the state, and change no file", async () => {
-  inClone("");
-  await site.type(...move, "npx scaling-lab status");
-  expect(await site.type("git status --short")).toBe("");
-  expect(await listStartTimes()).toEqual(startTimes);
-});
+  step("the manual's commands move the state, and change no file", async () => {
+    inClone("");
+    await site.type(...move, "npx scaling-lab status");
+    expect(await site.type("git status --short")).toBe("");
+    expect(await listStartTimes()).toEqual(startTimes);
+  });
 
-test("the other clone previews no change", async () => {
-  inClone(COLLEAGUE);
-  await expectNoChange();
-});
+  step("the other clone previews no change", async () => {
+    inClone(COLLEAGUE);
+    await expectNoChange();
+  });
 
-test("a release from the other clone keeps the database, and the first clone then previews no change", async () => {
-  site.setVersion("v2");
-  await site.commit();
-  const output = await site.type("git pull", "npx pulumi up");
-  expect(output).toContain("Changed: ../shop/__init__.py.");
-  expect(output).toContain("name: e2e-team");
-  expect(await site.readPage()).toMatch(/^v2 hello orders=1 /);
-  expect(await listStartTimes()).toEqual(startTimes);
-  inClone("");
-  await expectNoChange();
-});
+  step(
+    "a release from the other clone keeps the database, and the first clone then previews no change",
+    async () => {
+      site.setVersion("v2");
+      await site.commit();
+      const output = await site.type("git pull", "npx pulumi up");
+      expect(output).toContain("Changed: ../shop/__init__.py.");
+      expect(output).toContain("name: e2e-team");
+      expect(await site.readPage()).toMatch(/^v2 hello orders=1 /);
+      expect(await listStartTimes()).toEqual(startTimes);
+      inClone("");
+      await expectNoChange();
+    },
+  );
 
-test("the other clone cannot take a service away from the data in a bind mount", async () => {
-  site.edit("compose.yaml", "  redis:\n", "$&    volumes: [./queue:/data]\n");
-  await site.run("mkdir queue");
-  await site.commit();
-  await site.type("npx pulumi up --skip-preview");
-  inClone(COLLEAGUE);
-  const output = await site.fail("git pull && npx pulumi up --skip-preview");
-  expect(output).toContain(`redis writes to ${site.folder}/queue`);
-  expect(output).toContain("nothing was changed");
+  step("the other clone cannot take a service away from the data in a bind mount", async () => {
+    site.edit("compose.yaml", "  redis:\n", "$&    volumes: [./queue:/data]\n");
+    await site.run("mkdir queue");
+    await site.commit();
+    await site.type("npx pulumi up --skip-preview");
+    inClone(COLLEAGUE);
+    const output = await site.fail("git pull && npx pulumi up --skip-preview");
+    expect(output).toContain(`redis writes to ${site.folder}/queue`);
+    expect(output).toContain("nothing was changed");
+  });
 });

@@ -23,6 +23,10 @@ beforeAll(async () => {
   lab = await LabCheckout.create("e2e-exchanges");
   await lab.scale(3);
   await installPlainApp(...names(3));
+  await eventually(async () => {
+    const states = Object.values(await runningServers(lab));
+    expect(states.filter((state) => !state.startsWith("UP "))).toEqual([]);
+  });
 });
 afterAll(() => lab?.remove());
 
@@ -68,7 +72,7 @@ describe("a request that reached a node", () => {
   });
 });
 
-// This test must follow the crash tests: on a reused connection, HAProxy reacts to a crash by closing the connection.
+// This test must not precede the crash tests: on a reused connection, HAProxy reacts to a crash by closing the connection.
 test("a client that keeps the balancer's cookie stays on one node", async () => {
   const visit = async (key: string, cookie = "") => {
     const url = `http://127.0.0.1:${portOf(lab, "httpPort")}/?key=${key}`;

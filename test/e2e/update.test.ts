@@ -32,28 +32,33 @@ test("this version takes over a site of the last release, and rolls out a new ve
   expect((await get(portOf(lab, "httpPort"))).body).toContain("updated");
 });
 
-test("with httpsRedirect, HTTP requests are redirected, also with a long URL", async () => {
-  await lab.configure("httpsRedirect", "true");
-  await lab.up();
-  // OpenID Connect and SAML logins have URLs of this length.
-  const path = `/a?b=${"c".repeat(3000)}`;
-  const response = await fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}${path}`, {
-    redirect: "manual",
+describe("after an update with this version", () => {
+  beforeAll(async () => {
+    await lab.configure("httpsRedirect", "true");
+    await lab.up();
   });
-  expect(response.status).toBe(308);
-  const location = `https://127.0.0.1:${portOf(lab, "nodePorts") + 19}${path}`;
-  expect(response.headers.get("location")).toBe(location);
-});
 
-test("the stack outputs and `status --json` keep their released fields", async () => {
-  // The fields that describe a problem appear only if there is one.
-  await lab.container("s2").remove({ force: true });
-  const outputs = await lab.succeed("stack", "output", "--json", "--stack", lab.stack);
-  const { code, output } = await lab.run("status", "--json");
-  expect(code).toBe(1);
-  const list = (kind: string, text: string) =>
-    listPaths(JSON.parse(text)).map((path) => `${kind} ${path}`);
-  compareInterface(["output", "status"], [...list("output", outputs), ...list("status", output)]);
+  test("with httpsRedirect, HTTP requests are redirected, also with a long URL", async () => {
+    // OpenID Connect and SAML logins have URLs of this length.
+    const path = `/a?b=${"c".repeat(3000)}`;
+    const response = await fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}${path}`, {
+      redirect: "manual",
+    });
+    expect(response.status).toBe(308);
+    const location = `https://127.0.0.1:${portOf(lab, "nodePorts") + 19}${path}`;
+    expect(response.headers.get("location")).toBe(location);
+  });
+
+  test("the stack outputs and `status --json` keep their released fields", async () => {
+    // The fields that describe a problem appear only if there is one.
+    await lab.container("s2").remove({ force: true });
+    const outputs = await lab.succeed("stack", "output", "--json", "--stack", lab.stack);
+    const { code, output } = await lab.run("status", "--json");
+    expect(code).toBe(1);
+    const list = (kind: string, text: string) =>
+      listPaths(JSON.parse(text)).map((path) => `${kind} ${path}`);
+    compareInterface(["output", "status"], [...list("output", outputs), ...list("status", output)]);
+  });
 });
 
 test("this version takes over a lab of the oldest release, including a manually added node", async () => {

@@ -21,12 +21,20 @@ CMD ["gunicorn", "--bind", "0.0.0.0:8080", "httpbin:app"]
 `;
 /** The statuses that httpbin returns for `/`. */
 const expectedStatuses = { GET: 200, POST: 405 };
+const SECRET = "a secret that nobody guesses";
 
 let lab: LabCheckout;
 let folder: string;
+let firstOutputs: string[];
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "own-app-"));
   lab = await LabCheckout.create("e2e-app");
+  writeDockerfile(`${DOCKERFILE}ENV VERSION=1\n`);
+  await lab.configure("app", folder);
+  await lab.configure("appPort", 8080);
+  await lab.configureSecret("--path", "appSecrets.database", SECRET);
+  await lab.configure("nodeCount", "2");
+  firstOutputs = [await lab.succeed("preview", "--diff", "--stack", lab.stack), await lab.up()];
 });
 afterAll(async () => {
   await lab.remove();
@@ -36,16 +44,14 @@ afterAll(async () => {
 const writeDockerfile = (text: string) => writeFileSync(join(folder, "Dockerfile"), text);
 const version = () => inContainer(lab, "s1", "printenv", "VERSION");
 
+async function deploySecondVersion(): Promise<void> {
+  writeDockerfile(`${DOCKERFILE}ENV VERSION=2\n`);
+  await lab.scale(3);
+}
+
 test("runs on two nodes as a non-root user, and its secret appears in no output or state", async () => {
-  const secret = "a secret that nobody guesses";
-  writeDockerfile(`${DOCKERFILE}ENV VERSION=1\n`);
-  await lab.configure("app", folder);
-  await lab.configure("appPort", 8080);
-  await lab.configureSecret("--path", "appSecrets.database", secret);
-  await lab.configure("nodeCount", "2");
   const shown = [
-    await lab.succeed("preview", "--diff", "--stack", lab.stack),
-    await lab.up(),
+    ...firstOutputs,
     await lab.succeed("stack", "export", "--stack", lab.stack),
     JSON.stringify(await lab.container("s1").inspect()),
     readFileSync(join(lab.folder, `Pulumi.${lab.stack}.yaml`), "utf8"),
@@ -53,8 +59,8 @@ test("runs on two nodes as a non-root user, and its secret appears in no output 
   expect(Object.keys(await runningServers(lab))).toEqual(names(2));
   expect((await get(portOf(lab, "httpPort"))).status).toBe(200);
   expect(await inContainer(lab, "s1", "id", "-un")).toBe("nobody\n");
-  expect(await inContainer(lab, "s1", "cat", "/run/secrets/database")).toBe(secret);
-  expect(shown.filter((text) => text.includes(secret))).toEqual([]);
+  expect(await inContainer(lab, "s1", "cat", "/run/secrets/database")).toBe(SECRET);
+  expect(shown.filter((text) => text.includes(SECRET))).toEqual([]);
 });
 
 const faults: [string, () => Promise<unknown>][] = [
@@ -62,8 +68,7 @@ const faults: [string, () => Promise<unknown>][] = [
     "a new version on one more node",
     async () => {
       expect(await version()).toBe("1\n");
-      writeDockerfile(`${DOCKERFILE}ENV VERSION=2\n`);
-      await lab.scale(3);
+      await deploySecondVersion();
       expect(await version()).toBe("2\n");
     },
   ],
@@ -78,9 +83,9 @@ const faults: [string, () => Promise<unknown>][] = [
   [
     "docker kill and start",
     async () => {
-      await lab.container("s3").kill();
+      await lab.container("s1").kill();
       await delay(500);
-      await lab.container("s3").start();
+      await lab.container("s1").start();
     },
   ],
 ];
@@ -151,10 +156,12 @@ describe("after a mistake, up fails with an explanation, and the nodes continue 
 });
 
 test("npx scaling-lab rollback restores the previous version, and the next up keeps it", async () => {
+  if ((await version()) === "1\n") await deploySecondVersion();
   expect(await lab.run("rollback", "--yes")).toMatchObject({ code: 0 });
   expect(await inContainer(lab, "s1", "printenv", "VERSION")).toBe("1\n");
   const preview = await lab.succeed("preview", "--expect-no-changes", "--stack", lab.stack);
   expect(preview).toContain("npx pulumi config rm rollback");
+  await lab.succeed("config", "rm", "rollback", "--stack", lab.stack);
 });
 
 test("an application may crash and open another port before it serves", async () => {
@@ -163,7 +170,6 @@ test("an application may crash and open another port before it serves", async ()
   const dockerfile = DOCKERFILE.replace(/CMD .*/, "");
   const command = `CMD ${JSON.stringify(["sh", "-c", start])}\n`;
   writeDockerfile(`${dockerfile}ENV VERSION=2\n${command}`);
-  await lab.succeed("config", "rm", "rollback", "--stack", lab.stack);
   await lab.scale(1);
   expect((await get(portOf(lab, "httpPort"))).status).toBe(200);
 });

@@ -91,6 +91,9 @@ beforeAll(async () => {
   await lab.configure("nodeCount", 1);
   await lab.up();
   await eventually(async () => expect(await statusOf("/")).toBe(200));
+  // The tests deploy these settings.
+  await lab.configure("sitePassword", PASSWORD);
+  await lab.configure("haproxyLines", join(folder, "lines.cfg"));
 });
 afterAll(async () => {
   await lab.remove(PROJECT);
@@ -100,44 +103,48 @@ afterAll(async () => {
 
 test("while nginx serves files itself, close, the password and custom rules are refused", async () => {
   expect(await lab.run("close")).toEqual(REFUSED_FOR_NGINX);
-  await lab.configure("sitePassword", PASSWORD);
-  await lab.configure("haproxyLines", join(folder, "lines.cfg"));
   const refused = await tryUpdate();
   expect(refused).toEqual(REFUSED_FOR_NGINX);
   expect(refused.output).toMatch(/sitePassword: got[^]*haproxyLines: got/);
   expect(await statusOf("/")).toBe(200);
 });
 
-test("once nginx only proxies, the rules apply behind it, not to other services, and replace no container", async () => {
+describe("once nginx only proxies", () => {
   const identify = () => Promise.all(["ha", "ha-relay", "s1"].map((name) => identity(lab, name)));
-  const before = await identify();
-  writeProject("", ["worker", "newcomer"]);
-  await lab.up();
-  expect(await identify()).toEqual(before);
-  expect(await statusOf("/")).toBe(401);
-  expect(await statusOf("/", LOGIN)).toBe(200);
-  expect(await statusOf("/internal", LOGIN)).toBe(403);
-  expect(await statusOf("/webhook")).toBe(200);
-  expect([await callFrom("worker"), await callFrom("newcomer")]).toEqual(["shop", "shop"]);
-});
+  let before: object[];
+  beforeAll(async () => {
+    before = await identify();
+    writeProject("", ["worker", "newcomer"]);
+    await lab.up();
+  });
 
-test("a closed site is also closed behind nginx, and an update that would bypass this is refused", async () => {
-  const [, key] = /\?open=(\w+)/.exec((await lab.run("close")).output)!;
-  expect([await statusOf("/", LOGIN), await statusOf("/webhook")]).toEqual([503, 503]);
-  expect(await statusOf("/", { cookie: `open-site=${key}` })).toBe(200);
-  expect(await callFrom("worker")).toBe("shop");
+  test("the rules apply behind it, not to other services, and replace no container", async () => {
+    expect(await identify()).toEqual(before);
+    expect(await statusOf("/")).toBe(401);
+    expect(await statusOf("/", LOGIN)).toBe(200);
+    expect(await statusOf("/internal", LOGIN)).toBe(403);
+    expect(await statusOf("/webhook")).toBe(200);
+    expect([await callFrom("worker"), await callFrom("newcomer")]).toEqual(["shop", "shop"]);
+  });
 
-  writeProject("location /media/ { root /srv; }");
-  expect((await tryUpdate()).output).toContain("the site is closed, but after this update");
-  await lab.run("open");
-  expect(await statusOf("/", LOGIN)).toBe(200);
-});
+  test("a closed site is also closed behind nginx, and an update that would bypass this is refused", async () => {
+    const [, key] = /\?open=(\w+)/.exec((await lab.run("close")).output)!;
+    expect([await statusOf("/", LOGIN), await statusOf("/webhook")]).toEqual([503, 503]);
+    expect(await statusOf("/", { cookie: `open-site=${key}` })).toBe(200);
+    expect(await callFrom("worker")).toBe("shop");
 
-test("a container that joins the project's network needs the password, also without a proxy in the compose file", async () => {
-  writeProject("", ["worker"], false);
-  await lab.up();
-  const options = ["--rm", `--network=${PROJECT}_default`, `${IMAGES}/tools`];
-  const call = ["curl", "--silent", "--include", "http://web:8000/"];
-  expect(String(execFileSync("docker", ["run", ...options, ...call]))).toMatch(/^HTTP\/1.1 401 /);
-  expect(await callFrom("worker")).toBe("shop");
+    writeProject("location /media/ { root /srv; }");
+    expect((await tryUpdate()).output).toContain("the site is closed, but after this update");
+    await lab.run("open");
+    expect(await statusOf("/", LOGIN)).toBe(200);
+  });
+
+  test("a container that joins the project's network needs the password, also without a proxy in the compose file", async () => {
+    writeProject("", ["worker"], false);
+    await lab.up();
+    const options = ["--rm", `--network=${PROJECT}_default`, `${IMAGES}/tools`];
+    const call = ["curl", "--silent", "--include", "http://web:8000/"];
+    expect(String(execFileSync("docker", ["run", ...options, ...call]))).toMatch(/^HTTP\/1.1 401 /);
+    expect(await callFrom("worker")).toBe("shop");
+  });
 });

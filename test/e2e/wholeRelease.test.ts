@@ -1,4 +1,5 @@
-/** Releases a project with a worker, a migration and a database. Each test continues with the site of the one before. */
+/** Releases a project with a worker, a migration and a database. */
+import { scenario } from "../support/jest/scenario";
 import { ReleasingTeam, ROLLBACK, UP } from "../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-whole");
@@ -52,6 +53,7 @@ test("a release with a new task loses no request and no job", async () => {
 });
 
 test("a rejected release leaves the worker, its variables and a removed service as they were", async () => {
+  const { web: previous } = await site.readVersions();
   await site.merge(() => {
     site.addVersion("v3");
     site.breakWebService();
@@ -61,12 +63,13 @@ test("a rejected release leaves the worker, its variables and a removed service 
   const { lost, result } = await site.underLoad(() => site.fail(UP));
   expect(result).toContain("The nodes and worker have the previous version.");
   expect(lost).toMatchObject(NO_LOSS);
-  await expectServing("v2");
+  await expectServing(previous);
   expect(await site.type("npx scaling-lab status")).toContain("No problems");
   await site.revert();
 });
 
 test("after Ctrl-C, the worker has the version that serves", async () => {
+  const { web: previous } = await site.readVersions();
   await site.merge(() => {
     site.addVersion("v4");
     site.edit("shop/wsgi.py", /$/, '__import__("time").sleep(1000)\n');
@@ -75,36 +78,44 @@ test("after Ctrl-C, the worker has the version that serves", async () => {
   const { lost, result } = await site.underLoad(interrupt);
   expect(result).toContain("The nodes and worker have the previous version.");
   expect(lost).toMatchObject(NO_LOSS);
-  await expectServing("v2");
+  await expectServing(previous);
   await site.revert();
 });
 
-test("a failed migration does not touch the worker", async () => {
-  const workerStart = await site.startTimeOf("worker-1");
-  await site.merge(() => {
-    site.addVersion("v5");
-    site.breakMigration();
+scenario("a rollback after a failed migration", (step) => {
+  step("release a second version, unless another test has", async () => {
+    if ((await site.readVersions()).web === "v2") return;
+    await site.merge(() => site.addVersion("v2"));
+    await site.type(UP);
   });
-  const { lost, result } = await site.underLoad(() => site.fail(UP));
-  expect(result).toMatch(/IntegrityError[^]*The nodes and worker have the previous version/);
-  expect(lost).toMatchObject(NO_LOSS);
-  expect(await site.startTimeOf("worker-1")).toBe(workerStart);
-  await expectServing("v2");
-});
 
-test("a rollback restores the nodes and the worker, without a job or a build", async () => {
-  const migrationStart = await site.startTimeOf("migrate-1");
-  await site.run("rm Dockerfile");
-  const { lost, result } = await site.underLoad(() => site.type(ROLLBACK));
-  const id = (await site.container("s1").inspect()).Image.slice(7, 19);
-  expect(result).toMatch(new RegExp(`Rolled back:\n  web from \\w+ to ${id} .*\n  worker from`));
-  expect(lost).toMatchObject(NO_LOSS);
-  expect(await site.startTimeOf("migrate-1")).toBe(migrationStart);
-  await expectServing("v1");
-  await site.type("npx pulumi preview --expect-no-changes");
-  await site.run("git checkout Dockerfile");
-  await site.type("npx pulumi config rm rollback");
-  await site.revert();
+  step("a failed migration does not touch the worker", async () => {
+    const workerStart = await site.startTimeOf("worker-1");
+    await site.merge(() => {
+      site.addVersion("v5");
+      site.breakMigration();
+    });
+    const { lost, result } = await site.underLoad(() => site.fail(UP));
+    expect(result).toMatch(/IntegrityError[^]*The nodes and worker have the previous version/);
+    expect(lost).toMatchObject(NO_LOSS);
+    expect(await site.startTimeOf("worker-1")).toBe(workerStart);
+    await expectServing("v2");
+  });
+
+  step("a rollback restores the nodes and the worker, without a job or a build", async () => {
+    const migrationStart = await site.startTimeOf("migrate-1");
+    await site.run("rm Dockerfile");
+    const { lost, result } = await site.underLoad(() => site.type(ROLLBACK));
+    const id = (await site.container("s1").inspect()).Image.slice(7, 19);
+    expect(result).toMatch(new RegExp(`Rolled back:\n  web from \\w+ to ${id} .*\n  worker from`));
+    expect(lost).toMatchObject(NO_LOSS);
+    expect(await site.startTimeOf("migrate-1")).toBe(migrationStart);
+    await expectServing("v1");
+    await site.type("npx pulumi preview --expect-no-changes");
+    await site.run("git checkout Dockerfile");
+    await site.type("npx pulumi config rm rollback");
+    await site.revert();
+  });
 });
 
 test("a removed service stays until the old version has stopped serving", async () => {
