@@ -187,6 +187,11 @@ beforeAll(async () => {
   await lab.configure("httpsPort", httpsPort());
   await lab.configureSecret("tlsCertificate", createTestCertificate());
 });
+// The table's command for uvicorn reads an output, so both groups of tests need this deployment.
+beforeAll(async () => {
+  await deploy(false);
+  balancerAddress = await lab.output("balancerAddress");
+});
 afterAll(async () => {
   // Docker 20.10 can miscount the endpoints of a network that many containers leave at once, and then cannot remove it.
   await lab.pulumi("destroy", "--yes", "--skip-preview", "--parallel", "1", "--stack", lab.stack);
@@ -199,11 +204,6 @@ test("each row of the table has a service", () => {
 });
 
 describe("without the table's code", () => {
-  beforeAll(async () => {
-    await deploy(false);
-    balancerAddress = await lab.output("balancerAddress");
-  });
-
   test.each(SERVICES)("%s sees the balancer and HTTP", async (service) => {
     expect(await visit(service, "https")).toBe(`http ${balancerAddress}`);
   });

@@ -10,8 +10,13 @@ const OUTAGE_MS = 8000;
 const NODES = names(2);
 
 let lab: LabCheckout;
+/** The preview of turning on central logs in a running lab. */
+let preview: string;
 beforeAll(async () => {
   lab = await LabCheckout.create("e2e-central");
+  await lab.up();
+  await lab.configure("centralLogs", "true");
+  preview = await lab.succeed("preview", "--stack", lab.stack);
   await lab.up();
 });
 afterAll(() => lab.remove());
@@ -35,14 +40,11 @@ const collector = () => lab.container("logs");
 /** The volume with the collected files. */
 const volume = async () => (await collector().inspect()).Mounts[0].Name!;
 
-test("the preview shows one new container and the containers that it replaces", async () => {
-  await lab.configure("centralLogs", "true");
-  const preview = await lab.succeed("preview", "--stack", lab.stack);
+test("the preview shows one new container and the containers that it replaces", () => {
   expect(preview).toMatch(/\+ +docker:index:Container logs create/);
   expect(preview).toMatch(/\+ 1 to create\n/);
   expect(preview).toMatch(/\+-3 to replace\n/);
   expect(preview).not.toContain("Image");
-  await lab.up();
 });
 
 const FAULTS: [string, () => Promise<unknown>][] = [

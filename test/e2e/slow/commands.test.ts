@@ -44,6 +44,8 @@ describe.each(ALL_KINDS)("%s", (kind) => {
   let removeBystanders: () => Promise<void>;
   /** The inventory keys of the bystanders. */
   let bystanders: string[];
+  /** The check of `start`, which deploys the site for the other commands. Its own test reports a failure. */
+  let startCheck: Promise<void>;
 
   const readEngines = async () => ({
     ...(await readInventory(engine, `other-${NAME}`)),
@@ -58,6 +60,10 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     await project.prepare();
     const isBeside = (key: string) => UNRELATED_RESOURCES.some((name) => key.includes(name));
     bystanders = Object.keys(await readEngines()).filter((key) => key in first || isBeside(key));
+  });
+  beforeAll(async () => {
+    startCheck = check("start");
+    await Promise.allSettled([startCheck]);
   });
   afterAll(async () => {
     try {
@@ -128,21 +134,23 @@ describe.each(ALL_KINDS)("%s", (kind) => {
         await expectOnly(declared.touches, name, cell, env);
       }
     }
+    if (kind === "compose" && name !== "clean") await expectNoReloadInWorker();
   }
 
   const names = Object.keys(COMMAND_TABLE).filter(
     (name) => listCells(name, kind).length > 0 && isAvailable(name, kind),
   );
-  test.each(names.filter((name) => name !== "clean"))("%s", check);
-
-  if (kind === "compose") {
-    test("no reload command has run in a container without a proxy", async () => {
-      const worker = engine.getContainer(`${NAME}-shop-worker-1`);
-      expect(await runInContainer(worker, ["ls", "/tmp"])).toMatchObject({
-        exitCode: 0,
-        stdout: "",
+  for (const name of names) {
+    if (name === "start") {
+      test("start", () => startCheck);
+    } else if (name === "close") {
+      test("close and open", async () => {
+        await check("close");
+        await check("open");
       });
-    });
+    } else if (name !== "open" && name !== "clean") {
+      test(name, () => check(name));
+    }
   }
 
   if (kind === "program") {
@@ -171,6 +179,12 @@ describe.each(ALL_KINDS)("%s", (kind) => {
     expect(left.filter((key) => !mayStay(key))).toEqual([]);
   });
 });
+
+/** Expects that no reload command has run in a container without a proxy. */
+async function expectNoReloadInWorker(): Promise<void> {
+  const worker = engine.getContainer(`${NAME}-shop-worker-1`);
+  expect(await runInContainer(worker, ["ls", "/tmp"])).toMatchObject({ exitCode: 0, stdout: "" });
+}
 
 const escape = (text: string) => text.replace(/\W/g, "\\$&");
 

@@ -15,12 +15,16 @@ import { get, inContainer, portOf } from "../../support/lab/observe";
 const PROJECT = "e2e-compose-notes";
 const NEXT_PROJECT = "e2e-compose-next";
 let lab: LabCheckout;
+let firstOutput: string;
+/** The current value of appProject. */
+let project = PROJECT;
 beforeAll(async () => {
   // This takes half a minute on a machine without the plugin.
   await completeSetupStep(cliPlugins);
   lab = await LabCheckout.create("e2e-compose");
   await lab.configure("app", "test/support/notes/compose.yaml");
   await lab.configure("appProject", PROJECT);
+  firstOutput = await lab.up();
 });
 afterAll(() => lab.remove(PROJECT, NEXT_PROJECT));
 
@@ -33,8 +37,7 @@ const listServices = async () => {
 };
 
 test("a compose file's services run next to the nodes, which inherit the web service's settings", async () => {
-  const output = await lab.up();
-  expect(output).not.toContain("pass$word");
+  expect(firstOutput).not.toContain("pass$word");
   expect(await listServices()).toEqual(["migration exited", "store running", "worker running"]);
 
   // The migration ran once, before the first node.
@@ -75,7 +78,8 @@ test("the site moves to another subnet, also if an earlier attempt has removed t
 });
 
 test("changing appProject removes all containers and networks of the old project", async () => {
-  await lab.configure("appProject", NEXT_PROJECT);
+  project = NEXT_PROJECT;
+  await lab.configure("appProject", project);
   await lab.up();
   const filters = { label: [`com.docker.compose.project=${PROJECT}`] };
   expect(await engine.listContainers({ all: true, filters })).toEqual([]);
@@ -83,7 +87,7 @@ test("changing appProject removes all containers and networks of the old project
 });
 
 test("if only the state is left, as after losing a server, start rebuilds and recreates the site", async () => {
-  const filters = { label: [`com.docker.compose.project=${NEXT_PROJECT}`] };
+  const filters = { label: [`com.docker.compose.project=${project}`] };
   const containers = await engine.listContainers({ all: true, filters });
   await Promise.all(containers.map(({ Id }) => removeContainer(engine.getContainer(Id))));
   await removeObjects(engine, lab.stack);
@@ -93,7 +97,7 @@ test("if only the state is left, as after losing a server, start rebuilds and re
 });
 
 test("a changed network keeps all containers, and their names still resolve", async () => {
-  const filters = { network: [`${NEXT_PROJECT}_default`] };
+  const filters = { network: [`${project}_default`] };
   const listIds = async () => (await engine.listContainers({ filters })).map(({ Id }) => Id).sort();
   const before = await listIds();
   const file = join(lab.folder, "test/support/notes/compose.yaml");
@@ -101,7 +105,7 @@ test("a changed network keeps all containers, and their names still resolve", as
   const preview = () => lab.succeed("preview", "--stack", lab.stack);
   expect(await preview()).toMatch(/replaces it and restarts migration, store[^]*restarts worker/);
   await lab.up();
-  const { Labels } = await engine.getNetwork(`${NEXT_PROJECT}_default`).inspect();
+  const { Labels } = await engine.getNetwork(`${project}_default`).inspect();
   expect(Labels).toMatchObject({ owner: "notes" });
   expect(await listIds()).toEqual(before);
   await inContainer(lab, "s1", "getent", "hosts", "store", "web", "worker");
@@ -125,7 +129,7 @@ test("`docker compose up` finds no difference in a service that the update has s
   writeFileSync(join(folder, "compose.override.yaml"), JSON.stringify({ services: { archive } }));
   await lab.up();
   const command = ["docker", "compose", "config", "--hash", "archive"];
-  const { Config } = await engine.getContainer(`${NEXT_PROJECT}-archive-1`).inspect();
+  const { Config } = await engine.getContainer(`${project}-archive-1`).inspect();
   const expected = await spawnAsync(command, { cwd: folder });
   expect(`archive ${Config.Labels["com.docker.compose.config-hash"]}`).toBe(expected.trim());
 });

@@ -103,6 +103,7 @@ test("a failed update names the cause, and the next update completes the change"
 });
 
 test("an update succeeds if the balancer restarts in the middle", async () => {
+  if (await isRunning("s3")) await lab.scale(2);
   await lab.configure("nodeCount", 3);
   const up = lab.up();
   // When the new container runs, Pulumi is about to send the configuration to the balancer.

@@ -9,6 +9,7 @@ import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { openBrowser } from "../../../workshop/browser";
 import type { Measurement } from "../../../workshop/cluster/measurement";
 import { STEPS } from "../../../workshop/cluster/steps";
+import { scenario } from "../../support/jest/scenario";
 import { LabCheckout, type Outcome } from "../../support/lab/checkout";
 import { commandsIn } from "../../support/manual/commandsIn";
 import { solveStep } from "../../support/manual/course";
@@ -120,6 +121,7 @@ let lab: LabCheckout;
 let port: number;
 /** The variables of a second student on the same machine. */
 let neighbour: Record<string, string>;
+let firstReport: Outcome;
 
 async function compose(command: string, variables = {}): Promise<string> {
   const options = { cwd: join(lab.folder, FOLDER), env: { ...process.env, ...variables } };
@@ -135,6 +137,7 @@ beforeAll(async () => {
   port = await findFreePortRange(NAME, 2);
   neighbour = { PREFIX: `${NAME}-neighbour-`, HTTP_PORT: String(port + 1) };
   lab.edit(`${FOLDER}/.env`, "PREFIX=\nHTTP_PORT=8080", `PREFIX=${NAME}-\nHTTP_PORT=${port}`);
+  firstReport = await lab.shell("npm run --silent report");
 });
 afterAll(async () => {
   for (const variables of [neighbour, {}]) await compose("down --rmi local", variables);
@@ -168,23 +171,26 @@ function findCommand(text: string): string {
     .replace(/docker (kill|exec) /, `$&${namePrefix}`);
 }
 
-test("the starter project sends requests to its nodes in turn", async () => {
-  await compose("up --detach --wait");
-  const tags: string[] = [];
-  // These requests span several health checks of the container ha.
-  for (let i = 0; i < 10; i++) {
-    tags.push((JSON.parse((await get(port)).body) as { tag: string }).tag);
-    await delay(400);
-  }
-  expect(tags.join(" ")).toMatch(/^(s1 s2 ?){5}$|^(s2 s1 ?){5}$/);
-});
+describe("before the first step", () => {
+  beforeAll(() => compose("up --detach --wait"));
 
-test("a killed node causes errors in the starter project, but not in the finished lab", async () => {
-  const runWithLoad = (text: string) =>
-    lab.shell(`cd ${FOLDER}; ${findCommand("load()")}; ${findCommand(text)}`);
-  expectOutcome(await runWithLoad("& docker compose kill"), 0, /^ +\d+ 503$/m);
-  expectOutcome(await runWithLoad("& docker kill"), 0, /^ +100 200$/m);
-  await lab.up();
+  test("the starter project sends requests to its nodes in turn", async () => {
+    const tags: string[] = [];
+    // These requests span several health checks of the container ha.
+    for (let i = 0; i < 10; i++) {
+      tags.push((JSON.parse((await get(port)).body) as { tag: string }).tag);
+      await delay(400);
+    }
+    expect(tags.join(" ")).toMatch(/^(s1 s2 ?){5}$|^(s2 s1 ?){5}$/);
+  });
+
+  test("a killed node causes errors in the starter project, but not in the finished lab", async () => {
+    const runWithLoad = (text: string) =>
+      lab.shell(`cd ${FOLDER}; ${findCommand("load()")}; ${findCommand(text)}`);
+    expectOutcome(await runWithLoad("& docker compose kill"), 0, /^ +\d+ 503$/m);
+    expectOutcome(await runWithLoad("& docker kill"), 0, /^ +100 200$/m);
+    await lab.up();
+  });
 });
 
 test("the course's excerpt of the finished haproxy.cfg goes from the frontend to the servers", async () => {
@@ -192,8 +198,8 @@ test("the course's excerpt of the finished haproxy.cfg goes from the frontend to
   expectOutcome(await lab.shell(findCommand("=== Load balancing")), 0, says);
 });
 
-test("a report before the first step has all questions, and says how to get the evidence", async () => {
-  expectOutcome(await lab.shell("npm run --silent report"), 0, /report\/index\.html/);
+test("a report before the first step has all questions, and says how to get the evidence", () => {
+  expectOutcome(firstReport, 0, /report\/index\.html/);
   expect(read("report/index.html")).toContain("npx scaling-lab exercise supervisor");
 });
 
@@ -210,31 +216,42 @@ test("a broken Dockerfile and a container that exits are shown with their output
   undoThird();
 });
 
-test.each(STEPS.map(({ id }) => id))("the check explains a mistake in step %s", async (id) => {
-  if (id in FAILURES) expectOutcome(await lab.run("exercise", id), 1, FAILURES[id]);
+const STEP_IDS = STEPS.map(({ id }) => id);
+const solved = new Set<string>();
+
+function solve(id: string): void {
   solveStep(lab.folder, id);
+  solved.add(id);
+}
+
+/** A step saves its evidence when it first passes. The report needs that of the failures which later steps fix. */
+async function saveEvidence(id: string): Promise<void> {
+  if (["agent", "template"].includes(id)) expectOutcome(await lab.run("exercise", id), 0, /Solved/);
+}
+
+/** Solves those of the steps that no earlier test has solved. */
+async function ensureSolved(ids: string[]): Promise<void> {
+  for (const id of ids) {
+    if (solved.has(id)) continue;
+    solve(id);
+    await saveEvidence(id);
+  }
+}
+
+test.each(STEP_IDS)("the check explains a mistake in step %s", async (id) => {
+  await ensureSolved(STEP_IDS.slice(0, STEP_IDS.indexOf(id)));
+  if (id in FAILURES) expectOutcome(await lab.run("exercise", id), 1, FAILURES[id]);
+  solve(id);
   const mistakes = [MISTAKES[id], ...(HIDDEN_CAUSES[id] ?? [])];
   for (const { file, from, to, complaint } of mistakes) {
     const undo = lab.edit(`${FOLDER}/${file}`, from, to);
     expectOutcome(await lab.run("exercise", id).finally(undo), 1, complaint);
   }
-  // A step saves its evidence when it first passes. The report needs that of the failures which later steps fix.
-  if (["agent", "template"].includes(id)) expectOutcome(await lab.run("exercise", id), 0, /Solved/);
-});
-
-test("the measurement shows losses only in the student's cluster, and a fix removes them", async () => {
-  const table = /^docker kill B +[1-9]\d* lost, the last after [\d.]+ s +0 lost$/m;
-  expectOutcome(await lab.run("exercise", "measure"), 0, table);
-  lab.edit(`${FOLDER}/ha/haproxy.cfg.hbs`, "retries 1", "retries 3\n  option redispatch 1");
-  expectOutcome(await lab.run("exercise", "measure"), 0, /the finished lab 0\./);
-  const [first, second] = JSON.parse(read("logs/measurements.json")) as Measurement[];
-  const countLost = ({ cluster }: Measurement) => cluster.reduce((sum, { lost }) => sum + lost, 0);
-  expect(first.cluster.map(({ lost }) => lost > 0)).toEqual([false, false, true, true]);
-  expect(countLost(second)).toBeLessThan(countLost(first) / 10);
-  expect((await lab.leftovers()).join()).not.toContain("measure");
+  await saveEvidence(id);
 });
 
 test("Ctrl-C during the measurement removes its nodes from the finished lab", async () => {
+  await ensureSolved(STEP_IDS);
   const command = ["tools/pulumi/bin/scaling-lab", "exercise", "measure"];
   const measuring = promisify(execFile)(process.execPath, command, { cwd: lab.folder });
   await new Promise((resolve) =>
@@ -260,19 +277,6 @@ find /nodes -type f -exec cat {} + | render /lab/haproxy.cfg.hbs >/etc/haproxy/h
 pkill -USR2 --oldest -x haproxy
 `;
 
-test("another correct solution passes all steps, and a second student's cluster is unaffected", async () => {
-  writeFileSync(join(lab.folder, FOLDER, "ha/handler.sh"), OTHER_HANDLER);
-  await compose("up --detach --wait", neighbour);
-  const containers = await compose("ps --quiet", neighbour);
-  const { output } = await lab.run("exercise");
-  expect(output.match(/^Exercise \w+(?=:.*\n(?: {4}.*\n)+ {2}Solved)/gm)).toEqual(
-    STEPS.map(({ id }) => `Exercise ${id}`),
-  );
-  expect(output).toMatch(/\n9 of 12 solved\. Next: npx scaling-lab exercise 0\n$/);
-  expect(await compose("ps --quiet", neighbour)).toBe(containers);
-  expect(await listResponders(port + 1)).toEqual(["s1", "s2", "s3"]);
-});
-
 /** The deliverables of the original lab: for each task, the minimum number of files of each kind. */
 const DELIVERABLES: Record<string, number>[] = [
   { "stats.png": 1 },
@@ -284,36 +288,82 @@ const DELIVERABLES: Record<string, number>[] = [
   { "stats.png": 3, "docker-ps.txt": 3 },
 ];
 
-test("a second report keeps the answers, and has the student's evidence with both failures", async () => {
-  lab.edit("report/report.md", "## Conclusion", "I replaced <s3> for $$& minutes.\n\n$&");
-  const answers = read("report/report.md");
-  expectOutcome(await lab.shell("npm run --silent report"), 0, /report\/index\.html/);
-  expect(read("report/report.md")).toBe(answers);
-  for (const [task, kinds] of DELIVERABLES.entries()) {
-    const files = readdirSync(join(lab.folder, `logs/task ${task}`));
-    const isMissing = ([kind, minimum]: [string, number]) =>
-      files.filter((name) => name.endsWith(`.${kind}`)).length < minimum;
-    expect({ task, missing: Object.entries(kinds).filter(isMissing) }).toEqual({
-      task,
-      missing: [],
-    });
-  }
-  expect(read("logs/task 2/agent-1-the-nodes-started-first.members.txt")).toMatch(/^ha .*\n$/);
-  const overwritten = read("logs/task 4/template-3-s2-has-joined.haproxy.cfg");
-  expect(overwritten.match(/(?<=^ {2}server )\S+/gm)).toEqual(["s2"]);
-  await expectGoodPage(lab.folder, [
-    "I replaced <s3> for $& minutes.",
-    "Measurement 2",
-    "Introduction",
-  ]);
-});
+scenario("a student measures the cluster, passes all steps and builds the report", (step) => {
+  step(
+    "the measurement shows losses only in the student's cluster, and a fix removes them",
+    async () => {
+      await ensureSolved(STEP_IDS);
+      const table = /^docker kill B +[1-9]\d* lost, the last after [\d.]+ s +0 lost$/m;
+      expectOutcome(await lab.run("exercise", "measure"), 0, table);
+      lab.edit(`${FOLDER}/ha/haproxy.cfg.hbs`, "retries 1", "retries 3\n  option redispatch 1");
+      expectOutcome(await lab.run("exercise", "measure"), 0, /the finished lab 0\./);
+      const [first, second] = JSON.parse(read("logs/measurements.json")) as Measurement[];
+      const countLost = ({ cluster }: Measurement) =>
+        cluster.reduce((sum, { lost }) => sum + lost, 0);
+      // On a busy machine, a start can lose requests too: the student's agent joins without waiting for the application.
+      const withLosses = first.cluster.filter(
+        ({ command, lost }) => command !== "start" && lost > 0,
+      );
+      expect(withLosses.map(({ command }) => command)).toEqual(["stop", "kill"]);
+      expect(countLost(second)).toBeLessThan(countLost(first) / 10);
+      expect((await lab.leftovers()).join()).not.toContain("measure");
+    },
+  );
 
-test("--out and --task write one task's evidence into another folder", async () => {
-  const out = join(lab.folder, "out");
-  mkdirSync(out);
-  expectOutcome(await lab.shell("npm run --silent report -- --out out --task 6"), 0, /out\/report/);
-  expect(readdirSync(join(out, "logs"))).toEqual(["task 6"]);
-  await expectGoodPage(out, ["an extra node has joined"]);
+  step(
+    "another correct solution passes all steps, and a second student's cluster is unaffected",
+    async () => {
+      writeFileSync(join(lab.folder, FOLDER, "ha/handler.sh"), OTHER_HANDLER);
+      await compose("up --detach --wait", neighbour);
+      const containers = await compose("ps --quiet", neighbour);
+      const { output } = await lab.run("exercise");
+      expect(output.match(/^Exercise \w+(?=:.*\n(?: {4}.*\n)+ {2}Solved)/gm)).toEqual(
+        STEPS.map(({ id }) => `Exercise ${id}`),
+      );
+      expect(output).toMatch(/\n9 of 12 solved\. Next: npx scaling-lab exercise 0\n$/);
+      expect(await compose("ps --quiet", neighbour)).toBe(containers);
+      expect(await listResponders(port + 1)).toEqual(["s1", "s2", "s3"]);
+    },
+  );
+
+  step(
+    "a second report keeps the answers, and has the student's evidence with both failures",
+    async () => {
+      lab.edit("report/report.md", "## Conclusion", "I replaced <s3> for $$& minutes.\n\n$&");
+      const answers = read("report/report.md");
+      expectOutcome(await lab.shell("npm run --silent report"), 0, /report\/index\.html/);
+      expect(read("report/report.md")).toBe(answers);
+      for (const [task, kinds] of DELIVERABLES.entries()) {
+        const files = readdirSync(join(lab.folder, `logs/task ${task}`));
+        const isMissing = ([kind, minimum]: [string, number]) =>
+          files.filter((name) => name.endsWith(`.${kind}`)).length < minimum;
+        expect({ task, missing: Object.entries(kinds).filter(isMissing) }).toEqual({
+          task,
+          missing: [],
+        });
+      }
+      expect(read("logs/task 2/agent-1-the-nodes-started-first.members.txt")).toMatch(/^ha .*\n$/);
+      const overwritten = read("logs/task 4/template-3-s2-has-joined.haproxy.cfg");
+      expect(overwritten.match(/(?<=^ {2}server )\S+/gm)).toEqual(["s2"]);
+      await expectGoodPage(lab.folder, [
+        "I replaced <s3> for $& minutes.",
+        "Measurement 2",
+        "Introduction",
+      ]);
+    },
+  );
+
+  step("--out and --task write one task's evidence into another folder", async () => {
+    const out = join(lab.folder, "out");
+    mkdirSync(out);
+    expectOutcome(
+      await lab.shell("npm run --silent report -- --out out --task 6"),
+      0,
+      /out\/report/,
+    );
+    expect(readdirSync(join(out, "logs"))).toEqual(["task 6"]);
+    await expectGoodPage(out, ["an extra node has joined"]);
+  });
 });
 
 /** Opens the report at the size of a phone screen, and checks its texts, images, links and width. */

@@ -45,6 +45,8 @@ for (let i = 1; i <= Number(N); i++) new Service("s" + i, {
 
 let nested: NestedEngine;
 let program: SmallProgram;
+/** The variables of the deployed services and secret. */
+let deployed: Record<string, string> = {};
 
 beforeAll(async () => {
   nested = await NestedEngine.start("docker-plugin", ["debian:trixie-slim"]);
@@ -84,11 +86,12 @@ test("a preview shows what changes in place and what is replaced, but no secret"
 });
 
 test("an update changes the services, and then removes the old secret", async () => {
-  const output = await program.up({ X: "b", KEY: "b" });
+  deployed = { X: "b", KEY: "b" };
+  const output = await program.up(deployed);
   expect(output).toMatch(/~ 2 updated\n\s*\+-1 replaced/);
   const secrets = await nested.engine.listSecrets();
   expect(secrets.map(({ Spec }) => Spec?.Name)).toEqual(["rec-key-b"]);
-  expect(await program.preview({ X: "b", KEY: "b" })).toEqual([]);
+  expect(await program.preview(deployed)).toEqual([]);
 });
 
 test("a refresh finds services that were scaled or removed", async () => {
@@ -100,10 +103,10 @@ test("a refresh finds services that were scaled or removed", async () => {
   await service.update({ ...Spec, version: Version.Index, Mode: { Replicated: { Replicas: 3 } } });
   await nested.engine.getService("rec-s2").remove();
   expect(await program.refresh()).toEqual(["- s2", "~ s1 Replicas: 1 => 3"]);
-  expect(await program.up({ X: "b", KEY: "b" })).toMatch(/\+ 1 created\n\s*~ 1 updated/);
+  expect(await program.up(deployed)).toMatch(/\+ 1 created\n\s*~ 1 updated/);
 });
 
 test("a changed network replaces the services, which are deleted first", async () => {
-  const output = await program.up({ X: "b", KEY: "b", SUBNET: "10.47.0" });
+  const output = await program.up({ ...deployed, SUBNET: "10.47.0" });
   expect(output).toMatch(/\+-3 replaced/);
 });

@@ -84,15 +84,12 @@ test("engine restarted: a manually added node also serves again", async () => {
   await expectServing(NODES);
 });
 
-test("engine killed: up --refresh starts the lab again", async () => {
+test("engine killed: up --refresh starts the lab again, and a preview shows no changes", async () => {
   // The new engine stops the containers that are still running. It handles them like containers that a user
   // has stopped, so it does not start them again. An engine with live-restore would not stop them.
   await nested!.restart("kill");
   await lab.succeed("up", "--refresh", "--yes", "--skip-preview", "--stack", lab.stack);
   await expectServing(NODES);
-});
-
-test("after all these restarts, a preview shows no changes", async () => {
   const args = ["preview", "--refresh", "--expect-no-changes", "--stack", lab.stack];
   expect(await lab.pulumi(...args)).toMatchObject({ code: 0 });
 });

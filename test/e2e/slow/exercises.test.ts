@@ -6,6 +6,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { findExercise } from "../../../workshop/exercises/catalog";
+import { scenario } from "../../support/jest/scenario";
 import { engine, LabCheckout, type Outcome } from "../../support/lab/checkout";
 import { underLoad } from "../../support/traffic/load";
 import { expectNoLossUnlessBalancerReplaced } from "../../support/releases/release";
@@ -134,6 +135,16 @@ async function checkChanges(): Promise<Outcome[]> {
   return outcomes;
 }
 
+/** Whether the files have the solution of exercise 0. */
+let hasDatabase = false;
+
+async function ensureDatabase(): Promise<void> {
+  if (hasDatabase) return;
+  patch(0);
+  hasDatabase = true;
+  await lab.up();
+}
+
 const readProgress = () =>
   JSON.parse(readFileSync(join(lab.folder, ".pulumi-state/exercises.json"), "utf8")) as object;
 
@@ -144,84 +155,93 @@ test("an untouched clone solves no exercise, and each says what to change", asyn
   }
 });
 
-test("a prediction accepts only container names, and can be repeated", async () => {
-  const output = await inTerminal("3", "npx scaling-lab exercise 4", "", "s1", "none");
-  expect(output.match(/Answer with names of containers \(ha, s1, s2\)/g)).toHaveLength(3);
-  expect(await inTerminal("3")).not.toContain("Which containers");
-  await inTerminal("3 --predict", "s2, s1, ha", "none");
-  expect(readProgress()).toMatchObject({ 3: { predicted: ["ha s1 s2", "none"] } });
-});
+scenario("a student predicts, makes mistakes and solves the exercises", (step) => {
+  step("a prediction accepts only container names, and can be repeated", async () => {
+    const output = await inTerminal("3", "npx scaling-lab exercise 4", "", "s1", "none");
+    expect(output.match(/Answer with names of containers \(ha, s1, s2\)/g)).toHaveLength(3);
+    expect(await inTerminal("3")).not.toContain("Which containers");
+    await inTerminal("3 --predict", "s2, s1, ha", "none");
+    expect(readProgress()).toMatchObject({ 3: { predicted: ["ha s1 s2", "none"] } });
+  });
 
-test("a question that waits in one terminal does not undo the progress of another", async () => {
-  const meanwhile = () => inTerminal("0", "none").then(() => "s1");
-  await inTerminal("1", meanwhile);
-  expect(readProgress()).toMatchObject({ 0: { predicted: ["none"] }, 1: { predicted: ["s1"] } });
-});
+  step("a question that waits in one terminal does not undo the progress of another", async () => {
+    const meanwhile = () => inTerminal("0", "none").then(() => "s1");
+    await inTerminal("1", meanwhile);
+    expect(readProgress()).toMatchObject({ 0: { predicted: ["none"] }, 1: { predicted: ["s1"] } });
+  });
 
-/** The original text of each file with a mistake; undefined for a new file. */
-const untouched = new Map<string, string | undefined>();
+  /** The original text of each file with a mistake; undefined for a new file. */
+  const untouched = new Map<string, string | undefined>();
 
-/** Removes the mistake of an exercise. */
-function restore(number: number): void {
-  const path = join(lab.folder, MISTAKES[number].file);
-  const text = untouched.get(path);
-  if (text === undefined) rmSync(path);
-  else writeFileSync(path, text);
-}
-
-test("the check explains each typical mistake", async () => {
-  for (const { file, from, to } of MISTAKES) {
-    const path = join(lab.folder, file);
-    const text = existsSync(path) ? readFileSync(path, "utf8") : undefined;
-    if (!untouched.has(path)) untouched.set(path, text);
-    expect(text ?? "").toContain(from);
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(
-      path,
-      (text ?? "").replace(from, () => to),
-    );
+  /** Removes the mistake of an exercise. */
+  function restore(number: number): void {
+    const path = join(lab.folder, MISTAKES[number].file);
+    const text = untouched.get(path);
+    if (text === undefined) rmSync(path);
+    else writeFileSync(path, text);
   }
-  const undo = lab.edit("index.ts", /^/, 'import * as docker from "@pulumi/docker";\n');
-  await lab.up();
-  undo();
-  const outcomes = await checkChanges();
-  const expected = MISTAKES.map((mistake) => expect.stringContaining(mistake.complaint) as string);
-  expect(outcomes.flatMap(({ output }) => complaintsOf(output))).toEqual(expected);
-});
 
-test("the solutions are accepted, lose no request, and are compared with the prediction", async () => {
-  // The last check before the solution decides which update counts.
-  await inTerminal("3");
-  const numbers = [...MISTAKES.keys()].filter((number) => number !== BALANCER_EXERCISE);
-  numbers.forEach(restore);
-  for (const number of numbers) patch(number);
-  expect(
-    (
-      await underLoad(lab, async () => {
-        await lab.up();
-      })
-    ).lost,
-  ).toEqual([]);
-  const output = await inTerminal("3");
-  expect(output).toContain("You predicted: ha s1 s2. It was: s1 s2.");
-  expect(output).toContain("You predicted: none. It was: s1 s2");
-  expect(output).toContain(findExercise("3")!.diff);
-});
+  step("the check explains each typical mistake", async () => {
+    for (const { file, from, to } of MISTAKES) {
+      const path = join(lab.folder, file);
+      const text = existsSync(path) ? readFileSync(path, "utf8") : undefined;
+      if (!untouched.has(path)) untouched.set(path, text);
+      expect(text ?? "").toContain(from);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(
+        path,
+        (text ?? "").replace(from, () => to),
+      );
+    }
+    const undo = lab.edit("index.ts", /^/, 'import * as docker from "@pulumi/docker";\n');
+    await lab.up();
+    undo();
+    const outcomes = await checkChanges();
+    const expected = MISTAKES.map(
+      (mistake) => expect.stringContaining(mistake.complaint) as string,
+    );
+    expect(outcomes.flatMap(({ output }) => complaintsOf(output))).toEqual(expected);
+  });
 
-test("a prediction is not judged if several updates have run since", async () => {
-  expect(await inTerminal("0")).toContain("You predicted: none. Several updates have run");
-});
+  step(
+    "the solutions are accepted, lose no request, and are compared with the prediction",
+    async () => {
+      // The last check before the solution decides which update counts.
+      await inTerminal("3");
+      const numbers = [...MISTAKES.keys()].filter((number) => number !== BALANCER_EXERCISE);
+      numbers.forEach(restore);
+      for (const number of numbers) patch(number);
+      hasDatabase = true;
+      expect(
+        (
+          await underLoad(lab, async () => {
+            await lab.up();
+          })
+        ).lost,
+      ).toEqual([]);
+      const output = await inTerminal("3");
+      expect(output).toContain("You predicted: ha s1 s2. It was: s1 s2.");
+      expect(output).toContain("You predicted: none. It was: s1 s2");
+      expect(output).toContain(findExercise("3")!.diff);
+    },
+  );
 
-test("a new image of the balancer interrupts the lab only briefly", async () => {
-  await inTerminal("5", "ha");
-  restore(BALANCER_EXERCISE);
-  patch(BALANCER_EXERCISE);
-  await expectNoLossUnlessBalancerReplaced(lab, () => lab.up());
-  expect(await inTerminal("5")).toContain("You predicted: ha. Right.");
-  for (const outcome of await checkChanges()) expect(outcome).toMatchObject({ code: 0 });
+  step("a prediction is not judged if several updates have run since", async () => {
+    expect(await inTerminal("0")).toContain("You predicted: none. Several updates have run");
+  });
+
+  step("a new image of the balancer interrupts the lab only briefly", async () => {
+    await inTerminal("5", "ha");
+    restore(BALANCER_EXERCISE);
+    patch(BALANCER_EXERCISE);
+    await expectNoLossUnlessBalancerReplaced(lab, () => lab.up());
+    expect(await inTerminal("5")).toContain("You predicted: ha. Right.");
+    for (const outcome of await checkChanges()) expect(outcome).toMatchObject({ code: 0 });
+  });
 });
 
 test("after all containers have stopped, the advice also restores the database", async () => {
+  await ensureDatabase();
   const filters = { network: [`${NAME}-heig`] };
   const containers = await engine.listContainers({ filters });
   await Promise.all(containers.map(({ Id }) => engine.getContainer(Id).stop()));
@@ -251,6 +271,7 @@ test.each(REPAIRS)(
 );
 
 test("clean also removes the database and its image", async () => {
+  await ensureDatabase();
   const { code, output } = await lab.run("clean", "--yes");
   expect({ code, output }).toMatchObject({ code: 0 });
   expect(output).toContain(`Removed image ${NAME}-lab-database`);

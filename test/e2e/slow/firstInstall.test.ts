@@ -33,6 +33,7 @@ exit [lindex [wait] 3]`;
   return runAs(user, "expect", "-c", script);
 }
 
+let setupOutput: string;
 beforeAll(async () => {
   await spawnAsync([
     "docker",
@@ -51,12 +52,12 @@ beforeAll(async () => {
     "infinity",
   ]);
   await runAs("root", "sh", "-ec", PREPARE);
+  setupOutput = await runInTerminal("ada", "node /step.cjs && docker ps");
 });
 afterAll(() => spawnAsync(["docker", "rm", "--force", "--volumes", NAME]));
 
-test("after the setup, Docker works without sudo in the same terminal", async () => {
-  const output = await runInTerminal("ada", "node /step.cjs && docker ps");
-  expect(output).toMatch(/adds ada to the group docker[^]*password for ada[^]*CONTAINER ID/);
+test("after the setup, Docker works without sudo in the same terminal", () => {
+  expect(setupOutput).toMatch(/adds ada to the group docker[^]*password for ada[^]*CONTAINER ID/);
 });
 
 test("the engine outlives that terminal, and the next login has access through the group", async () => {

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LabCheckout } from "../../support/lab/checkout";
-import { expectAgreement } from "../../support/lab/cluster";
+import { expectAgreement, listRunningNodes } from "../../support/lab/cluster";
 import { underLoad, underLoads } from "../../support/traffic/load";
 import { identity, names, portOf } from "../../support/lab/observe";
 import { APP_FILE, readGreetings, setGreeting } from "../../support/lab/greeting";
@@ -16,6 +16,10 @@ afterAll(() => lab.remove());
 
 const upArgs = () => ["up", "--yes", "--skip-preview", "--stack", lab.stack];
 
+async function ensureOneNode(): Promise<void> {
+  if ((await listRunningNodes(lab)).length !== 1) await lab.scale(1);
+}
+
 test("a new health path works, also if the nodes join the gossip cluster late", async () => {
   lab.edit("images/webapp/Dockerfile", /$/, "RUN sed -i '2i sleep 3' /etc/s6/serf/run\n");
   lab.config.healthPath = "/";
@@ -28,7 +32,7 @@ test("a new health path works, also if the nodes join the gossip cluster late", 
 });
 
 test("with one node, the canary check rejects a bad version, and a good one loses no request", async () => {
-  await lab.scale(1);
+  await ensureOneNode();
   const untouched = await identity(lab, "s1");
   // Every fifth request fails.
   const broken =
@@ -57,6 +61,7 @@ test("with one node, the canary check rejects a bad version, and a good one lose
 });
 
 test("after a refresh while the nodes were stopped, the provider's replacements get a rollout", async () => {
+  await ensureOneNode();
   const before = await identity(lab, "s1");
   await lab.container("s1").stop();
   await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
@@ -70,6 +75,7 @@ test("after a refresh while the nodes were stopped, the provider's replacements 
 });
 
 test("after an older state is restored, start loses no request and leaves nothing behind", async () => {
+  await ensureOneNode();
   const stack = ["--stack", lab.stack];
   const file = join(lab.folder, "older.json");
   writeFileSync(file, await lab.succeed("stack", "export", "--show-secrets", ...stack));
