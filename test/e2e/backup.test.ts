@@ -57,11 +57,11 @@ beforeAll(async () => {
   await site.upload(Buffer.from([0, 13, 10, 255]));
   await site.upload(Buffer.alloc(1_000_000, "photo"));
   saved = await readData();
+  await site.type(backUp);
 });
 afterAll(() => site.removeSite());
 
-test("only the owner can read the backup", async () => {
-  await site.type(backUp);
+test("only the owner can read the backup", () => {
   expect(statSync(archive).mode & 0o777).toBe(0o600);
 });
 

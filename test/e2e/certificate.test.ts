@@ -15,6 +15,7 @@ const LIFETIME = 90;
 let lab: LabCheckout;
 let pebble: Pebble;
 let balancer: string;
+let upOutput: string;
 const httpsPort = () => portOf(lab, "nodePorts") + 19;
 
 beforeAll(async () => {
@@ -27,6 +28,8 @@ beforeAll(async () => {
   await lab.configure("acmeServer", pebble.server);
   await lab.configure("acmeRoot", pebble.root);
   await lab.configure("httpsPort", httpsPort());
+  await lab.configure("domain", "shop.test,old.test,www.shop.test");
+  upOutput = await lab.up();
 });
 afterAll(async () => {
   await pebble.stop();
@@ -56,12 +59,10 @@ const visitByHttp = (host: string) =>
   });
 
 test("setting domain is enough for HTTPS, and a name that points elsewhere breaks nothing", async () => {
-  await lab.configure("domain", "shop.test,old.test,www.shop.test");
-  const output = await lab.up();
   await Promise.all(["shop.test", "www.shop.test"].map((name) => visit(name)));
   expect(await visitByHttp("shop.test")).toBe(`https://shop.test:${httpsPort()}/`);
   expect(await visitByHttp("old.test")).toBe(200);
-  expect(output).toMatch(/warning: old.test has no certificate yet: .* connection refused/);
+  expect(upOutput).toMatch(/warning: old.test has no certificate yet: .* connection refused/);
   const status = await lab.run("status");
   expect(status.output).toMatch(/old.test has no .*\n +npx pulumi up --refresh --stack /);
 });
@@ -89,6 +90,7 @@ test("a certificate is renewed when it is due, and no request is lost", async ()
 });
 
 test("while the certificate authority is down, destroy and up keep the certificate; it is renewed later", async () => {
+  await lab.configure("domain", "shop.test");
   await pebble.leave();
   const before = await visit("shop.test");
   const removal = await lab.succeed("destroy", "--yes", "--skip-preview", "--stack", lab.stack);

@@ -6,6 +6,7 @@ import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePorts, findFreePortRange, findFreeSubnet } from "../../lib/checks/freePorts";
+import { scenario } from "../support/jest/scenario";
 import { engine, LabCheckout } from "../support/lab/checkout";
 import { commandsIn, parseCommands } from "../support/manual/commandsIn";
 import { solveStep } from "../support/manual/course";
@@ -129,25 +130,21 @@ async function runCommands(all: string[]): Promise<void> {
   }
 }
 
-describe("docs/lab.md", () => {
-  beforeAll(() => {
-    directory = lab.folder;
-  });
+beforeEach(() => {
+  directory = lab.folder;
+});
 
-  // The whole course takes longer than one test may.
-  const sections = readFileSync("docs/lab.md", "utf8")
-    .split(/^(?=## )/m)
-    .map((text) => [text.split("\n")[0], parseCommands(text)] as const);
-  test.each(sections)("the commands of the section %j work", (_, commands) =>
-    runCommands(commands),
-  );
+scenario("the course in docs/lab.md works", (step) => {
+  for (const section of readFileSync("docs/lab.md", "utf8").split(/^(?=## )/m)) {
+    const [heading] = section.split("\n");
+    step(`the commands of the section ${heading} work`, () => runCommands(parseCommands(section)));
+  }
 });
 
 test.each([
   ["README.md", ["README.md"]],
   ["the reference", ["docs/reference.md", "docs/lab-images.md", "docs/requests.md"]],
 ])("the commands of %s work", (_, files) => {
-  directory = lab.folder;
   const commands = files.flatMap((file) => commandsIn(file));
   expect(commands.filter(isRun).length).toBeGreaterThan(4);
   return runCommands(commands);

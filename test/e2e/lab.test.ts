@@ -7,6 +7,7 @@ import { BASE_IMAGE } from "../../lib/engine/image";
 import { readLogs } from "../../lib/engine/logs";
 import { spawnAsync } from "../../lib/engine/spawnAsync";
 import { readStateFile } from "../support/lab/balancer";
+import { scenario } from "../support/jest/scenario";
 import { engine, LabCheckout } from "../support/lab/checkout";
 import { expectAgreement, pauseNode } from "../support/lab/cluster";
 import { expectConfig } from "../support/lab/expectConfig";
@@ -78,73 +79,80 @@ const SERVICES: [container: string, user: string, command: RegExp][] = [
   ["ha", "nobody", /^s6-log .*configurator:/],
 ];
 
-test.each(SERVICES)("in %s, user %s: process %s restarts after kill -9", async (...service) => {
-  const [container, user, command] = service;
-  const find = async () => {
-    const processes = await listProcesses(container);
-    const matches = processes.filter((candidate) => command.test(candidate.command));
-    // HAProxy's master and worker have the same command line. The master has the lower process id.
-    return matches.sort((a, b) => a.pid - b.pid)[0];
-  };
-  const before = { process: await find(), container: await identity(lab, container) };
-  expect(before.process.user).toBe(user);
-  await inContainer(lab, container, "sh", "-c", `kill -9 ${before.process.pid}`);
-  await eventually(async () => {
-    const after = await find();
-    expect(after.pid).not.toBe(before.process.pid);
-    expect(after.user).toBe(user);
-  });
-  expect(await identity(lab, container)).toEqual(before.container);
-});
-
-test("the balancer's container restarts after a kill, and serves without an update", async () => {
-  const { Pid, StartedAt } = (await lab.container("ha").inspect()).State;
-  // Docker takes `docker kill` for a deliberate stop, and process 1 ignores signals from inside its container.
-  await spawnAsync([
-    "docker",
-    "run",
-    "--rm",
-    "--pid=host",
-    BASE_IMAGE,
-    "sh",
-    "-c",
-    `kill -9 ${Pid}`,
-  ]);
-  await eventually(async () => {
-    expect((await identity(lab, "ha")).StartedAt).not.toBe(StartedAt);
-    expect(await listRespondingNodes(lab, 3)).toEqual(names(3));
-  });
-});
-
-test("after these kills, the lab serves as before", async () => {
-  // The last killed processes may still be starting.
-  await eventually(async () => expect(await listRespondingNodes(lab, 3)).toEqual(names(3)));
-  await expectConfig(lab, 3);
-});
-
 const TIMES =
   /\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+|\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d|\d\d\/[A-Z]\w\w\/\d{4}(:\d\d){3}/g;
 
-test("docker logs shows every line once, with the name of its process and one timestamp", async () => {
-  // HAProxy logs a request that it refuses.
-  await sendRaw(port("httpPort"), "nonsense\r\n\r\n");
-  const logs = async (name: string) => {
-    const lines = (await readLogs(lab.container(name))).trimEnd().split("\n");
-    expect(lines.filter((line) => line.match(TIMES)?.length !== 1)).toEqual([]);
-    return lines.map((line) => line.replace(/^[-\d]+ [:.\d]+ +/, ""));
-  };
-  const prefixesOf = (lines: string[]) => new Set(lines.map((line) => line.split(": ")[0]));
-  expect(prefixesOf(await logs("s1"))).toEqual(new Set(["app", "serf"]));
-  // HAProxy logs this line only after it has responded.
-  const balancer = await eventually(async () => {
-    const lines = await logs("ha");
-    expect(lines.filter((line) => line.includes('"<BADREQ>"'))).toHaveLength(1);
-    return lines;
+scenario("the lab serves and logs after each of its processes was killed", (step) => {
+  for (const [container, user, command] of SERVICES) {
+    step(`in ${container}, user ${user}: process ${command} restarts after kill -9`, async () => {
+      const find = async () => {
+        const processes = await listProcesses(container);
+        const matches = processes.filter((candidate) => command.test(candidate.command));
+        // HAProxy's master and worker have the same command line. The master has the lower process id.
+        return matches.sort((a, b) => a.pid - b.pid)[0];
+      };
+      const before = { process: await find(), container: await identity(lab, container) };
+      expect(before.process.user).toBe(user);
+      await inContainer(lab, container, "sh", "-c", `kill -9 ${before.process.pid}`);
+      await eventually(async () => {
+        const after = await find();
+        expect(after.pid).not.toBe(before.process.pid);
+        expect(after.user).toBe(user);
+      });
+      expect(await identity(lab, container)).toEqual(before.container);
+    });
+  }
+
+  step("the balancer's container restarts after a kill, and serves without an update", async () => {
+    const { Pid, StartedAt } = (await lab.container("ha").inspect()).State;
+    // Docker takes `docker kill` for a deliberate stop, and process 1 ignores signals from inside its container.
+    await spawnAsync([
+      "docker",
+      "run",
+      "--rm",
+      "--pid=host",
+      BASE_IMAGE,
+      "sh",
+      "-c",
+      `kill -9 ${Pid}`,
+    ]);
+    await eventually(async () => {
+      expect((await identity(lab, "ha")).StartedAt).not.toBe(StartedAt);
+      expect(await listRespondingNodes(lab, 3)).toEqual(names(3));
+    });
   });
-  expect(prefixesOf(balancer)).toEqual(new Set(["haproxy", "configurator", "serf"]));
-  const serverLines = balancer.filter((line) => line.includes("Server nodes/"));
-  expect(new Set(serverLines.map((line) => line.split("nodes/")[0]))).toEqual(
-    new Set(["haproxy: Server "]),
+
+  step("after these kills, the lab serves as before", async () => {
+    // The last killed processes may still be starting.
+    await eventually(async () => expect(await listRespondingNodes(lab, 3)).toEqual(names(3)));
+    await expectConfig(lab, 3);
+  });
+
+  // The kills have made HAProxy log changes of its servers.
+  step(
+    "docker logs shows every line once, with the name of its process and one timestamp",
+    async () => {
+      // HAProxy logs a request that it refuses.
+      await sendRaw(port("httpPort"), "nonsense\r\n\r\n");
+      const logs = async (name: string) => {
+        const lines = (await readLogs(lab.container(name))).trimEnd().split("\n");
+        expect(lines.filter((line) => line.match(TIMES)?.length !== 1)).toEqual([]);
+        return lines.map((line) => line.replace(/^[-\d]+ [:.\d]+ +/, ""));
+      };
+      const prefixesOf = (lines: string[]) => new Set(lines.map((line) => line.split(": ")[0]));
+      expect(prefixesOf(await logs("s1"))).toEqual(new Set(["app", "serf"]));
+      // HAProxy logs this line only after it has responded.
+      const balancer = await eventually(async () => {
+        const lines = await logs("ha");
+        expect(lines.filter((line) => line.includes('"<BADREQ>"'))).toHaveLength(1);
+        return lines;
+      });
+      expect(prefixesOf(balancer)).toEqual(new Set(["haproxy", "configurator", "serf"]));
+      const serverLines = balancer.filter((line) => line.includes("Server nodes/"));
+      expect(new Set(serverLines.map((line) => line.split("nodes/")[0]))).toEqual(
+        new Set(["haproxy: Server "]),
+      );
+    },
   );
 });
 

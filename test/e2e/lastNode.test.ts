@@ -1,4 +1,7 @@
 /** A site with one node, as `init` creates it, has no other node to hide a fault. */
+import { once } from "node:events";
+import { Agent, request, type IncomingMessage } from "node:http";
+import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../lib/engine/logs";
 import { autoscaleTo } from "../support/lab/autoscaler";
@@ -38,93 +41,133 @@ async function countCrashes(nodeCount: number): Promise<number> {
   return logs.join().split(path).length - 1;
 }
 
+/** Runs an update only if the site has another number of nodes. */
+async function ensureNodeCount(nodeCount: number): Promise<void> {
+  if (Object.keys(await site.readVersions()).length !== nodeCount) await site.lab.scale(nodeCount);
+}
+
+/** Sends a GET on the agent's connection, or on a new one if that is closed. */
+async function getWith(agent: Agent) {
+  const sent = request({ host: "127.0.0.1", port: site.port, agent }).end();
+  const [response] = (await once(sent, "response")) as [IncomingMessage];
+  await text(response);
+  return { status: response.statusCode, isReused: sent.reusedSocket };
+}
+
 test("after a reload, scaling down and a rollout lose no request on connections that are idle for up to a minute", async () => {
-  let output = "";
+  // The load's connections leave the old worker within a minute, which can be before a slow machine begins to drain.
+  // This one stays idle until the rollout waits for it, so its worker needs longer timeouts.
+  const idle = new Agent({ keepAlive: true });
+  const restoreTimeouts = site.lab.edit(
+    "lib/haproxy/parts/defaults.hbs",
+    /(timeout (?:client|http-keep-alive)) \w+$/gm,
+    "$1 1h",
+  );
+  const useIdleConnection = async () => {
+    // A rollout that did not wait would stop the node within this time.
+    await delay(5000);
+    expect(await getWith(idle)).toEqual({ status: 200, isReused: true });
+  };
   const work = async () => {
     await site.lab.configure("serverTimeout", 500_000);
     await site.lab.up();
-    await site.lab.configure("nodeCount", 1);
-    output = await site.lab.up();
+    await site.lab.scale(1);
+    await getWith(idle);
+    restoreTimeouts();
     await site.lab.configure("serverTimeout", 400_000);
     await site.lab.up();
     site.change(undefined, 8000);
-    output += await site.lab.up();
+    const { code, output } = await site.update({
+      after: new RegExp(WAITS_FOR_IDLE),
+      act: useIdleConnection,
+    });
+    expect({ code, output }).toMatchObject({ code: 0 });
   };
-  const { lost } = await underLoad(site.lab, work, { expectedStatuses, rate: 5, idleMs: 60_000 });
-  expect(lost).toEqual([]);
-  expect(output).toContain(WAITS_FOR_IDLE);
-});
-
-test("the canary check rejects a version that drops connections, although no request is retried", async () => {
-  site.change("resets");
-  const visit = () => openPage(site.port, "/checkout");
-  const { code, output } = await whileVisiting(visit, 100, () => site.update());
-  expect(output).toContain("the canary check failed");
-  expect(code).toBe(1);
-});
-
-test("without a recent reload, a rollout does not wait for idle connections", async () => {
-  site.change(undefined, 2000);
-  const { code, load, output } = await site.updateUnderLoad(undefined, { rate: 5, idleMs: 60_000 });
-  expect({ code, lost: load.lost }).toEqual({ code: 0, lost: [] });
-  expect(output).not.toContain(WAITS_FOR_IDLE);
-  // Only the stack's row has room for the progress in a narrow terminal.
-  expect(output).toMatch(/:Stack .* checking spare1\n[^]*:Stack .* draining s1\n/);
-});
-
-test("scaling from and to one node loses no request, and does not wait for idle connections", async () => {
-  let output = "";
-  const work = async () => {
-    for (const nodeCount of [3, 1]) output += await site.lab.scale(nodeCount);
-    for (const nodeCount of [2, 1]) {
-      expect(await autoscaleTo(site.lab, nodeCount)).toContain("done in");
-    }
-  };
-  const { lost } = await underLoad(site.lab, work, { expectedStatuses, idleMs: 20_000 });
-  expect(lost).toEqual([]);
-  expect(output).not.toContain(WAITS_FOR_IDLE);
-});
-
-test.each(["GET", "POST"])(
-  "the %s that discovers the crash of the only node waits for its restart",
-  async (method) => {
-    const send = (path: string, init: RequestInit) =>
-      fetch(`http://127.0.0.1:${site.port}${path}`, init);
-    await eventually(async () => expect(await runningServers(site.lab)).toEqual({ s1: "UP L7OK" }));
-    const before = await identity(site.lab, "s1");
-    // This request bypasses the balancer, which must not learn of the crash from it.
-    await inContainer(
-      site.lab,
-      "ha",
-      "node",
-      "-e",
-      `require("http").get("http://${site.lab.config.namePrefix}s1:8000/crash").on("error", () => 0)`,
-    );
-    expect((await send("/checkout", { method })).status).toBe(200);
-    expect(await identity(site.lab, "s1")).not.toEqual(before);
-  },
-);
-
-test("a GET that crashes the only node runs once", async () => {
-  expect(await countCrashes(1)).toBe(1);
-  await eventually(async () => expect((await get(site.port)).status).toBe(200));
-});
-
-test("an application that listens on its host name is reachable after each restart, with several networks", async () => {
-  site.variables = { LISTEN_ON: "hostname" };
-  site.service = { networks: ["default", "a", "b"] };
-  site.change();
-  await site.lab.up();
-  for (let restarts = 0; restarts < 8; restarts++) {
-    await site.lab.container("s1").restart();
-    await eventually(async () => expect((await get(site.port)).status).toBe(200));
+  try {
+    const options = { expectedStatuses, rate: 5, idleMs: 60_000, maxLoadMs: 900_000 };
+    expect((await underLoad(site.lab, work, options)).lost).toEqual([]);
+  } finally {
+    idle.destroy();
+    restoreTimeouts();
   }
 });
 
-describe("stop-first", () => {
-  beforeAll(() => site.lab.configure("updateOrder", "stop-first"));
+describe("with one node", () => {
+  beforeAll(() => ensureNodeCount(1));
 
-  test("a backlog is not reported as a failure of the release", async () => {
+  test("the canary check rejects a version that drops connections, although no request is retried", async () => {
+    site.change("resets");
+    const visit = () => openPage(site.port, "/checkout");
+    const { code, output } = await whileVisiting(visit, 100, () => site.update());
+    expect(output).toContain("the canary check failed");
+    expect(code).toBe(1);
+  });
+
+  test("without a recent reload, a rollout does not wait for idle connections", async () => {
+    site.change(undefined, 2000);
+    const { code, load, output } = await site.updateUnderLoad(undefined, {
+      rate: 5,
+      idleMs: 60_000,
+    });
+    expect({ code, lost: load.lost }).toEqual({ code: 0, lost: [] });
+    expect(output).not.toContain(WAITS_FOR_IDLE);
+    // Only the stack's row has room for the progress in a narrow terminal.
+    expect(output).toMatch(/:Stack .* checking spare1\n[^]*:Stack .* draining s1\n/);
+  });
+
+  test("scaling from and to one node loses no request, and does not wait for idle connections", async () => {
+    let output = "";
+    const work = async () => {
+      for (const nodeCount of [3, 1]) output += await site.lab.scale(nodeCount);
+      for (const nodeCount of [2, 1]) {
+        expect(await autoscaleTo(site.lab, nodeCount)).toContain("done in");
+      }
+    };
+    const { lost } = await underLoad(site.lab, work, { expectedStatuses, idleMs: 20_000 });
+    expect(lost).toEqual([]);
+    expect(output).not.toContain(WAITS_FOR_IDLE);
+  });
+
+  test.each(["GET", "POST"])(
+    "the %s that discovers the crash of the only node waits for its restart",
+    async (method) => {
+      const send = (path: string, init: RequestInit) =>
+        fetch(`http://127.0.0.1:${site.port}${path}`, init);
+      await eventually(async () =>
+        expect(await runningServers(site.lab)).toEqual({ s1: "UP L7OK" }),
+      );
+      const before = await identity(site.lab, "s1");
+      // This request bypasses the balancer, which must not learn of the crash from it.
+      await inContainer(
+        site.lab,
+        "ha",
+        "node",
+        "-e",
+        `require("http").get("http://${site.lab.config.namePrefix}s1:8000/crash").on("error", () => 0)`,
+      );
+      expect((await send("/checkout", { method })).status).toBe(200);
+      expect(await identity(site.lab, "s1")).not.toEqual(before);
+    },
+  );
+
+  test("a GET that crashes the only node runs once", async () => {
+    expect(await countCrashes(1)).toBe(1);
+    await eventually(async () => expect((await get(site.port)).status).toBe(200));
+  });
+
+  test("an application that listens on its host name is reachable after each restart, with several networks", async () => {
+    site.variables = { LISTEN_ON: "hostname" };
+    site.service = { networks: ["default", "a", "b"] };
+    site.change();
+    await site.lab.up();
+    for (let restarts = 0; restarts < 8; restarts++) {
+      await site.lab.container("s1").restart();
+      await eventually(async () => expect((await get(site.port)).status).toBe(200));
+    }
+  });
+
+  test("with stop-first, a backlog is not reported as a failure, and right afterwards a node that fails only its health check gets requests", async () => {
+    await site.lab.configure("updateOrder", "stop-first");
     await get(site.port, "/queue");
     site.change();
     const visit = async () =>
@@ -135,9 +178,7 @@ describe("stop-first", () => {
     expect({ code, statuses: new Set(visits) }).toEqual({ code: 0, statuses: new Set([200]) });
     expect(output).toMatch(/canary check: 0\.0 % of \d+ requests to the new version failed/);
     expect(output).not.toContain("scaling-lab rollback");
-  });
 
-  test("right after the update, a node that fails only its health check still gets requests", async () => {
     await inContainer(site.lab, "s1", "sh", "-c", "echo 503 >/tmp/status");
     // A 5xx triggers a health check.
     await get(site.port, "/always-broken");
@@ -166,5 +207,6 @@ test("up returns only when the last of several nodes is healthy", async () => {
 });
 
 test("a GET that crashes the application runs on two of several nodes", async () => {
+  await ensureNodeCount(3);
   expect(await countCrashes(3)).toBe(2);
 });

@@ -8,7 +8,7 @@ import { browserStep, openBrowser } from "../../workshop/browser";
 import type { LiveSnapshot } from "../../tools/live/recorder";
 import { completeSetupStep } from "../../tools/setup/step";
 import { LabCheckout } from "../support/lab/checkout";
-import { startManualTestNode } from "../support/lab/cluster";
+import { listRunningNodes, startManualTestNode } from "../support/lab/cluster";
 import { eventually, get, portOf } from "../support/lab/observe";
 
 const PHONE = { width: 360, height: 740 };
@@ -33,6 +33,7 @@ beforeAll(async () => {
   browser = await openBrowser();
   page = await browser.newPage();
   await page.goto(url);
+  await awaitAllServing();
 });
 afterAll(async () => {
   await browser?.close();
@@ -52,6 +53,13 @@ const awaitText = (part: string, text: string | RegExp): Promise<string> =>
     return shown;
   });
 
+/** Waits until the page says that all running nodes serve. @returns their names */
+async function awaitAllServing(): Promise<string[]> {
+  const nodes = await listRunningNodes(lab);
+  await awaitText("#headline", `${nodes.length} of ${nodes.length} nodes serve`);
+  return nodes.map(({ name }) => name);
+}
+
 /** Reads the current data of the page. */
 async function readSnapshot(): Promise<LiveSnapshot> {
   const { body } = await fetch(`${url}events`);
@@ -63,7 +71,7 @@ async function readSnapshot(): Promise<LiveSnapshot> {
   return JSON.parse(text.slice("data: ".length, text.indexOf("\n\n"))) as LiveSnapshot;
 }
 
-test("the page shows the nodes and the traffic", async () => {
+test("the page shows the nodes and the traffic, and one that is opened later shows the earlier traffic and updates", async () => {
   await awaitText("#headline", "2 of 2 nodes serve");
   // The page shows the requests of the last 1.5 s.
   await eventually(async () => {
@@ -73,9 +81,7 @@ test("the page shows the nodes and the traffic", async () => {
       /^ha \([\d.]+\): [1-9]\d* requests\/s · no errors · 95 % within \d+ ms$/,
     );
   });
-});
 
-test("a page that is opened later also shows the earlier traffic and updates", async () => {
   const later = await browser.newPage();
   await later.goto(url);
   await later.getByText(/^Requests: peak of [1-9]\d*\/s$/).waitFor();
@@ -84,7 +90,7 @@ test("a page that is opened later also shows the earlier traffic and updates", a
   await later.close();
 });
 
-test("a new node appears on the page when the balancer has added it", async () => {
+test("a new node appears on the page, and a stopped one is listed first, with the command that starts it", async () => {
   await startManualTestNode(lab, "s9");
   await awaitText("#nodes", "s9");
   await awaitText("#events", /The balancer added s9 \(Runtime API, \d+ ms\)\.\n\+ server s9 /);
@@ -98,9 +104,7 @@ test("a new node appears on the page when the balancer has added it", async () =
   ];
   const timeline = parts.map((part) => `${part}\\s+\\+\\d\\.\\d\\d s`).join("\\s+");
   await awaitText("#nodes", new RegExp(`s9\\s[^]*${timeline}`));
-});
 
-test("a stopped node is listed first, with the command that starts it", async () => {
   await lab.container("s2").stop({ t: 10 });
   await awaitText("#nodes", /^s2\s+stopped/);
   await awaitText("#headline", "2 of 3 nodes serve");
@@ -114,6 +118,7 @@ test("a stopped node is listed first, with the command that starts it", async ()
 });
 
 test("the page keeps updating after a restart of the balancer", async () => {
+  const nodes = await awaitAllServing();
   const restartedAt = Date.now();
   await lab.container("ha").restart();
   const { text } = await eventually(async () => {
@@ -126,7 +131,7 @@ test("the page keeps updating after a restart of the balancer", async () => {
   await awaitText("#events", text);
   // The page must not report this before the balancer really serves.
   expect((await get(portOf(lab, "httpPort"))).status).toBe(200);
-  await awaitText("#headline", "3 of 3 nodes serve");
+  expect(await awaitAllServing()).toEqual(nodes);
 });
 
 test("a button sends requests, and the page says how many are lost", async () => {
@@ -176,13 +181,13 @@ test("the web application's page counts the views of a session and fits on a pho
 });
 
 test("a button on the web application's page shows how the balancer distributes requests", async () => {
-  await awaitText("#headline", "3 of 3 nodes serve");
+  const nodes = await awaitAllServing();
   const visit = await browser.newPage();
   await visit.goto(`http://127.0.0.1:${portOf(lab, "httpPort")}/`);
   await visit.getByRole("button").click();
   const responses = visit.getByRole("status").locator("span");
   await responses.nth(19).waitFor();
-  expect(new Set(await responses.allInnerTexts())).toEqual(new Set(["s1", "s2", "s9"]));
+  expect(new Set(await responses.allInnerTexts())).toEqual(new Set(nodes));
 });
 
 test("the command exits with 0 on Ctrl-C", async () => {

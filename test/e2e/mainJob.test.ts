@@ -54,52 +54,55 @@ test("after up, both nodes share the requests, have their own ports and are on t
   expect(await inContainer(lab, "ha", ...check)).not.toContain("WARN");
 });
 
-test("the preview from 2 to 3 nodes shows only one container and one line of haproxy.cfg", async () => {
-  // The preview must not show changed file modes.
-  execFileSync("chmod", ["-R", "g+w", "images"], { cwd: lab.folder });
+describe("after a refresh", () => {
   // With the official provider, the first refresh adds outputs, such as a volume's empty options.
-  await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
-  await lab.configure("nodeCount", 3);
-  const diff = await lab.succeed("preview", "--refresh", "--diff", "--stack", lab.stack);
-  // All lines with a marker for a change.
-  const resources = diff.replace(/--outputs:--[^]*?(?=Resources:)/, "");
-  const operations = resources
-    .split("\n")
-    .filter((line) => /^ *(\+|-|~|\+-|--|\+\+) *[\w[]/.test(line));
-  const subnet = String(lab.config.subnet).replace("0/24", "");
-  expect(operations.map((line) => line.trim())).toEqual([
-    "~ pulumi:pulumi:Stack: (refresh)",
-    "+ docker:index/container:Container: (create)",
-    "~ lab:index:HaproxyConfig: (update)",
-    "~ text:",
-    `+   server s3 ${subnet}13:3000 guid s3`,
-    "+ 1 to create",
-    "~ 1 to update",
-  ]);
-  expect(diff).toContain("\n\nAdds s3. No interruption.\nChanged: nodeCount 2 → 3.\n\n");
-  await lab.configure("nodeCount", 2);
-});
+  beforeAll(() => lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack));
 
-test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers ha and s1", async () => {
-  const before = { ha: await identity(lab, "ha"), s1: await identity(lab, "s1") };
-  const work = async () => {
-    // With one worker, a hook that waits for another node hangs as soon as there are several groups.
-    await lab.configure("nodeCount", 5);
-    await upWithOneWorker(lab);
-    await expectConfig(lab, 5);
-    await lab.scale(3);
-    await expectConfig(lab, 3);
-  };
-  const { lost } = await underLoad(lab, work, { atLeast: 250 });
-  expect(lost).toEqual([]);
-  expect({ ha: await identity(lab, "ha"), s1: await identity(lab, "s1") }).toEqual(before);
-  await expectAllServing(3);
-  await expectNoDrift(lab);
-  // s3 was added through the Runtime API. The sixth column is the timeout for idle connections, in ms.
-  const [, ...servers] = (await runHaproxyCommand(lab, "show servers conn nodes"))
-    .trim()
-    .split("\n");
-  expect(servers.map((row) => row.split(" ")[5])).toEqual(["200", "200", "200"]);
+  test("the preview from 2 to 3 nodes shows only one container and one line of haproxy.cfg", async () => {
+    // The preview must not show changed file modes.
+    execFileSync("chmod", ["-R", "g+w", "images"], { cwd: lab.folder });
+    await lab.configure("nodeCount", 3);
+    const diff = await lab.succeed("preview", "--refresh", "--diff", "--stack", lab.stack);
+    // All lines with a marker for a change.
+    const resources = diff.replace(/--outputs:--[^]*?(?=Resources:)/, "");
+    const operations = resources
+      .split("\n")
+      .filter((line) => /^ *(\+|-|~|\+-|--|\+\+) *[\w[]/.test(line));
+    const subnet = String(lab.config.subnet).replace("0/24", "");
+    expect(operations.map((line) => line.trim())).toEqual([
+      "~ pulumi:pulumi:Stack: (refresh)",
+      "+ docker:index/container:Container: (create)",
+      "~ lab:index:HaproxyConfig: (update)",
+      "~ text:",
+      `+   server s3 ${subnet}13:3000 guid s3`,
+      "+ 1 to create",
+      "~ 1 to update",
+    ]);
+    expect(diff).toContain("\n\nAdds s3. No interruption.\nChanged: nodeCount 2 → 3.\n\n");
+    await lab.configure("nodeCount", 2);
+  });
+
+  test("scaling from 2 to 5 to 3 nodes loses no request and keeps the containers ha and s1", async () => {
+    const before = { ha: await identity(lab, "ha"), s1: await identity(lab, "s1") };
+    const work = async () => {
+      // With one worker, a hook that waits for another node hangs as soon as there are several groups.
+      await lab.configure("nodeCount", 5);
+      await upWithOneWorker(lab);
+      await expectConfig(lab, 5);
+      await lab.scale(3);
+      await expectConfig(lab, 3);
+    };
+    const { lost } = await underLoad(lab, work, { atLeast: 250 });
+    expect(lost).toEqual([]);
+    expect({ ha: await identity(lab, "ha"), s1: await identity(lab, "s1") }).toEqual(before);
+    await expectAllServing(3);
+    await expectNoDrift(lab);
+    // s3 was added through the Runtime API. The sixth column is the timeout for idle connections, in ms.
+    const [, ...servers] = (await runHaproxyCommand(lab, "show servers conn nodes"))
+      .trim()
+      .split("\n");
+    expect(servers.map((row) => row.split(" ")[5])).toEqual(["200", "200", "200"]);
+  });
 });
 
 test("destroy leaves no container, network or volume", async () => {

@@ -13,23 +13,31 @@ async function createMonorepo(user: ManualReader): Promise<void> {
 describe("with the guide's commands", () => {
   const user = new ManualReader("e2e-node");
   const [install, , ...start] = commandsIn("docs/your-app.md", "Start");
-  beforeAll(() => createMonorepo(user));
-  afterAll(() => user.removeSite());
+  // The ids of the layers would depend on the build cache.
+  const listFiles = (container: string) =>
+    user.type(
+      `docker exec ${container} find /repo -printf '%p %m\\n' -type f -exec sha256sum {} ';' | sort`,
+    );
+  let before: string;
+  let initOutput: string;
+  let startOutput: string;
 
-  test("the image has the same files as before", async () => {
-    // The ids of the layers would depend on the build cache.
-    const listFiles = (container: string) =>
-      user.type(
-        `docker exec ${container} find /repo -printf '%p %m\\n' -type f -exec sha256sum {} ';' | sort`,
-      );
+  beforeAll(async () => {
+    await createMonorepo(user);
     user.write({ ".dockerignore": ".dockerignore\n.git\n" });
     await user.commit();
     await user.type("docker compose up -d --build");
-    const before = await listFiles("shop-api-1");
-    expect(before).toContain("/repo/apps/api/dist/main.mjs");
+    before = await listFiles("shop-api-1");
     await user.type(install);
-    expect(await user.init()).not.toContain("warning");
-    expect(await user.type(...start)).toMatch(/v1$/);
+    initOutput = await user.init();
+    startOutput = await user.type(...start);
+  });
+  afterAll(() => user.removeSite());
+
+  test("the image has the same files as before", async () => {
+    expect(before).toContain("/repo/apps/api/dist/main.mjs");
+    expect(initOutput).not.toContain("warning");
+    expect(startOutput).toMatch(/v1$/);
     expect(await listFiles("shop-s1")).toBe(before);
     expect(await user.run("git status --short")).toBe(" M .dockerignore\n?? infra/\n");
   });

@@ -232,6 +232,8 @@ describe("stop-first with one node", () => {
     site.change();
     // A 404 on the home page passes the default health check.
     writeStackConfig(site.lab.stack, "healthPath", undefined, site.lab.folder);
+    await site.lab.configure("healthInterval", 1);
+    await site.lab.configure("healthTimeout", 1);
     await site.lab.configure("updateOrder", "stop-first");
     await site.lab.configure("nodeCount", 1);
     await deployHealthChecks();
