@@ -32,31 +32,39 @@ test("init names the service that gets no rolling update", async () => {
   await user.run("git clean -fd infra");
 });
 
-test("with the guide's lines, the nodes serve PHP and the static files", async () => {
-  const [, lines] = /^```dockerfile\n([^]*?)^```/m.exec(readFileSync("docs/your-app.md", "utf8"))!;
-  user.write({ Dockerfile: user.read("Dockerfile") + lines });
-  user.edit("compose.yaml", / {2}nginx:[^]*?( {4}ports: .*\n)[^]*( {2}app:\n)/, "$2$1");
-  await user.run("docker compose up -d --build --remove-orphans");
-  const output = await user.init();
-  expect(output).toContain("The nodes run the service app.");
-  expect(output).not.toContain("warning");
-  await user.type("npx scaling-lab start");
-  expect(await user.readPage()).toMatch(/^v1 /);
-  expect((await user.get("/a.css")).body).toBe(user.read("public/a.css"));
-});
+describe("with the guide's lines", () => {
+  let initOutput: string;
+  beforeAll(async () => {
+    const [, lines] = /^```dockerfile\n([^]*?)^```/m.exec(
+      readFileSync("docs/your-app.md", "utf8"),
+    )!;
+    user.write({ Dockerfile: user.read("Dockerfile") + lines });
+    user.edit("compose.yaml", / {2}nginx:[^]*?( {4}ports: .*\n)[^]*( {2}app:\n)/, "$2$1");
+    await user.run("docker compose up -d --build --remove-orphans");
+    initOutput = await user.init();
+    await user.type("npx scaling-lab start");
+  });
 
-test("a release and its rollback lose no request", async () => {
-  user.edit("src/app.php", "v1", "v2");
-  await expectNoLoss(() => user.type("npx pulumi up --skip-preview"));
-  expect(await user.readPage()).toMatch(/^v2 /);
-  await expectNoLoss(() => user.type("npx scaling-lab rollback --yes"));
-  expect(await user.readPage()).toMatch(/^v1 /);
-});
+  test("the nodes serve PHP and the static files", async () => {
+    expect(initOutput).toContain("The nodes run the service app.");
+    expect(initOutput).not.toContain("warning");
+    expect(await user.readPage()).toMatch(/^v1 /);
+    expect((await user.get("/a.css")).body).toBe(user.read("public/a.css"));
+  });
 
-test("a release with a fatal error reaches no visitor, and the update shows the error", async () => {
-  user.edit("src/app.php", "usleep", "usleap");
-  await user.type("npx pulumi config rm rollback", "npx pulumi config set readyTimeout 20");
-  const output = await expectNoLoss(() => user.fail("npx pulumi up --skip-preview"));
-  expect(output).toContain("undefined function usleap");
-  expect(await user.readPage()).toMatch(/^v1 /);
+  test("a release and its rollback lose no request", async () => {
+    user.edit("src/app.php", "v1", "v2");
+    await expectNoLoss(() => user.type("npx pulumi up --skip-preview"));
+    expect(await user.readPage()).toMatch(/^v2 /);
+    await expectNoLoss(() => user.type("npx scaling-lab rollback --yes"));
+    expect(await user.readPage()).toMatch(/^v1 /);
+  });
+
+  test("a release with a fatal error reaches no visitor, and the update shows the error", async () => {
+    user.edit("src/app.php", "usleep", "usleap");
+    await user.type("npx pulumi config rm rollback", "npx pulumi config set readyTimeout 20");
+    const output = await expectNoLoss(() => user.fail("npx pulumi up --skip-preview"));
+    expect(output).toContain("undefined function usleap");
+    expect(await user.readPage()).toMatch(/^v1 /);
+  });
 });

@@ -14,6 +14,8 @@ import { Pebble } from "../../support/engine/pebble";
 const site = new FullStack("e2e-recipes");
 const DOMAIN = "e2e-recipes.example.com";
 let httpsPort: number;
+let originalDatabaseStart: string;
+let startOutput: string;
 let pebble: Pebble | undefined;
 
 const inNode = (command: string) => site.type(`npx scaling-lab run ${command}`);
@@ -43,22 +45,25 @@ beforeAll(async () => {
     "curl -I": `curl -sk --connect-to ::127.0.0.1:${httpsPort} -I`,
   });
 });
+beforeAll(async () => {
+  originalDatabaseStart = await site.startTimeOf("db-1");
+  const [install, , ...start] = commandsIn("docs/your-app.md", "Start");
+  await site.type(install);
+  await site.init();
+  startOutput = await site.type(...start);
+  await site.order();
+});
 afterAll(async () => {
   await pebble?.stop();
   await site.removeSite();
 });
 
 test("Start: the data stays, the database does not restart, and the worker works", async () => {
-  const database = await site.startTimeOf("db-1");
-  const [install, , ...start] = commandsIn("docs/your-app.md", "Start");
-  await site.type(install);
-  await site.init();
-  const output = await site.type(...start);
-  expect(output).toMatch(/v1 hello orders=1 open=0 worker=v1hello\n$/);
-  expect(output).not.toContain("outside of its volumes");
+  expect(startOutput).toMatch(/v1 hello orders=1 open=0 worker=v1hello\n$/);
+  expect(startOutput).not.toContain("outside of its volumes");
   expect(await inNode("sh -c 'cat /files/photos/*'")).toBe("a photo");
-  expect(await site.startTimeOf("db-1")).toBe(database);
-  await site.order();
+  expect(await site.startTimeOf("db-1")).toBe(originalDatabaseStart);
+  await expectData();
 });
 
 test("logs accepts what Compose users type", async () => {
@@ -93,6 +98,7 @@ test("review names a changed file, and the services that it replaces", async () 
 });
 
 test("Rollbacks and data: the previous version serves, and then the current one again", async () => {
+  site.setVersion("v2");
   await site.type("npx pulumi up");
   const [rollback, forward] = commandsIn("docs/updates.md", "Rollbacks and data");
   await site.type(rollback);
@@ -162,7 +168,7 @@ test("Settings: three nodes get the values unchanged, and share the uploads", as
 
 test("Scale with the load: an idle site shrinks to the minimum", async () => {
   const [set, up, autoscale] = commandsIn("docs/reference.md", "Scale with the load");
-  await site.type(set, up);
+  await site.type("npx pulumi config set nodeCount 3", set, up);
   const watch = "docker inspect shop-s3 >/dev/null 2>&1 || echo removed-s3 >> ~/output";
   await runUntil(`${autoscale} --window 5`, "removed-s3", watch);
   expect(await site.type("docker ps --quiet --filter 'name=shop-s[0-9]' | wc -l")).toBe("2\n");
@@ -170,6 +176,7 @@ test("Scale with the load: an idle site shrinks to the minimum", async () => {
 });
 
 test("Other services: the route leads to the other service", async () => {
+  const [version] = (await site.readPage()).split(" ");
   site.edit(
     "compose.yaml",
     "  worker:",
@@ -177,8 +184,8 @@ test("Other services: the route leads to the other service", async () => {
   );
   await site.follow("your-app", "Other services");
   await setAndDeploy("set --path routes.api '/api -> /'");
-  expect((await site.get("/api/")).body).toMatch(/^v2 api orders=2/);
-  expect(await site.readPage()).toMatch(/^v2 hello /);
+  expect((await site.get("/api/")).body).toMatch(new RegExp(`^${version} api orders=2`));
+  expect(await site.readPage()).toMatch(new RegExp(`^${version} hello `));
 });
 
 test("Custom rules: the example denies, redirects and adds its header", async () => {
@@ -233,6 +240,7 @@ test("Central logs: the collector has the balancer's lines", async () => {
 });
 
 test("A test site: only visitors with the password get in", async () => {
+  await site.type("npx scaling-lab passphrase");
   await site.follow("your-app", "A test site");
   expect((await site.get()).status).toBe(401);
   const authorization = `Basic ${btoa("visitor:open-sesame")}`;
@@ -249,6 +257,7 @@ test("HTTPS, and then shared ports: the site has a certificate, and a preview ha
   site.write({ "../root.pem": pebble.root });
   await site.type(
     "npx pulumi config rm-all sitePassword tlsCertificate",
+    `npx pulumi config set httpsPort ${httpsPort}`,
     `npx pulumi config set acmeServer ${pebble.server}`,
     "npx pulumi config set acmeRoot < ~/root.pem",
   );

@@ -1,4 +1,5 @@
-/** The rarer cases of wholeRelease.test.ts. Each test continues with the site of the one before. */
+/** The rarer cases of wholeRelease.test.ts. */
+import { scenario } from "../../support/jest/scenario";
 import { ReleasingTeam, ROLLBACK, UP } from "../../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-faulty");
@@ -43,119 +44,139 @@ beforeAll(async () => {
 });
 afterAll(() => site.removeSite());
 
-test("the first release after an upgrade is rejected twice, and the worker returns each time", async () => {
-  const { lost } = await reject(() => {
-    site.addVersion("v3");
-    site.edit("compose.yaml", "  worker:\n", "$&    environment: { GREETING: bye }\n");
-  });
-  expect(lost).toMatchObject(NO_LOSS);
-  await expectServing("v2");
-  await site.fail(UP);
-  await expectServing("v2");
-  expect(await listNetworks("worker-1")).toEqual([`${site.name}_default`, `${site.name}_other`]);
-});
-
-test("a failed rollback leaves no setting, and the worker as it is", async () => {
-  const settings = site.read("Pulumi.dev.yaml");
-  const variables = site.read(".env");
-  site.edit(".env", /$/, "GUNICORN_CMD_ARGS=--unknown\n");
-  expect(await site.fail(ROLLBACK)).toContain("no setting was changed");
-  site.write({ ".env": variables });
-  expect(site.read("Pulumi.dev.yaml")).toBe(settings);
-  await expectServing("v2");
-});
-
-test("after a rejected release, a rollback leaves the version that serves, and revives the worker", async () => {
-  await site.type("docker kill shop-worker-1", ROLLBACK);
-  await expectServing("v1");
-  await site.type("npx pulumi config rm rollback");
-  await site.revert();
-  await site.type(UP);
-  await expectServing("v2");
-});
-
-test("after a kill, status names the worker, and its command helps", async () => {
-  await site.merge(() => {
-    site.addVersion("v4");
-    site.edit("shop/wsgi.py", /$/, '__import__("time").sleep(1000)\n');
-  });
-  await site.interrupt(UP, "SIGKILL", () => site.container("spare1").inspect());
-  const report = await site.fail("npx scaling-lab status");
-  const [, command] = /^Half a release: .*worker.* `(.*)` deploys/m.exec(report)!;
-  await site.revert();
-  await site.type("npx scaling-lab repair", `${command} --yes --skip-preview`);
-  await expectServing("v2");
-});
-
-test("Ctrl-C while Compose replaces the worker leaves one worker, with the version that serves", async () => {
-  // The old worker ignores its stop signal, as if it were finishing a long task.
-  await site.merge(() => site.edit("compose.yaml", "  worker:\n", "$&    stop_signal: SIGCONT\n"));
-  await site.type(UP);
-  await site.merge(() => {
-    site.addVersion("v5");
-    site.edit("compose.yaml", "    stop_signal: SIGCONT\n", "");
-  });
-  const listWorkers = () => site.type("docker ps -a -f name=shop-worker --format '{{.Names}}'");
-  await site.interrupt(UP, "SIGINT", async () => expect(await listWorkers()).toContain("_"));
-  await expectServing("v2");
-  expect(await listWorkers()).toBe(`${site.name}-worker-1\n`);
-  await site.type(UP);
-  await expectServing("v5");
-});
-
-test("the old nodes keep a renamed network until they have stopped serving", async () => {
-  const { web: version } = await site.readVersions();
-  await reject(() =>
-    site.edit("compose.yaml", "other: {}", `$&, default: { name: ${site.name}_new }`),
+scenario("rejections and rollbacks right after an upgrade", (step) => {
+  step(
+    "the first release after an upgrade is rejected twice, and the worker returns each time",
+    async () => {
+      const { lost } = await reject(() => {
+        site.addVersion("v3");
+        site.edit("compose.yaml", "  worker:\n", "$&    environment: { GREETING: bye }\n");
+      });
+      expect(lost).toMatchObject(NO_LOSS);
+      await expectServing("v2");
+      await site.fail(UP);
+      await expectServing("v2");
+      expect(await listNetworks("worker-1")).toEqual([
+        `${site.name}_default`,
+        `${site.name}_other`,
+      ]);
+    },
   );
-  await expectServing(version);
-  await mendWebService();
-  const { lost, result } = await site.underLoad(() => site.type(UP));
-  expect(lost).toMatchObject(NO_LOSS);
-  await site.type(`${/to take them out now.*run: (.*)/.exec(result)![1]} --yes --skip-preview`);
-  expect(await listNetworks("db-1")).toEqual([`${site.name}_new`]);
-  await expectServing(version);
-});
 
-test("a renamed worker that needs the old one's container name is announced, and a rejection undoes it", async () => {
-  await site.merge(() =>
-    site.edit("compose.yaml", "  worker:\n", `$&    container_name: ${site.name}-tasks\n`),
-  );
-  await site.type(UP);
-  const { result } = await reject(() => {
-    site.addVersion("v6");
-    site.edit("compose.yaml", "  worker:", "  celery:");
+  step("a failed rollback leaves no setting, and the worker as it is", async () => {
+    const settings = site.read("Pulumi.dev.yaml");
+    const variables = site.read(".env");
+    site.edit(".env", /$/, "GUNICORN_CMD_ARGS=--unknown\n");
+    expect(await site.fail(ROLLBACK)).toContain("no setting was changed");
+    site.write({ ".env": variables });
+    expect(site.read("Pulumi.dev.yaml")).toBe(settings);
+    await expectServing("v2");
   });
-  expect(result).toContain("worker stops before celery starts");
-  expect(await site.readVersions()).toEqual({ web: "v5", worker: "v5hello" });
-  await mendWebService();
-  await site.type(UP);
-  await expectServing("v6");
-});
 
-test("a worker that depends on the web service never sees a task that it does not know", async () => {
-  const { lost } = await reject(() => {
-    site.addVersion("v7");
-    site.edit("compose.yaml", "depends_on: *after", "depends_on: [web]");
-  });
-  expect(lost).toMatchObject(NO_LOSS);
-  await expectServing("v6");
-  await mendWebService();
-  expect((await site.underLoad(() => site.type(UP))).lost).toMatchObject(NO_LOSS);
-  await expectServing("v7");
-  await site.type("npx pulumi preview --expect-no-changes");
-});
-
-test("a job that nothing waits for is no worker", async () => {
-  await site.merge(() =>
-    site.edit("compose.yaml", "  db:\n", '  seed: { build: ., command: "true" }\n$&'),
+  step(
+    "after a rejected release, a rollback leaves the version that serves, and revives the worker",
+    async () => {
+      await site.type("docker kill shop-worker-1", ROLLBACK);
+      await expectServing("v1");
+      await site.type("npx pulumi config rm rollback");
+      await site.revert();
+    },
   );
-  await site.type(UP);
-  await reject(() => site.addVersion("v8"));
-  const start = await site.startTimeOf("seed-1");
-  expect(
-    await site.run(`docker cp ${site.name}-seed-1:/app/shop/__init__.py - | tar -xO`),
-  ).toContain("v8");
-  await site.type(ROLLBACK);
-  expect(await site.startTimeOf("seed-1")).toBe(start);
+});
+
+describe("once this version has deployed the site", () => {
+  beforeAll(async () => {
+    await site.type(UP);
+    await expectServing("v2");
+  });
+
+  test("after a kill, status names the worker, and its command helps", async () => {
+    await site.merge(() => {
+      site.addVersion("v4");
+      site.edit("shop/wsgi.py", /$/, '__import__("time").sleep(1000)\n');
+    });
+    await site.interrupt(UP, "SIGKILL", () => site.container("spare1").inspect());
+    const report = await site.fail("npx scaling-lab status");
+    const [, command] = /^Half a release: .*worker.* `(.*)` deploys/m.exec(report)!;
+    await site.revert();
+    await site.type("npx scaling-lab repair", `${command} --yes --skip-preview`);
+    await expectServing("v2");
+  });
+
+  test("Ctrl-C while Compose replaces the worker leaves one worker, with the version that serves", async () => {
+    // The old worker ignores its stop signal, as if it were finishing a long task.
+    await site.merge(() =>
+      site.edit("compose.yaml", "  worker:\n", "$&    stop_signal: SIGCONT\n"),
+    );
+    await site.type(UP);
+    await site.merge(() => {
+      site.addVersion("v5");
+      site.edit("compose.yaml", "    stop_signal: SIGCONT\n", "");
+    });
+    const listWorkers = () => site.type("docker ps -a -f name=shop-worker --format '{{.Names}}'");
+    await site.interrupt(UP, "SIGINT", async () => expect(await listWorkers()).toContain("_"));
+    await expectServing("v2");
+    expect(await listWorkers()).toBe(`${site.name}-worker-1\n`);
+    await site.type(UP);
+    await expectServing("v5");
+  });
+
+  test("the old nodes keep a renamed network until they have stopped serving", async () => {
+    const { web: version } = await site.readVersions();
+    await reject(() =>
+      site.edit("compose.yaml", "other: {}", `$&, default: { name: ${site.name}_new }`),
+    );
+    await expectServing(version);
+    await mendWebService();
+    const { lost, result } = await site.underLoad(() => site.type(UP));
+    expect(lost).toMatchObject(NO_LOSS);
+    await site.type(`${/to take them out now.*run: (.*)/.exec(result)![1]} --yes --skip-preview`);
+    expect(await listNetworks("db-1")).toEqual([`${site.name}_new`]);
+    await expectServing(version);
+  });
+
+  test("a renamed worker that needs the old one's container name is announced, and a rejection undoes it", async () => {
+    const { web: version } = await site.readVersions();
+    await site.merge(() =>
+      site.edit("compose.yaml", "  worker:\n", `$&    container_name: ${site.name}-tasks\n`),
+    );
+    await site.type(UP);
+    const { result } = await reject(() => {
+      site.addVersion("v6");
+      site.edit("compose.yaml", "  worker:", "  celery:");
+    });
+    expect(result).toContain("worker stops before celery starts");
+    expect(await site.readVersions()).toEqual({ web: version, worker: `${version}hello` });
+    await mendWebService();
+    await site.type(UP);
+    await expectServing("v6");
+  });
+
+  test("a worker that depends on the web service never sees a task that it does not know", async () => {
+    const { web: version } = await site.readVersions();
+    const { lost } = await reject(() => {
+      site.addVersion("v7");
+      site.edit("compose.yaml", "depends_on: *after", "depends_on: [web]");
+    });
+    expect(lost).toMatchObject(NO_LOSS);
+    await expectServing(version);
+    await mendWebService();
+    expect((await site.underLoad(() => site.type(UP))).lost).toMatchObject(NO_LOSS);
+    await expectServing("v7");
+    await site.type("npx pulumi preview --expect-no-changes");
+  });
+
+  test("a job that nothing waits for is no worker", async () => {
+    await site.merge(() =>
+      site.edit("compose.yaml", "  db:\n", '  seed: { build: ., command: "true" }\n$&'),
+    );
+    await site.type(UP);
+    await reject(() => site.addVersion("v8"));
+    const start = await site.startTimeOf("seed-1");
+    expect(
+      await site.run(`docker cp ${site.name}-seed-1:/app/shop/__init__.py - | tar -xO`),
+    ).toContain("v8");
+    await site.type(ROLLBACK);
+    expect(await site.startTimeOf("seed-1")).toBe(start);
+  });
 });

@@ -1,5 +1,6 @@
 /** Counts the lost requests and jobs of the same commits, with plain Docker Compose and with this program. */
 import { setTimeout as delay } from "node:timers/promises";
+import { scenario } from "../../support/jest/scenario";
 import { eventually } from "../../support/lab/observe";
 import { ReleasingTeam, UP, type Losses } from "../../support/projects/releasingTeam";
 
@@ -32,6 +33,9 @@ beforeAll(async () => {
   await site.commit();
   await site.type(COMPOSE_UP);
   await awaitServing();
+  // The broken migration fails only if there are two completed orders.
+  await site.order();
+  await site.order();
 });
 afterAll(async () => {
   console.log(results);
@@ -51,22 +55,31 @@ test.each(Object.keys(RELEASES))("Docker Compose loses requests in %s", async (n
   expect(lost.requests).toBeGreaterThan(0);
 });
 
-describe("with the settings from init, which are one node and stop-first", () => {
-  beforeAll(() => site.deploy());
+scenario("with the settings from init, which are one node and stop-first", (step) => {
+  let previous: string;
+  let released: string;
 
-  test.each(Object.keys(RELEASES))("%s loses nothing", async (name) => {
-    const lost = await release(name, "scaling-lab", () =>
-      RELEASES[name] ? site.fail(UP) : site.type(UP),
-    );
-    if (RELEASES[name]) await site.revert();
-    expect(lost).toMatchObject({ requests: 0, jobs: 0 });
-    expect(await site.readVersions()).toEqual({ web: "v5", worker: "v5hello" });
+  step("the site migrates", async () => {
+    await site.deploy();
+    previous = (await site.readVersions()).web;
   });
 
-  test("a rollback loses nothing", async () => {
+  for (const name of Object.keys(RELEASES)) {
+    step(`${name} loses nothing`, async () => {
+      const lost = await release(name, "scaling-lab", () =>
+        RELEASES[name] ? site.fail(UP) : site.type(UP),
+      );
+      if (RELEASES[name]) await site.revert();
+      else released = `v${version}`;
+      expect(lost).toMatchObject({ requests: 0, jobs: 0 });
+      expect(await site.readVersions()).toEqual({ web: released, worker: `${released}hello` });
+    });
+  }
+
+  step("a rollback loses nothing", async () => {
     const { lost } = await site.underLoad(() => site.type("npx scaling-lab rollback --yes"));
     results["a rollback"] = { "scaling-lab": lost };
     expect(lost).toMatchObject({ requests: 0, jobs: 0 });
-    expect(await site.readVersions()).toEqual({ web: "v2", worker: "v2hello" });
+    expect(await site.readVersions()).toEqual({ web: previous, worker: `${previous}hello` });
   });
 });

@@ -7,6 +7,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { findOfficialProvider } from "../../../tools/setup/officialProvider";
+import { scenario } from "../../support/jest/scenario";
 import { engine } from "../../support/lab/checkout";
 import { pathWithCli } from "../../support/projects/userEnvironment";
 import { filesIn, UserProject } from "../../support/projects/userProject";
@@ -72,46 +73,51 @@ afterAll(async () => {
   user.remove();
 });
 
-test("this version takes over the stack with `npx pulumi`, without a change to the project's files", async () => {
-  expect(before.filter((name) => name.includes("database"))).toHaveLength(2);
-  await user.run(`npm install "${user.pack()}"`);
-  await expectKept("npx pulumi", `${NAME}-ha`);
-});
+scenario("the released program keeps its database through each upgrade step", (step) => {
+  step(
+    "this version takes over the stack with `npx pulumi`, without a change to the project's files",
+    async () => {
+      expect(before.filter((name) => name.includes("database"))).toHaveLength(2);
+      await user.run(`npm install "${user.pack()}"`);
+      await expectKept("npx pulumi", `${NAME}-ha`);
+    },
+  );
 
-test("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async () => {
-  const file = filesIn(adapt(readFileSync(PAGE, "utf8")))["Pulumi.yaml"];
-  user.write({
-    "Pulumi.yaml": file.replace("file://.", "file://./.pulumi-state"),
-    "index.ts": user.read("index.ts").replace(": number", ""),
+  step("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async () => {
+    const file = filesIn(adapt(readFileSync(PAGE, "utf8")))["Pulumi.yaml"];
+    user.write({
+      "Pulumi.yaml": file.replace("file://.", "file://./.pulumi-state"),
+      "index.ts": user.read("index.ts").replace(": number", ""),
+    });
+    user.env = { PATH: pathWithCli(), PULUMI_CONFIG_PASSPHRASE_FILE: ".pulumi-state/passphrase" };
+    await user.run("pulumi stack select dev");
+    await expectKept("pulumi");
   });
-  user.env = { PATH: pathWithCli(), PULUMI_CONFIG_PASSPHRASE_FILE: ".pulumi-state/passphrase" };
-  await user.run("pulumi stack select dev");
-  await expectKept("pulumi");
-});
 
-// The setup installs the official provider wherever it can be downloaded.
-if (findOfficialProvider()) {
-  test("the official provider takes over only after both refreshes", async () => {
-    const withAuto = user.read("Pulumi.yaml");
-    const withOfficial = withAuto.replace(/^.*name: docker.*\n/m, "");
-    user.write({ "Pulumi.yaml": withOfficial });
-    await expect(user.run("pulumi up")).rejects.toThrow("would replace");
-    // This refresh alone leaves a state in which the database would be replaced.
-    await user.run("pulumi refresh");
-    await expect(user.run("pulumi up")).rejects.toThrow("would replace");
-
-    for (const file of [withAuto, withOfficial]) {
-      user.write({ "Pulumi.yaml": file });
+  // The setup installs the official provider wherever it can be downloaded.
+  if (findOfficialProvider()) {
+    step("the official provider takes over only after both refreshes", async () => {
+      const withAuto = user.read("Pulumi.yaml");
+      const withOfficial = withAuto.replace(/^.*name: docker.*\n/m, "");
+      user.write({ "Pulumi.yaml": withOfficial });
+      await expect(user.run("pulumi up")).rejects.toThrow("would replace");
+      // This refresh alone leaves a state in which the database would be replaced.
       await user.run("pulumi refresh");
-    }
-    await expectKept("pulumi");
-    user.write({ "Pulumi.yaml": withAuto });
-    await user.run("pulumi refresh");
-    await expectKept("pulumi");
-    expect(await user.run("pulumi stack export")).toContain("__pulumi_raw_state_delta");
+      await expect(user.run("pulumi up")).rejects.toThrow("would replace");
 
-    // Back to the fallback, as on a machine that has lost the official provider.
-    user.write({ "Pulumi.yaml": withAuto.replace("docker-auto", "docker") });
-    await expectKept("pulumi");
-  });
-}
+      for (const file of [withAuto, withOfficial]) {
+        user.write({ "Pulumi.yaml": file });
+        await user.run("pulumi refresh");
+      }
+      await expectKept("pulumi");
+      user.write({ "Pulumi.yaml": withAuto });
+      await user.run("pulumi refresh");
+      await expectKept("pulumi");
+      expect(await user.run("pulumi stack export")).toContain("__pulumi_raw_state_delta");
+
+      // Back to the fallback, as on a machine that has lost the official provider.
+      user.write({ "Pulumi.yaml": withAuto.replace("docker-auto", "docker") });
+      await expectKept("pulumi");
+    });
+  }
+});

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { applyPatch } from "diff";
 import { nameOf } from "../../../lib/engine/containerName";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
+import { scenario } from "../../support/jest/scenario";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { underLoads } from "../../support/traffic/load";
 import { configOnDisk } from "../../support/lab/observe";
@@ -45,8 +46,12 @@ const append = (file: string, text: string) => appendFileSync(join(lab.folder, f
 const set = (key: string, value: string | number) =>
   writeStackConfig(STACK, key, String(value), lab.folder);
 
-const LAB_CHANGES: Record<string, Change> = {
-  "a document": { make: () => append("README.md", "More.\n"), headline: "No change." },
+const EDIT_DOCUMENT: Change = {
+  make: () => append("README.md", "More.\n"),
+  headline: "No change.",
+};
+
+const SCALING_STEPS: Record<string, Change> = {
   "more nodes": {
     make: () => set("nodeCount", 4),
     headline: "Adds s3 and s4. No interruption.",
@@ -56,6 +61,9 @@ const LAB_CHANGES: Record<string, Change> = {
     make: () => set("nodeCount", 2),
     headline: "Removes s3 and s4. No interruption.",
   },
+};
+
+const LAB_CHANGES: Record<string, Change> = {
   "the template": {
     make: () => lab.edit("lib/haproxy/haproxy.cfg.hbs", "roundrobin", "leastconn"),
     headline: "Reloads HAProxy with a changed haproxy.cfg. No interruption.",
@@ -90,7 +98,7 @@ function removeCache(): void {
   lab.edit(COMPOSE, "CALLS: cache, ", "");
 }
 
-const COMPOSE_CHANGES: Record<string, Change> = {
+const APP_CHANGES: Record<string, Change> = {
   "a file of the application": {
     make: () => append("shop/web/app.mjs", "// A new version.\n"),
     headline: ROLLING,
@@ -107,6 +115,9 @@ const COMPOSE_CHANGES: Record<string, Change> = {
     headline: ROLLING,
     details: ["Changed: web.environment."],
   },
+};
+
+const SERVICE_STEPS: Record<string, Change> = {
   "a new service that the web service calls": ADD_CACHE,
   "a removed service that the old version calls": {
     make: removeCache,
@@ -127,6 +138,9 @@ const COMPOSE_CHANGES: Record<string, Change> = {
       "Removes cache.1 and ha-relay.cache. Replaces s1 and s2 in a rolling update. Reloads HAProxy with a changed haproxy.cfg. " +
       "Removes the service cache. No interruption.",
   },
+};
+
+const MOUNT_CHANGES: Record<string, Change> = {
   "the database's volume": {
     make: () => lab.edit(COMPOSE, "data:/data", "other:/data"),
     headline: "Replaces the service db.",
@@ -244,6 +258,14 @@ describe("the lab", () => {
   });
   afterAll(() => lab.remove());
 
+  test("a document", () => expectTrueReview(EDIT_DOCUMENT, 404));
+
+  scenario("scaling up and down", (step) => {
+    for (const [name, change] of Object.entries(SCALING_STEPS)) {
+      step(name, () => expectTrueReview(change, 404));
+    }
+  });
+
   test.each(Object.entries(LAB_CHANGES))("%s", (_, change) => expectTrueReview(change, 404));
 });
 
@@ -262,5 +284,13 @@ describe("a compose file", () => {
   });
   afterAll(() => lab.remove(STACK));
 
-  test.each(Object.entries(COMPOSE_CHANGES))("%s", (_, change) => expectTrueReview(change, 200));
+  test.each(Object.entries(APP_CHANGES))("%s", (_, change) => expectTrueReview(change, 200));
+
+  scenario("a service is added, routed and removed", (step) => {
+    for (const [name, change] of Object.entries(SERVICE_STEPS)) {
+      step(name, () => expectTrueReview(change, 200));
+    }
+  });
+
+  test.each(Object.entries(MOUNT_CHANGES))("%s", (_, change) => expectTrueReview(change, 200));
 });

@@ -70,18 +70,21 @@ describe("migration", () => {
     await expectOriginal();
   });
 
-  test.each<Victim>(["the CLI", "Ctrl-C"])(
-    "%s while the original container stops",
-    async (victim) => {
-      const { code } = await site.update(disturb("switch", victim));
-      expect(code).not.toBe(0);
-      await expectOriginal();
-      if (victim === "the CLI")
-        expect(await site.lab.run("repair", "--yes")).toMatchObject({ code: 0 });
-    },
-  );
+  async function interruptSwitch(victim: Victim): Promise<void> {
+    const { code } = await site.update(disturb("switch", victim));
+    expect(code).not.toBe(0);
+    await expectOriginal();
+  }
 
-  test("the next update completes the migration", () => expectCompletion(["s1", "s2"], "Ctrl-C"));
+  test("the CLI is killed while the original container stops", async () => {
+    await interruptSwitch("the CLI");
+    expect(await site.lab.run("repair", "--yes")).toMatchObject({ code: 0 });
+  });
+
+  test("after Ctrl-C while the original container stops, the next update completes the migration", async () => {
+    await interruptSwitch("Ctrl-C");
+    await expectCompletion(["s1", "s2"], "Ctrl-C");
+  });
 });
 
 describe("start-first", () => {

@@ -3,6 +3,7 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
+import { scenario } from "../../support/jest/scenario";
 import { commandsIn } from "../../support/manual/commandsIn";
 import { FullStack } from "../../support/projects/fullStack";
 import { eventually } from "../../support/lab/observe";
@@ -84,6 +85,13 @@ async function runJob(event: "pull_request" | "push", commit: string) {
   return { failure, log, summary: readFileSync(GITHUB_STEP_SUMMARY, "utf8") };
 }
 
+/** Expects the site's page with its one order. @returns the version that serves */
+async function readVersion(): Promise<string> {
+  const page = await read();
+  expect(page).toMatch(/^\w+ hello orders=1 /);
+  return page.split(" ")[0];
+}
+
 /** Commits another version. @returns the commit */
 function commit(version: string): Promise<string> {
   site.setVersion(version);
@@ -99,43 +107,59 @@ beforeAll(async () => {
   site.placeholders.BRANCH = "more-nodes";
   await site.prepareDeployment();
 });
+beforeAll(async () => {
+  await runSection("The first deployment");
+  await site.order();
+  await runCommand("git push origin main:more-nodes");
+  await runSection("Deploy after each merge");
+});
 afterAll(() => site.removeSite());
 
 test("after the first deployment, the site responds and the worker works", async () => {
-  await runSection("The first deployment");
-  await site.order();
   expect(await read()).toMatch(/^v1 hello orders=1 /);
 });
 
-test("the next deployment deploys the newest commit", async () => {
-  await runCommand("git push origin main:more-nodes");
-  // `init` writes numbers without quotes, and Pulumi adds them when it ends the rollback of the next test.
-  site.edit("infra/Pulumi.server.yaml", /"(\d+)"/, "$1");
-  await commit("second");
-  await runSection("The next deployments");
-  expect(await read()).toMatch(/^second /);
-});
+scenario("the document's other commands deploy and roll back", (step) => {
+  step("the next deployment deploys the newest commit", async () => {
+    // `init` writes numbers without quotes, and Pulumi adds them when it ends the rollback of the next step.
+    site.edit("infra/Pulumi.server.yaml", /"(\d+)"/, "$1");
+    await commit("second");
+    await runSection("The next deployments");
+    expect(await read()).toMatch(/^second /);
+  });
 
-test("after a rollback, a new commit fails until the user follows the error's advice", async () => {
-  const [rollBack, unpin, deploy] = commandsIn(document, "Roll back");
-  for (const command of [rollBack, unpin, deploy]) executed.add(command);
-  await onServer(rollBack);
-  const restarted = await onServer(deploy);
-  expect(restarted).toContain("The site is rolled back");
-  expect(restarted).not.toContain("Refreshing");
+  step(
+    "after a rollback, a new commit fails until the user follows the error's advice",
+    async () => {
+      const [rollBack, unpin, deploy] = commandsIn(document, "Roll back");
+      for (const command of [rollBack, unpin, deploy]) executed.add(command);
+      await onServer(rollBack);
+      const restarted = await onServer(deploy);
+      expect(restarted).toContain("The site is rolled back");
+      expect(restarted).not.toContain("Refreshing");
 
-  await runCommand("npx pulumi config set readyTimeout 200 --stack server");
-  await commit("fixed");
-  await runCommand("git push");
-  expect(await onServer(`${deploy} || echo "exit $?"`)).toContain(`\n  ${unpin}\nexit 1\n`);
-  expect(await read()).toMatch(/^v1 /);
-  await onServer(`${unpin} && ${deploy}`);
-  expect(await read()).toMatch(/^fixed /);
-  expect(await onServer("git status --short")).toBe("");
+      await runCommand("npx pulumi config set readyTimeout 200 --stack server");
+      await commit("fixed");
+      await runCommand("git push");
+      expect(await onServer(`${deploy} || echo "exit $?"`)).toContain(`\n  ${unpin}\nexit 1\n`);
+      expect(await read()).toMatch(/^v1 /);
+      await onServer(`${unpin} && ${deploy}`);
+      expect(await read()).toMatch(/^fixed /);
+      expect(await onServer("git status --short")).toBe("");
+    },
+  );
+
+  step("each command of the document has run", async () => {
+    await runSection("Several people");
+    // backup.test.ts and recipes.test.ts run these.
+    for (const heading of ["Back up and restore", "Several sites on one server"]) {
+      for (const command of commandsIn(document, heading)) executed.add(command);
+    }
+    expect(commandsIn(document).filter((command) => !executed.has(command))).toEqual([]);
+  });
 });
 
 test("a workflow deploys each merge, and an older commit changes nothing", async () => {
-  await runSection("Deploy after each merge");
   const older = await commit("third");
   const newest = await commit("fourth");
   await runCommand("git push");
@@ -153,6 +177,7 @@ test("a workflow deploys each merge, and an older commit changes nothing", async
 });
 
 test("the workflow shows what a pull request would change, and changes nothing", async () => {
+  const version = await readVersion();
   await runCommand(
     "git switch --create pull-request && npx pulumi config set nodeCount 3 --stack server",
   );
@@ -167,7 +192,7 @@ test("the workflow shows what a pull request would change, and changes nothing",
   expect(summary).toMatch(/^ +~ .*ComposeImage: \(update\)/m);
   expect(summary).toContain("Interruption: nobody can open the site");
   expect(await runCommand(`docker ps --quiet --filter name=${NAME}-`)).toBe(before);
-  expect(await read()).toMatch(/^fourth /);
+  expect(await readVersion()).toBe(version);
   expect(await onServer("git status --short && git worktree list | wc -l")).toBe("1\n");
   // Without a change, previewing from a copy of the project must not show one.
   await runCommand("git push --force origin main:refs/pull/1/merge");
@@ -186,6 +211,7 @@ test("if the preview of a pull request fails, the job fails, and its summary has
 });
 
 test("a deployment waits for a running Pulumi, and finishes even if its ssh connection closes", async () => {
+  const version = await readVersion();
   const manualUpdate = start("ssh -tt me@server 'cd shop/infra && npx pulumi up --stack server'");
   // An earlier Ctrl-C would only cancel the preview, and Pulumi would then wait for the answer.
   await awaitOutput(manualUpdate, "Do you want to perform this update?");
@@ -199,7 +225,7 @@ test("a deployment waits for a running Pulumi, and finishes even if its ssh conn
   await awaitOutput(deployment, "runs Pulumi here");
   deployment.child.kill();
   await expect(deployment).rejects.toThrow();
-  expect(await read()).toMatch(/^fourth /);
+  expect(await readVersion()).toBe(version);
   manualUpdate.child.stdin!.end("\x03");
   await manualUpdate.catch(() => undefined);
   await eventually(async () => expect(await read()).toMatch(/^fifth /));
@@ -221,12 +247,14 @@ test("the command of the timer runs in its working directory", async () => {
 });
 
 test("after a reboot, the deploy command starts the stopped containers", async () => {
+  const version = await readVersion();
   await runCommand(`docker stop ${NAME}-ha ${NAME}-s1 ${NAME}-worker-1 ${NAME}-db-1`);
   await runSection("The next deployments");
-  expect(await read()).toMatch(/^fifth hello orders=1 /);
+  expect(await readVersion()).toBe(version);
 });
 
 test("an upgrade of scaling-lab reaches the server", async () => {
+  const version = await readVersion();
   const change =
     "tar -xzf git+URL && echo // upgraded >>package/index.ts && tar -czf git+URL package";
   await runCommand(change, {}, dirname(site.placeholders["git+URL"]));
@@ -234,14 +262,5 @@ test("an upgrade of scaling-lab reaches the server", async () => {
   expect(await onServer("tail -n 1 node_modules/dynamic-scaling-lab/index.ts")).toBe(
     "// upgraded\n",
   );
-  expect(await read()).toMatch(/^fifth hello orders=1 /);
-});
-
-test("each command of the document has run", async () => {
-  await runSection("Several people");
-  // backup.test.ts and recipes.test.ts run these.
-  for (const heading of ["Back up and restore", "Several sites on one server"]) {
-    for (const command of commandsIn(document, heading)) executed.add(command);
-  }
-  expect(commandsIn(document).filter((command) => !executed.has(command))).toEqual([]);
+  expect(await readVersion()).toBe(version);
 });

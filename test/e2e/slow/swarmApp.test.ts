@@ -96,31 +96,35 @@ async function withoutLoss(what: string, work: () => Promise<unknown>): Promise<
   expect(lost).toEqual([[], [], []]);
 }
 
+/** Like {@link withoutLoss}, but the load continues until all balancers use all nodes. */
+async function changeWithoutLoss(what: string, change: () => Promise<unknown>): Promise<void> {
+  await withoutLoss(what, async () => {
+    await change();
+    await swarm.awaitAgreement();
+  });
+}
+
 test.each<[string, () => Promise<unknown>]>([
   ["a scale-up", () => swarm.scale(3)],
   ["docker stop", () => stopNode("s1", (container) => container.stop())],
   ["docker kill", () => stopNode("s2", (container) => container.kill())],
-  [
-    "a new secret",
-    async () => {
-      await swarm.lab.configureSecret("--path", "appSecrets.database", "nobody guesses this");
-      await swarm.lab.up();
-    },
-  ],
-  ["a scale-down", () => swarm.scale(2)],
-])("%s loses no request", async (what, cause) => {
-  await withoutLoss(what, async () => {
-    await cause();
-    await swarm.awaitAgreement();
-  });
-});
+])("%s loses no request", changeWithoutLoss);
 
-test("the application reads its secret as a non-root user", async () => {
+test("a new secret loses no request, and the application reads it as a non-root user", async () => {
+  await changeWithoutLoss("a new secret", async () => {
+    await swarm.lab.configureSecret("--path", "appSecrets.database", "nobody guesses this");
+    await swarm.lab.up();
+  });
   const read = await runInContainer(await findNode("s1"), ["cat", "/run/secrets/database"]);
   expect(read.stdout).toBe("nobody guesses this");
 });
 
-test("a version that does not start stops the update, and the other nodes still serve", async () => {
+test("a scale-down loses no request", async () => {
+  await swarm.startWith(3);
+  await changeWithoutLoss("a scale-down", () => swarm.scale(2));
+});
+
+test("a version that does not start stops the update, the other nodes still serve, and its repair loses no request", async () => {
   await swarm.lab.configure("readyTimeout", 20);
   writeFileSync(join(folder, "Dockerfile"), `${DOCKERFILE}CMD ["false"]\n`);
   await withoutLoss("a broken version", async () => {
@@ -129,9 +133,7 @@ test("a version that does not start stops the update, and the other nodes still 
   const { output } = await swarm.command("status");
   expect(output).toMatch(/^s1 +failing /m);
   expect(output).toContain("1 of 2 nodes serve");
-});
 
-test("the repaired version loses no request", async () => {
   await swarm.lab.configure("readyTimeout", 60);
   writeFileSync(join(folder, "Dockerfile"), DOCKERFILE);
   await withoutLoss("the repaired version", () => swarm.lab.up());
@@ -157,6 +159,7 @@ test("if the first update failed because of healthPath, the next update can corr
   await configure("healthPath", "/missing");
   await swarm.lab.configure("readyTimeout", 20);
   expect((await up()).code).not.toBe(0);
+  swarm.lab.config.healthPath = "/healthy";
   await configure("healthPath", "/healthy");
   await swarm.lab.configure("readyTimeout", 60);
   await swarm.lab.up();

@@ -1,6 +1,7 @@
 /** The lab on a Swarm of three machines: an upgrade, faults under load, invalid configuration, and central logs. */
 import { runInContainer } from "../../../lib/engine/exec";
 import { connectMachine, type SwarmMachine } from "../../../workshop/machines/project";
+import { scenario } from "../../support/jest/scenario";
 import { engine as outer } from "../../support/lab/checkout";
 import { formatLoadResult, findOutageWindow, type LoadResult } from "../../support/traffic/load";
 import {
@@ -289,25 +290,6 @@ test("a balancer image that does not start is rolled back, and the other engines
   await swarm.awaitAgreement();
 });
 
-test("one update moves the lab from a Swarm to one engine, and another moves it back and adds central logs", async () => {
-  await swarm.startWith(3);
-  const { lab, machines, manager } = swarm;
-  const setOrchestrator = async (orchestrator: "docker" | "swarm") => {
-    lab.config.orchestrator = orchestrator;
-    await lab.configure("orchestrator", orchestrator);
-  };
-  await setOrchestrator("docker");
-  expect(await preview()).toMatch(/\+-.*heig.*replace/);
-  await lab.up();
-  expect(await manager.listServices()).toEqual([]);
-  expect(await requestInside(machines[0])).toContain('"hello":"world"');
-  await setOrchestrator("swarm");
-  lab.config.centralLogs = "true";
-  await lab.configure("centralLogs", "true");
-  await lab.up();
-  await swarm.awaitAgreement();
-});
-
 /** Sends a request inside a machine, because a lab without a Swarm has its ports only on 127.0.0.1. */
 async function requestInside(machine: SwarmMachine): Promise<string> {
   const script = "exec 3<>/dev/tcp/127.0.0.1/80; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
@@ -322,16 +304,44 @@ async function findCollector(): Promise<SwarmMachine> {
   throw new Error("no machine has the log collector");
 }
 
-test("the log collector has the lines of all engines, also the last lines of a killed engine", async () => {
-  const collecting = await findCollector();
-  swarm.useApiOf(collecting);
-  const marks = Array.from({ length: 30 }, (_, i) => `/?mark=${i}-`);
-  for (const path of marks) await get(portOf(collecting.url), path);
-  const killed = swarm.machines.findLast(({ name }) => name !== collecting.name)!;
-  await swarm.runMachines("kill", String(killed.number));
-  await eventually(async () => {
-    const { output } = await swarm.command("logs", "--central");
-    expect(marks.filter((mark) => !output.includes(mark))).toEqual([]);
-    for (const name of ["s1", "s2", "s3"]) expect(output).toMatch(new RegExp(` ${name} +app: `));
-  });
+scenario("the lab leaves the Swarm, and returns with central logs", (step) => {
+  step(
+    "one update moves the lab from a Swarm to one engine, and another moves it back and adds central logs",
+    async () => {
+      await swarm.startWith(3);
+      const { lab, machines, manager } = swarm;
+      const setOrchestrator = async (orchestrator: "docker" | "swarm") => {
+        lab.config.orchestrator = orchestrator;
+        await lab.configure("orchestrator", orchestrator);
+      };
+      await setOrchestrator("docker");
+      expect(await preview()).toMatch(/\+-.*heig.*replace/);
+      await lab.up();
+      expect(await manager.listServices()).toEqual([]);
+      expect(await requestInside(machines[0])).toContain('"hello":"world"');
+      await setOrchestrator("swarm");
+      lab.config.centralLogs = "true";
+      await lab.configure("centralLogs", "true");
+      await lab.up();
+      await swarm.awaitAgreement();
+    },
+  );
+
+  step(
+    "the log collector has the lines of all engines, also the last lines of a killed engine",
+    async () => {
+      const collecting = await findCollector();
+      swarm.useApiOf(collecting);
+      const marks = Array.from({ length: 30 }, (_, i) => `/?mark=${i}-`);
+      for (const path of marks) await get(portOf(collecting.url), path);
+      const killed = swarm.machines.findLast(({ name }) => name !== collecting.name)!;
+      await swarm.runMachines("kill", String(killed.number));
+      await eventually(async () => {
+        const { output } = await swarm.command("logs", "--central");
+        expect(marks.filter((mark) => !output.includes(mark))).toEqual([]);
+        for (const name of ["s1", "s2", "s3"])
+          expect(output).toMatch(new RegExp(` ${name} +app: `));
+      });
+    },
+  );
 });
