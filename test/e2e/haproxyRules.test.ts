@@ -22,6 +22,7 @@ import type { LabConfig } from "../../lib/settings/labConfig";
 import { engine } from "../support/lab/checkout";
 import { LAB } from "../support/data/labConfig";
 import { eventually, get } from "../support/lab/observe";
+import { buildPerlCommand } from "../support/servers/perl";
 
 const NAME = "e2e-haproxy-rules";
 /** Docker publishes ports through the network whose name comes first. */
@@ -118,12 +119,8 @@ async function start(site: Site): Promise<void> {
 const awaitStart = () =>
   eventually(async () => expect(await queryMaster("@1 show info")).toContain("Name: HAProxy"));
 
-/** Sends its first argument to the master CLI, and prints the response. */
-const QUERY_MASTER = `my $cli = IO::Socket::UNIX->new("/run/haproxy/master.sock") or die;
-  print $cli "$ARGV[0]; quit\\n"; print <$cli>`;
-
 async function queryMaster(command: string): Promise<string> {
-  const words = ["perl", "-MIO::Socket::UNIX", "-e", QUERY_MASTER, command];
+  const words = buildPerlCommand("send.pl", "/run/haproxy/master.sock", `${command}; quit\n`);
   return (await runInContainer(balancer, words)).stdout;
 }
 
@@ -136,11 +133,8 @@ describe.each([
   ["the admin CLI", PROXY_PORTS.admin, "show info\n", "Name: HAProxy"],
   ["the statistics", PROXY_PORTS.stats, "GET /metrics HTTP/1.0\r\n\r\n", "haproxy_process"],
 ])("%s", (_, port, request, response) => {
-  const CLIENT_SCRIPT = `my ($from, $to, $request) = @ARGV; $SIG{PIPE} = "IGNORE";
-    my $socket = IO::Socket::INET->new(LocalAddr => $from, PeerAddr => $to);
-    if ($socket) { print $socket $request; print <$socket> } elsif (!$!{ECONNRESET}) { die $! }`;
-  const perl = ["perl", "-MIO::Socket::INET", "-e", CLIENT_SCRIPT];
-  const buildClientCommand = (from: string, to: string) => [...perl, from, to, request];
+  const buildClientCommand = (from: string, to: string) =>
+    buildPerlCommand("send.pl", to, request, from);
 
   /** Connects to the published port on the engine's own machine. */
   async function sendFromHost(): Promise<string> {
@@ -215,21 +209,13 @@ http-request deny if { path_end /private }`;
   }
 });
 
-/** A node with a tiny accept queue. Its first request takes longer than HAProxy's default attempts to connect. */
-const SLOW_NODE = `my $server = IO::Socket::INET->new(LocalPort => 3001, Listen => 1) or die;
-  exit if fork; close STDOUT; close STDERR;
-  while (my $client = $server->accept) {
-    sleep 6 unless $requests++;
-    while (<$client>) { last if /^\\r?$/ }
-    print $client "HTTP/1.0 200 OK\\r\\n\\r\\n"; close $client }`;
-
 test("with a longer `timeout connect`, a burst waits for a node whose accept queue is full", async () => {
   await start({ customRules: "backend\n  timeout connect 30s", serverTimeout: 60_000 });
   // An application's checks are rare, so a burst usually falls between two of them.
   await queryMaster("@1 disable health nodes/s1");
   const moved = await queryMaster("@1 set server nodes/s1 addr 127.0.0.1 port 3001");
   expect(moved).toContain("port changed");
-  await runInContainer(balancer, ["perl", "-MIO::Socket::INET", "-e", SLOW_NODE]);
+  await runInContainer(balancer, buildPerlCommand("slowNode.pl", "3001"));
   const port = await findPublishedPort(PROXY_PORTS.http);
   // Simultaneous handshakes can all succeed before the kernel counts them.
   const sendAfter = (ms: number) => delay(ms).then(() => get(port));

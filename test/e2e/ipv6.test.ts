@@ -19,17 +19,12 @@ import { engine, LabCheckout } from "../support/lab/checkout";
 import { addressIn } from "../support/lab/cluster";
 import { configOf, eventually, portOf } from "../support/lab/observe";
 import { requireFromMachine } from "../support/jest/needs";
+import { buildServiceCommand } from "../support/servers/perl";
+import { scenario } from "../support/jest/scenario";
 
 const PROJECT = "e2e-ipv6-store";
 const PASSWORD = "sesame-for-all";
 const LOGIN = { authorization: `Basic ${btoa(`visitor:${PASSWORD}`)}` };
-/** Responds with its name and with the request's X-Forwarded-For headers. */
-const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; $SIG{PIPE} = "IGNORE";
-my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1) or die;
-while (1) { my $client = $server->accept or next; my $text = $ENV{NAME};
-while (<$client>) { $text .= " $1" if /^x-forwarded-for: ([^\\r]*)/i; last if /^\\r?$/ }
-print $client "HTTP/1.1 200 OK\\r\\ncontent-length: " . length($text) . "\\r\\nconnection: close\\r\\n\\r\\n$text"; close $client }
-`;
 const IPV4 = "127.0.0.1";
 const IPV6 = "::1";
 
@@ -71,8 +66,7 @@ if (requireFromMachine("ipv6", hasIpv6)) {
     folder = mkdtempSync(join(tmpdir(), "ipv6-"));
     const serve = (NAME: string) => ({
       image: "debian:trixie-slim",
-      // Compose reads each $ as the start of a variable.
-      command: ["perl", "-e", SERVER.replaceAll("$", "$$$$")],
+      command: buildServiceCommand("http.pl", "--echo=x-forwarded-for", "{NAME}"),
       environment: { NAME },
       expose: [8000],
     });
@@ -131,60 +125,83 @@ if (requireFromMachine("ipv6", hasIpv6)) {
     expect((await visit(IPV6, "api.test", LOGIN)).body).toBe(`api ${IPV6_CLIENT}`);
   }
 
-  test("with domain, both ports are on IPv6, and one visitor's login admits no other visitor", async () => {
-    await configure(shop, { domain: "shop.test" });
-    await shop.configureSecret("tlsCertificate", createTestCertificate("shop.test"));
-    await shop.configure("sitePassword", PASSWORD);
-    await shop.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", shop.stack);
-    await shop.up();
-    await expectPublicSite();
-  });
-
-  const inspectProxy = (address: string) =>
-    engine
-      .getContainer(sharedProxyNameOf(configOf(shop, 1), address))
-      .inspect()
-      .catch(ignoreNotFound);
-
-  test("the same holds with sharePorts", async () => {
-    await configure(shop, { sharePorts: true });
-    await shop.up();
-    await expectPublicSite();
-  });
-
-  test("a site without IPv6 shares these ports, and is unreachable over IPv6", async () => {
-    const { Id } = (await inspectProxy("0.0.0.0"))!;
-    blog = await LabCheckout.create("e2e-ipv6-blog");
-    const { httpPort, httpsPort } = shop.config;
-    await configure(blog, {
-      httpPort,
-      httpsPort,
-      domain: "blog.test",
-      sharePorts: true,
-      nodeCount: 1,
+  describe("with a password and a route,", () => {
+    beforeAll(async () => {
+      await configure(shop, {
+        domain: "shop.test",
+        publishAddress: "0.0.0.0,::",
+        nodePorts: 0,
+        trustedProxies: shop.config.subnet,
+      });
+      await shop.configureSecret("tlsCertificate", createTestCertificate("shop.test"));
+      await shop.configure("sitePassword", PASSWORD);
+      await shop.succeed(
+        "config",
+        "set",
+        "--path",
+        "routes.api",
+        "api.test",
+        "--stack",
+        shop.stack,
+      );
     });
-    await blog.configureSecret("tlsCertificate", createTestCertificate("blog.test"));
-    await blog.up();
-    expect((await visit(IPV4, "blog.test")).status).toBe(200);
-    expect((await visit(IPV6, undefined, { host: "blog.test" })).status).toBe(404);
-    await expect(visit(IPV6, "blog.test")).rejects.toThrow();
-    expect((await inspectProxy("0.0.0.0"))!.Id).toBe(Id);
-    await blog.succeed("destroy", "--yes", "--skip-preview", "--stack", blog.stack);
-  });
 
-  test("the last site gets its IPv4 and IPv6 ports back from the shared proxy", async () => {
-    await configure(shop, { sharePorts: false });
-    await shop.up();
-    await expectPublicSite();
-    expect(await Promise.all(["0.0.0.0", "::"].map(inspectProxy))).toEqual([undefined, undefined]);
-  });
+    test("with domain, both ports are on IPv6, and one visitor's login admits no other visitor", async () => {
+      await shop.up();
+      await expectPublicSite();
+    });
 
-  test("a site only on ::1 has a working URL, and its visitors count as the host", async () => {
-    await configure(shop, { publishAddress: IPV6 });
-    await shop.succeed("config", "rm", "domain", "--stack", shop.stack);
-    await shop.up();
-    const response = await fetch(await shop.output<string>("url"), { headers: LOGIN });
-    expect(await response.text()).toBe(`web ${addressIn(shop, 1)}`);
-    await expect(visit(IPV4)).rejects.toThrow("ECONNREFUSED");
+    const inspectProxy = (address: string) =>
+      engine
+        .getContainer(sharedProxyNameOf(configOf(shop, 1), address))
+        .inspect()
+        .catch(ignoreNotFound);
+
+    scenario("a site on IPv6 starts and stops sharing its ports", (step) => {
+      step("the same holds with sharePorts", async () => {
+        await configure(shop, { sharePorts: true });
+        await shop.up();
+        await expectPublicSite();
+      });
+
+      step("a site without IPv6 shares these ports, and is unreachable over IPv6", async () => {
+        const { Id } = (await inspectProxy("0.0.0.0"))!;
+        blog = await LabCheckout.create("e2e-ipv6-blog");
+        const { httpPort, httpsPort } = shop.config;
+        await configure(blog, {
+          httpPort,
+          httpsPort,
+          domain: "blog.test",
+          sharePorts: true,
+          nodeCount: 1,
+        });
+        await blog.configureSecret("tlsCertificate", createTestCertificate("blog.test"));
+        await blog.up();
+        expect((await visit(IPV4, "blog.test")).status).toBe(200);
+        expect((await visit(IPV6, undefined, { host: "blog.test" })).status).toBe(404);
+        await expect(visit(IPV6, "blog.test")).rejects.toThrow();
+        expect((await inspectProxy("0.0.0.0"))!.Id).toBe(Id);
+        await blog.succeed("destroy", "--yes", "--skip-preview", "--stack", blog.stack);
+      });
+
+      step("the last site gets its IPv4 and IPv6 ports back from the shared proxy", async () => {
+        await configure(shop, { sharePorts: false });
+        await shop.up();
+        await expectPublicSite();
+        expect(await Promise.all(["0.0.0.0", "::"].map(inspectProxy))).toEqual([
+          undefined,
+          undefined,
+        ]);
+      });
+    });
+
+    test("a site only on ::1 has a working URL, and its visitors count as the host", async () => {
+      await configure(shop, { publishAddress: IPV6 });
+      await shop.succeed("config", "rm", "domain", "--stack", shop.stack);
+      await shop.up();
+      const response = await fetch(await shop.output<string>("url"), { headers: LOGIN });
+      expect(await response.text()).toBe(`web ${addressIn(shop, 1)}`);
+      await expect(visit(IPV4)).rejects.toThrow("ECONNREFUSED");
+    });
   });
 }

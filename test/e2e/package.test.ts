@@ -15,6 +15,8 @@ import { commandsIn } from "../support/manual/commandsIn";
 import { engine } from "../support/lab/checkout";
 import { pathWithCli } from "../support/projects/userEnvironment";
 import { UserProject } from "../support/projects/userProject";
+import { readScript } from "../support/servers/perl";
+import { scenario } from "../support/jest/scenario";
 
 const checkout = resolve(__dirname, "../..");
 const [first, init, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
@@ -22,32 +24,17 @@ const [first, init, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
 );
 const install = first.split(" && ").at(-1)!;
 
-/**
- * The server is in Perl, which Debian's base image includes. `/` comes from the database, all other files from the
- * project's folder. The server takes a second to exit.
- */
-const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { sleep 1; exit }; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
-while (my $client = $server->accept) {
-  my (undef, $path) = split " ", <$client>;
-  while (<$client>) { last if /^\\r?$/ }
-  my $source = $path eq "/" ? IO::Socket::INET->new("db:9000") : -f "/site$path" && IO::File->new("/site$path");
-  print $client $source ? ("HTTP/1.0 200 OK\\r\\n\\r\\n", <$source>) : "HTTP/1.0 404 Not Found\\r\\n\\r\\n";
-  close $client }
-`;
-const DATABASE = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; my $server = IO::Socket::INET->new(LocalPort => 9000, Listen => 9, ReuseAddr => 1);
-while (my $client = $server->accept) { print $client "data"; close $client }
-`;
 const FILES = {
   // Pulumi's SDK does not accept this version, so npm installs the SDK below the package.
   "package.json": '{ "devDependencies": { "typescript": "7.1.2" } }',
   "docs/README.md": "# Shop\n",
-  "server.pl": SERVER,
-  "database.pl": DATABASE,
+  "server.pl": readScript("files.pl"),
+  "database.pl": readScript("http.pl"),
   Dockerfile:
-    'FROM debian:trixie-slim\nRUN date +%s%N >/built\nCOPY *.pl /\nEXPOSE 8000\nCMD ["perl", "/server.pl"]\n',
+    'FROM debian:trixie-slim\nRUN date +%s%N >/built\nCOPY *.pl /\nEXPOSE 8000\nCMD ["perl", "/server.pl", "/site", "db:9000"]\n',
   "compose.yaml": `services:
   web: { build: ., ports: ["8000"], volumes: [".:/site"], depends_on: [db] }
-  db: { build: ., command: perl /database.pl }
+  db: { build: ., command: perl /database.pl --port=9000 data }
 `,
 };
 
@@ -69,94 +56,112 @@ const list = async (name = "") => {
 };
 const output = async (name: string) => (await run(`npx pulumi stack output ${name}`)).trim();
 
-beforeAll(() => {
+beforeAll(async () => {
   project.write({ ...FILES, "certificate.pem": createTestCertificate("shop") });
   archive = project.pack();
+  await run(fill(install));
 });
 afterAll(() => project.remove());
 
 test("before init, each command says what is missing", async () => {
-  await run(fill(install));
   await expect(run("npx scaling-lab start")).rejects.toThrow(
     "create a project with: npx scaling-lab init",
   );
 });
 
-test("settings can be changed before the first start", async () => {
-  const [guide] = /\S+your-app\.md/.exec(await run(fill(init)))!;
-  expect(project.read(guide)).toContain("\n## Behind the balancer\n");
-  expect(await run("npx pulumi config get nodeCount")).toBe("1\n");
-  const port = await findFreePortRange("e2e-shop-https", 1);
-  await run(`npx pulumi config set httpsPort ${port}`);
-});
+describe("after init,", () => {
+  let printed: string;
+  let httpsPort: number;
+  beforeAll(async () => {
+    printed = await run(fill(init));
+    httpsPort = await findFreePortRange("e2e-shop-https", 1);
+    await run(`npx pulumi config set httpsPort ${httpsPort}`);
+  });
 
-const rebuildAt = others.findIndex((command) => command.includes("--replace"));
+  test("settings can be changed before the first start", async () => {
+    const [guide] = /\S+your-app\.md/.exec(printed)!;
+    expect(project.read(guide)).toContain("\n## Behind the balancer\n");
+    expect(await run("npx pulumi config get nodeCount")).toBe("1\n");
+    expect(project.read("Pulumi.dev.yaml")).toMatch(new RegExp(`httpsPort: "?${httpsPort}`));
+  });
 
-test.each(others.slice(0, rebuildAt))("%s", (command) => run(fill(command)));
+  describe("once the manual's commands have deployed the site,", () => {
+    const rebuildAt = others.findIndex((command) => command.includes("--replace"));
+    for (const command of others.slice(0, rebuildAt)) beforeAll(() => run(fill(command)));
+    afterAll(async () => {
+      if ((await list()).length > 0) await run("npx scaling-lab clean --yes");
+    });
 
-test("the manual's command rebuilds the images without the cache", async () => {
-  // This layer installs Debian's packages.
-  const readLayer = async () => {
-    const { Image } = await engine.getContainer("e2e-shop-ha").inspect();
-    return (await engine.getImage(Image).inspect()).RootFS.Layers![2];
-  };
-  const before = await readLayer();
-  const readBuildTime = () => run("docker exec e2e-shop-s1 cat /built");
-  const built = await readBuildTime();
-  // The rollback below needs a previous version.
-  appendFileSync(join(folder, "Dockerfile"), "ENV VERSION=2\n");
-  await run(others[rebuildAt]);
-  expect(await readLayer()).not.toBe(before);
-  expect(await readBuildTime()).not.toBe(built);
-});
+    scenario("it is rebuilt, restarted and rolled back", (step) => {
+      step("the manual's command rebuilds the images without the cache", async () => {
+        // This layer installs Debian's packages.
+        const readLayer = async () => {
+          const { Image } = await engine.getContainer("e2e-shop-ha").inspect();
+          return (await engine.getImage(Image).inspect()).RootFS.Layers![2];
+        };
+        const before = await readLayer();
+        const readBuildTime = () => run("docker exec e2e-shop-s1 cat /built");
+        const built = await readBuildTime();
+        // The rollback below needs a previous version.
+        appendFileSync(join(folder, "Dockerfile"), "ENV VERSION=2\n");
+        await run(others[rebuildAt]);
+        expect(await readLayer()).not.toBe(before);
+        expect(await readBuildTime()).not.toBe(built);
+      });
 
-test.each(others.slice(rebuildAt + 1))("%s", (command) => run(fill(command)));
+      for (const command of others.slice(rebuildAt + 1)) step(command, () => run(fill(command)));
+    });
 
-test("the application serves with its database and HTTPS, and cannot read the Pulumi state", async () => {
-  const url = await output("url");
-  expect(await (await fetch(url)).text()).toBe("data");
-  expect((await fetch(`${url}/compose.yaml`)).status).toBe(200);
-  const files = readdirSync(join(folder, ".pulumi-state"), { encoding: "utf8", recursive: true });
-  expect(files).toContain("passphrase");
-  for (const file of files) {
-    expect([file, (await fetch(`${url}/.pulumi-state/${file}`)).status]).toEqual([file, 404]);
-  }
-  const address = await output("httpsUrl");
-  const status = await new Promise((resolve, reject) =>
-    get(address, { rejectUnauthorized: false }, (response) => {
-      response.resume();
-      resolve(response.statusCode);
-    }).on("error", reject),
-  );
-  expect(status).toBe(200);
-});
+    test("the application serves with its database and HTTPS, and cannot read the Pulumi state", async () => {
+      const url = await output("url");
+      expect(await (await fetch(url)).text()).toBe("data");
+      expect((await fetch(`${url}/compose.yaml`)).status).toBe(200);
+      const files = readdirSync(join(folder, ".pulumi-state"), {
+        encoding: "utf8",
+        recursive: true,
+      });
+      expect(files).toContain("passphrase");
+      for (const file of files) {
+        expect([file, (await fetch(`${url}/.pulumi-state/${file}`)).status]).toEqual([file, 404]);
+      }
+      const address = await output("httpsUrl");
+      const status = await new Promise((resolve, reject) =>
+        get(address, { rejectUnauthorized: false }, (response) => {
+          response.resume();
+          resolve(response.statusCode);
+        }).on("error", reject),
+      );
+      expect(status).toBe(200);
+    });
 
-test("after `start`, plain `pulumi` has a selected stack, even if the state had none", async () => {
-  await run("npx pulumi stack unselect && npx scaling-lab start");
-  const variables = `PATH='${pathWithCli()}' PULUMI_CONFIG_PASSPHRASE_FILE=.pulumi-state/passphrase`;
-  expect(await run(`${variables} pulumi stack --show-name`)).toBe("dev\n");
-});
+    test("after `start`, plain `pulumi` has a selected stack, even if the state had none", async () => {
+      await run("npx pulumi stack unselect && npx scaling-lab start");
+      const variables = `PATH='${pathWithCli()}' PULUMI_CONFIG_PASSPHRASE_FILE=.pulumi-state/passphrase`;
+      expect(await run(`${variables} pulumi stack --show-name`)).toBe("dev\n");
+    });
 
-test("the official Docker provider manages the stack if it is installed", async () => {
-  const { deployment } = JSON.parse(await run("npx pulumi stack export")) as {
-    deployment: { resources: RecordedResource[] };
-  };
-  const expected = findOfficialProvider() ? "official" : "fallback";
-  expect(findStateWriter(deployment.resources)).toBe(expected);
-});
+    test("the official Docker provider manages the stack if it is installed", async () => {
+      const { deployment } = JSON.parse(await run("npx pulumi stack export")) as {
+        deployment: { resources: RecordedResource[] };
+      };
+      const expected = findOfficialProvider() ? "official" : "fallback";
+      expect(findStateWriter(deployment.resources)).toBe(expected);
+    });
 
-test("clean stops all nodes at the same time, also from a subfolder", async () => {
-  const nodes = await list("s[0-9]");
-  expect(nodes).toHaveLength(3);
-  const since = Date.now() / 1000;
-  await run("npx scaling-lab clean --yes", "docs");
-  expect(await list()).toEqual([]);
-  // Each node gets SIGTERM before the first one exits.
-  const filters = { event: ["kill", "die"], container: nodes };
-  const events = await engine.getEvents({ since, until: Date.now() / 1000, filters });
-  const actions = (await text(events))
-    .trim()
-    .split("\n")
-    .map((line) => (JSON.parse(line) as { Action: string }).Action);
-  expect(actions.slice(0, 3)).toEqual(["kill", "kill", "kill"]);
+    test("clean stops all nodes at the same time, also from a subfolder", async () => {
+      const nodes = await list("s[0-9]");
+      expect(nodes).toHaveLength(3);
+      const since = Date.now() / 1000;
+      await run("npx scaling-lab clean --yes", "docs");
+      expect(await list()).toEqual([]);
+      // Each node gets SIGTERM before the first one exits.
+      const filters = { event: ["kill", "die"], container: nodes };
+      const events = await engine.getEvents({ since, until: Date.now() / 1000, filters });
+      const actions = (await text(events))
+        .trim()
+        .split("\n")
+        .map((line) => (JSON.parse(line) as { Action: string }).Action);
+      expect(actions.slice(0, 3)).toEqual(["kill", "kill", "kill"]);
+    });
+  });
 });

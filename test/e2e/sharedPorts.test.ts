@@ -27,15 +27,9 @@ import {
 import { watchBalancer } from "../support/releases/release";
 import { createSitesOnSamePorts } from "../support/lab/sharingSites";
 import { requireFromMachine } from "../support/jest/needs";
+import { buildPerlCommand, buildServiceCommand } from "../support/servers/perl";
 
 const PROJECT = "e2e-sharing-notes";
-/** Responds with its name, and with the request's X-Forwarded-For and Authorization headers. */
-const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit };
-my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1) or die;
-while (1) { my $client = $server->accept or next; my $text = $ENV{NAME};
-while (<$client>) { $text .= " $1" if /^(?:x-forwarded-for|authorization): ([^\\r]*)/i; last if /^\\r?$/ }
-print $client "HTTP/1.1 200 OK\\r\\ncontent-length: " . length($text) . "\\r\\nconnection: close\\r\\n\\r\\n$text"; close $client }
-`;
 
 let shop: LabCheckout;
 let blog: LabCheckout;
@@ -78,8 +72,12 @@ async function removeSharedProxy(): Promise<void> {
 function writeBlog(version: string): void {
   const buildService = (NAME: string) => ({
     image: "debian:trixie-slim",
-    // Compose reads each $ as the start of a variable.
-    command: ["perl", "-e", SERVER.replaceAll("$", "$$$$")],
+    command: buildServiceCommand(
+      "http.pl",
+      "--echo=x-forwarded-for",
+      "--echo=authorization",
+      "{NAME}",
+    ),
     environment: { NAME, VERSION: version },
     expose: [8000],
   });
@@ -145,169 +143,187 @@ test("a second site on the same ports is refused, and the error names the comman
   expect(await blog.leftovers()).toEqual([]);
 });
 
-test("the first site has one interruption when it starts sharing its ports", async () => {
-  await shop.configure("sharePorts", "true");
-  const update = () => underHttpAndHttpsLoad(() => upWithOneWorker(shop));
-  const { result: loads, stoppedAt } = await watchBalancer(shop, update);
-  expect(loads.flatMap((load) => listLostApartFromOutage(load, stoppedAt))).toEqual([]);
-});
-
-test("a domain that another site uses is refused", async () => {
-  await blog.configure("sharePorts", "true");
-  await blog.configure("domain", "blog.test,shop.test");
-  const { code, output } = await blog.pulumi("preview", "--stack", blog.stack);
-  expect(code).not.toBe(0);
-  expect(output).toContain("shop.test leads to e2e-sharing-shop");
-  await blog.configure("domain", "blog.test");
-});
-
-test("neither the first site nor a route loses a request while a second site is deployed and updated", async () => {
-  const loads = await underHttpAndHttpsLoad(async () => {
-    await blog.up();
-    await expectBoth("blog");
-    writeBlog("new");
-    const route = {
-      rate: 5,
-      postRate: 0,
-      place: { host, headers: { host: "api.test" } },
-      expectedStatuses: { GET: 200, POST: 200 },
-      isSecure: true,
-    };
-    const before = await identity(blog, "api.1");
-    const update = async () => {
-      await blog.up();
-    };
-    const [{ lost }] = await underLoads([portOf(shop, "httpsPort")], update, route);
-    expect(lost).toEqual([]);
-    expect((await identity(blog, "api.1")).Id).not.toBe(before.Id);
-    await expectBoth("new");
+describe("with sharePorts,", () => {
+  let lostApartFromOutage: unknown[];
+  beforeAll(async () => {
+    await shop.configure("sharePorts", "true");
+    await blog.configure("sharePorts", "true");
+    const update = () => underHttpAndHttpsLoad(() => upWithOneWorker(shop));
+    const { result: loads, stoppedAt } = await watchBalancer(shop, update);
+    lostApartFromOutage = loads.flatMap((load) => listLostApartFromOutage(load, stoppedAt));
   });
-  expect(loads.flatMap(({ lost }) => lost)).toEqual([]);
-});
 
-// An engine in a virtual machine, as with Docker Desktop, hides the visitor's address.
-const engineHost = execFileSync("docker", ["info", "--format", "{{.Name}}"], { encoding: "utf8" });
-if (requireFromMachine("local-engine", engineHost.trim() === hostname())) {
-  test("the application sees the visitor's real address, despite a forged header", async () => {
-    // Docker replaces the addresses of its own networks.
-    const hostInterface = Object.entries(networkInterfaces()).find(
-      ([name]) => !/^(lo|docker|br-|veth)/.test(name),
-    )!;
-    const { address } = hostInterface[1]!.find(({ family }) => family === "IPv4")!;
-    const forged = { "x-forwarded-for": "203.0.113.9" };
-    expect((await visit("blog.test", forged, address)).body).toBe(`new ${address}`);
-    // Without sharing, these visitors have the same address.
-    expect((await visit("blog.test", forged)).body).toBe(`new ${addressIn(blog, 1)}`);
+  test("the first site has one interruption when it starts sharing its ports", () => {
+    expect(lostApartFromOutage).toEqual([]);
   });
-}
 
-test("the owner of a closed site can also use a service that has its own host name", async () => {
-  const { output } = await blog.run("close");
-  const cookie = `open-site=${/open=(\w+)/.exec(output)![1]}`;
-  const readName = async (name: string, headers = {}) =>
-    (await visit(name, headers)).body.split(" ")[0];
-  expect(await readName("api.test")).not.toBe("api");
-  expect(await readName("blog.test", { cookie })).toBe("new");
-  // The browser sends no cookie to this host name.
-  expect(await readName("api.test")).toBe("api");
-  expect(await readName("api.test", { "user-agent": "another" })).not.toBe("api");
-  await blog.run("open");
-  await expectBoth("new");
-});
-
-test("with sitePassword, visitors need a password that the application does not get, and other containers need none", async () => {
-  const password = "correct horse: 1";
-  await blog.configureSecret("sitePassword", password);
-  const output = await blog.up();
-  const basic = (user: string, text = password) => ({
-    authorization: `Basic ${Buffer.from(`${user}:${text}`).toString("base64")}`,
+  test("a domain that another site uses is refused", async () => {
+    await blog.configure("domain", "blog.test,shop.test");
+    const { code, output } = await blog.pulumi("preview", "--stack", blog.stack);
+    await blog.configure("domain", "blog.test");
+    expect(code).not.toBe(0);
+    expect(output).toContain("shop.test leads to e2e-sharing-shop");
   });
-  const request = async (name: string, headers = {}) => {
-    const { body, cookies } = await visit(name, headers);
-    return { body: body.replace(/ [\d.]+$/, ""), cookies };
-  };
-  const refused = { body: expect.stringContaining("401") as string, cookies: [] };
-  for (const name of ["blog.test", "api.test"]) {
-    for (const headers of [{}, basic("visitor", "wrong horse"), basic("admin")]) {
-      expect(await request(name, headers)).toEqual(refused);
+
+  describe("and two sites,", () => {
+    let shopLoads: LoadResult[];
+    let routeLoad: LoadResult;
+    beforeAll(async () => {
+      shopLoads = await underHttpAndHttpsLoad(async () => {
+        await blog.up();
+        await expectBoth("blog");
+        writeBlog("new");
+        const route = {
+          rate: 5,
+          postRate: 0,
+          place: { host, headers: { host: "api.test" } },
+          expectedStatuses: { GET: 200, POST: 200 },
+          isSecure: true,
+        };
+        const before = await identity(blog, "api.1");
+        const update = async () => {
+          await blog.up();
+        };
+        [routeLoad] = await underLoads([portOf(shop, "httpsPort")], update, route);
+        expect((await identity(blog, "api.1")).Id).not.toBe(before.Id);
+        await expectBoth("new");
+      });
+    });
+
+    test("neither the first site nor a route loses a request while a second site is deployed and updated", () => {
+      expect(routeLoad.lost).toEqual([]);
+      expect(shopLoads.flatMap(({ lost }) => lost)).toEqual([]);
+    });
+
+    // An engine in a virtual machine, as with Docker Desktop, hides the visitor's address.
+    const engineHost = execFileSync("docker", ["info", "--format", "{{.Name}}"], {
+      encoding: "utf8",
+    });
+    if (requireFromMachine("local-engine", engineHost.trim() === hostname())) {
+      test("the application sees the visitor's real address, despite a forged header", async () => {
+        // Docker replaces the addresses of its own networks.
+        const hostInterface = Object.entries(networkInterfaces()).find(
+          ([name]) => !/^(lo|docker|br-|veth)/.test(name),
+        )!;
+        const { address } = hostInterface[1]!.find(({ family }) => family === "IPv4")!;
+        const forged = { "x-forwarded-for": "203.0.113.9" };
+        expect((await visit("blog.test", forged, address)).body).toBe(`new ${address}`);
+        // Without sharing, these visitors have the same address.
+        expect((await visit("blog.test", forged)).body).toBe(`new ${addressIn(blog, 1)}`);
+      });
     }
-  }
-  const { body, cookies } = await request("blog.test", basic("visitor"));
-  expect(body).toBe("new");
-  const [cookie] = cookies.find((header) => header.startsWith("site-pass"))!.split(";");
-  // The application has its own logins.
-  const appLogin = basic("admin", "of the blog");
-  const response = await request("blog.test", { ...appLogin, cookie });
-  expect(response.body).toBe(`new ${appLogin.authorization}`);
-  // A page calls the service that has its own host name. The browser sends no cookie there.
-  expect((await request("api.test")).body).toBe("api");
-  expect(await request("api.test", { "user-agent": "another" })).toEqual(refused);
-  const call = `use IO::Socket::INET; my $web = IO::Socket::INET->new("web:8000") or die;
-    print $web "GET / HTTP/1.0\r\n\r\n"; print <$web>`;
-  expect(await inContainer(blog, "api.1", "perl", "-e", call)).toContain("\r\n\r\nnew");
 
-  const shown = [
-    output,
-    await configOnDisk(blog),
-    await blog.succeed("stack", "export", "--stack", blog.stack),
-    JSON.stringify(await blog.container("ha").inspect()),
-    await readLogs(blog.container("ha")),
-  ].join("\n");
-  const users = await readStateFile(blog, "users.cfg");
-  const secrets = [password, ...users.matchAll(/visitor password (\S+)|str\((\w+)/g)].flat();
-  expect(secrets).toHaveLength(7);
-  for (const secret of secrets.filter(Boolean)) expect(shown).not.toContain(secret);
-  await blog.succeed("config", "rm", "sitePassword", "--stack", blog.stack);
-  await blog.up();
-  await expectBoth("new");
-});
+    test("the owner of a closed site can also use a service that has its own host name", async () => {
+      const { output } = await blog.run("close");
+      const cookie = `open-site=${/open=(\w+)/.exec(output)![1]}`;
+      const readName = async (name: string, headers = {}) =>
+        (await visit(name, headers)).body.split(" ")[0];
+      expect(await readName("api.test")).not.toBe("api");
+      expect(await readName("blog.test", { cookie })).toBe("new");
+      // The browser sends no cookie to this host name.
+      expect(await readName("api.test")).toBe("api");
+      expect(await readName("api.test", { "user-agent": "another" })).not.toBe("api");
+      await blog.run("open");
+      await expectBoth("new");
+    });
 
-test("if HAProxy in the shared proxy is killed, the sites are back after one interruption, in the same container", async () => {
-  const kill = ["s6-svc", "-k", "/etc/entrance/haproxy"];
-  const readStart = async () => (await engine.getContainer(sharedProxy).inspect()).State.StartedAt;
-  const started = await readStart();
-  let killedAt = 0;
-  const loads = await underHttpAndHttpsLoad(async () => {
-    killedAt = Date.now();
-    await runInContainer(engine.getContainer(sharedProxy), kill);
-    await eventually(() => expectBoth("new"));
+    test("with sitePassword, visitors need a password that the application does not get, and other containers need none", async () => {
+      const password = "correct horse: 1";
+      await blog.configureSecret("sitePassword", password);
+      const output = await blog.up();
+      const basic = (user: string, text = password) => ({
+        authorization: `Basic ${Buffer.from(`${user}:${text}`).toString("base64")}`,
+      });
+      const request = async (name: string, headers = {}) => {
+        const { body, cookies } = await visit(name, headers);
+        return { body: body.replace(/ [\d.]+$/, ""), cookies };
+      };
+      const refused = { body: expect.stringContaining("401") as string, cookies: [] };
+      for (const name of ["blog.test", "api.test"]) {
+        for (const headers of [{}, basic("visitor", "wrong horse"), basic("admin")]) {
+          expect(await request(name, headers)).toEqual(refused);
+        }
+      }
+      const { body, cookies } = await request("blog.test", basic("visitor"));
+      expect(body).toBe("new");
+      const [cookie] = cookies.find((header) => header.startsWith("site-pass"))!.split(";");
+      // The application has its own logins.
+      const appLogin = basic("admin", "of the blog");
+      const response = await request("blog.test", { ...appLogin, cookie });
+      expect(response.body).toBe(`new ${appLogin.authorization}`);
+      // A page calls the service that has its own host name. The browser sends no cookie there.
+      expect((await request("api.test")).body).toBe("api");
+      expect(await request("api.test", { "user-agent": "another" })).toEqual(refused);
+      const call = buildPerlCommand("send.pl", "web:8000", "GET / HTTP/1.0\r\n\r\n");
+      expect(await inContainer(blog, "api.1", ...call)).toContain("\r\n\r\nnew");
+
+      const shown = [
+        output,
+        await configOnDisk(blog),
+        await blog.succeed("stack", "export", "--stack", blog.stack),
+        JSON.stringify(await blog.container("ha").inspect()),
+        await readLogs(blog.container("ha")),
+      ].join("\n");
+      const users = await readStateFile(blog, "users.cfg");
+      const secrets = [password, ...users.matchAll(/visitor password (\S+)|str\((\w+)/g)].flat();
+      expect(secrets).toHaveLength(7);
+      for (const secret of secrets.filter(Boolean)) expect(shown).not.toContain(secret);
+      await blog.succeed("config", "rm", "sitePassword", "--stack", blog.stack);
+      await blog.up();
+      await expectBoth("new");
+    });
+
+    test("if HAProxy in the shared proxy is killed, the sites are back after one interruption, in the same container", async () => {
+      const kill = ["s6-svc", "-k", "/etc/entrance/haproxy"];
+      const readStart = async () =>
+        (await engine.getContainer(sharedProxy).inspect()).State.StartedAt;
+      const started = await readStart();
+      let killedAt = 0;
+      const loads = await underHttpAndHttpsLoad(async () => {
+        killedAt = Date.now();
+        await runInContainer(engine.getContainer(sharedProxy), kill);
+        await eventually(() => expectBoth("new"));
+      });
+      expect(await readStart()).toBe(started);
+      expect(loads.flatMap((load) => listLostApartFromOutage(load, killedAt))).toEqual([]);
+    });
+
+    test("status names the fix if the shared proxy is stopped or removed", async () => {
+      const repair = ["up", "--refresh", "--stack", blog.stack];
+      const container = engine.getContainer(sharedProxy);
+      await container.stop();
+      const { code, output } = await blog.run("status");
+      expect(code).toBe(1);
+      expect(output).toContain(sharedProxy);
+      expect(output).toContain(`npx pulumi ${repair.join(" ")}`);
+      for (const prepare of [() => undefined, () => removeContainer(container)]) {
+        await prepare();
+        await blog.succeed(...repair, "--yes", "--skip-preview");
+        await expectBoth("new");
+      }
+    });
+
+    test("a site leaves without interrupting the other one, and the last one gets its ports back", async () => {
+      const loads = await underHttpAndHttpsLoad(() =>
+        blog.succeed("destroy", "--yes", "--skip-preview", "--stack", blog.stack),
+      );
+      expect(loads.flatMap(({ lost }) => lost)).toEqual([]);
+      // Simulates a newer image taking over the tag, while the balancer still runs on the old image.
+      await engine
+        .getImage(`${shop.config.namePrefix}lab-ha:${shop.stack}`)
+        .remove({ force: true });
+      await shop.configure("sharePorts", "false");
+      await shop.up();
+      expect((await visit("shop.test")).certificate).toBe("shop.test");
+      const left = [
+        engine.getContainer(sharedProxy),
+        engine.getImage(sharedProxy),
+        engine.getVolume(sharedProxy),
+        engine.getNetwork(sharedProxyNetworkOf(sharedProxy)),
+      ].map((object) =>
+        (object.inspect() as Promise<unknown>).catch(({ statusCode }) => statusCode as number),
+      );
+      expect(await Promise.all(left)).toEqual([404, 404, 404, 404]);
+    });
   });
-  expect(await readStart()).toBe(started);
-  expect(loads.flatMap((load) => listLostApartFromOutage(load, killedAt))).toEqual([]);
-});
-
-test("status names the fix if the shared proxy is stopped or removed", async () => {
-  const repair = ["up", "--refresh", "--stack", blog.stack];
-  const container = engine.getContainer(sharedProxy);
-  await container.stop();
-  const { code, output } = await blog.run("status");
-  expect(code).toBe(1);
-  expect(output).toContain(sharedProxy);
-  expect(output).toContain(`npx pulumi ${repair.join(" ")}`);
-  for (const prepare of [() => undefined, () => removeContainer(container)]) {
-    await prepare();
-    await blog.succeed(...repair, "--yes", "--skip-preview");
-    await expectBoth("new");
-  }
-});
-
-test("a site leaves without interrupting the other one, and the last one gets its ports back", async () => {
-  const loads = await underHttpAndHttpsLoad(() =>
-    blog.succeed("destroy", "--yes", "--skip-preview", "--stack", blog.stack),
-  );
-  expect(loads.flatMap(({ lost }) => lost)).toEqual([]);
-  // Simulates a newer image taking over the tag, while the balancer still runs on the old image.
-  await engine.getImage(`${shop.config.namePrefix}lab-ha:${shop.stack}`).remove({ force: true });
-  await shop.configure("sharePorts", "false");
-  await shop.up();
-  expect((await visit("shop.test")).certificate).toBe("shop.test");
-  const left = [
-    engine.getContainer(sharedProxy),
-    engine.getImage(sharedProxy),
-    engine.getVolume(sharedProxy),
-    engine.getNetwork(sharedProxyNetworkOf(sharedProxy)),
-  ].map((object) =>
-    (object.inspect() as Promise<unknown>).catch(({ statusCode }) => statusCode as number),
-  );
-  expect(await Promise.all(left)).toEqual([404, 404, 404, 404]);
 });

@@ -30,6 +30,7 @@ import { createTestCertificate } from "../support/data/certificate";
 import { engine } from "../support/lab/checkout";
 import { eventually } from "../support/lab/observe";
 import { buildProxies, hasTraefik } from "../support/engine/proxyImages";
+import { buildPerlCommand } from "../support/servers/perl";
 
 const PROJECT = "e2e-paths";
 const PASSWORD = "correct horse";
@@ -249,20 +250,12 @@ async function apply({ closed, hasNodes, lines = "", password }: Rules): Promise
   expect(await runInContainer(balancer, ["sh", "-c", RESTART])).toMatchObject({ exitCode: 0 });
 }
 
-const SEND = `my $cli = IO::Socket::UNIX->new("/run/haproxy/admin.sock") or die;
-  print $cli "$ARGV[0]\\n"; print <$cli>`;
-
 /** Closes or opens the site without a reload, as the commands `close` and `open` do. */
 async function setClosed(isClosed: boolean): Promise<void> {
   const map = "/var/lib/closed/key";
   const command = isClosed ? `add map ${map} key secret` : `clear map ${map}`;
-  const { stdout } = await runInContainer(balancer, [
-    "perl",
-    "-MIO::Socket::UNIX",
-    "-e",
-    SEND,
-    command,
-  ]);
+  const send = buildPerlCommand("send.pl", "/run/haproxy/admin.sock", `${command}\n`);
+  const { stdout } = await runInContainer(balancer, send);
   expect(stdout).toBe("\n");
 }
 

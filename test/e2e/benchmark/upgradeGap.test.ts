@@ -12,21 +12,11 @@ import {
   type LoadResult,
 } from "../../support/traffic/load";
 import { eventually, get, portOf } from "../../support/lab/observe";
+import { buildServiceCommand } from "../../support/servers/perl";
 
 const PROJECT = "e2e-gap-shop";
 const ROUNDS = 3;
 const ROUTES = { api: "api.test", admin: "admin.test" };
-
-/** For the host name calls.test, calls the services in CALLS, and returns 502 unless each responds with its own name. */
-const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; $SIG{CHLD} = "IGNORE";
-sub call { my $socket = IO::Socket::INET->new(PeerAddr => "$_[0]:8000", Timeout => 1) or return;
-print $socket "GET / HTTP/1.0\\r\\nhost: calls.test\\r\\n\\r\\n"; join("", <$socket>) =~ / 200 .*\\n$_[0]\\z/s }
-my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1) or die;
-while (1) { my $client = $server->accept or next; next if fork; my @calls;
-while (<$client>) { @calls = split " ", $ENV{CALLS} if /^host: calls/i; last if /^\\r?$/ }
-my $status = (grep { !call($_) } @calls) ? 502 : 200;
-print $client "HTTP/1.1 $status X\\r\\ncontent-length: " . length($ENV{NAME}) . "\\r\\nconnection: close\\r\\n\\r\\n$ENV{NAME}"; exit }
-`;
 
 let lab: LabCheckout;
 const folder = mkdtempSync(join(tmpdir(), "gap-"));
@@ -34,18 +24,16 @@ const frontPort = () => portOf(lab, "nodePorts") + 19;
 
 beforeAll(async () => {
   lab = await LabCheckout.create("e2e-gap");
-  const buildService = (NAME: string, CALLS = "") => ({
+  const buildService = (name: string, ...options: string[]) => ({
     image: "debian:trixie-slim",
-    // Compose reads each $ as the start of a variable.
-    command: ["perl", "-e", SERVER.replaceAll("$", "$$$$")],
-    environment: { NAME, CALLS },
+    command: buildServiceCommand("http.pl", "--fork", ...options, name),
     // Names that Docker does not know must fail at once.
     dns_opt: ["timeout:1", "attempts:1"],
     expose: [8000],
   });
   const services = {
-    front: { ...buildService("front", "web"), ports: [`127.0.0.1:${frontPort()}:8000`] },
-    web: buildService("web", "api admin"),
+    front: { ...buildService("front", "--call=web"), ports: [`127.0.0.1:${frontPort()}:8000`] },
+    web: buildService("web", "--call=api", "--call=admin"),
     api: buildService("api"),
     admin: buildService("admin"),
   };

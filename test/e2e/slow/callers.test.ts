@@ -6,26 +6,13 @@ import { readLogs } from "../../../lib/engine/logs";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { underLoad } from "../../support/traffic/load";
 import { eventually, get, identity, portOf } from "../../support/lab/observe";
+import { buildServiceCommand, readScript } from "../../support/servers/perl";
+import { scenario } from "../../support/jest/scenario";
 
 const PROJECT = "e2e-callers-shop";
+const SERVER = "perl /server.pl --no-term-handler";
 /** Responds on port 8000 with its version, and on port 9000 with `metrics`. Starts slowly and ignores SIGTERM. */
-const SERVER = `use IO::Socket::INET; $| = 1; sleep 2;
-my ($port, $text) = fork ? (8000, $ENV{VERSION}) : (9000, "metrics");
-my $server = IO::Socket::INET->new(LocalPort => $port, Listen => 99, ReuseAddr => 1) or die;
-while (1) { my $client = $server->accept or next; my $length = 0;
-while (<$client>) { $length = $1 if /^content-length: (\\d+)/i; last if /^\\r?$/ } read $client, my $body, $length;
-print $client "HTTP/1.1 200 OK\\r\\ncontent-length: " . length($text) . "\\r\\nconnection: close\\r\\n\\r\\n$text"; close $client }
-`;
-/** Prints a line per request: the response, or when and why it failed. Every second request reuses its connection. */
-const CALLER = `use IO::Socket::INET; $| = 1; my $kept;
-sub ask { my ($socket) = @_; my $lost = "lost at " . time; $socket or return "$lost: $@";
-print $socket "GET / HTTP/1.1\\r\\nhost: web\\r\\n\\r\\n"; my $length = 0; my $status = <$socket> or return $lost;
-while (<$socket>) { $length = $1 if /^content-length: (\\d+)/i; undef $kept if /^connection: close/i; last if /^\\r?$/ }
-read $socket, my $text, $length; return $status =~ / 200 / ? $text : "$lost: $status" }
-sub open_to { IO::Socket::INET->new(PeerAddr => "$ENV{TO}:$_[0]", Timeout => 30) }
-while (1) { print ask(open_to(8000)), "\\n"; $kept //= open_to(8000); my $answer = ask($kept); print "$answer\\n";
-undef $kept if $answer =~ /^lost/; my $other = ask(open_to(9000)); print "$other\\n" if $other ne "metrics"; select undef, undef, undef, 0.05 }
-`;
+const START = `sleep 2; ${SERVER} --port=9000 metrics & exec ${SERVER} {VERSION}`;
 
 let lab: LabCheckout;
 let folder: string;
@@ -33,7 +20,7 @@ let folder: string;
 type Name = "web" | "api";
 
 /** Writes the files of a version. @param command what its containers run */
-function write(service: Name, version: string, command = "exec perl /server.pl"): void {
+function write(service: Name, version: string, command = START): void {
   const dockerfile = `FROM debian:trixie-slim\nCOPY server.pl /\nENV VERSION=${version}\nCMD ["sh", "-c", "${command}"]\n`;
   writeFileSync(join(folder, service), dockerfile);
 }
@@ -41,7 +28,7 @@ function write(service: Name, version: string, command = "exec perl /server.pl")
 beforeAll(async () => {
   lab = await LabCheckout.create("e2e-callers");
   folder = mkdtempSync(join(tmpdir(), "callers-"));
-  writeFileSync(join(folder, "server.pl"), SERVER);
+  writeFileSync(join(folder, "server.pl"), readScript("http.pl"));
   const serve = (service: Name) => {
     write(service, "v0");
     const build = { context: ".", dockerfile: service };
@@ -50,8 +37,7 @@ beforeAll(async () => {
   const other = { image: "debian:trixie-slim", stop_grace_period: "0s" };
   const call = (service: Name) => ({
     ...other,
-    // Compose reads each $ as the start of a variable.
-    command: ["perl", "-e", CALLER.replaceAll("$", "$$$$")],
+    command: buildServiceCommand("caller.pl"),
     environment: { TO: service },
   });
   const services = {
@@ -119,38 +105,46 @@ async function changeAll(service: Name, version: string): Promise<void> {
 
 test("updates of the web service lose no request", () => changeAll("web", "v1"));
 
-test("adding a route interrupts calls to the API once, and later updates of the API lose no request", async () => {
-  await awaitResponse("api", "v0");
-  const { length } = await readResponses("api");
-  const exported = await lab.succeed("stack", "export", "--show-secrets", "--stack", lab.stack);
-  writeFileSync(join(folder, "older.json"), exported);
-  await lab.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", lab.stack);
-  await lab.up();
-  await awaitResponse("api", "v0");
-  const responses = (await readResponses("api")).slice(length);
-  const outcomes = responses.map((line) => (line === "v0" ? "." : "x")).join("");
-  // At the start of the interruption, a call on an open connection can still succeed.
-  expect(outcomes).not.toMatch(/x.*\.\..*x/);
-  await changeAll("api", "v1");
-});
+scenario("the API gets a route and loses it again", (step) => {
+  step(
+    "adding a route interrupts calls to the API once, and later updates of the API lose no request",
+    async () => {
+      await awaitResponse("api", "v0");
+      const { length } = await readResponses("api");
+      const exported = await lab.succeed("stack", "export", "--show-secrets", "--stack", lab.stack);
+      writeFileSync(join(folder, "older.json"), exported);
+      await lab.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", lab.stack);
+      await lab.up();
+      await awaitResponse("api", "v0");
+      const responses = (await readResponses("api")).slice(length);
+      const outcomes = responses.map((line) => (line === "v0" ? "." : "x")).join("");
+      // At the start of the interruption, a call on an open connection can still succeed.
+      expect(outcomes).not.toMatch(/x.*\.\..*x/);
+      await changeAll("api", "v1");
+    },
+  );
 
-test("after a state from before the route is restored, start loses no request to the API", async () => {
-  const file = join(folder, "older.json");
-  await lab.succeed("stack", "import", "--file", file, "--stack", lab.stack);
-  const start = async () => expect(await lab.run("start")).toMatchObject({ code: 0 });
-  const place = { host: "127.0.0.1", headers: { host: "api.test" } };
-  const expectedStatuses = { GET: 200, POST: 200 };
-  const { lost } = await underLoad(lab, start, { place, expectedStatuses, rate: 10 });
-  expect(lost).toEqual([]);
-});
+  step(
+    "after a state from before the route is restored, start loses no request to the API",
+    async () => {
+      const file = join(folder, "older.json");
+      await lab.succeed("stack", "import", "--file", file, "--stack", lab.stack);
+      const start = async () => expect(await lab.run("start")).toMatchObject({ code: 0 });
+      const place = { host: "127.0.0.1", headers: { host: "api.test" } };
+      const expectedStatuses = { GET: 200, POST: 200 };
+      const { lost } = await underLoad(lab, start, { place, expectedStatuses, rate: 10 });
+      expect(lost).toEqual([]);
+    },
+  );
 
-test("after its route is removed, the API runs as before", async () => {
-  await lab.succeed("config", "rm", "--path", "routes.api", "--stack", lab.stack);
-  await lab.up();
-  await awaitResponse("api", "v1");
-  expect(await get(apiPort())).toEqual({ status: 200, body: "v1" });
-  // The worker runs too.
-  expect(await lab.run("status")).toMatchObject({ code: 0 });
+  step("after its route is removed, the API runs as before", async () => {
+    await lab.succeed("config", "rm", "--path", "routes.api", "--stack", lab.stack);
+    await lab.up();
+    await awaitResponse("api", "v1");
+    expect(await get(apiPort())).toEqual({ status: 200, body: "v1" });
+    // The worker runs too.
+    expect(await lab.run("status")).toMatchObject({ code: 0 });
+  });
 });
 
 test("without a change, the preview is empty, also with --refresh", async () => {

@@ -9,15 +9,13 @@ import { engine } from "../../support/lab/checkout";
 import { commandsIn } from "../../support/manual/commandsIn";
 import { eventually } from "../../support/lab/observe";
 import { Pebble } from "../../support/engine/pebble";
+import { readScript } from "../../support/servers/perl";
 
 /** The name of the project's folder, from which Docker Compose and `init` derive their names. */
 const NAME = "e2e-site-shop";
 const checkout = resolve(__dirname, "../../..");
 const page = join(checkout, "docs/your-app.md");
-const SERVER = `use IO::Socket::INET; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
-while (my $client = $server->accept) { while (<$client>) { last if /^\\r?$/ }
-print $client "HTTP/1.0 200 OK\\r\\n\\r\\n$ENV{GREETING}, ", \`cat /data/name\`; close $client }
-`;
+const WEB = ["perl", "/server.pl", "--no-term-handler", "--append=/data/name", "{GREETING}, "];
 /** Exits with 0 when it is stopped, as databases do. */
 const STORE = "$$SIG{TERM} = sub { exit 0 }; sleep 1 while 1";
 
@@ -75,8 +73,8 @@ beforeAll(async () => {
   mkdirSync(join(home, NAME));
   for (const [file, text] of Object.entries({
     ".env": "GREETING=Hello\n",
-    "server.pl": SERVER,
-    Dockerfile: `FROM ${image}\nCOPY server.pl /\nCMD ["perl", "/server.pl"]\n`,
+    "server.pl": readScript("http.pl"),
+    Dockerfile: `FROM ${image}\nCOPY server.pl /\nCMD ${JSON.stringify(WEB)}\n`,
     "compose.yaml": JSON.stringify({ services, volumes: { data: {} } }),
   })) {
     writeFileSync(join(home, NAME, file), text);
@@ -86,6 +84,7 @@ beforeAll(async () => {
   await run(`mv ../${archive} ../package.tgz && docker compose up --detach --build`);
   await run("docker compose exec -T store sh -c 'echo Alice >/data/name'");
 });
+afterAll(() => pebble?.stop());
 afterAll(async () => {
   await run("npx scaling-lab clean").catch(() => undefined);
   await run("docker compose down --volumes --rmi local");
@@ -94,17 +93,23 @@ afterAll(async () => {
   rmSync(home, { recursive: true });
 });
 
-test("the original container serves until the nodes run, and the store is not restarted", async () => {
+let originalStore: Awaited<ReturnType<typeof inspect>>;
+let startOutput: string;
+beforeAll(async () => {
   expect(await read()).toBe("Hello, Alice\n");
-  const store = await inspect("store-1");
-  expect(await runSection("Start")).toBe("Hello, Alice\n");
+  originalStore = await inspect("store-1");
+  startOutput = await runSection("Start");
+});
+
+test("the original container serves until the nodes run, and the store is not restarted", async () => {
+  expect(startOutput).toBe("Hello, Alice\n");
   const original = await inspect("web-1");
   const node = await inspect("s1");
   expect(original.State.Running).toBe(false);
   expect(original.State.FinishedAt > node.State.StartedAt).toBe(true);
   expect(await inspect("store-1")).toMatchObject({
-    Id: store.Id,
-    State: { StartedAt: store.State.StartedAt },
+    Id: originalStore.Id,
+    State: { StartedAt: originalStore.State.StartedAt },
   });
 });
 
@@ -132,6 +137,7 @@ test("status reports a stopped store, and the next update starts it without reru
 
 test("the manual's commands migrate back to Docker Compose", async () => {
   await pebble?.stop();
+  pebble = undefined;
   await runSection("Back to Docker Compose");
   await eventually(async () => expect(await read()).toBe("Hello, Alice\n"));
 });

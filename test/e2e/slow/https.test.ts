@@ -12,16 +12,11 @@ import { copyInstalledPackage } from "../../support/projects/installedPackage";
 import { eventually } from "../../support/lab/observe";
 import { userEnvironment } from "../../support/projects/userEnvironment";
 import { buildProxies, hasTraefik } from "../../support/engine/proxyImages";
+import { readScript } from "../../support/servers/perl";
 
 const REPOSITORY = "e2e-https.test";
 /** scaling-lab recognizes a proxy by the name of its image. */
 const imageOf = (proxy: string) => `${REPOSITORY}/${proxy}`;
-const SHOP = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; $| = 1;
-my $server = IO::Socket::INET->new(LocalPort => 3000, Listen => 99, ReuseAddr => 1) or die;
-while (my $client = $server->accept) { my $for = "none";
-while (<$client>) { $for = $1 if /^x-forwarded-for: (.*?)\\r/i; last if /^\\r?$/ }
-print $client "HTTP/1.0 200 OK\\r\\n\\r\\n$ENV{VERSION} for $for"; close $client }
-`;
 const LISTEN =
   "listen 443 ssl; ssl_certificate /certs/site.pem; ssl_certificate_key /certs/key.pem";
 const shop = { build: ".", expose: ["3000"] };
@@ -204,9 +199,9 @@ test.each(names)("visitors keep HTTPS: %s", async (name) => {
   const port = first + 1;
   const { files, services } = SITES[name]([`127.0.0.1:${first}:80`, `127.0.0.1:${port}:443`]);
   const allFiles = {
-    "shop.pl": SHOP,
+    "shop.pl": readScript("http.pl"),
     Dockerfile:
-      'FROM debian:trixie-slim\nCOPY shop.pl /\nENV VERSION=1\nCMD ["perl", "/shop.pl"]\n',
+      'FROM debian:trixie-slim\nCOPY shop.pl /\nENV VERSION=1\nCMD ["perl", "/shop.pl", "--port=3000", "{VERSION} for {x-forwarded-for}"]\n',
     ...files,
     "compose.yaml": JSON.stringify({ services }),
   };

@@ -20,6 +20,7 @@ import {
   runMachines,
 } from "../../support/engine/machines";
 import { eventually, get } from "../../support/lab/observe";
+import { buildPerlCommand } from "../../support/servers/perl";
 
 const BYSTANDER = "machine-of-a-user";
 const NAMES = ["machine1", "machine2", "machine3"];
@@ -95,22 +96,6 @@ test("a machine cannot reach the Docker API of another machine", async () => {
   });
 });
 
-test("a global service with an image from the registry responds on port 80 of each machine", async () => {
-  const manager = connectMachine(machines[0]);
-  const image = await push(manager);
-  await createService(manager, image);
-  await eventually(async () => expect(await probeAll()).toEqual(everywhere(true)));
-});
-
-/** A server that responds with its machine's name. */
-const SERVER = `
-  $server = IO::Socket::INET->new(LocalPort => 80, Listen => 5, ReuseAddr => 1) or die;
-  while ($client = $server->accept) {
-    1 while ($line = <$client>) && $line ne "\\r\\n";
-    print $client "HTTP/1.0 200 OK\\r\\n\\r\\n$ENV{MACHINE}";
-    close $client;
-  }`;
-
 const authconfig = () => ({
   username: REGISTRY_USER,
   password: readFileSync(PASSWORD_FILE, "utf8"),
@@ -139,7 +124,7 @@ async function createService(manager: Docker, image: string): Promise<void> {
     TaskTemplate: {
       ContainerSpec: {
         Image: image,
-        Command: ["perl", "-MIO::Socket::INET", "-e", SERVER],
+        Command: buildPerlCommand("http.pl", "--port=80", "--no-term-handler", "{MACHINE}"),
         Env: ["MACHINE={{.Node.Hostname}}"],
       },
     },
@@ -155,15 +140,28 @@ async function probeAll(): Promise<Record<string, boolean>> {
   return Object.fromEntries(await Promise.all(results));
 }
 
-test("a killed machine is down in the Swarm, and serves again after its start", async () => {
-  await run("kill", "2");
-  await eventually(async () =>
-    expect(await readStates()).toEqual({ ...everywhere("ready"), machine2: "down" }),
-  );
-  expect(await run()).toMatch(/^machine2 +exited +worker +down /m);
-  expect(await run("start", "2")).toMatch(/^machine2 +running +worker +ready /m);
-  expect(await readStates()).toEqual(everywhere("ready"));
-  await eventually(async () => expect(await probeAll()).toEqual(everywhere(true)));
+describe("with a deployed service,", () => {
+  beforeAll(async () => {
+    const manager = connectMachine(machines[0]);
+    await createService(manager, await push(manager));
+  });
+  const expectAllToServe = () =>
+    eventually(async () => expect(await probeAll()).toEqual(everywhere(true)));
+
+  test("a global service with an image from the registry responds on port 80 of each machine", () =>
+    expectAllToServe());
+
+  test("a killed machine is down in the Swarm, and serves again after its start", async () => {
+    await expectAllToServe();
+    await run("kill", "2");
+    await eventually(async () =>
+      expect(await readStates()).toEqual({ ...everywhere("ready"), machine2: "down" }),
+    );
+    expect(await run()).toMatch(/^machine2 +exited +worker +down /m);
+    expect(await run("start", "2")).toMatch(/^machine2 +running +worker +ready /m);
+    expect(await readStates()).toEqual(everywhere("ready"));
+    await expectAllToServe();
+  });
 });
 
 test("a machine whose container was removed is created again", async () => {

@@ -6,11 +6,9 @@ import { join } from "node:path";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { get, portOf } from "../../support/lab/observe";
 import { Registry } from "../../support/engine/registry";
+import { buildServiceCommand } from "../../support/servers/perl";
 
 const PROJECT = "e2e-images-shop";
-const SERVER = `use IO::Socket::INET; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
-while (my $client = $server->accept) { while (<$client>) { last if /^\\r?$/ }
-print $client "HTTP/1.0 200 OK\\r\\n\\r\\n$ENV{VERSION}"; close $client }`;
 const versionOf = (version: number) => `FROM debian:trixie-slim\nENV VERSION=${version}\n`;
 
 let lab: LabCheckout;
@@ -34,7 +32,7 @@ beforeAll(async () => {
   const services = {
     web: {
       image: `${registry.address}/shop`,
-      command: ["perl", "-e", SERVER.replaceAll("$", "$$$$")],
+      command: buildServiceCommand("http.pl", "--no-term-handler", "{VERSION}"),
       expose: ["8000"],
       depends_on: ["store"],
     },

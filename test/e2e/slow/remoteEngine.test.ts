@@ -9,22 +9,25 @@ import { LabCheckout, type LabHost } from "../../support/lab/checkout";
 import { eventually, names } from "../../support/lab/observe";
 import { expectFollowedLogs, whileRunning } from "../../support/lab/whileRunning";
 import { SshServer } from "../../support/engine/sshServer";
+import { readScript } from "../../support/servers/perl";
 
-const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit }; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
-while (my $client = $server->accept) { while (<$client>) { last if /^\\r?$/ } print $client "HTTP/1.0 200 OK\\r\\n\\r\\nhello"; close $client }
-`;
-const DOCKERFILE = 'FROM debian:trixie-slim\nCOPY server.pl /\nCMD ["perl", "/server.pl"]\n';
+const DOCKERFILE =
+  'FROM debian:trixie-slim\nCOPY server.pl /\nCMD ["perl", "/server.pl", "hello"]\n';
 const app = mkdtempSync(join(tmpdir(), "remote-app-"));
 
 let server: SshServer;
 let host: LabHost;
 let lab: LabCheckout;
+let startOutput: string;
 beforeAll(async () => {
   server = await SshServer.start("remote");
   const ports = { httpPort: 80, statsPort: 1936, adminPort: 9999, nodePorts: 0 };
   const config = { ...ports, publishAddress: "0.0.0.0", nodeCapacity: 5 };
   host = { engine: server.nested.engine, dockerHost: server.dockerHost, config };
   lab = await LabCheckout.create("e2e-remote", host);
+});
+beforeAll(async () => {
+  startOutput = (await lab.run("start")).output;
 });
 afterAll(async () => {
   try {
@@ -38,24 +41,29 @@ afterAll(async () => {
 const preview = (...options: string[]) => lab.pulumi("preview", ...options, "--stack", lab.stack);
 
 test("start prints an address that is reachable from this computer", async () => {
-  const { output } = await lab.run("start");
-  expect(output).toContain(`The site is up: http://${server.address}:80\n`);
+  expect(startOutput).toContain(`The site is up: http://${server.address}:80\n`);
   expect(await lab.output("url")).toBe(`http://${server.address}:80`);
   expect((await fetch(`http://${server.address}`)).status).toBe(200);
 });
 
-test.each([
-  ["status", [], /No problems\. 2 of 2 nodes serve/],
-  ["logs", ["--node", "s1"], / s1 /],
-  ["node", ["add", "s9"], /s9 is in the balancer's rotation/],
-  ["node", ["remove", "s9"], /Removed s9/],
-  ["repair", ["--yes"], /^/],
-])("the command %s works: %j", async (command, args, printed) => {
+async function expectSuccess([command, ...args]: string[], printed: RegExp): Promise<void> {
   expect(await lab.run(command, ...args)).toEqual({
     code: 0,
     output: expect.stringMatching(printed) as string,
   });
+}
+
+test("the command status works", () =>
+  expectSuccess(["status"], /No problems\. 2 of 2 nodes serve/));
+
+test("the command logs works", () => expectSuccess(["logs", "--node", "s1"], / s1 /));
+
+test("the command node adds and removes a node", async () => {
+  await expectSuccess(["node", "add", "s9"], /s9 is in the balancer's rotation/);
+  await expectSuccess(["node", "remove", "s9"], /Removed s9/);
 });
+
+test("the command repair works", () => expectSuccess(["repair", "--yes"], /^/));
 
 test("the live page shows the nodes of the server", () =>
   whileRunning(lab, ["live"], /http:\S+/, async ([url]) => {
@@ -129,7 +137,7 @@ test("init publishes the site on all addresses of the server, on ports that are 
     const read = (key: string) =>
       Object.entries(config).find(([name]) => name.endsWith(`:${key}`))?.[1];
     expect(["publishAddress", "nodePorts"].map(read)).toEqual(["0.0.0.0", 0]);
-    // The site of the other tests uses some of the default ports.
+    // The deployed site uses some of the default ports.
     expect(read("httpPort")).toBeGreaterThan(20_000);
   } finally {
     rmSync(folder, { recursive: true });
@@ -141,7 +149,7 @@ test("a compose file runs on the server, but a folder of this computer cannot be
     const web = { build: ".", expose: ["8000"], volumes: [`${source}:/settings:ro`] };
     writeFileSync(join(app, "compose.yaml"), JSON.stringify({ services: { web } }));
   };
-  writeFileSync(join(app, "server.pl"), SERVER);
+  writeFileSync(join(app, "server.pl"), readScript("http.pl"));
   writeFileSync(join(app, "Dockerfile"), DOCKERFILE);
   await lab.configure("app", join(app, "compose.yaml"));
   await lab.configure("publishAddress", "0.0.0.0");

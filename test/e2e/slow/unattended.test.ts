@@ -11,13 +11,11 @@ import { autoscaleTo } from "../../support/lab/autoscaler";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { eventually, portOf, runningServers } from "../../support/lab/observe";
 import { Registry } from "../../support/engine/registry";
+import { buildServiceCommand } from "../../support/servers/perl";
+import { scenario } from "../../support/jest/scenario";
 
 const STACK = "e2e-timer";
 const PROJECT = "e2e-timer-shop";
-const SERVER = `exit 1 if $ENV{CRASH}; $SIG{TERM} = sub { exit };
-use IO::Socket::INET; my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 9, ReuseAddr => 1);
-while (my $client = $server->accept) { while (<$client>) { last if /^\\r?$/ }
-print $client "HTTP/1.0 200 OK\\r\\n\\r\\n$ENV{VERSION}"; close $client }`;
 
 let lab: LabCheckout;
 let registry: Registry;
@@ -59,7 +57,7 @@ async function listTouched(work: () => Promise<unknown>): Promise<string[]> {
 }
 
 function writeComposeFile(storeDigest: string, workerEnvironment = {}): void {
-  const command = ["perl", "-e", SERVER.replaceAll("$", "$$$$")];
+  const command = buildServiceCommand("http.pl", "{VERSION}");
   // Like a database, this command exits with 0 when it is stopped.
   const forever = ["sh", "-c", "trap 'exit 0' TERM; sleep infinity & wait"];
   const services = {
@@ -115,59 +113,65 @@ test("a service that is pinned by digest is not updated, and a failed pull is an
   expect(touched).toEqual([]);
 });
 
-test("a new image is held back while there are undeployed changes, and deployed once they are gone", async () => {
-  const previous = await readLocalImageId(nameOf("shop:web"));
-  push("shop:web", "web2");
-  const touched = await listTouched(async () => {
-    await setEnv("set", "appEnv.A", "b");
-    writeComposeFile(storeDigest, { B: "c" });
-    expect(await update(1)).toMatch(/would also change (?=.*services)(?=.*s1)/);
-    writeComposeFile(storeDigest);
-    await setEnv("rm", "appEnv.A");
-    await lab.configure("nodeMemory", 1);
-    expect(await update(1)).toContain("nodeMemory");
-    writeStackConfig(STACK, "nodeMemory", undefined, lab.folder);
+scenario("new images are deployed as soon as nothing holds them back", (step) => {
+  step(
+    "a new image is held back while there are undeployed changes, and deployed once they are gone",
+    async () => {
+      const previous = await readLocalImageId(nameOf("shop:web"));
+      push("shop:web", "web2");
+      const touched = await listTouched(async () => {
+        await setEnv("set", "appEnv.A", "b");
+        writeComposeFile(storeDigest, { B: "c" });
+        expect(await update(1)).toMatch(/would also change (?=.*services)(?=.*s1)/);
+        writeComposeFile(storeDigest);
+        await setEnv("rm", "appEnv.A");
+        await lab.configure("nodeMemory", 1);
+        expect(await update(1)).toContain("nodeMemory");
+        writeStackConfig(STACK, "nodeMemory", undefined, lab.folder);
+      });
+      expect(touched).toEqual([]);
+      expect(await readLocalImageId(nameOf("shop:web"))).toBe(previous);
+
+      // Released versions leave this tag after such an error.
+      docker("pull", "--quiet", nameOf("shop:web"));
+      docker("tag", nameOf("shop:web"), nameOf("shop:refused"));
+      docker("tag", previous!, nameOf("shop:web"));
+      docker("stop", `${PROJECT}-worker-1`);
+      push("worker", "worker2");
+      let output = "";
+      const replaced = await listTouched(async () => {
+        output = await update();
+      });
+      expect(replaced).toEqual(["migrate-1", "s1", "s2", "tasks-1"]);
+      expect(output).toContain("worker is stopped");
+      expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
+      expect(await read()).toBe("web2");
+      expect(await readLocalImageId(nameOf("shop:refused"))).toBeUndefined();
+      // The previous image is kept for a rollback.
+      expect(await readLocalImageId(previous!)).toBe(previous);
+      // The worker does not count as a job that has finished.
+      expect((await lab.run("status")).output).toMatch(/^worker is .*Exited \(0\)/m);
+      docker("start", `${PROJECT}-worker-1`);
+    },
+  );
+
+  step("replaced images are removed, unless they have another tag", async () => {
+    const first = (await inspect("worker")).Image;
+    expect(await listTouched(update)).toEqual(["worker-1"]);
+    expect(await readLocalImageId(first)).toBeUndefined();
+
+    const second = (await inspect("worker")).Image;
+    docker("tag", second, nameOf("worker:mine"));
+    push("worker", "worker3");
+    // Only one of the two updates gets the lock.
+    await Promise.all([update(), update()]);
+    expect((await inspect("worker")).Config.Env).toContain("VERSION=worker3");
+    expect(await readLocalImageId(nameOf("worker:mine"))).toBe(second);
   });
-  expect(touched).toEqual([]);
-  expect(await readLocalImageId(nameOf("shop:web"))).toBe(previous);
-
-  // Released versions leave this tag after such an error.
-  docker("pull", "--quiet", nameOf("shop:web"));
-  docker("tag", nameOf("shop:web"), nameOf("shop:refused"));
-  docker("tag", previous!, nameOf("shop:web"));
-  docker("stop", `${PROJECT}-worker-1`);
-  push("worker", "worker2");
-  let output = "";
-  const replaced = await listTouched(async () => {
-    output = await update();
-  });
-  expect(replaced).toEqual(["migrate-1", "s1", "s2", "tasks-1"]);
-  expect(output).toContain("worker is stopped");
-  expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
-  expect(await read()).toBe("web2");
-  expect(await readLocalImageId(nameOf("shop:refused"))).toBeUndefined();
-  // The previous image is kept for a rollback.
-  expect(await readLocalImageId(previous!)).toBe(previous);
-  // The worker does not count as a job that has finished.
-  expect((await lab.run("status")).output).toMatch(/^worker is .*Exited \(0\)/m);
-  docker("start", `${PROJECT}-worker-1`);
-});
-
-test("replaced images are removed, unless they have another tag", async () => {
-  const first = (await inspect("worker")).Image;
-  expect(await listTouched(update)).toEqual(["worker-1"]);
-  expect(await readLocalImageId(first)).toBeUndefined();
-
-  const second = (await inspect("worker")).Image;
-  docker("tag", second, nameOf("worker:mine"));
-  push("worker", "worker3");
-  // Only one of the two updates gets the lock.
-  await Promise.all([update(), update()]);
-  expect((await inspect("worker")).Config.Env).toContain("VERSION=worker3");
-  expect(await readLocalImageId(nameOf("worker:mine"))).toBe(second);
 });
 
 test("an image whose migration fails reaches no node, and is not refused", async () => {
+  const deployed = await read();
   push("shop:web", "web3", "ENV BAD_MIGRATION=1");
   const touched = await listTouched(async () => {
     const output = await update(1);
@@ -175,10 +179,11 @@ test("an image whose migration fails reaches no node, and is not refused", async
     expect(output).not.toContain("is refused");
   });
   expect(touched).toEqual(["migrate-1"]);
-  expect(await read()).toBe("web2");
+  expect(await read()).toBe(deployed);
 });
 
 test("two bad images of one repository are tried once, and reported until fixed ones are pushed", async () => {
+  const deployed = await read();
   push("shop:web", "web4", "RUN rm /usr/bin/perl");
   push("shop:api", "api2", "ENV CRASH=1");
   const both = /(?=[^]*shop:web \(\w+\) is refused)(?=[^]*shop:api \(\w+\) is refused)/;
@@ -189,8 +194,8 @@ test("two bad images of one repository are tried once, and reported until fixed 
     expect(output).not.toContain("No newer images");
   });
   expect(touched).toEqual([]);
-  expect([await read(), await read("/api")]).toEqual(["web2", "api1"]);
-  expect((await inspect("tasks")).Config.Env).toContain("VERSION=web2");
+  expect([await read(), await read("/api")]).toEqual([deployed, "api1"]);
+  expect((await inspect("tasks")).Config.Env).toContain(`VERSION=${deployed}`);
   expect(await lab.run("status")).toEqual({
     code: 1,
     output: expect.stringMatching(both) as string,
@@ -227,6 +232,7 @@ test("a node that hangs is restarted, also while a setting is not deployed", asy
 });
 
 test("the autoscaler deploys no pulled image, and starts nothing that is stopped", async () => {
+  const deployed = await read();
   push("shop:web", "web6");
   docker("pull", "--quiet", nameOf("shop:web"));
   docker("stop", `${PROJECT}-worker-1`);
@@ -234,7 +240,7 @@ test("the autoscaler deploys no pulled image, and starts nothing that is stopped
     expect(await autoscaleTo(lab, 3)).toContain("done in"),
   );
   expect(added).toEqual(["s3"]);
-  expect((await lab.container("s3").inspect()).Config.Env).toContain("VERSION=web5");
+  expect((await lab.container("s3").inspect()).Config.Env).toContain(`VERSION=${deployed}`);
 
   await lab.container("s2").stop();
   const addedLater = await listTouched(async () =>

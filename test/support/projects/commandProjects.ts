@@ -13,6 +13,7 @@ import { removeMachines, expectNoMachines, onSwarm, portOf, runMachines } from "
 import { declareOther, withOtherProvider } from "../otherProvider";
 import { userEnvironment } from "./userEnvironment";
 import { UserProject } from "./userProject";
+import { readScript } from "../servers/perl";
 
 /** The name of the stack and of the site. The names of all objects of the test begin with it. */
 export const NAME = "e2e-commands";
@@ -35,18 +36,9 @@ export interface Project {
   remove(): Promise<void>;
 }
 
-/** A minimal HTTP server in Perl, which Debian's base image includes. */
-const SERVER = `use IO::Socket::INET; $SIG{TERM} = sub { exit };
-my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1);
-while (my $client = $server->accept) {
-  while (<$client>) { last if /^\\r?$/ }
-  print $client "HTTP/1.0 200 OK\\r\\nContent-Length: 0\\r\\n\\r\\n";
-  close $client }
-`;
-
 /** The worker has `apache2ctl`, but runs no Apache. The external volume is named like one of the site's volumes. */
 const COMPOSE_FILES = {
-  "server.pl": SERVER,
+  "server.pl": readScript("http.pl"),
   Dockerfile: `FROM ${BASE_IMAGE}\nCOPY server.pl /\nCMD ["perl", "/server.pl"]\n`,
   "worker.Dockerfile": `FROM ${BASE_IMAGE}
 RUN printf '#!/bin/sh\\ntouch /tmp/reloaded\\n' >/usr/bin/apache2ctl && chmod +x /usr/bin/apache2ctl

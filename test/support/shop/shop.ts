@@ -14,6 +14,7 @@ import { dirname, join } from "node:path";
 import { mapValues } from "../../../hosting/compose/model";
 import { createTestCertificate } from "../data/certificate";
 import type { Registry } from "../engine/registry";
+import { readScript } from "../servers/perl";
 
 /** The ways in which shops differ. A trait that is not set is off. */
 export interface Traits {
@@ -61,34 +62,6 @@ export const FAULTS = ["ends", "silent", "500"] as const;
 
 const IMAGE = "debian:trixie-slim";
 
-/**
- * All services run this program. It responds with its version and with the mark that it wrote to /data at its first
- * start. The web service appends the store's response.
- */
-const PROGRAM = `use strict; use IO::Socket::INET; use Fcntl ":flock"; use Socket; $| = 1;
-$SIG{TERM} = sub { exit }; $SIG{PIPE} = "IGNORE";
-sub slurp { open my $file, "<", shift or return "none"; <$file> }
-my ($version, $store) = @ENV{"VERSION", "STORE"};
-die "this version ends\\n" if $version =~ /ends/;
-sleep 1 while $version =~ /silent/;
-my ($data, $lock) = "/data/mark";
-if ($ENV{LOCKS}) { open $lock, ">>", "/data/lock"; flock $lock, LOCK_EX | LOCK_NB or die "the data is locked\\n" }
-if (-d "/data" && !-e $data) { select undef, undef, undef, 0.3; open my $file, ">>", $data; print $file int rand 1e9, "." }
-sleep 2 if $ENV{SLOW};
-$store = inet_ntoa(inet_aton($store) || die "no address of $store\\n") if $ENV{KEEPS_ADDRESS};
-my $server = IO::Socket::INET->new(LocalPort => 8000, Listen => 99, ReuseAddr => 1) or die "cannot listen\\n";
-while (1) {
-  my $client = $server->accept or next; while (<$client>) { last if /^\\r?$/ }
-  my $status = $version =~ /500/ ? 500 : 200;
-  my $answer = "$version " . slurp $data;
-  if ($store) {
-    my $asked = IO::Socket::INET->new(PeerAddr => $store, PeerPort => 8000, Timeout => 1);
-    if ($asked) { print $asked "GET / HTTP/1.0\\r\\n\\r\\n"; while (<$asked>) { last if /^\\r/ } $answer .= " $_" while <$asked> } else { $status = 503 }
-  }
-  print $client "HTTP/1.0 $status Shop\\r\\n\\r\\n$answer"; close $client
-}
-`;
-
 /** The folder of a project. Changes reach its files at once, and the site with the next update. */
 export class Shop {
   folder: string;
@@ -119,7 +92,7 @@ export class Shop {
     mkdirSync(join(this.folder, "data"), { recursive: true });
     // World-writable, so that the user who runs the tests can remove what root writes there.
     chmodSync(join(this.folder, "data"), 0o777);
-    writeFileSync(join(this.folder, "program.pl"), PROGRAM);
+    writeFileSync(join(this.folder, "program.pl"), readScript("shop.pl"));
     writeFileSync(join(this.folder, ".dockerignore"), "data\n");
     this.write();
   }

@@ -16,6 +16,7 @@ import { Bystanders } from "./bystanders";
 import { ShopData } from "./data";
 import { updateWithPreview, type Preview } from "./preview";
 import { Visitors } from "./visitors";
+import { buildPerlCommand } from "../servers/perl";
 
 const run = promisify(execFile);
 
@@ -29,10 +30,6 @@ const NGINX = `FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends nginx && rm /etc/nginx/sites-enabled/*
 CMD ["nginx", "-g", "daemon off;"]
 `;
-
-/** Prints the status line of a call from another service to the web service. */
-const CALL_WEB = `use IO::Socket::INET; my $web = IO::Socket::INET->new("web:8000") or die;
-print $web "GET /internal HTTP/1.0\\r\\n\\r\\n"; print scalar <$web>`;
 
 /** The steps after which a site that matched its files and settings still matches them. */
 const HARMLESS = ["publish", "update", "autoscale", "close", "open"];
@@ -433,8 +430,9 @@ export class ShopSite {
     deepStrictEqual(containers.sort(), ["ha", ...relays, ...nodes, ...asNodes].sort());
     await visitors.expectRules();
     if (traits.worker) {
-      const { stdout } = await run("docker", ["exec", running.worker, "perl", "-e", CALL_WEB]);
-      ok(stdout.includes(" 200 "), `a rule for visitors has stopped the worker: ${stdout}`);
+      const call = buildPerlCommand("send.pl", "web:8000", "GET /internal HTTP/1.0\r\n\r\n");
+      const { stdout } = await run("docker", ["exec", running.worker, ...call]);
+      ok(/^HTTP\S+ 200 /.test(stdout), `a rule for visitors has stopped the worker: ${stdout}`);
     }
     if (visitors.routed.has("store")) {
       const [storeVersion] = (await visitors.getAsOwner("/store")) ?? [];
