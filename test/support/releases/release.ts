@@ -30,6 +30,7 @@ export const RELEASES = [
   "4566c3a6",
   "4a6a03d8",
   "13d104ec",
+  "9a77dd27",
 ];
 
 /** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
