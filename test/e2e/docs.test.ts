@@ -1,145 +1,12 @@
-/**
- * Runs the commands of the README, the reference and docs/lab.md in order, in a copy of this checkout and with the
- * copy's names and ports. test/e2e/package.test.ts runs the commands of docs/your-app.md.
- */
-import { execFile } from "node:child_process";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { findFreePorts, findFreePortRange, findFreeSubnet } from "../../lib/checks/freePorts";
-import { scenario } from "../support/jest/scenario";
-import { engine, LabCheckout } from "../support/lab/checkout";
-import { commandsIn, parseCommands } from "../support/manual/commandsIn";
-import { solveStep } from "../support/manual/course";
+/** Runs the commands of the README and the reference. package.test.ts runs those of docs/your-app.md. */
+import { commandsIn } from "../support/manual/commandsIn";
+import { isRun, LabReader } from "../support/manual/labReader";
 
-/** Commands that other files test, and commands that start the tests. */
-const SKIPPED = [
-  "npx scaling-lab autoscale",
-  "npx scaling-lab blackfriday",
-  "npx scaling-lab machines",
-  "npx scaling-lab report",
-  // test/e2e/slow/course.test.ts
-  "load",
-  // test/e2e/plainPulumi.test.ts
-  "export PULUMI",
-  "pulumi ",
-  "npx scaling-lab setup",
-  "npm run test:",
-  "npm test",
-  "git pull",
-  // The copy's node_modules is a link to this checkout's, whose packages an installation would remove.
-  "npm install",
-  "mkdir infra",
-  // The lab has no compose file.
-  "npx pulumi config set appProject",
-  "npx dynamic-scaling-lab",
-  "npx scaling-lab init",
-];
-
-/** Dockerfile of the user's application in the examples. */
-const SHOP = `ARG BASE
-FROM \${BASE}
-RUN mkdir /etc/s6/app && printf '#!/bin/sh\\nexec node -e "%s"' 'require(\\"http\\").createServer((_, to) => to.end()).listen(8080)' \\
-    >/etc/s6/app/run && chmod +x /etc/s6/app/run
-`;
-
-let lab: LabCheckout;
-/** Settings of the student's cluster. */
-let start: Record<string, string>;
-/** The working directory, which each `cd` in a document changes. */
-let directory: string;
-let second: Record<string, string | number>;
+let reader: LabReader;
 beforeAll(async () => {
-  lab = await LabCheckout.create("e2e-docs");
-  await lab.succeed("stack", "select", lab.stack);
-  const { httpPort, statsPort, adminPort, nodePorts } = await findFreePorts("e2e-docs2");
-  const subnet = await findFreeSubnet(engine, "e2e-docs2");
-  mkdirSync(join(lab.folder, "shop"));
-  writeFileSync(join(lab.folder, "shop/Dockerfile"), SHOP);
-  second = { namePrefix: "e2e-docs2-", subnet, httpPort, statsPort, adminPort, nodePorts };
-  const port = await findFreePortRange("e2e-docs-start", 1);
-  start = { PREFIX: "e2e-docs-", HTTP_PORT: String(port) };
+  reader = await LabReader.create("e2e-docs");
 });
-afterAll(async () => {
-  directory = lab.folder;
-  await run("cd workshop/start && docker compose down --rmi local");
-  await run("npx scaling-lab clean --yes --stack second");
-  await lab.remove();
-});
-
-/** Adapts a command to the copy. Pulumi must not ask questions, and `npx` would use the original checkout. */
-function adapt(line: string): string {
-  const { namePrefix, httpPort, statsPort, nodePorts } = lab.config;
-  const prefixNames = (text: string) =>
-    text.replace(/(?<![-\w])(ha|heig|s\d+|(?<!docker )logs)(?![-\w])/g, `${namePrefix}$1`);
-  // Without these options, curl exits with 0 for any status.
-  const curl = "curl --fail --fail-early ";
-  return line
-    .replaceAll("curl ", curl)
-    .replaceAll(/npx pulumi (up|destroy)/g, "npx pulumi $1 --yes --skip-preview")
-    .replaceAll("npx pulumi", `${lab.folder}/tools/pulumi/bin/pulumi --non-interactive`)
-    .replaceAll("npx scaling-lab", `${lab.folder}/tools/pulumi/bin/scaling-lab`)
-    .replace(/scaling-lab clean$/, "$& --yes")
-    .replace(/config set (\w+) (?!\d$)\S+$/, (command, key: string) =>
-      key in second ? `config set ${key} ${second[key]}` : command,
-    )
-    .replace("../shop", "shop")
-    .replace(/docker (kill|stop|start|restart|logs|inspect|run|rm|top) .*?(?=$| \|)/, prefixNames)
-    .replace(/docker exec (-u \w+ )?\S+/, prefixNames)
-    .replace(/( stack .*)dev$/, `$1${lab.stack}`)
-    .replace(/lab-(ha|webapp):dev/, `${namePrefix}lab-$1:${lab.stack}`)
-    .replace("127.0.0.1:1936", `127.0.0.1:${statsPort}`)
-    .replace("127.0.0.1:4000", `127.0.0.1:${nodePorts}`)
-    .replace("127.0.0.1:8080", `127.0.0.1:${start.HTTP_PORT}`)
-    .replace("http://127.0.0.1/", `http://127.0.0.1:${httpPort}/`);
-}
-
-function run(line: string): Promise<{ code: number; output: string }> {
-  return new Promise((resolve) => {
-    const options = { cwd: directory, maxBuffer: 2 ** 26, env: { ...process.env, ...start } };
-    execFile(
-      "bash",
-      ["-c", `set -eo pipefail; ${adapt(line)}`],
-      options,
-      (error, stdout, stderr) => {
-        const code = error ? Number((error as { code?: number }).code ?? 1) : 0;
-        resolve({ code, output: `${stdout}${stderr}` });
-      },
-    );
-  });
-}
-
-const isRun = (line: string) => !SKIPPED.some((command) => line.startsWith(command));
-
-/** @throws with the output of the first command that fails */
-async function runCommands(all: string[]): Promise<void> {
-  const commands = all.filter(isRun);
-  expect(commands).not.toEqual([]);
-  for (const line of commands) {
-    if (line.startsWith("cd ")) {
-      directory = join(directory, line.slice("cd ".length));
-      continue;
-    }
-    const [, exercise] = /^npx scaling-lab exercise (\w+)$/.exec(line) ?? [];
-    if (exercise !== undefined) {
-      // test/e2e/slow/exercises.test.ts solves the numbered exercises.
-      if (/\d/.test(exercise)) continue;
-      if (exercise !== "measure") solveStep(lab.folder, exercise);
-    }
-    const { code, output } = await run(line);
-    if (code !== 0) throw new Error(`${line}\nexited with ${code}:\n${output}`);
-  }
-}
-
-beforeEach(() => {
-  directory = lab.folder;
-});
-
-scenario("the course in docs/lab.md works", (step) => {
-  for (const section of readFileSync("docs/lab.md", "utf8").split(/^(?=## )/m)) {
-    const [heading] = section.split("\n");
-    step(`the commands of the section ${heading} work`, () => runCommands(parseCommands(section)));
-  }
-});
+afterAll(() => reader.remove());
 
 test.each([
   ["README.md", ["README.md"]],
@@ -147,5 +14,6 @@ test.each([
 ])("the commands of %s work", (_, files) => {
   const commands = files.flatMap((file) => commandsIn(file));
   expect(commands.filter(isRun).length).toBeGreaterThan(4);
-  return runCommands(commands);
+  reader.returnToCheckout();
+  return reader.runCommands(commands);
 });

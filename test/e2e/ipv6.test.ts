@@ -157,14 +157,14 @@ if (requireFromMachine("ipv6", hasIpv6)) {
         .inspect()
         .catch(ignoreNotFound);
 
-    scenario("a site on IPv6 starts and stops sharing its ports", (step) => {
-      step("the same holds with sharePorts", async () => {
+    scenario("a site on IPv6 starts and stops sharing its ports", (test) => {
+      test.step("the same holds with sharePorts", async () => {
         await configure(shop, { sharePorts: true });
         await shop.up();
         await expectPublicSite();
       });
 
-      step("a site without IPv6 shares these ports, and is unreachable over IPv6", async () => {
+      test.step("a site without IPv6 shares these ports, and is unreachable over IPv6", async () => {
         const { Id } = (await inspectProxy("0.0.0.0"))!;
         blog = await LabCheckout.create("e2e-ipv6-blog");
         const { httpPort, httpsPort } = shop.config;
@@ -184,7 +184,7 @@ if (requireFromMachine("ipv6", hasIpv6)) {
         await blog.succeed("destroy", "--yes", "--skip-preview", "--stack", blog.stack);
       });
 
-      step("the last site gets its IPv4 and IPv6 ports back from the shared proxy", async () => {
+      test.step("the last site gets its IPv4 and IPv6 ports back from the shared proxy", async () => {
         await configure(shop, { sharePorts: false });
         await shop.up();
         await expectPublicSite();

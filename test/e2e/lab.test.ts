@@ -82,9 +82,9 @@ const SERVICES: [container: string, user: string, command: RegExp][] = [
 const TIMES =
   /\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+|\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d|\d\d\/[A-Z]\w\w\/\d{4}(:\d\d){3}/g;
 
-scenario("the lab serves and logs after each of its processes was killed", (step) => {
+scenario("the lab serves and logs after each of its processes was killed", (test) => {
   for (const [container, user, command] of SERVICES) {
-    step(`in ${container}, user ${user}: process ${command} restarts after kill -9`, async () => {
+    test.step(`in ${container}, user ${user}: process ${command} restarts after kill -9`, async () => {
       const find = async () => {
         const processes = await listProcesses(container);
         const matches = processes.filter((candidate) => command.test(candidate.command));
@@ -103,7 +103,7 @@ scenario("the lab serves and logs after each of its processes was killed", (step
     });
   }
 
-  step("the balancer's container restarts after a kill, and serves without an update", async () => {
+  test.step("the balancer's container restarts after a kill, and serves without an update", async () => {
     const { Pid, StartedAt } = (await lab.container("ha").inspect()).State;
     // Docker takes `docker kill` for a deliberate stop, and process 1 ignores signals from inside its container.
     await spawnAsync([
@@ -122,38 +122,35 @@ scenario("the lab serves and logs after each of its processes was killed", (step
     });
   });
 
-  step("after these kills, the lab serves as before", async () => {
+  test.step("after these kills, the lab serves as before", async () => {
     // The last killed processes may still be starting.
     await eventually(async () => expect(await listRespondingNodes(lab, 3)).toEqual(names(3)));
     await expectConfig(lab, 3);
   });
 
   // The kills have made HAProxy log changes of its servers.
-  step(
-    "docker logs shows every line once, with the name of its process and one timestamp",
-    async () => {
-      // HAProxy logs a request that it refuses.
-      await sendRaw(port("httpPort"), "nonsense\r\n\r\n");
-      const logs = async (name: string) => {
-        const lines = (await readLogs(lab.container(name))).trimEnd().split("\n");
-        expect(lines.filter((line) => line.match(TIMES)?.length !== 1)).toEqual([]);
-        return lines.map((line) => line.replace(/^[-\d]+ [:.\d]+ +/, ""));
-      };
-      const prefixesOf = (lines: string[]) => new Set(lines.map((line) => line.split(": ")[0]));
-      expect(prefixesOf(await logs("s1"))).toEqual(new Set(["app", "serf"]));
-      // HAProxy logs this line only after it has responded.
-      const balancer = await eventually(async () => {
-        const lines = await logs("ha");
-        expect(lines.filter((line) => line.includes('"<BADREQ>"'))).toHaveLength(1);
-        return lines;
-      });
-      expect(prefixesOf(balancer)).toEqual(new Set(["haproxy", "configurator", "serf"]));
-      const serverLines = balancer.filter((line) => line.includes("Server nodes/"));
-      expect(new Set(serverLines.map((line) => line.split("nodes/")[0]))).toEqual(
-        new Set(["haproxy: Server "]),
-      );
-    },
-  );
+  test.step("docker logs shows every line once, with the name of its process and one timestamp", async () => {
+    // HAProxy logs a request that it refuses.
+    await sendRaw(port("httpPort"), "nonsense\r\n\r\n");
+    const logs = async (name: string) => {
+      const lines = (await readLogs(lab.container(name))).trimEnd().split("\n");
+      expect(lines.filter((line) => line.match(TIMES)?.length !== 1)).toEqual([]);
+      return lines.map((line) => line.replace(/^[-\d]+ [:.\d]+ +/, ""));
+    };
+    const prefixesOf = (lines: string[]) => new Set(lines.map((line) => line.split(": ")[0]));
+    expect(prefixesOf(await logs("s1"))).toEqual(new Set(["app", "serf"]));
+    // HAProxy logs this line only after it has responded.
+    const balancer = await eventually(async () => {
+      const lines = await logs("ha");
+      expect(lines.filter((line) => line.includes('"<BADREQ>"'))).toHaveLength(1);
+      return lines;
+    });
+    expect(prefixesOf(balancer)).toEqual(new Set(["haproxy", "configurator", "serf"]));
+    const serverLines = balancer.filter((line) => line.includes("Server nodes/"));
+    expect(new Set(serverLines.map((line) => line.split("nodes/")[0]))).toEqual(
+      new Set(["haproxy: Server "]),
+    );
+  });
 });
 
 test.each([

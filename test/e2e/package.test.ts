@@ -1,6 +1,6 @@
 /**
  * The package, installed beside a user's compose file, as in older projects. Runs the other commands of the manual as
- * they are written there. nodeProject.test.ts installs it in a separate folder.
+ * they are written there. slow/nodeProject.test.ts installs it in a separate folder.
  */
 import { appendFileSync, readdirSync } from "node:fs";
 import { get } from "node:https";
@@ -92,8 +92,8 @@ describe("after init,", () => {
       if ((await list()).length > 0) await run("npx scaling-lab clean --yes");
     });
 
-    scenario("it is rebuilt, restarted and rolled back", (step) => {
-      step("the manual's command rebuilds the images without the cache", async () => {
+    scenario("it is rebuilt, restarted and rolled back", (test) => {
+      test.step("the manual's command rebuilds the images without the cache", async () => {
         // This layer installs Debian's packages.
         const readLayer = async () => {
           const { Image } = await engine.getContainer("e2e-shop-ha").inspect();
@@ -109,7 +109,8 @@ describe("after init,", () => {
         expect(await readBuildTime()).not.toBe(built);
       });
 
-      for (const command of others.slice(rebuildAt + 1)) step(command, () => run(fill(command)));
+      for (const command of others.slice(rebuildAt + 1))
+        test.step(command, () => run(fill(command)));
     });
 
     test("the application serves with its database and HTTPS, and cannot read the Pulumi state", async () => {

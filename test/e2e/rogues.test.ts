@@ -115,8 +115,8 @@ const listRogues = (): [why: string, rogue: Rogue][] => [
   ["the role of a balancer", { node_name: "hb", tags: { role: "balancer" } }],
 ];
 
-scenario("members with invalid data", (step) => {
-  step("members with the gossip key and invalid data do not become nodes", async () => {
+scenario("members with invalid data", (test) => {
+  test.step("members with the gossip key and invalid data do not become nodes", async () => {
     const encrypt_key = await key();
     const rogues = listRogues().map(([, rogue]) => rogue);
     const containers = await Promise.all(
@@ -149,16 +149,13 @@ scenario("members with invalid data", (step) => {
     });
   });
 
-  step(
-    "serf.log has one line for each event, even if the name of a member has a line break",
-    async () => {
-      const lines = (await inContainer(lab, "ha", "cat", "/var/log/serf.log")).trim().split("\n");
-      for (const line of lines) {
-        expect(line).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\tmember-[a-z]+(\t[ -~]*){4}$/);
-      }
-      expect(lines.some((line) => line.includes("\ts1\\n server evil\t"))).toBe(true);
-    },
-  );
+  test.step("serf.log has one line for each event, even if the name of a member has a line break", async () => {
+    const lines = (await inContainer(lab, "ha", "cat", "/var/log/serf.log")).trim().split("\n");
+    for (const line of lines) {
+      expect(line).toMatch(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\tmember-[a-z]+(\t[ -~]*){4}$/);
+    }
+    expect(lines.some((line) => line.includes("\ts1\\n server evil\t"))).toBe(true);
+  });
 });
 
 test("a member with the name of a running node does not replace it", async () => {

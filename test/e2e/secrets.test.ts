@@ -41,8 +41,8 @@ beforeAll(async () => {
 });
 afterAll(() => lab.remove());
 
-scenario("a variable becomes a secret, and is rotated", (step) => {
-  step("an update encrypts a variable that has become a secret, and keeps the node", async () => {
+scenario("a variable becomes a secret, and is rotated", (test) => {
+  test.step("an update encrypts a variable that has become a secret, and keeps the node", async () => {
     expect(findMarkers(await pulumi("stack", "export"), NAMES)).toEqual(["appEnv"]);
     const before = await identity(lab, "s1");
 
@@ -53,7 +53,7 @@ scenario("a variable becomes a secret, and is rotated", (step) => {
     expect(await identity(lab, "s1")).toEqual(before);
   });
 
-  step("a rollout with a new secret shows and stores no secret", async () => {
+  test.step("a rollout with a new secret shows and stores no secret", async () => {
     await pulumi("config", "set", "--secret", "--path", "appEnv.MARKED", markerOf("rotated"));
     const shown = {
       diff: await pulumi("preview", "--diff"),

@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 
 const rows = readFileSync("test/promises.md", "utf8").matchAll(/^\| (.+?) +\| (`.+?) +\|$/gm);
 
-test("each test that test/promises.md names is among those that CI runs", () => {
+test("each test that test/promises.md names exists", () => {
   const named: { file: string; title: string }[] = [];
   for (const [, , tests] of rows) {
-    for (const [, file, title] of tests.matchAll(/(?:`(\w+)` )?"(.+?)"/g)) {
+    for (const [, file, title] of tests.matchAll(/(?:`([\w/]+)` )?"(.+?)"/g)) {
       named.push({ file: file ?? named.at(-1)!.file, title });
     }
   }

@@ -105,39 +105,33 @@ async function changeAll(service: Name, version: string): Promise<void> {
 
 test("updates of the web service lose no request", () => changeAll("web", "v1"));
 
-scenario("the API gets a route and loses it again", (step) => {
-  step(
-    "adding a route interrupts calls to the API once, and later updates of the API lose no request",
-    async () => {
-      await awaitResponse("api", "v0");
-      const { length } = await readResponses("api");
-      const exported = await lab.succeed("stack", "export", "--show-secrets", "--stack", lab.stack);
-      writeFileSync(join(folder, "older.json"), exported);
-      await lab.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", lab.stack);
-      await lab.up();
-      await awaitResponse("api", "v0");
-      const responses = (await readResponses("api")).slice(length);
-      const outcomes = responses.map((line) => (line === "v0" ? "." : "x")).join("");
-      // At the start of the interruption, a call on an open connection can still succeed.
-      expect(outcomes).not.toMatch(/x.*\.\..*x/);
-      await changeAll("api", "v1");
-    },
-  );
+scenario("the API gets a route and loses it again", (test) => {
+  test.step("adding a route interrupts calls to the API once, and later updates of the API lose no request", async () => {
+    await awaitResponse("api", "v0");
+    const { length } = await readResponses("api");
+    const exported = await lab.succeed("stack", "export", "--show-secrets", "--stack", lab.stack);
+    writeFileSync(join(folder, "older.json"), exported);
+    await lab.succeed("config", "set", "--path", "routes.api", "api.test", "--stack", lab.stack);
+    await lab.up();
+    await awaitResponse("api", "v0");
+    const responses = (await readResponses("api")).slice(length);
+    const outcomes = responses.map((line) => (line === "v0" ? "." : "x")).join("");
+    // At the start of the interruption, a call on an open connection can still succeed.
+    expect(outcomes).not.toMatch(/x.*\.\..*x/);
+    await changeAll("api", "v1");
+  });
 
-  step(
-    "after a state from before the route is restored, start loses no request to the API",
-    async () => {
-      const file = join(folder, "older.json");
-      await lab.succeed("stack", "import", "--file", file, "--stack", lab.stack);
-      const start = async () => expect(await lab.run("start")).toMatchObject({ code: 0 });
-      const place = { host: "127.0.0.1", headers: { host: "api.test" } };
-      const expectedStatuses = { GET: 200, POST: 200 };
-      const { lost } = await underLoad(lab, start, { place, expectedStatuses, rate: 10 });
-      expect(lost).toEqual([]);
-    },
-  );
+  test.step("after a state from before the route is restored, start loses no request to the API", async () => {
+    const file = join(folder, "older.json");
+    await lab.succeed("stack", "import", "--file", file, "--stack", lab.stack);
+    const start = async () => expect(await lab.run("start")).toMatchObject({ code: 0 });
+    const place = { host: "127.0.0.1", headers: { host: "api.test" } };
+    const expectedStatuses = { GET: 200, POST: 200 };
+    const { lost } = await underLoad(lab, start, { place, expectedStatuses, rate: 10 });
+    expect(lost).toEqual([]);
+  });
 
-  step("after its route is removed, the API runs as before", async () => {
+  test.step("after its route is removed, the API runs as before", async () => {
     await lab.succeed("config", "rm", "--path", "routes.api", "--stack", lab.stack);
     await lab.up();
     await awaitResponse("api", "v1");

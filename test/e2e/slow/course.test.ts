@@ -1,4 +1,4 @@
-/** A student's typical mistakes, another solution, and the report. test/e2e/docs.test.ts follows the course's own solution. */
+/** A student's typical mistakes, another solution, and the report. courseCommands.test.ts follows the course's own solution. */
 import { execFile } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -288,72 +288,62 @@ const DELIVERABLES: Record<string, number>[] = [
   { "stats.png": 3, "docker-ps.txt": 3 },
 ];
 
-scenario("a student measures the cluster, passes all steps and builds the report", (step) => {
-  step(
-    "the measurement shows losses only in the student's cluster, and a fix removes them",
-    async () => {
-      await ensureSolved(STEP_IDS);
-      const table = /^docker kill B +[1-9]\d* lost, the last after [\d.]+ s +0 lost$/m;
-      expectOutcome(await lab.run("exercise", "measure"), 0, table);
-      lab.edit(`${FOLDER}/ha/haproxy.cfg.hbs`, "retries 1", "retries 3\n  option redispatch 1");
-      expectOutcome(await lab.run("exercise", "measure"), 0, /the finished lab 0\./);
-      const [first, second] = JSON.parse(read("logs/measurements.json")) as Measurement[];
-      const countLost = ({ cluster }: Measurement) =>
-        cluster.reduce((sum, { lost }) => sum + lost, 0);
-      // On a busy machine, a start can lose requests too: the student's agent joins without waiting for the application.
-      const withLosses = first.cluster.filter(
-        ({ command, lost }) => command !== "start" && lost > 0,
-      );
-      expect(withLosses.map(({ command }) => command)).toEqual(["stop", "kill"]);
-      expect(countLost(second)).toBeLessThan(countLost(first) / 10);
-      expect((await lab.leftovers()).join()).not.toContain("measure");
-    },
-  );
+scenario("a student measures the cluster, passes all steps and builds the report", (test) => {
+  test.step("the measurement shows losses only in the student's cluster, and a fix removes them", async () => {
+    await ensureSolved(STEP_IDS);
+    // The stored solution joins after 2 s. On a busy machine, the application needs longer to listen.
+    const waitForApp = "until curl -so /dev/null 127.0.0.1:3000; do sleep 0.5; done";
+    lab.edit(`${FOLDER}/node/services/join/run`, "while sleep 2", `${waitForApp}\n$&`);
+    const table = /^docker kill B +[1-9]\d* lost, the last after [\d.]+ s +0 lost$/m;
+    expectOutcome(await lab.run("exercise", "measure"), 0, table);
+    lab.edit(`${FOLDER}/ha/haproxy.cfg.hbs`, "retries 1", "retries 3\n  option redispatch 1");
+    expectOutcome(await lab.run("exercise", "measure"), 0, /the finished lab 0\./);
+    const [first, second] = JSON.parse(read("logs/measurements.json")) as Measurement[];
+    const countLost = ({ cluster }: Measurement) =>
+      cluster.reduce((sum, { lost }) => sum + lost, 0);
+    expect(first.cluster.map(({ lost }) => lost > 0)).toEqual([false, false, true, true]);
+    expect(countLost(second)).toBeLessThan(countLost(first) / 10);
+    expect((await lab.leftovers()).join()).not.toContain("measure");
+  });
 
-  step(
-    "another correct solution passes all steps, and a second student's cluster is unaffected",
-    async () => {
-      writeFileSync(join(lab.folder, FOLDER, "ha/handler.sh"), OTHER_HANDLER);
-      await compose("up --detach --wait", neighbour);
-      const containers = await compose("ps --quiet", neighbour);
-      const { output } = await lab.run("exercise");
-      expect(output.match(/^Exercise \w+(?=:.*\n(?: {4}.*\n)+ {2}Solved)/gm)).toEqual(
-        STEPS.map(({ id }) => `Exercise ${id}`),
-      );
-      expect(output).toMatch(/\n9 of 12 solved\. Next: npx scaling-lab exercise 0\n$/);
-      expect(await compose("ps --quiet", neighbour)).toBe(containers);
-      expect(await listResponders(port + 1)).toEqual(["s1", "s2", "s3"]);
-    },
-  );
+  test.step("another correct solution passes all steps, and a second student's cluster is unaffected", async () => {
+    writeFileSync(join(lab.folder, FOLDER, "ha/handler.sh"), OTHER_HANDLER);
+    await compose("up --detach --wait", neighbour);
+    const containers = await compose("ps --quiet", neighbour);
+    const { output } = await lab.run("exercise");
+    expect(output.match(/^Exercise \w+(?=:.*\n(?: {4}.*\n)+ {2}Solved)/gm)).toEqual(
+      STEPS.map(({ id }) => `Exercise ${id}`),
+    );
+    expect(output).toMatch(/\n9 of 12 solved\. Next: npx scaling-lab exercise 0\n$/);
+    expect(await compose("ps --quiet", neighbour)).toBe(containers);
+    expect(await listResponders(port + 1)).toEqual(["s1", "s2", "s3"]);
+  });
 
-  step(
-    "a second report keeps the answers, and has the student's evidence with both failures",
-    async () => {
-      lab.edit("report/report.md", "## Conclusion", "I replaced <s3> for $$& minutes.\n\n$&");
-      const answers = read("report/report.md");
-      expectOutcome(await lab.shell("npm run --silent report"), 0, /report\/index\.html/);
-      expect(read("report/report.md")).toBe(answers);
-      for (const [task, kinds] of DELIVERABLES.entries()) {
-        const files = readdirSync(join(lab.folder, `logs/task ${task}`));
-        const isMissing = ([kind, minimum]: [string, number]) =>
-          files.filter((name) => name.endsWith(`.${kind}`)).length < minimum;
-        expect({ task, missing: Object.entries(kinds).filter(isMissing) }).toEqual({
-          task,
-          missing: [],
-        });
-      }
-      expect(read("logs/task 2/agent-1-the-nodes-started-first.members.txt")).toMatch(/^ha .*\n$/);
-      const overwritten = read("logs/task 4/template-3-s2-has-joined.haproxy.cfg");
-      expect(overwritten.match(/(?<=^ {2}server )\S+/gm)).toEqual(["s2"]);
-      await expectGoodPage(lab.folder, [
-        "I replaced <s3> for $& minutes.",
-        "Measurement 2",
-        "Introduction",
-      ]);
-    },
-  );
+  test.step("a second report keeps the answers, and has the student's evidence with both failures", async () => {
+    lab.edit("report/report.md", "## Conclusion", "I replaced <s3> for $$& minutes.\n\n$&");
+    const answers = read("report/report.md");
+    expectOutcome(await lab.shell("npm run --silent report"), 0, /report\/index\.html/);
+    expect(read("report/report.md")).toBe(answers);
+    for (const [task, kinds] of DELIVERABLES.entries()) {
+      const files = readdirSync(join(lab.folder, `logs/task ${task}`));
+      const isMissing = ([kind, minimum]: [string, number]) =>
+        files.filter((name) => name.endsWith(`.${kind}`)).length < minimum;
+      expect({ task, missing: Object.entries(kinds).filter(isMissing) }).toEqual({
+        task,
+        missing: [],
+      });
+    }
+    expect(read("logs/task 2/agent-1-the-nodes-started-first.members.txt")).toMatch(/^ha .*\n$/);
+    const overwritten = read("logs/task 4/template-3-s2-has-joined.haproxy.cfg");
+    expect(overwritten.match(/(?<=^ {2}server )\S+/gm)).toEqual(["s2"]);
+    await expectGoodPage(lab.folder, [
+      "I replaced <s3> for $& minutes.",
+      "Measurement 2",
+      "Introduction",
+    ]);
+  });
 
-  step("--out and --task write one task's evidence into another folder", async () => {
+  test.step("--out and --task write one task's evidence into another folder", async () => {
     const out = join(lab.folder, "out");
     mkdirSync(out);
     expectOutcome(

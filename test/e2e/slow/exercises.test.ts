@@ -155,8 +155,8 @@ test("an untouched clone solves no exercise, and each says what to change", asyn
   }
 });
 
-scenario("a student predicts, makes mistakes and solves the exercises", (step) => {
-  step("a prediction accepts only container names, and can be repeated", async () => {
+scenario("a student predicts, makes mistakes and solves the exercises", (test) => {
+  test.step("a prediction accepts only container names, and can be repeated", async () => {
     const output = await inTerminal("3", "npx scaling-lab exercise 4", "", "s1", "none");
     expect(output.match(/Answer with names of containers \(ha, s1, s2\)/g)).toHaveLength(3);
     expect(await inTerminal("3")).not.toContain("Which containers");
@@ -164,7 +164,7 @@ scenario("a student predicts, makes mistakes and solves the exercises", (step) =
     expect(readProgress()).toMatchObject({ 3: { predicted: ["ha s1 s2", "none"] } });
   });
 
-  step("a question that waits in one terminal does not undo the progress of another", async () => {
+  test.step("a question that waits in one terminal does not undo the progress of another", async () => {
     const meanwhile = () => inTerminal("0", "none").then(() => "s1");
     await inTerminal("1", meanwhile);
     expect(readProgress()).toMatchObject({ 0: { predicted: ["none"] }, 1: { predicted: ["s1"] } });
@@ -181,7 +181,7 @@ scenario("a student predicts, makes mistakes and solves the exercises", (step) =
     else writeFileSync(path, text);
   }
 
-  step("the check explains each typical mistake", async () => {
+  test.step("the check explains each typical mistake", async () => {
     for (const { file, from, to } of MISTAKES) {
       const path = join(lab.folder, file);
       const text = existsSync(path) ? readFileSync(path, "utf8") : undefined;
@@ -203,34 +203,31 @@ scenario("a student predicts, makes mistakes and solves the exercises", (step) =
     expect(outcomes.flatMap(({ output }) => complaintsOf(output))).toEqual(expected);
   });
 
-  step(
-    "the solutions are accepted, lose no request, and are compared with the prediction",
-    async () => {
-      // The last check before the solution decides which update counts.
-      await inTerminal("3");
-      const numbers = [...MISTAKES.keys()].filter((number) => number !== BALANCER_EXERCISE);
-      numbers.forEach(restore);
-      for (const number of numbers) patch(number);
-      hasDatabase = true;
-      expect(
-        (
-          await underLoad(lab, async () => {
-            await lab.up();
-          })
-        ).lost,
-      ).toEqual([]);
-      const output = await inTerminal("3");
-      expect(output).toContain("You predicted: ha s1 s2. It was: s1 s2.");
-      expect(output).toContain("You predicted: none. It was: s1 s2");
-      expect(output).toContain(findExercise("3")!.diff);
-    },
-  );
+  test.step("the solutions are accepted, lose no request, and are compared with the prediction", async () => {
+    // The last check before the solution decides which update counts.
+    await inTerminal("3");
+    const numbers = [...MISTAKES.keys()].filter((number) => number !== BALANCER_EXERCISE);
+    numbers.forEach(restore);
+    for (const number of numbers) patch(number);
+    hasDatabase = true;
+    expect(
+      (
+        await underLoad(lab, async () => {
+          await lab.up();
+        })
+      ).lost,
+    ).toEqual([]);
+    const output = await inTerminal("3");
+    expect(output).toContain("You predicted: ha s1 s2. It was: s1 s2.");
+    expect(output).toContain("You predicted: none. It was: s1 s2");
+    expect(output).toContain(findExercise("3")!.diff);
+  });
 
-  step("a prediction is not judged if several updates have run since", async () => {
+  test.step("a prediction is not judged if several updates have run since", async () => {
     expect(await inTerminal("0")).toContain("You predicted: none. Several updates have run");
   });
 
-  step("a new image of the balancer interrupts the lab only briefly", async () => {
+  test.step("a new image of the balancer interrupts the lab only briefly", async () => {
     await inTerminal("5", "ha");
     restore(BALANCER_EXERCISE);
     patch(BALANCER_EXERCISE);

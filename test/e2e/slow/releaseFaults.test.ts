@@ -44,26 +44,20 @@ beforeAll(async () => {
 });
 afterAll(() => site.removeSite());
 
-scenario("rejections and rollbacks right after an upgrade", (step) => {
-  step(
-    "the first release after an upgrade is rejected twice, and the worker returns each time",
-    async () => {
-      const { lost } = await reject(() => {
-        site.addVersion("v3");
-        site.edit("compose.yaml", "  worker:\n", "$&    environment: { GREETING: bye }\n");
-      });
-      expect(lost).toMatchObject(NO_LOSS);
-      await expectServing("v2");
-      await site.fail(UP);
-      await expectServing("v2");
-      expect(await listNetworks("worker-1")).toEqual([
-        `${site.name}_default`,
-        `${site.name}_other`,
-      ]);
-    },
-  );
+scenario("rejections and rollbacks right after an upgrade", (test) => {
+  test.step("the first release after an upgrade is rejected twice, and the worker returns each time", async () => {
+    const { lost } = await reject(() => {
+      site.addVersion("v3");
+      site.edit("compose.yaml", "  worker:\n", "$&    environment: { GREETING: bye }\n");
+    });
+    expect(lost).toMatchObject(NO_LOSS);
+    await expectServing("v2");
+    await site.fail(UP);
+    await expectServing("v2");
+    expect(await listNetworks("worker-1")).toEqual([`${site.name}_default`, `${site.name}_other`]);
+  });
 
-  step("a failed rollback leaves no setting, and the worker as it is", async () => {
+  test.step("a failed rollback leaves no setting, and the worker as it is", async () => {
     const settings = site.read("Pulumi.dev.yaml");
     const variables = site.read(".env");
     site.edit(".env", /$/, "GUNICORN_CMD_ARGS=--unknown\n");
@@ -73,15 +67,12 @@ scenario("rejections and rollbacks right after an upgrade", (step) => {
     await expectServing("v2");
   });
 
-  step(
-    "after a rejected release, a rollback leaves the version that serves, and revives the worker",
-    async () => {
-      await site.type("docker kill shop-worker-1", ROLLBACK);
-      await expectServing("v1");
-      await site.type("npx pulumi config rm rollback");
-      await site.revert();
-    },
-  );
+  test.step("after a rejected release, a rollback leaves the version that serves, and revives the worker", async () => {
+    await site.type("docker kill shop-worker-1", ROLLBACK);
+    await expectServing("v1");
+    await site.type("npx pulumi config rm rollback");
+    await site.revert();
+  });
 });
 
 describe("once this version has deployed the site", () => {

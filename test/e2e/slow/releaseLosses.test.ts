@@ -55,17 +55,17 @@ test.each(Object.keys(RELEASES))("Docker Compose loses requests in %s", async (n
   expect(lost.requests).toBeGreaterThan(0);
 });
 
-scenario("with the settings from init, which are one node and stop-first", (step) => {
+scenario("with the settings from init, which are one node and stop-first", (test) => {
   let previous: string;
   let released: string;
 
-  step("the site migrates", async () => {
+  test.step("the site migrates", async () => {
     await site.deploy();
     previous = (await site.readVersions()).web;
   });
 
   for (const name of Object.keys(RELEASES)) {
-    step(`${name} loses nothing`, async () => {
+    test.step(`${name} loses nothing`, async () => {
       const lost = await release(name, "scaling-lab", () =>
         RELEASES[name] ? site.fail(UP) : site.type(UP),
       );
@@ -76,7 +76,7 @@ scenario("with the settings from init, which are one node and stop-first", (step
     });
   }
 
-  step("a rollback loses nothing", async () => {
+  test.step("a rollback loses nothing", async () => {
     const { lost } = await site.underLoad(() => site.type("npx scaling-lab rollback --yes"));
     results["a rollback"] = { "scaling-lab": lost };
     expect(lost).toMatchObject({ requests: 0, jobs: 0 });

@@ -73,17 +73,14 @@ afterAll(async () => {
   user.remove();
 });
 
-scenario("the released program keeps its database through each upgrade step", (step) => {
-  step(
-    "this version takes over the stack with `npx pulumi`, without a change to the project's files",
-    async () => {
-      expect(before.filter((name) => name.includes("database"))).toHaveLength(2);
-      await user.run(`npm install "${user.pack()}"`);
-      await expectKept("npx pulumi", `${NAME}-ha`);
-    },
-  );
+scenario("the released program keeps its database through each upgrade step", (test) => {
+  test.step("this version takes over the stack with `npx pulumi`, without a change to the project's files", async () => {
+    expect(before.filter((name) => name.includes("database"))).toHaveLength(2);
+    await user.run(`npm install "${user.pack()}"`);
+    await expectKept("npx pulumi", `${NAME}-ha`);
+  });
 
-  step("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async () => {
+  test.step("plain `pulumi` takes over the stack with the manual's Pulumi.yaml", async () => {
     const file = filesIn(adapt(readFileSync(PAGE, "utf8")))["Pulumi.yaml"];
     user.write({
       "Pulumi.yaml": file.replace("file://.", "file://./.pulumi-state"),
@@ -96,7 +93,7 @@ scenario("the released program keeps its database through each upgrade step", (s
 
   // The setup installs the official provider wherever it can be downloaded.
   if (findOfficialProvider()) {
-    step("the official provider takes over only after both refreshes", async () => {
+    test.step("the official provider takes over only after both refreshes", async () => {
       const withAuto = user.read("Pulumi.yaml");
       const withOfficial = withAuto.replace(/^.*name: docker.*\n/m, "");
       user.write({ "Pulumi.yaml": withOfficial });

@@ -260,9 +260,9 @@ describe("the lab", () => {
 
   test("a document", () => expectTrueReview(EDIT_DOCUMENT, 404));
 
-  scenario("scaling up and down", (step) => {
+  scenario("scaling up and down", (test) => {
     for (const [name, change] of Object.entries(SCALING_STEPS)) {
-      step(name, () => expectTrueReview(change, 404));
+      test.step(name, () => expectTrueReview(change, 404));
     }
   });
 
@@ -286,9 +286,9 @@ describe("a compose file", () => {
 
   test.each(Object.entries(APP_CHANGES))("%s", (_, change) => expectTrueReview(change, 200));
 
-  scenario("a service is added, routed and removed", (step) => {
+  scenario("a service is added, routed and removed", (test) => {
     for (const [name, change] of Object.entries(SERVICE_STEPS)) {
-      step(name, () => expectTrueReview(change, 200));
+      test.step(name, () => expectTrueReview(change, 200));
     }
   });
 

@@ -119,8 +119,8 @@ test("after the first deployment, the site responds and the worker works", async
   expect(await read()).toMatch(/^v1 hello orders=1 /);
 });
 
-scenario("the document's other commands deploy and roll back", (step) => {
-  step("the next deployment deploys the newest commit", async () => {
+scenario("the document's other commands deploy and roll back", (test) => {
+  test.step("the next deployment deploys the newest commit", async () => {
     // `init` writes numbers without quotes, and Pulumi adds them when it ends the rollback of the next step.
     site.edit("infra/Pulumi.server.yaml", /"(\d+)"/, "$1");
     await commit("second");
@@ -128,28 +128,25 @@ scenario("the document's other commands deploy and roll back", (step) => {
     expect(await read()).toMatch(/^second /);
   });
 
-  step(
-    "after a rollback, a new commit fails until the user follows the error's advice",
-    async () => {
-      const [rollBack, unpin, deploy] = commandsIn(document, "Roll back");
-      for (const command of [rollBack, unpin, deploy]) executed.add(command);
-      await onServer(rollBack);
-      const restarted = await onServer(deploy);
-      expect(restarted).toContain("The site is rolled back");
-      expect(restarted).not.toContain("Refreshing");
+  test.step("after a rollback, a new commit fails until the user follows the error's advice", async () => {
+    const [rollBack, unpin, deploy] = commandsIn(document, "Roll back");
+    for (const command of [rollBack, unpin, deploy]) executed.add(command);
+    await onServer(rollBack);
+    const restarted = await onServer(deploy);
+    expect(restarted).toContain("The site is rolled back");
+    expect(restarted).not.toContain("Refreshing");
 
-      await runCommand("npx pulumi config set readyTimeout 200 --stack server");
-      await commit("fixed");
-      await runCommand("git push");
-      expect(await onServer(`${deploy} || echo "exit $?"`)).toContain(`\n  ${unpin}\nexit 1\n`);
-      expect(await read()).toMatch(/^v1 /);
-      await onServer(`${unpin} && ${deploy}`);
-      expect(await read()).toMatch(/^fixed /);
-      expect(await onServer("git status --short")).toBe("");
-    },
-  );
+    await runCommand("npx pulumi config set readyTimeout 200 --stack server");
+    await commit("fixed");
+    await runCommand("git push");
+    expect(await onServer(`${deploy} || echo "exit $?"`)).toContain(`\n  ${unpin}\nexit 1\n`);
+    expect(await read()).toMatch(/^v1 /);
+    await onServer(`${unpin} && ${deploy}`);
+    expect(await read()).toMatch(/^fixed /);
+    expect(await onServer("git status --short")).toBe("");
+  });
 
-  step("each command of the document has run", async () => {
+  test.step("each command of the document has run", async () => {
     await runSection("Several people");
     // backup.test.ts and recipes.test.ts run these.
     for (const heading of ["Back up and restore", "Several sites on one server"]) {

@@ -35,37 +35,34 @@ async function expectBothSites(): Promise<void> {
   }
 }
 
-scenario("the proxy gets the newest packages, and keeps them", (step) => {
-  step(
-    "a rebuild in one site replaces the proxy as the preview says, and both sites keep their entries",
-    async () => {
-      const before = await inspectProxy();
-      const preview = await shop.succeed("preview", "--diff", ...REBUILD, "--stack", shop.stack);
-      expect(preview).toContain("replacesProxy");
-      expect(preview).toMatch(WARNING);
+scenario("the proxy gets the newest packages, and keeps them", (test) => {
+  test.step("a rebuild in one site replaces the proxy as the preview says, and both sites keep their entries", async () => {
+    const before = await inspectProxy();
+    const preview = await shop.succeed("preview", "--diff", ...REBUILD, "--stack", shop.stack);
+    expect(preview).toContain("replacesProxy");
+    expect(preview).toMatch(WARNING);
 
-      const rebuild = async () => {
-        await shop.succeed("up", "--yes", "--skip-preview", ...REBUILD, "--stack", shop.stack);
-      };
-      const place = { host: "127.0.0.1", headers: { host: "blog.test" } };
-      const options = { place, isSecure: true, rate: 5, postRate: 0 };
-      const [load] = await underLoads([portOf(shop, "httpsPort")], rebuild, options);
-      console.log(`the other site had a gap of ${longestGap(load).toFixed(0)} ms`);
+    const rebuild = async () => {
+      await shop.succeed("up", "--yes", "--skip-preview", ...REBUILD, "--stack", shop.stack);
+    };
+    const place = { host: "127.0.0.1", headers: { host: "blog.test" } };
+    const options = { place, isSecure: true, rate: 5, postRate: 0 };
+    const [load] = await underLoads([portOf(shop, "httpsPort")], rebuild, options);
+    console.log(`the other site had a gap of ${longestGap(load).toFixed(0)} ms`);
 
-      const after = await inspectProxy();
-      expect(after.Image).not.toBe(before.Image);
-      expect(after.Image).toBe((await shop.container("ha").inspect()).Image);
-      await expectBothSites();
-    },
-  );
+    const after = await inspectProxy();
+    expect(after.Image).not.toBe(before.Image);
+    expect(after.Image).toBe((await shop.container("ha").inspect()).Image);
+    await expectBothSites();
+  });
 
-  step("neither site has a change afterwards", async () => {
+  test.step("neither site has a change afterwards", async () => {
     for (const lab of [shop, blog]) {
       await lab.succeed("preview", "--refresh", "--expect-no-changes", "--stack", lab.stack);
     }
   });
 
-  step("a later image with the same or older packages does not replace the proxy", async () => {
+  test.step("a later image with the same or older packages does not replace the proxy", async () => {
     const { Id } = await inspectProxy();
     const { Image } = await blog.container("ha").inspect();
     blog.edit("images/ha/Dockerfile", /$/, "LABEL changed=yes\n");

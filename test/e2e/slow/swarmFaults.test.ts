@@ -304,44 +304,37 @@ async function findCollector(): Promise<SwarmMachine> {
   throw new Error("no machine has the log collector");
 }
 
-scenario("the lab leaves the Swarm, and returns with central logs", (step) => {
-  step(
-    "one update moves the lab from a Swarm to one engine, and another moves it back and adds central logs",
-    async () => {
-      await swarm.startWith(3);
-      const { lab, machines, manager } = swarm;
-      const setOrchestrator = async (orchestrator: "docker" | "swarm") => {
-        lab.config.orchestrator = orchestrator;
-        await lab.configure("orchestrator", orchestrator);
-      };
-      await setOrchestrator("docker");
-      expect(await preview()).toMatch(/\+-.*heig.*replace/);
-      await lab.up();
-      expect(await manager.listServices()).toEqual([]);
-      expect(await requestInside(machines[0])).toContain('"hello":"world"');
-      await setOrchestrator("swarm");
-      lab.config.centralLogs = "true";
-      await lab.configure("centralLogs", "true");
-      await lab.up();
-      await swarm.awaitAgreement();
-    },
-  );
+scenario("the lab leaves the Swarm, and returns with central logs", (test) => {
+  test.step("one update moves the lab from a Swarm to one engine, and another moves it back and adds central logs", async () => {
+    await swarm.startWith(3);
+    const { lab, machines, manager } = swarm;
+    const setOrchestrator = async (orchestrator: "docker" | "swarm") => {
+      lab.config.orchestrator = orchestrator;
+      await lab.configure("orchestrator", orchestrator);
+    };
+    await setOrchestrator("docker");
+    expect(await preview()).toMatch(/\+-.*heig.*replace/);
+    await lab.up();
+    expect(await manager.listServices()).toEqual([]);
+    expect(await requestInside(machines[0])).toContain('"hello":"world"');
+    await setOrchestrator("swarm");
+    lab.config.centralLogs = "true";
+    await lab.configure("centralLogs", "true");
+    await lab.up();
+    await swarm.awaitAgreement();
+  });
 
-  step(
-    "the log collector has the lines of all engines, also the last lines of a killed engine",
-    async () => {
-      const collecting = await findCollector();
-      swarm.useApiOf(collecting);
-      const marks = Array.from({ length: 30 }, (_, i) => `/?mark=${i}-`);
-      for (const path of marks) await get(portOf(collecting.url), path);
-      const killed = swarm.machines.findLast(({ name }) => name !== collecting.name)!;
-      await swarm.runMachines("kill", String(killed.number));
-      await eventually(async () => {
-        const { output } = await swarm.command("logs", "--central");
-        expect(marks.filter((mark) => !output.includes(mark))).toEqual([]);
-        for (const name of ["s1", "s2", "s3"])
-          expect(output).toMatch(new RegExp(` ${name} +app: `));
-      });
-    },
-  );
+  test.step("the log collector has the lines of all engines, also the last lines of a killed engine", async () => {
+    const collecting = await findCollector();
+    swarm.useApiOf(collecting);
+    const marks = Array.from({ length: 30 }, (_, i) => `/?mark=${i}-`);
+    for (const path of marks) await get(portOf(collecting.url), path);
+    const killed = swarm.machines.findLast(({ name }) => name !== collecting.name)!;
+    await swarm.runMachines("kill", String(killed.number));
+    await eventually(async () => {
+      const { output } = await swarm.command("logs", "--central");
+      expect(marks.filter((mark) => !output.includes(mark))).toEqual([]);
+      for (const name of ["s1", "s2", "s3"]) expect(output).toMatch(new RegExp(` ${name} +app: `));
+    });
+  });
 });

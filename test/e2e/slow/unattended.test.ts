@@ -113,49 +113,46 @@ test("a service that is pinned by digest is not updated, and a failed pull is an
   expect(touched).toEqual([]);
 });
 
-scenario("new images are deployed as soon as nothing holds them back", (step) => {
-  step(
-    "a new image is held back while there are undeployed changes, and deployed once they are gone",
-    async () => {
-      const previous = await readLocalImageId(nameOf("shop:web"));
-      push("shop:web", "web2");
-      const touched = await listTouched(async () => {
-        await setEnv("set", "appEnv.A", "b");
-        writeComposeFile(storeDigest, { B: "c" });
-        expect(await update(1)).toMatch(/would also change (?=.*services)(?=.*s1)/);
-        writeComposeFile(storeDigest);
-        await setEnv("rm", "appEnv.A");
-        await lab.configure("nodeMemory", 1);
-        expect(await update(1)).toContain("nodeMemory");
-        writeStackConfig(STACK, "nodeMemory", undefined, lab.folder);
-      });
-      expect(touched).toEqual([]);
-      expect(await readLocalImageId(nameOf("shop:web"))).toBe(previous);
+scenario("new images are deployed as soon as nothing holds them back", (test) => {
+  test.step("a new image is held back while there are undeployed changes, and deployed once they are gone", async () => {
+    const previous = await readLocalImageId(nameOf("shop:web"));
+    push("shop:web", "web2");
+    const touched = await listTouched(async () => {
+      await setEnv("set", "appEnv.A", "b");
+      writeComposeFile(storeDigest, { B: "c" });
+      expect(await update(1)).toMatch(/would also change (?=.*services)(?=.*s1)/);
+      writeComposeFile(storeDigest);
+      await setEnv("rm", "appEnv.A");
+      await lab.configure("nodeMemory", 1);
+      expect(await update(1)).toContain("nodeMemory");
+      writeStackConfig(STACK, "nodeMemory", undefined, lab.folder);
+    });
+    expect(touched).toEqual([]);
+    expect(await readLocalImageId(nameOf("shop:web"))).toBe(previous);
 
-      // Released versions leave this tag after such an error.
-      docker("pull", "--quiet", nameOf("shop:web"));
-      docker("tag", nameOf("shop:web"), nameOf("shop:refused"));
-      docker("tag", previous!, nameOf("shop:web"));
-      docker("stop", `${PROJECT}-worker-1`);
-      push("worker", "worker2");
-      let output = "";
-      const replaced = await listTouched(async () => {
-        output = await update();
-      });
-      expect(replaced).toEqual(["migrate-1", "s1", "s2", "tasks-1"]);
-      expect(output).toContain("worker is stopped");
-      expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
-      expect(await read()).toBe("web2");
-      expect(await readLocalImageId(nameOf("shop:refused"))).toBeUndefined();
-      // The previous image is kept for a rollback.
-      expect(await readLocalImageId(previous!)).toBe(previous);
-      // The worker does not count as a job that has finished.
-      expect((await lab.run("status")).output).toMatch(/^worker is .*Exited \(0\)/m);
-      docker("start", `${PROJECT}-worker-1`);
-    },
-  );
+    // Released versions leave this tag after such an error.
+    docker("pull", "--quiet", nameOf("shop:web"));
+    docker("tag", nameOf("shop:web"), nameOf("shop:refused"));
+    docker("tag", previous!, nameOf("shop:web"));
+    docker("stop", `${PROJECT}-worker-1`);
+    push("worker", "worker2");
+    let output = "";
+    const replaced = await listTouched(async () => {
+      output = await update();
+    });
+    expect(replaced).toEqual(["migrate-1", "s1", "s2", "tasks-1"]);
+    expect(output).toContain("worker is stopped");
+    expect(output).toContain(`Updated to the new ${nameOf("shop:web")}\n`);
+    expect(await read()).toBe("web2");
+    expect(await readLocalImageId(nameOf("shop:refused"))).toBeUndefined();
+    // The previous image is kept for a rollback.
+    expect(await readLocalImageId(previous!)).toBe(previous);
+    // The worker does not count as a job that has finished.
+    expect((await lab.run("status")).output).toMatch(/^worker is .*Exited \(0\)/m);
+    docker("start", `${PROJECT}-worker-1`);
+  });
 
-  step("replaced images are removed, unless they have another tag", async () => {
+  test.step("replaced images are removed, unless they have another tag", async () => {
     const first = (await inspect("worker")).Image;
     expect(await listTouched(update)).toEqual(["worker-1"]);
     expect(await readLocalImageId(first)).toBeUndefined();

@@ -1,15 +1,19 @@
 /** Like `testTimeout` in jest.config.mjs, this only catches a step that hangs. */
 const STEP_TIMEOUT_MS = 900_000;
 
-export type DeclareStep = (name: string, run: () => unknown) => void;
+type Step = [name: string, run: () => unknown];
+
+interface Scenario {
+  step(...step: Step): void;
+}
 
 /**
  * Declares one test whose steps build on each other, so that `-t TITLE` runs everything that a step needs. The test ends
  * at the first step that fails, and names it.
  */
-export function scenario(title: string, declareSteps: (step: DeclareStep) => void): void {
-  const steps: Parameters<DeclareStep>[] = [];
-  declareSteps((...step) => steps.push(step));
+export function scenario(title: string, declareSteps: (test: Scenario) => void): void {
+  const steps: Step[] = [];
+  declareSteps({ step: (...step) => steps.push(step) });
   const runSteps = async () => {
     for (const [name, run] of steps) await runStep(name, run);
   };

@@ -6,7 +6,6 @@ import Sequencer from "@jest/test-sequencer";
  * Swarm are far apart, because they have to wait for each other. So are those with many nodes, which need the CPU.
  */
 const FIRST = [
-  "wholeRelease",
   "lastNode",
   "verdict",
   "changeTheLab",
@@ -15,9 +14,6 @@ const FIRST = [
   "rollout",
   "ordinaryApps",
   "package",
-  "backup",
-  "nodeProject",
-  "sharedState",
   "sharedPorts",
   "userApp",
   "userProgram",
@@ -25,7 +21,9 @@ const FIRST = [
   "releaseFaults",
   "releaseLosses",
   "unfinishedReleases",
+  "wholeRelease",
   "recipes",
+  "courseCommands",
   "editedProgram",
   "reviewTruth",
   "realApps",
@@ -38,6 +36,7 @@ const FIRST = [
   "sequences",
   "largeLab",
   "unattended",
+  "backup",
   "https",
   "swarmApp",
   "callers",

@@ -257,7 +257,8 @@ export class Shop {
       volumes: [...service.volumes, this.traits.data === "anonymous" ? "/data" : "goods:/data"],
       healthcheck: {
         test: ["CMD", "perl", "-MIO::Socket::INET", "-e", connect],
-        interval: "500ms",
+        // Each check starts runc, so a shorter interval would take much of a core.
+        interval: "2s",
         retries: 50,
       },
     };

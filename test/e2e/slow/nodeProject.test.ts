@@ -1,6 +1,6 @@
 /** Installs scaling-lab in a Node.js project with workspaces, whose Dockerfile runs `npm ci`. */
-import { commandsIn } from "../support/manual/commandsIn";
-import { ManualReader } from "../support/manual/manualReader";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { ManualReader } from "../../support/manual/manualReader";
 
 async function createMonorepo(user: ManualReader): Promise<void> {
   await user.create("monorepo");

@@ -1,8 +1,8 @@
 /** Runs "Back up and restore" of docs/server.md as it is written, over ssh, and compares rows and files. */
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { commandsIn } from "../support/manual/commandsIn";
-import { FullStack } from "../support/projects/fullStack";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { FullStack } from "../../support/projects/fullStack";
 
 const site = new FullStack("e2e-backup");
 const [backUp, clone, restore, restoreState] = commandsIn("docs/server.md", "Back up and restore");

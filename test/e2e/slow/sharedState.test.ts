@@ -1,9 +1,9 @@
 /** Follows "Share the state" of docs/pulumi.md with a running site, and deploys from a colleague's clone. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { scenario } from "../support/jest/scenario";
-import { commandsIn } from "../support/manual/commandsIn";
-import { FullStack } from "../support/projects/fullStack";
+import { scenario } from "../../support/jest/scenario";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { FullStack } from "../../support/projects/fullStack";
 
 const site = new FullStack("e2e-team");
 const move = commandsIn("docs/pulumi.md", "Share the state");
@@ -28,8 +28,8 @@ beforeAll(async () => {
 });
 afterAll(() => site.removeSite());
 
-scenario("a team moves the state, and deploys from two clones", (step) => {
-  step("if only Pulumi.yaml has changed, each command says how to finish the move", async () => {
+scenario("a team moves the state, and deploys from two clones", (test) => {
+  test.step("if only Pulumi.yaml has changed, each command says how to finish the move", async () => {
     // The offline CLI has no cloud backend.
     const bucket = join(site.home, "bucket");
     mkdirSync(bucket);
@@ -48,7 +48,7 @@ scenario("a team moves the state, and deploys from two clones", (step) => {
     }
   });
 
-  step("a colleague who finds the empty stack is told to remove nothing", async () => {
+  test.step("a colleague who finds the empty stack is told to remove nothing", async () => {
     await site.commit();
     await site.run(`git clone . ${COLLEAGUE} && cp .env ${COLLEAGUE} && cp -a infra/node_modules ${COLLEAGUE}/infra
     mkdir ${COLLEAGUE}/infra/.pulumi-state && cp infra/.pulumi-state/passphrase ${COLLEAGUE}/infra/.pulumi-state`);
@@ -56,34 +56,31 @@ scenario("a team moves the state, and deploys from two clones", (step) => {
     expect(await site.fail("npx pulumi preview")).toContain("remove nothing");
   });
 
-  step("the manual's commands move the state, and change no file", async () => {
+  test.step("the manual's commands move the state, and change no file", async () => {
     inClone("");
     await site.type(...move, "npx scaling-lab status");
     expect(await site.type("git status --short")).toBe("");
     expect(await listStartTimes()).toEqual(startTimes);
   });
 
-  step("the other clone previews no change", async () => {
+  test.step("the other clone previews no change", async () => {
     inClone(COLLEAGUE);
     await expectNoChange();
   });
 
-  step(
-    "a release from the other clone keeps the database, and the first clone then previews no change",
-    async () => {
-      site.setVersion("v2");
-      await site.commit();
-      const output = await site.type("git pull", "npx pulumi up");
-      expect(output).toContain("Changed: ../shop/__init__.py.");
-      expect(output).toContain("name: e2e-team");
-      expect(await site.readPage()).toMatch(/^v2 hello orders=1 /);
-      expect(await listStartTimes()).toEqual(startTimes);
-      inClone("");
-      await expectNoChange();
-    },
-  );
+  test.step("a release from the other clone keeps the database, and the first clone then previews no change", async () => {
+    site.setVersion("v2");
+    await site.commit();
+    const output = await site.type("git pull", "npx pulumi up");
+    expect(output).toContain("Changed: ../shop/__init__.py.");
+    expect(output).toContain("name: e2e-team");
+    expect(await site.readPage()).toMatch(/^v2 hello orders=1 /);
+    expect(await listStartTimes()).toEqual(startTimes);
+    inClone("");
+    await expectNoChange();
+  });
 
-  step("the other clone cannot take a service away from the data in a bind mount", async () => {
+  test.step("the other clone cannot take a service away from the data in a bind mount", async () => {
     site.edit("compose.yaml", "  redis:\n", "$&    volumes: [./queue:/data]\n");
     await site.run("mkdir queue");
     await site.commit();

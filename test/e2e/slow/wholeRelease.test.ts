@@ -1,6 +1,6 @@
 /** Releases a project with a worker, a migration and a database. */
-import { scenario } from "../support/jest/scenario";
-import { ReleasingTeam, ROLLBACK, UP } from "../support/projects/releasingTeam";
+import { scenario } from "../../support/jest/scenario";
+import { ReleasingTeam, ROLLBACK, UP } from "../../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-whole");
 const NO_LOSS = { requests: 0, jobs: 0 };
@@ -82,14 +82,14 @@ test("after Ctrl-C, the worker has the version that serves", async () => {
   await site.revert();
 });
 
-scenario("a rollback after a failed migration", (step) => {
-  step("release a second version, unless another test has", async () => {
+scenario("a rollback after a failed migration", (test) => {
+  test.step("release a second version, unless another test has", async () => {
     if ((await site.readVersions()).web === "v2") return;
     await site.merge(() => site.addVersion("v2"));
     await site.type(UP);
   });
 
-  step("a failed migration does not touch the worker", async () => {
+  test.step("a failed migration does not touch the worker", async () => {
     const workerStart = await site.startTimeOf("worker-1");
     await site.merge(() => {
       site.addVersion("v5");
@@ -102,7 +102,7 @@ scenario("a rollback after a failed migration", (step) => {
     await expectServing("v2");
   });
 
-  step("a rollback restores the nodes and the worker, without a job or a build", async () => {
+  test.step("a rollback restores the nodes and the worker, without a job or a build", async () => {
     const migrationStart = await site.startTimeOf("migrate-1");
     await site.run("rm Dockerfile");
     const { lost, result } = await site.underLoad(() => site.type(ROLLBACK));
