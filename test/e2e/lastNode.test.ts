@@ -6,6 +6,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../lib/engine/logs";
 import { autoscaleTo } from "../support/lab/autoscaler";
 import { LabCheckout } from "../support/lab/checkout";
+import { ensureNodeCount } from "../support/lab/cluster";
 import { underLoad } from "../support/traffic/load";
 import {
   eventually,
@@ -39,11 +40,6 @@ async function countCrashes(nodeCount: number): Promise<number> {
     names(nodeCount).map((name) => readLogs(site.lab.container(name))),
   );
   return logs.join().split(path).length - 1;
-}
-
-/** Runs an update only if the site has another number of nodes. */
-async function ensureNodeCount(nodeCount: number): Promise<void> {
-  if (Object.keys(await site.readVersions()).length !== nodeCount) await site.lab.scale(nodeCount);
 }
 
 /** Sends a GET on the agent's connection, or on a new one if that is closed. */
@@ -93,7 +89,7 @@ test("after a reload, scaling down and a rollout lose no request on connections 
 });
 
 describe("with one node", () => {
-  beforeAll(() => ensureNodeCount(1));
+  beforeAll(() => ensureNodeCount(site.lab, 1));
 
   test("the canary check rejects a version that drops connections, although no request is retried", async () => {
     site.change("resets");
@@ -207,6 +203,6 @@ test("up returns only when the last of several nodes is healthy", async () => {
 });
 
 test("a GET that crashes the application runs on two of several nodes", async () => {
-  await ensureNodeCount(3);
+  await ensureNodeCount(site.lab, 3);
   expect(await countCrashes(3)).toBe(2);
 });

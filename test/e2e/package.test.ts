@@ -87,7 +87,9 @@ describe("after init,", () => {
 
   describe("once the manual's commands have deployed the site,", () => {
     const rebuildAt = others.findIndex((command) => command.includes("--replace"));
-    for (const command of others.slice(0, rebuildAt)) beforeAll(() => run(fill(command)));
+    beforeAll(async () => {
+      for (const command of others.slice(0, rebuildAt)) await run(fill(command));
+    }, 1_800_000);
     afterAll(async () => {
       if ((await list()).length > 0) await run("npx scaling-lab clean --yes");
     });

@@ -57,8 +57,8 @@ beforeAll(async () => {
   await site.upload(Buffer.from([0, 13, 10, 255]));
   await site.upload(Buffer.alloc(1_000_000, "photo"));
   saved = await readData();
-  await site.type(backUp);
 });
+beforeAll(() => site.type(backUp));
 afterAll(() => site.removeSite());
 
 test("only the owner can read the backup", () => {

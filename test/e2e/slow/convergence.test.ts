@@ -1,6 +1,7 @@
 import { STACK_LABEL } from "../../../lib/engine/labels";
 import { StartupWatcher } from "../../../rollout/resources/health/watch";
 import { engine, LabCheckout } from "../../support/lab/checkout";
+import { ensureNodeCount } from "../../support/lab/cluster";
 import { controlService } from "../../support/lab/faults";
 import {
   runHaproxyCommand,
@@ -103,7 +104,7 @@ test("a failed update names the cause, and the next update completes the change"
 });
 
 test("an update succeeds if the balancer restarts in the middle", async () => {
-  if (await isRunning("s3")) await lab.scale(2);
+  await ensureNodeCount(lab, 2);
   await lab.configure("nodeCount", 3);
   const up = lab.up();
   // When the new container runs, Pulumi is about to send the configuration to the balancer.

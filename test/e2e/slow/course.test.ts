@@ -291,9 +291,6 @@ const DELIVERABLES: Record<string, number>[] = [
 scenario("a student measures the cluster, passes all steps and builds the report", (test) => {
   test.step("the measurement shows losses only in the student's cluster, and a fix removes them", async () => {
     await ensureSolved(STEP_IDS);
-    // The stored solution joins after 2 s. On a busy machine, the application needs longer to listen.
-    const waitForApp = "until curl -so /dev/null 127.0.0.1:3000; do sleep 0.5; done";
-    lab.edit(`${FOLDER}/node/services/join/run`, "while sleep 2", `${waitForApp}\n$&`);
     const table = /^docker kill B +[1-9]\d* lost, the last after [\d.]+ s +0 lost$/m;
     expectOutcome(await lab.run("exercise", "measure"), 0, table);
     lab.edit(`${FOLDER}/ha/haproxy.cfg.hbs`, "retries 1", "retries 3\n  option redispatch 1");

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LabCheckout } from "../../support/lab/checkout";
-import { expectAgreement, listRunningNodes } from "../../support/lab/cluster";
+import { expectAgreement, ensureNodeCount } from "../../support/lab/cluster";
 import { underLoad, underLoads } from "../../support/traffic/load";
 import { identity, names, portOf } from "../../support/lab/observe";
 import { APP_FILE, readGreetings, setGreeting } from "../../support/lab/greeting";
@@ -16,10 +16,6 @@ afterAll(() => lab.remove());
 
 const upArgs = () => ["up", "--yes", "--skip-preview", "--stack", lab.stack];
 
-async function ensureOneNode(): Promise<void> {
-  if ((await listRunningNodes(lab)).length !== 1) await lab.scale(1);
-}
-
 test("a new health path works, also if the nodes join the gossip cluster late", async () => {
   lab.edit("images/webapp/Dockerfile", /$/, "RUN sed -i '2i sleep 3' /etc/s6/serf/run\n");
   lab.config.healthPath = "/";
@@ -32,7 +28,7 @@ test("a new health path works, also if the nodes join the gossip cluster late", 
 });
 
 test("with one node, the canary check rejects a bad version, and a good one loses no request", async () => {
-  await ensureOneNode();
+  await ensureNodeCount(lab, 1);
   const untouched = await identity(lab, "s1");
   // Every fifth request fails.
   const broken =
@@ -61,7 +57,7 @@ test("with one node, the canary check rejects a bad version, and a good one lose
 });
 
 test("after a refresh while the nodes were stopped, the provider's replacements get a rollout", async () => {
-  await ensureOneNode();
+  await ensureNodeCount(lab, 1);
   const before = await identity(lab, "s1");
   await lab.container("s1").stop();
   await lab.succeed("refresh", "--yes", "--skip-preview", "--stack", lab.stack);
@@ -75,7 +71,7 @@ test("after a refresh while the nodes were stopped, the provider's replacements 
 });
 
 test("after an older state is restored, start loses no request and leaves nothing behind", async () => {
-  await ensureOneNode();
+  await ensureNodeCount(lab, 1);
   const stack = ["--stack", lab.stack];
   const file = join(lab.folder, "older.json");
   writeFileSync(file, await lab.succeed("stack", "export", "--show-secrets", ...stack));

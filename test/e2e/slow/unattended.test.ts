@@ -169,6 +169,7 @@ scenario("new images are deployed as soon as nothing holds them back", (test) =>
 
 test("an image whose migration fails reaches no node, and is not refused", async () => {
   const deployed = await read();
+  expect(deployed).toMatch(/^web\d$/);
   push("shop:web", "web3", "ENV BAD_MIGRATION=1");
   const touched = await listTouched(async () => {
     const output = await update(1);
@@ -181,6 +182,7 @@ test("an image whose migration fails reaches no node, and is not refused", async
 
 test("two bad images of one repository are tried once, and reported until fixed ones are pushed", async () => {
   const deployed = await read();
+  expect(deployed).toMatch(/^web\d$/);
   push("shop:web", "web4", "RUN rm /usr/bin/perl");
   push("shop:api", "api2", "ENV CRASH=1");
   const both = /(?=[^]*shop:web \(\w+\) is refused)(?=[^]*shop:api \(\w+\) is refused)/;
@@ -230,6 +232,7 @@ test("a node that hangs is restarted, also while a setting is not deployed", asy
 
 test("the autoscaler deploys no pulled image, and starts nothing that is stopped", async () => {
   const deployed = await read();
+  expect(deployed).toMatch(/^web\d$/);
   push("shop:web", "web6");
   docker("pull", "--quiet", nameOf("shop:web"));
   docker("stop", `${PROJECT}-worker-1`);

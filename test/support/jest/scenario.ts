@@ -28,8 +28,7 @@ async function runStep(name: string, run: () => unknown): Promise<void> {
   try {
     await Promise.race([run(), timeout]);
   } catch (error) {
-    const [firstLine] = String(error).split("\n");
-    throw new Error(`step "${name}": ${firstLine}`, { cause: error });
+    throw new Error(`step "${name}": ${String(error)}`, { cause: error });
   } finally {
     clearTimeout(timer);
   }

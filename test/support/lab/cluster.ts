@@ -52,6 +52,11 @@ export async function listRunningNodes(lab: LabCheckout): Promise<ProxyNode[]> {
   return sortNodes(nodes);
 }
 
+/** Runs an update only if another number of nodes is running. */
+export async function ensureNodeCount(lab: LabCheckout, nodeCount: number): Promise<void> {
+  if ((await listRunningNodes(lab)).length !== nodeCount) await lab.scale(nodeCount);
+}
+
 /** Renders haproxy.cfg for these nodes with the template in the lab's copy. */
 function renderConfig(lab: LabCheckout, nodes: readonly ProxyNode[]): string {
   const template = readTemplate(lab.folder);
