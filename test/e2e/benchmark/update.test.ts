@@ -5,7 +5,7 @@ import { LabCheckout } from "../../support/lab/checkout";
 import { eventually, get } from "../../support/lab/observe";
 import { RolloutSite } from "../../support/lab/rolloutSite";
 import { underLoads } from "../../support/traffic/load";
-import { whileVisiting } from "../../support/traffic/visitors";
+import { openPage, whileVisiting } from "../../support/traffic/visitors";
 
 const ROUNDS = 3;
 const START_MS = 2000;
@@ -21,8 +21,7 @@ afterAll(() => site.remove());
 const awaitVersion = () =>
   eventually(async () => expect((await get(site.port)).body).toBe(site.version));
 
-const getSlowPage = () =>
-  get(site.port, `/slow?seconds=${SLOW_SECONDS}`).then(({ status }) => status, String);
+const getSlowPage = () => openPage(site.port, `/slow?seconds=${SLOW_SECONDS}`);
 
 /** Times a command until it has returned and the new version responds. */
 async function measureOnce(deploy: () => Promise<unknown>) {
