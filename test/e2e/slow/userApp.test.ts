@@ -3,8 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { LabCheckout } from "../support/lab/checkout";
-import { underLoad } from "../support/traffic/load";
+import { LabCheckout } from "../../support/lab/checkout";
+import { underLoad } from "../../support/traffic/load";
 import {
   eventually,
   get,
@@ -12,7 +12,7 @@ import {
   names,
   portOf,
   runningServers,
-} from "../support/lab/observe";
+} from "../../support/lab/observe";
 
 const DOCKERFILE = `FROM debian:trixie-slim
 RUN apt-get update && apt-get install -y --no-install-recommends python3-httpbin gunicorn

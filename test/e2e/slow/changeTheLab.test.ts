@@ -1,15 +1,15 @@
-/** Applies the edits of docs/change-the-lab.md as they are written. slow/editedProgram.test.ts has further edits. */
+/** Applies the edits of docs/change-the-lab.md as they are written. editedProgram.test.ts has further edits. */
 import { readFileSync } from "node:fs";
-import type { LabCheckout } from "../support/lab/checkout";
+import type { LabCheckout } from "../../support/lab/checkout";
 import {
   createEditedLab,
   deployEdit,
   previewEdit,
   readIds,
   removeEditedLab,
-} from "../support/lab/editedLab";
-import { inContainer, portOf } from "../support/lab/observe";
-import { parseCommands } from "../support/manual/commandsIn";
+} from "../../support/lab/editedLab";
+import { inContainer, portOf } from "../../support/lab/observe";
+import { parseCommands } from "../../support/manual/commandsIn";
 
 const SECTIONS = readFileSync("docs/change-the-lab.md", "utf8").split(/^## /m);
 const ROLLOUT = "Replaces s1 and s2 in a rolling update.";
