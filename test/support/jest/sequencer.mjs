@@ -14,7 +14,6 @@ const FIRST = [
   "ordinaryApps",
   "package",
   "sharedPorts",
-  "userProgram",
   "swarmFaults",
   "releaseFaults",
   "releaseLosses",

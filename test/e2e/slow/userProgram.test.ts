@@ -1,10 +1,10 @@
 /** The program of docs/your-program.md with the installed package. Its files and commands are taken from that page. */
 import { readFileSync } from "node:fs";
-import { findFreePorts, findFreeSubnet } from "../../lib/checks/freePorts";
-import { commandsIn } from "../support/manual/commandsIn";
-import { engine } from "../support/lab/checkout";
-import { underLoads } from "../support/traffic/load";
-import { filesIn, UserProject } from "../support/projects/userProject";
+import { findFreePorts, findFreeSubnet } from "../../../lib/checks/freePorts";
+import { commandsIn } from "../../support/manual/commandsIn";
+import { engine } from "../../support/lab/checkout";
+import { underLoads } from "../../support/traffic/load";
+import { filesIn, UserProject } from "../../support/projects/userProject";
 
 const PAGE = "docs/your-program.md";
 let port: number;
