@@ -21,6 +21,7 @@ import { openPage, whileVisiting } from "../support/traffic/visitors";
 
 const expectedStatuses = { GET: 200, POST: 200 };
 const WAITS_FOR_IDLE = "for idle connections from before its last reload";
+const RESTART_WAIT_MS = 6000;
 
 let site: RolloutSite;
 beforeAll(async () => {
@@ -40,6 +41,13 @@ async function countCrashes(nodeCount: number): Promise<number> {
     names(nodeCount).map((name) => readLogs(site.lab.container(name))),
   );
   return logs.join().split(path).length - 1;
+}
+
+/** When the application began to accept connections, as Unix time in ms. */
+async function readListeningSince(): Promise<number> {
+  const { status, body } = await get(site.port, "/listening-since");
+  expect(status).toBe(200);
+  return Number(body);
 }
 
 /** Sends a GET on the agent's connection, or on a new one if that is closed. */
@@ -125,10 +133,8 @@ describe("with one node", () => {
   });
 
   test.each(["GET", "POST"])(
-    "the %s that discovers the crash of the only node waits for its restart",
+    "the %s that discovers the crash of the only node waits up to 6 s for its restart",
     async (method) => {
-      const send = (path: string, init: RequestInit) =>
-        fetch(`http://127.0.0.1:${site.port}${path}`, init);
       await eventually(async () =>
         expect(await runningServers(site.lab)).toEqual({ s1: "UP L7OK" }),
       );
@@ -141,7 +147,12 @@ describe("with one node", () => {
         "-e",
         `require("http").get("http://${site.lab.config.namePrefix}s1:8000/crash").on("error", () => 0)`,
       );
-      expect((await send("/checkout", { method })).status).toBe(200);
+      const deadline = Date.now() + RESTART_WAIT_MS;
+      const { status } = await fetch(`http://127.0.0.1:${site.port}/checkout`, { method });
+      const hasWaited = Date.now() >= deadline;
+      // On a busy machine, Docker needs longer for the restart than a request waits.
+      const isRestartLate = (await eventually(readListeningSince)) >= deadline;
+      expect(hasWaited && isRestartLate ? [200, 503] : [200]).toContain(status);
       expect(await identity(site.lab, "s1")).not.toEqual(before);
     },
   );

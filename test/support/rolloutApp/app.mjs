@@ -55,12 +55,15 @@ const checkTimes = [];
 /** Like a cold server with one worker, the page /queue needs a while for its first request, and all others wait. */
 let warmedUp;
 
+let listeningSince;
+
 const PAGES = {
   async "/queue"(response, seconds) {
     warmedUp ??= delay(1000 * seconds);
     await warmedUp;
     response.end(VERSION);
   },
+  "/listening-since": (response) => response.end(String(listeningSince)),
   "/crash": () => process.exit(1),
   async "/"(response) {
     await delay(Number(HOME_MS));
@@ -132,6 +135,7 @@ server.on("upgrade", (_request, socket) => {
     "HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
   );
 });
+server.on("listening", () => (listeningSince = Date.now()));
 await waitWhileHeld(`${hostname()} ${VERSION}`);
 await delay(Number(START_MS));
 server.listen(8000, process.env.LISTEN_ON === "hostname" ? hostname() : "0.0.0.0");
