@@ -42,10 +42,7 @@ const receiver = createServer((request, response) => {
     response.writeHead(status).end();
   });
 });
-beforeAll(async () => {
-  await once(receiver.listen(0, "127.0.0.1"), "listening");
-  mockUrl = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
-});
+beforeAll(() => once(receiver.listen(0, "127.0.0.1"), "listening"));
 afterAll(() => {
   receiver.close();
   receiver.closeAllConnections();
@@ -53,9 +50,10 @@ afterAll(() => {
 });
 
 const now = jest.spyOn(Date, "now");
+const disk = jest.spyOn(fs, "statfs");
 let time = 1e12;
 let certificates = [] as string[];
-const alerts = new Alerts(async () => certificates);
+let alerts: Alerts;
 const server = (name: string, status: string, unchangedFor = 1000) => {
   return { name, address: "10.0.0.1", port: 80, status, unchangedFor, check: "L4CON" };
 };
@@ -70,9 +68,26 @@ async function after(seconds: number, ...servers: object[]): Promise<string[]> {
   return [...received];
 }
 
+function setDiskGibibytes(free: number, size: number): void {
+  disk.mockResolvedValue({ bsize: 2 ** 30, bavail: free, blocks: size } as StatsFs);
+}
+
+// Each test starts with a healthy site, whose webhook has got its test message.
+beforeEach(async () => {
+  for (const file of [paths.alerts, paths.webhook]) rmSync(file, { force: true });
+  mockUrl = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`;
+  mockServices = {};
+  status = 200;
+  certificates = [];
+  setDiskGibibytes(100, 100);
+  alerts = new Alerts(async () => certificates);
+  await after(0, server("s1", "UP"));
+});
+
 const TEST = "shop.test: This is a test. Alerts about the site will arrive here.";
 
 test("a new URL gets one test message, also across a restart", async () => {
+  rmSync(paths.webhook);
   expect(await after(10, server("s1", "UP"))).toEqual([TEST]);
   expect(await after(10, server("s1", "UP"))).toEqual([]);
   await new Alerts(async () => []).check();
@@ -171,10 +186,8 @@ test("an alert that the webhook refuses is sent again", async () => {
 });
 
 test("a nearly full disk is a problem, whatever its size", async () => {
-  const GIBIBYTE = 2 ** 30;
-  const disk = jest.spyOn(fs, "statfs");
   const withFree = async (free: number, size: number) => {
-    disk.mockResolvedValue({ bsize: GIBIBYTE, bavail: free, blocks: size } as StatsFs);
+    setDiskGibibytes(free, size);
     return after(10, server("s1", "UP"));
   };
   expect(await withFree(20, 1000)).toEqual([]);
