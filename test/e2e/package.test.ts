@@ -13,6 +13,7 @@ import { findOfficialProvider } from "../../tools/setup/officialProvider";
 import { createTestCertificate } from "../support/data/certificate";
 import { commandsIn } from "../support/manual/commandsIn";
 import { engine } from "../support/lab/checkout";
+import { buildSubnetCommand } from "../support/projects/freeSubnet";
 import { pathWithCli } from "../support/projects/userEnvironment";
 import { UserProject } from "../support/projects/userProject";
 import { readScript } from "../support/servers/perl";
@@ -74,6 +75,7 @@ describe("after init,", () => {
   let httpsPort: number;
   beforeAll(async () => {
     printed = await run(fill(init));
+    await run(await buildSubnetCommand("e2e-shop"));
     httpsPort = await findFreePortRange("e2e-shop-https", 1);
     await run(`npx pulumi config set httpsPort ${httpsPort}`);
   });

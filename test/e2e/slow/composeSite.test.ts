@@ -4,9 +4,10 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
-import { findFreePorts, findFreeSubnet } from "../../../lib/checks/freePorts";
+import { findFreePorts } from "../../../lib/checks/freePorts";
 import { engine } from "../../support/lab/checkout";
 import { commandsIn } from "../../support/manual/commandsIn";
+import { buildSubnetCommand } from "../../support/projects/freeSubnet";
 import { eventually } from "../../support/lab/observe";
 import { Pebble } from "../../support/engine/pebble";
 import { readScript } from "../../support/servers/perl";
@@ -22,7 +23,7 @@ const STORE = "$$SIG{TERM} = sub { exit 0 }; sleep 1 while 1";
 let home: string;
 let httpPort: number;
 let httpsPort: number;
-let subnet: string;
+let subnetCommand: string;
 let pebble: Pebble | undefined;
 const inspect = (name: string) => engine.getContainer(`${NAME}-${name}`).inspect();
 const read = async () => (await fetch(`http://127.0.0.1:${httpPort}`)).text();
@@ -33,8 +34,7 @@ async function run(command: string): Promise<string> {
     .replace("git+URL", join(home, "package.tgz"))
     .replace("shop.example.com", "shop.test")
     .replace("curl -I", `curl --silent --insecure --connect-to ::127.0.0.1:${httpsPort} -I`)
-    // Between `init` and `start`, Docker can give the default subnet to a network of another test.
-    .replace("npx scaling-lab start", `npx pulumi config set subnet ${subnet} && $&`)
+    .replace("npx scaling-lab start", `${subnetCommand} && $&`)
     .replace(/clean$/, "clean --yes");
   const env = {
     ...process.env,
@@ -59,7 +59,7 @@ async function runSection(heading: string): Promise<string> {
 beforeAll(async () => {
   home = mkdtempSync(join(tmpdir(), "site-"));
   const ports = await findFreePorts(NAME);
-  subnet = await findFreeSubnet(engine, NAME);
+  subnetCommand = await buildSubnetCommand(NAME);
   httpPort = ports.httpPort;
   httpsPort = ports.nodePorts + 19;
   const image = "debian:trixie-slim";

@@ -9,6 +9,7 @@ import { promisify } from "node:util";
 import { isOlder, readVersion } from "../../../hosting/compose/version";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
 import { copyInstalledPackage } from "../../support/projects/installedPackage";
+import { buildSubnetCommand } from "../../support/projects/freeSubnet";
 import { eventually } from "../../support/lab/observe";
 import { userEnvironment } from "../../support/projects/userEnvironment";
 import { buildProxies, hasTraefik } from "../../support/engine/proxyImages";
@@ -213,7 +214,8 @@ test.each(names)("visitors keep HTTPS: %s", async (name) => {
   try {
     await eventually(async () => expect(await read(port)).toMatch(/^200 1 for/));
     const before = await read(port);
-    const moved = await watch(port, "npx scaling-lab init --yes && npx scaling-lab start", folder);
+    const migrate = `npx scaling-lab init --yes && ${await buildSubnetCommand(folder)} && npx scaling-lab start`;
+    const moved = await watch(port, migrate, folder);
     // The site is interrupted once. An old Compose also restarts a proxy with `depends_on`, as the manual says.
     const restartsProxy = name === "caddy" && isOlder(await readVersion(), "2.30");
     const outcomes = moved.map((response) => (response.startsWith("200 ") ? "." : "x")).join("");
