@@ -193,4 +193,5 @@ test("a nearly full disk is a problem, whatever its size", async () => {
   expect(await withFree(20, 1000)).toEqual([]);
   expect(await withFree(2, 25)).toEqual(["shop.test: The disk is nearly full: 2.0 GiB are free."]);
   expect(await withFree(4, 25)).toEqual([expect.stringMatching(/Resolved/)]);
+  expect(disk).toHaveBeenLastCalledWith(folder);
 });

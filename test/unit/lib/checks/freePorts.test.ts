@@ -9,7 +9,7 @@ test.each(["test/e2e", "test/e2e/slow"])(
     const texts = files.map((file) => readFileSync(`${folder}/${file}`, "utf8"));
     // Some files need no ports, or let `init` choose them.
     const stackName =
-      /(?:(?:LabCheckout|SwarmLab)\.create\(|runSequence\(|findFreePort\w+\(|findFreeSubnet\(engine, |(?:NAME|STACK) = )"(e2e-.+?)"/g;
+      /(?:(?:LabCheckout|SwarmLab)\.create\(|runSequence\(|buildSubnetCommand\(|findFreePort\w+\(|findFreeSubnet\(engine, |(?:NAME|STACK) = )"(e2e-.+?)"/g;
     const stacks = new Set(
       texts.flatMap((text) => [...text.matchAll(stackName)].map(([, name]) => name)),
     );

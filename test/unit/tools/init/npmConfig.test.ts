@@ -27,7 +27,7 @@ test.each([
   [undefined, "allow-git=root\n"],
   ["fund=false", "fund=false\nallow-git=root\n"],
   ["allow-git = none\n", "allow-git = none\n"],
-])("init turns the .npmrc %j into %j", async (before, after) => {
+])("init turns the .npmrc %j into %j, and writes the free subnet", async (before, after) => {
   const cwd = process.cwd();
   const folder = realpathSync(mkdtempSync(join(tmpdir(), "npmrc-")));
   const program = join(folder, "node_modules/lab");
@@ -54,6 +54,7 @@ test.each([
     if (before !== undefined) writeFileSync(".npmrc", before);
     await init.run({ yes: true }, [], createContextFor());
     expect(readFileSync(".npmrc", "utf8")).toBe(after);
+    expect(readFileSync("Pulumi.dev.yaml", "utf8")).toContain("subnet: 10.0.0.0/24");
   } finally {
     process.chdir(cwd);
     rmSync(folder, { recursive: true });
