@@ -9,7 +9,7 @@ import { underLoad } from "../support/traffic/load";
 import { eventually, inContainer, portOf } from "../support/lab/observe";
 import { Pebble } from "../support/engine/pebble";
 
-/** Lifetime of a certificate in seconds. The balancer renews it after two thirds of this time. */
+/** Lifetime of a certificate in seconds. The balancer renews it after half of this time. */
 const LIFETIME = 90;
 
 let lab: LabCheckout;

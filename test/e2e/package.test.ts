@@ -156,6 +156,8 @@ describe("after init,", () => {
     test("clean stops all nodes at the same time, also from a subfolder", async () => {
       const nodes = await list("s[0-9]");
       expect(nodes).toHaveLength(3);
+      // The nodes then use up their grace period.
+      project.write({ held: "" });
       const since = Date.now() / 1000;
       await run("npx scaling-lab clean --yes", "docs");
       expect(await list()).toEqual([]);

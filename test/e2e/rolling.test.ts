@@ -51,8 +51,6 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
   // The broken version exits immediately, so that its restarts use little CPU time.
   const broken = "echo 'Error: never starts'; exit 1\n";
   lab.edit(RUN, "exec at-once", `${broken}exec at-once`);
-  // A broken version is reported only when this timeout expires.
-  await lab.configure("readyTimeout", 15);
   const first = await underLoad(lab, async () => {
     const { code, output } = await lab.pulumi(...upArgs());
     expect(code).toBe(1);
@@ -65,7 +63,6 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
   expect(await expectAgreement(lab)).toEqual(names(4));
 
   lab.edit(RUN, broken, "");
-  await lab.configure("readyTimeout", 60);
   setGreeting(lab, "healed");
   let isOver = false;
   const visitors = Array.from({ length: 20 }, () => browse(() => isOver));

@@ -1,10 +1,11 @@
 # Usage: files.pl FOLDER UPSTREAM
-# Serves the files of FOLDER, and passes a request for / on to the address UPSTREAM. Takes a second to exit.
+# Serves the files of FOLDER, and passes a request for / on to the address UPSTREAM.
+# Does not exit while FOLDER/held exists.
 use strict;
 use IO::Socket::INET;
 
 my ($folder, $address) = @ARGV;
-$SIG{TERM} = sub { sleep 1; exit };
+$SIG{TERM} = sub { sleep 1 while -e "$folder/held"; exit };
 
 sub build_response {
     my ($path) = @_;
