@@ -52,7 +52,7 @@ test("an upgrade from the oldest release replaces the balancers one after the ot
     const lists = machines.map((machine) => listContainers(lab, connectMachine(machine)));
     return (await Promise.all(lists)).flat().filter(({ state }) => state === "running");
   });
-  const results = await swarm.load(() => lab.up());
+  const results = await reportLoad(() => lab.up());
   const closed = results.map(findOutageWindow).sort((a, b) => a.from - b.from);
   closed.slice(1).forEach(({ from }, i) => expect(from).toBeGreaterThan(closed[i].until));
   await swarm.awaitAgreement();
