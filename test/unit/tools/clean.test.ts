@@ -69,6 +69,7 @@ const clean = (options: object) =>
   );
 
 beforeEach(() => {
+  jest.mocked(writeStackConfig).mockClear();
   removed.length = 0;
   used = [];
   mockPrefix = "shop-";

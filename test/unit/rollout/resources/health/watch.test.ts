@@ -9,7 +9,7 @@ useFakeClock();
 /** The files in a container that keeps crashing, and the command that starts it. */
 const mockFiles: Record<string, string> = {};
 let mockCommand = ["sh"];
-let mockState = "restarting";
+let mockState: string;
 let mockExits = 0;
 jest.mock("../../../../../lib/engine/exec", () => ({
   runInContainer: async () => ({
@@ -43,6 +43,7 @@ test.each([
   [["s6-svscan", "/etc/s6"], "/etc/s6/app/run", "#!/bin/sh\r\n", "run"],
   [["./start.sh"], "/app/start.sh", "#!/bin/sh\necho '\r\n'", undefined],
 ])("if %j keeps crashing, %s with %j is the reason: %s", async (command, path, text, file) => {
+  mockState = "restarting";
   mockCommand = command;
   mockFiles[path] = text;
   const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], mayReject: true };
