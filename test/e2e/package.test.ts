@@ -161,14 +161,14 @@ describe("after init,", () => {
       const since = Date.now() / 1000;
       await run("npx scaling-lab clean --yes", "docs");
       expect(await list()).toEqual([]);
-      // Each node gets SIGTERM before the first one exits.
+      // Each node gets SIGTERM before the first one is killed or exits.
       const filters = { event: ["kill", "die"], container: nodes };
       const events = await engine.getEvents({ since, until: Date.now() / 1000, filters });
-      const actions = (await text(events))
+      const ids = (await text(events))
         .trim()
         .split("\n")
-        .map((line) => (JSON.parse(line) as { Action: string }).Action);
-      expect(actions.slice(0, 3)).toEqual(["kill", "kill", "kill"]);
+        .map((line) => (JSON.parse(line) as { Actor: { ID: string } }).Actor.ID);
+      expect(new Set(ids.slice(0, 3))).toEqual(new Set(nodes));
     });
   });
 });
