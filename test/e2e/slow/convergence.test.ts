@@ -95,7 +95,8 @@ test("a failed update names the cause, and the next update completes the change"
     expect(Object.keys(await countResponsesByNode(lab, 6))).toEqual(["s1"]);
     expect(Object.keys(await runningServers(lab))).not.toContain(removed);
   }
-  await inNode("rm", "/etc/s6/app/down");
+  // The deadline can pass while Docker is still restarting s2 for the update.
+  await eventually(() => inNode("rm", "-f", "/etc/s6/app/down"));
   await lab.configure("readyTimeout", 60);
   await lab.container("ha").stop({ t: 5 });
   await lab.succeed(...args);
