@@ -37,6 +37,9 @@ export class Registry {
     await removeContainer(connectDocker().getContainer(name));
     const { httpPort } = await findFreePorts(name);
     const address = `127.0.0.1:${httpPort}`;
+    // It may also have left tags, which would be used instead of the images that this test pushes.
+    const tags = docker("images", "--format={{.Repository}}:{{.Tag}}", `${address}/*:*`);
+    if (tags) docker("rmi", "--force", ...tags.split("\n"));
     const serve = ["docker-registry", "serve", "/config.yml"];
     const options = ["--detach", `--name=${name}`, `--publish=${address}:5000`];
     docker("run", ...options, name, ...serve);
