@@ -28,7 +28,7 @@ for (let i = 1; i <= Number(N); i++) new docker.Container("s" + i, {
   networksAdvanced: [{ name: network.name, ipv4Address: "192.168.46." + (10 + i), aliases: ["node" + i] }],
   ports: i === 2 ? [] : [{ internal: 3000, external: Number(FIRST_PORT) + (i === 3 ? Number(THIRD) : i), ip: "127.0.0.1" }],
   memory: Number(MEMORY), memorySwap: Number(MEMORY), capabilities: { drops: ["ALL"], adds: ["CAP_KILL"] },
-  uploads: [{ file: "/etc/lab/key", content: pulumi.secret("k3y"), permissions: "0600" }],
+  uploads: [{ file: "/etc/lab/key", content: pulumi.secret("s3cret-key"), permissions: "0600" }],
 });
 const data = new docker.Volume("data");
 const debian = new docker.RemoteImage("debian", { name: "debian:trixie-slim" });
@@ -73,7 +73,7 @@ test("containers have the declared properties, and their generated name and port
   expect(NetworkSettings.Networks["rec-heig"].IPAddress).toBe("192.168.46.11");
   const script = "cat /etc/lab/key; stat -c %a /etc/lab/key; getent hosts node2";
   const { stdout } = await runInContainer(container, ["sh", "-c", script]);
-  expect(stdout).toMatch(/^k3y600\n192\.168\.46\.12 /);
+  expect(stdout).toMatch(/^s3cret-key600\n192\.168\.46\.12 /);
 
   const outputs = await program.run("stack output --json");
   const { name, port } = JSON.parse(outputs) as { name: string; port: number };
@@ -88,7 +88,7 @@ test("a preview shows what changes in place and what is replaced, but no secret"
   const update = `memory: 128 => 64 memorySwap: 128 => 64 restart: "unless-stopped" => "no"`;
   expect(listChanges(shown)).toEqual(["+ s3", `~ s1 ${update}`, `~ s2 ${update}`]);
   expect(shown).toMatch(/uploads *: \[secret\]/);
-  expect(shown + (await program.run("stack export"))).not.toMatch(/k3y/);
+  expect(shown + (await program.run("stack export"))).not.toMatch(/s3cret-key/);
   const replacement = '+- s1 [0]: "X=a" => "X=b"';
   expect(await program.preview({ N: "1", X: "b" })).toEqual([replacement, "- s2"]);
 });

@@ -17,7 +17,7 @@ const image = new docker.Image("image", {
 });
 const base64 = (text: string) => Buffer.from(text).toString("base64");
 const key = new docker.Secret("key", {
-  name: "rec-key-" + KEY, data: pulumi.secret(base64("k3y " + KEY)),
+  name: "rec-key-" + KEY, data: pulumi.secret(base64("s3cret-key " + KEY)),
 }, { deleteBeforeReplace: false });
 const config = new docker.ServiceConfig("config", { name: "rec-config", data: base64("text") });
 class Service extends pulumi.CustomResource {
@@ -78,8 +78,8 @@ test("a preview shows what changes in place and what is replaced, but no secret"
     "- s2",
     '~ s1 SecretID: <id> => [unknown] SecretName: "rec-key-a" => "rec-key-b"',
   ]);
-  const secrets = ["k3y", "passw0rd"].map((text) =>
-    Buffer.from(text).toString("base64").slice(0, 4),
+  const secrets = ["s3cret-key", "passw0rd"].map((text) =>
+    Buffer.from(text).toString("base64").slice(0, 8),
   );
   const texts = shown + (await program.run("stack export"));
   for (const secret of ["passw0rd", ...secrets]) expect(texts).not.toContain(secret);
