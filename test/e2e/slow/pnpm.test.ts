@@ -55,7 +55,9 @@ test("review works in a project from init, also if a commit changes the lock fil
       readHeadlines(await shop.run("pnpm exec scaling-lab review HEAD || [ $? = 1 ]"));
 
     await shop.run("pnpm exec pulumi config set nodeCount 3");
-    expect((await review()).dev).toMatch(/^Adds (s2 and )?s3\. No interruption\.$/);
+    expect(await review()).toEqual({
+      dev: "Adds s2 and s3. Reloads HAProxy with a changed haproxy.cfg. No interruption.",
+    });
     commitAll(shop.folder);
     await shop.run("pnpm add ms@2.1.3");
     expect(await review()).toEqual({
