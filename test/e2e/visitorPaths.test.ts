@@ -188,7 +188,8 @@ function buildSiteModel(topology: Topology): ComposeModel {
     ports: publish(PROXY_PORTS.http),
     networks: { [LAB_NETWORK]: { ipv4_address } },
   });
-  services.ha = inSite(address, "sleep infinity");
+  // The init process reaps each HAProxy that has exited.
+  services.ha = { ...inSite(address, "sleep infinity"), init: true };
   const siteNetwork = { name: network, address: proxy.entrance };
   const site = renderSite({
     title: "",
@@ -214,9 +215,10 @@ const PAGE = `frontend page
   http-request return status 503 content-type text/plain string closed
 `;
 const SCRIPT = "opt/configurator/no-healthy-node.lua";
-/** `-st` stops the previous process at once. */
-const RESTART = `mkdir -p /run/haproxy && cd /var/lib/configurator && touch stats-file certificates &&
-  haproxy -D -p /pid -f /users.cfg -f /haproxy.cfg -st $(cat /pid 2>/dev/null) >/dev/null`;
+/** Waits for the exit of the previous process. Until then, it shares the port, and drops the connections that it gets. */
+const RESTART = `while kill $(cat /pid); do sleep 0.05; done 2>/dev/null
+  mkdir -p /run/haproxy && cd /var/lib/configurator && touch stats-file certificates &&
+  haproxy -D -p /pid -f /users.cfg -f /haproxy.cfg >/dev/null`;
 
 interface Rules {
   password?: true;
