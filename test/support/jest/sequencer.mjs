@@ -3,7 +3,7 @@ import Sequencer from "@jest/test-sequencer";
 
 /**
  * The files that take longest start first, so that no worker runs alone at the end. Those that need the machines of a
- * Swarm are far apart, because they have to wait for each other. So are those with many nodes, which need the CPU.
+ * Swarm are far apart, because they have to wait for each other.
  */
 const FIRST = [
   "lastNode",
@@ -14,9 +14,7 @@ const FIRST = [
   "ordinaryApps",
   "package",
   "sharedPorts",
-  "swarmFaults",
   "releaseFaults",
-  "releaseLosses",
   "unfinishedReleases",
   "wholeRelease",
   "recipes",
@@ -32,7 +30,6 @@ const FIRST = [
   "existingProxies",
   "exercises",
   "sequences",
-  "largeLab",
   "unattended",
   "backup",
   "https",
@@ -47,15 +44,10 @@ const FIRST = [
   "machines",
 ];
 
-/** This file starts so many containers that other tests would lack CPU time. */
-const LAST = "scaling";
-
 export default class LongestFirst extends Sequencer {
   sort(tests) {
     const rank = ({ path }) => {
-      const name = basename(path, ".test.ts");
-      if (name === LAST) return FIRST.length + 1;
-      const index = FIRST.indexOf(name);
+      const index = FIRST.indexOf(basename(path, ".test.ts"));
       return index < 0 ? FIRST.length : index;
     };
     return super.sort(tests).toSorted((a, b) => rank(a) - rank(b));

@@ -1,0 +1,16 @@
+import { basename } from "node:path";
+import Runner from "jest-runner";
+
+/** These files start many nodes at once, or check promises that hold only if containers start in time. */
+const NEED_WHOLE_CPU = ["largeLab", "releaseLosses", "scaling", "swarmFaults"];
+
+const runsAlone = ({ path }) => NEED_WHOLE_CPU.includes(basename(path, ".test.ts"));
+
+/** Runs the files that need the whole CPU one at a time, after all others. */
+export default class HeavyFilesAlone extends Runner {
+  async runTests(tests, watcher, options) {
+    const others = tests.filter((test) => !runsAlone(test));
+    if (others.length > 0) await super.runTests(others, watcher, options);
+    await super.runTests(tests.filter(runsAlone), watcher, { serial: true });
+  }
+}
