@@ -11,6 +11,7 @@ export default class HeavyFilesAlone extends Runner {
   async runTests(tests, watcher, options) {
     const others = tests.filter((test) => !runsAlone(test));
     if (others.length > 0) await super.runTests(others, watcher, options);
-    await super.runTests(tests.filter(runsAlone), watcher, { serial: true });
+    // The option `serial` would run them in the main process, which a hung command then keeps alive.
+    for (const test of tests.filter(runsAlone)) await super.runTests([test], watcher, options);
   }
 }
