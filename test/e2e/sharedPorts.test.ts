@@ -274,7 +274,7 @@ describe("with sharePorts,", () => {
     });
 
     test("if HAProxy in the shared proxy is killed, the sites are back after one interruption, in the same container", async () => {
-      const kill = ["s6-svc", "-k", "/etc/entrance/haproxy"];
+      const kill = ["s6-svc", "-wr", "-k", "/etc/entrance/haproxy"];
       const readStart = async () =>
         (await engine.getContainer(sharedProxy).inspect()).State.StartedAt;
       const started = await readStart();

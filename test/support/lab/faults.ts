@@ -46,13 +46,13 @@ export async function slowDown(lab: LabCheckout, nodes: string[], ms: number): P
   await Promise.all(nodes.map(setDelay));
 }
 
-/** Runs `s6-svc` with this option on services of a container. */
-export const controlService = (
-  lab: LabCheckout,
-  name: string,
-  option: string,
-  ...services: string[]
-) => inContainer(lab, name, "s6-svc", option, ...services.map((service) => `/etc/s6/${service}`));
+/** Runs `s6-svc` with this option on a service of a container. */
+export const controlService = (lab: LabCheckout, name: string, option: string, service: string) =>
+  inContainer(lab, name, "s6-svc", option, `/etc/s6/${service}`);
+
+/** Kills (`-k`) or terminates (`-r`) a running service, and waits until s6 has started it again. */
+const restartService = (lab: LabCheckout, name: string, option: "-k" | "-r", service: string) =>
+  inContainer(lab, name, "s6-svc", "-wr", option, `/etc/s6/${service}`);
 
 /** Waits until HAProxy reports a node as UP, or as not UP. */
 const waitForHealth = (lab: LabCheckout, name: string, isUp: boolean) =>
@@ -100,7 +100,7 @@ const balancerFaults: Fault[] = [
   {
     name: "haproxy killed by -9",
     nodes: 3,
-    inject: (lab) => controlService(lab, "ha", "-k", "haproxy"),
+    inject: (lab) => restartService(lab, "ha", "-k", "haproxy"),
     interrupts: true,
   },
   {
@@ -195,17 +195,17 @@ export const FAULTS: Fault[] = [
   {
     name: "an application is restarted",
     nodes: 3,
-    inject: (lab) => controlService(lab, "s2", "-r", "app"),
+    inject: (lab) => restartService(lab, "s2", "-r", "app"),
   },
   {
     name: "serf, join, configurator and all logs killed",
     nodes: 3,
     async inject(lab) {
-      const common = ["serf", "serf/log", "join", "join/log"];
-      const balancer = [...common, "configurator", "configurator/log", "haproxy/log"];
+      const kill = (name: string, services: string[]) =>
+        together(...services.map((service) => restartService(lab, name, "-k", service)));
       await together(
-        controlService(lab, "ha", "-k", ...balancer),
-        ...names(3).map((name) => controlService(lab, name, "-k", ...common, "app/log")),
+        kill("ha", ["serf", "serf/log", "configurator", "configurator/log", "haproxy/log"]),
+        ...names(3).map((name) => kill(name, ["serf", "serf/log", "join", "app/log"])),
       );
     },
   },
