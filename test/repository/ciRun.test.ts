@@ -28,18 +28,18 @@ function writeProgram(path: string, passed: number, failed: number, code: number
 const onLinux = process.platform === "linux" ? test : test.skip;
 
 onLinux.each([
-  { host: [0, 0], current: [0, 0], status: 0, last: "167 passed, 0 failed" },
+  { host: [0, 0], current: [0, 0], status: 0, last: "127 passed, 0 failed" },
   {
     host: [2, 3],
     current: [0, 0],
     status: 3,
-    last: "Failed test: stops\nFailed test: stops\nFailed test: stops\nFailed test: stops\n167 passed, 8 failed",
+    last: "Failed test: stops\nFailed test: stops\nFailed test: stops\n127 passed, 6 failed",
   },
-  { host: [0, 0], current: [1, 1], status: 1, last: "Failed test: stops\n167 passed, 1 failed" },
+  { host: [0, 0], current: [1, 1], status: 1, last: "Failed test: stops\n127 passed, 1 failed" },
   // The linter has failed.
-  { host: [0, 1], current: [0, 0], status: 1, last: "167 passed, 1 failed" },
+  { host: [0, 1], current: [0, 0], status: 1, last: "127 passed, 1 failed" },
 ])(".ci/run tests on both engines in a terminal: %j", ({ host, current, status, last }) => {
-  // npm runs four times.
+  // npm runs three times.
   writeProgram("npm", 40, host[0], host[1]);
   writeProgram("test/current-docker/run", 7, current[0], current[1]);
   const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
