@@ -85,9 +85,9 @@ declare const SETTINGS: {
 	appSecrets: Setting<Record<string, string>>;
 	/** Path of the health check, which must return a 2xx status. If empty, the check requests `/`, and any status below 500 counts as healthy. */
 	healthPath: Setting<string>;
-	/** `Host` header of the health check. Set it if the application rejects `localhost`. */
+	/** `Host` header of the health check. If empty, it is `localhost` or a name of the site (docs/updates.md). */
 	healthHost: Setting<string>;
-	/** `X-Forwarded-Proto` header of the health check. Set it to `https` if the application redirects HTTP. */
+	/** `X-Forwarded-Proto` header of the health check. With `domain` and without `healthPath`, the default is `https`. */
 	healthProtocol: Setting<"http" | "https">;
 	/** Seconds between two health checks of a healthy node. With 0, the interval depends on what is checked (docs/updates.md). */
 	healthInterval: Setting<number>;

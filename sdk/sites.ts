@@ -106,6 +106,7 @@ async function declareIn(
       statsPort: 0,
       ...fromArguments,
       ...fromSettings,
+      set: new Set(Object.keys(fromSettings)),
       site: name,
       stack: pulumi.getStack(),
       namePrefix: `${name}-`,

@@ -39,6 +39,16 @@ function parseRoute(text: string, target?: string): Route | undefined {
   return isAllowed && (route.host || route.path) ? { ...route, to } : undefined;
 }
 
+/** The routes in the setting `routes`, each with the suffix of its service; see nodeName.ts. */
+export const listSiteRoutes = (routes: Record<string, string>) =>
+  Object.entries(routes).flatMap(([service, text]) =>
+    parseRoutes(text)!.map((route) => ({ ...route, suffix: `.${service}` })),
+  );
+
+/** The host names of a public site: those in `domain`, and then those in its routes. */
+export const listSiteNames = (domain: string, routes: Route[]): string[] =>
+  domain ? [...new Set([...domain.split(","), ...routes.flatMap(({ host }) => host || [])])] : [];
+
 export const formatRoute = ({ host, path }: Route) => host + path;
 
 /** Sorts the more specific route first: one with a host name, then the one with the longer path. */

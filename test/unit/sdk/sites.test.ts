@@ -200,3 +200,15 @@ test.each([
 ])("the message %j names an argument of the component", (message, expected) =>
   expect(nameArguments(message)).toContain(expected),
 );
+
+test.each([
+  [{}, "shop.test hdr x-forwarded-proto https "],
+  [{ healthHost: "localhost", healthProtocol: "http" }, "localhost hdr x-forwarded-proto http "],
+] as const)(
+  "with domains and the settings %j, the health check has the host %s",
+  async (settings, headers) => {
+    const args = { image: "shop:1", domains: ["shop.test"], settings };
+    const declared = await run(() => [new LoadBalancedSite("shop", args)]);
+    expect(declared.get("lab:index:HaproxyConfig::shop-haproxy.cfg")!.text).toContain(headers);
+  },
+);
