@@ -1,7 +1,6 @@
-import { hostname } from "node:os";
 import { command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
-import { isRunning } from "./stack/lock";
+import { isDead, waitForEmptyLocks } from "./stack/lock";
 import { formatResources, hasOtherProvider } from "./stack/ownership";
 import type { Stack } from "./stack/stack";
 
@@ -17,6 +16,7 @@ const LOCK_HOLDER = /created by \S+@(\S+) \(pid (\d+)\)/g;
  * @throws if another update may still be running
  */
 export async function repair(stack: Stack, isForced = false): Promise<string> {
+  await waitForEmptyLocks();
   try {
     return await refresh(stack);
   } catch (error) {
@@ -37,7 +37,7 @@ export async function repair(stack: Stack, isForced = false): Promise<string> {
 async function requireUnlockable(error: Error, stack: string, isForced: boolean): Promise<void> {
   const holders = [...error.message.matchAll(LOCK_HOLDER)];
   if (holders.length === 0) throw error;
-  const alive = holders.find(([, host, pid]) => host !== hostname() || isRunning(Number(pid)));
+  const alive = holders.find(([, hostname, pid]) => !isDead({ hostname, pid: Number(pid) }));
   if (alive === undefined || isForced) return;
   const [, host, pid] = alive;
   const problem = `process ${pid} on ${host} has locked stack ${stack}`;

@@ -6,8 +6,9 @@ import { command, STACK } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import { EVERY_KIND } from "./cli/scope";
 import { receivesRequests } from "./site/nodeState";
-import { formatProblem, type LabModel, type LabNode } from "./site/siteModel";
+import { formatProblem, reportInterruption, type LabModel, type LabNode } from "./site/siteModel";
 import { followLab, readModel } from "./site/observe";
+import { wasInterrupted } from "./stack/lock";
 import type { Stack } from "./stack/stack";
 import { formatTable } from "./cli/table";
 
@@ -92,7 +93,12 @@ export default command({
       };
       return followLab(stack, show, catchInterruptions(["SIGINT"]));
     }
-    const model = await readModel(stack, { probesPorts: true });
+    const model = await readModel(stack, { probesPorts: true }).catch((error: Error) => {
+      // The update can have ended before it had created the balancer.
+      if (wasInterrupted(stack.name))
+        error.message += `\n${formatProblem(reportInterruption(stack.name))}`;
+      throw error;
+    });
     console.log(json ? JSON.stringify(model, undefined, 2) : format(stack, model, details));
     const isStarting = model.nodes.some(({ state }) => state === "starting");
     return model.problems.length > 0 || isStarting ? 1 : 0;

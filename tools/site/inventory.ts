@@ -15,7 +15,7 @@ import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engin
 import { COLLECTOR_NAME, NETWORK_NAME } from "../../lib/plan/topology";
 import type { Role } from "../../lib/engine/containerPlan";
 import type { HostingState } from "../../hosting/state";
-import { isUpdating } from "../stack/lock";
+import { isUpdating, wasInterrupted } from "../stack/lock";
 import { listRefused, type RefusedImage } from "./imageMarks";
 
 /** One container of the site, running or not. */
@@ -78,6 +78,8 @@ export interface SiteInventory {
   stopped?: string[];
   /** A sentence on the services that an unfinished update has left with other images than the recorded release. */
   halfRelease?: string;
+  /** Whether a process that is dead has locked the stack. */
+  wasInterrupted?: boolean;
   /** Clock time at which an update last accepted the services, ms. */
   checkedAt?: number;
   /** The newer images that `update` does not deploy, because nodes have failed with them. */
@@ -126,6 +128,7 @@ export async function inspectLab(
     services: others,
     stopped,
     halfRelease: halfRelease && !isUpdating(stack) ? halfRelease : undefined,
+    wasInterrupted: wasInterrupted(stack),
     checkedAt: findCheckTime(state),
     ...(recorded && { refused: await listRefused({ namePrefix, stack }, state) }),
   };

@@ -113,6 +113,8 @@ function listProblems(
   const problems: Problem[] = [];
   const report = (text: string, command = commandToRepair(stack)) =>
     problems.push({ text, command });
+  // The lock would fail the commands of the other problems.
+  if (lab.wasInterrupted) problems.push(reportInterruption(stack));
   if (containers.some(({ role }) => role === "balancer")) {
     for (const node of shown) {
       if (node.command) report(formatNodeState(node), node.command);
@@ -193,6 +195,11 @@ function listUnresponsiveAgents(
   const names = shown.filter(isUnresponsive).map(({ name }) => name);
   return containers.filter(({ name }) => names.includes(name));
 }
+
+export const reportInterruption = (stack: string): Problem => ({
+  text: "An update was interrupted, and has left the stack locked.",
+  command: `npx scaling-lab start --stack ${stack}`,
+});
 
 export const formatProblem = ({ text, command }: Problem): string =>
   `${styleText("red", text)} Run:\n  ${command}`;

@@ -1,8 +1,15 @@
-/** Detects whether another Pulumi command is working on a stack. */
-import { readFileSync } from "node:fs";
+/** Detects whether another Pulumi command is working on a stack, or has only left its lock. */
+import { readFileSync, rmSync } from "node:fs";
+import { hostname } from "node:os";
 import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
 import { ifAccessible } from "../../lib/engine/errors";
-import { hasLock, listLockHolders } from "../../lib/pulumi/internals/files";
+import {
+  hasLock,
+  listEmptyLocks,
+  listLockHolders,
+  type LockHolder,
+} from "../../lib/pulumi/internals/files";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { project, STATE } from "../setup/paths";
 
@@ -12,14 +19,44 @@ export function isLocked(stack: string): boolean {
   return hasLock(join(project, STATE), name, stack);
 }
 
-/** Like {@link isLocked}, but false for the lock of an update that was killed. */
-export function isUpdating(stack: string): boolean {
+function listHolders(stack: string): LockHolder[] {
   const { name = "" } = readProjectFile(project);
-  const holders = ifAccessible(() => listLockHolders(join(project, STATE), name, stack)) ?? [];
-  return holders.some(isRunning);
+  return ifAccessible(() => listLockHolders(join(project, STATE), name, stack)) ?? [];
 }
 
-export function isRunning(pid: number): boolean {
+/** Like {@link isLocked}, but false for the lock of an update that was killed. */
+export const isUpdating = (stack: string): boolean =>
+  listHolders(stack).some(({ pid }) => isRunning(pid));
+
+/** Whether only processes that are known to be dead have locked the stack. */
+export function wasInterrupted(stack: string): boolean {
+  const holders = listHolders(stack);
+  // An update that has just finished is dead too, but has removed its lock.
+  return holders.length > 0 && holders.every(isDead) && isLocked(stack);
+}
+
+/** Nothing is known about a process on another host. */
+export const isDead = (holder: LockHolder): boolean =>
+  holder.hostname === hostname() && !isRunning(holder.pid);
+
+/** A lock that Pulumi is writing is empty only for an instant. */
+const EMPTY_LOCK_MS = 10_000;
+
+/** Removes what a full disk has left among the locks, and what would fail each later update. */
+export function removeEmptyLocks(): void {
+  for (const { ageMs, path } of findEmptyLocks()) {
+    if (ageMs >= EMPTY_LOCK_MS) ifAccessible(() => rmSync(path));
+  }
+}
+
+/** Waits until the empty locks are old enough for the launcher to remove them. */
+export async function waitForEmptyLocks(): Promise<void> {
+  if (findEmptyLocks().some(({ ageMs }) => ageMs < EMPTY_LOCK_MS)) await delay(EMPTY_LOCK_MS);
+}
+
+const findEmptyLocks = () => ifAccessible(() => listEmptyLocks(join(project, STATE))) ?? [];
+
+function isRunning(pid: number): boolean {
   try {
     // A killed process stays a zombie until its parent reaps it, which can take long in a container.
     const status = ifAccessible(() => readFileSync(`/proc/${pid}/status`, "utf8")) ?? "";

@@ -1,6 +1,6 @@
 /** The files of Pulumi's CLI and of its local backend, for when no CLI can be asked. docs/architecture.md gives the reasons. */
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
 import { explainChangedInternal } from "./changed";
@@ -81,12 +81,17 @@ export function readCheckpoint<Resource>(
   return checkpoint?.latest?.resources ?? [];
 }
 
+function readLockFolder(backend: string): string[] {
+  const locks = join(backend, ".pulumi/locks");
+  return existsSync(locks) ? readdirSync(locks, { recursive: true, encoding: "utf8" }) : [];
+}
+
 /** The lock files of running and interrupted updates in a local backend, such as `organization/PROJECT/STACK/ID.json`. */
 export function listLocks(backend: string): string[] {
-  const locks = join(backend, ".pulumi/locks");
-  const files = existsSync(locks) ? readdirSync(locks, { recursive: true, encoding: "utf8" }) : [];
   // macOS leaves a file `._NAME` beside each file on some disks.
-  return files.filter((file) => file.endsWith(".json") && !basename(file).startsWith("."));
+  return readLockFolder(backend).filter(
+    (file) => file.endsWith(".json") && !basename(file).startsWith("."),
+  );
 }
 
 const listLocksOf = (backend: string, project: string, stack: string) =>
@@ -95,11 +100,23 @@ const listLocksOf = (backend: string, project: string, stack: string) =>
 export const hasLock = (backend: string, project: string, stack: string): boolean =>
   listLocksOf(backend, project, stack).length > 0;
 
-/** The process ids in a stack's locks. @throws if a lock vanishes meanwhile */
-export const listLockHolders = (backend: string, project: string, stack: string): number[] =>
-  listLocksOf(backend, project, stack).flatMap((file) => {
+export interface LockHolder {
+  pid: number;
+  hostname?: string;
+}
+
+/** The processes in a stack's locks. @throws if a lock vanishes meanwhile */
+export const listLockHolders = (backend: string, project: string, stack: string): LockHolder[] =>
+  listLocksOf(backend, project, stack)
+    .map((file) => readJson<LockHolder>(join(backend, ".pulumi/locks", file)))
+    .filter(({ pid }) => pid !== undefined);
+
+/** The empty files among the locks. A full disk leaves one, which Pulumi then fails to read as a lock. */
+export const listEmptyLocks = (backend: string): { path: string; ageMs: number }[] =>
+  readLockFolder(backend).flatMap((file) => {
     const path = join(backend, ".pulumi/locks", file);
-    return readJson<{ pid?: number }>(path).pid ?? [];
+    const stats = lstatSync(path, { throwIfNoEntry: false });
+    return stats?.isFile() && stats.size === 0 ? [{ path, ageMs: Date.now() - stats.mtimeMs }] : [];
   });
 
 const readJson = <T>(file: string) => JSON.parse(readFileSync(file, "utf8") || "{}") as T;

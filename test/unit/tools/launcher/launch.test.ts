@@ -4,6 +4,7 @@ import { once } from "node:events";
 import {
   chmodSync,
   cpSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readFileSync,
@@ -12,6 +13,7 @@ import {
   statSync,
   symlinkSync,
   writeFileSync,
+  utimesSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -47,6 +49,7 @@ const FILES = [
   "tools/pulumi",
   "tools/setup/checkNode.cjs",
   "tools/setup/dependencies.cjs",
+  "tools/stack/lock.ts",
   "tools/stack/replaceUserFile.ts",
   "tools/setup/paths.ts",
   "tools/cli/table.ts",
@@ -304,4 +307,12 @@ describe("the offline CLI", () => {
     expect({ status, stdout }).toEqual({ status: 1, stdout: "" });
     expect(stderr).toContain(`--install-root '${join(checkout, "home/versions/1.2.3")}'`);
   });
+});
+
+test("the launcher removes the empty lock that a full disk has left", () => {
+  const file = ".pulumi-state/.pulumi/locks/organization/lab/dev/a.json.1.tmp";
+  write(file, "");
+  utimesSync(join(checkout, file), 0, 0);
+  launch({}, "stack", "ls");
+  expect(existsSync(join(checkout, file))).toBe(false);
 });
