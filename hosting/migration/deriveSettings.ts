@@ -1,6 +1,6 @@
 /** Derives settings from a compose file, so that visitors find the site at the same address after the migration. */
 import { relative } from "node:path";
-import type { ComposeModel, Port } from "../compose/model";
+import type { ComposeModel, Port, Service } from "../compose/model";
 import { findDatabaseFolder, listSharedMounts } from "../compose/sharedData";
 import { countReplicas } from "../compose/stopped";
 import { readProxy } from "../frontProxy/detect";
@@ -266,6 +266,13 @@ export const ONE_NODE: DerivedSite = {
   ],
 };
 
+const STOP_FIRST_COST =
+  "Updates are stop-first: requests wait up to 30 s for the new version, and a broken release can take the site down for a minute or more, or stay deployed if only some pages fail.";
+const START_FIRST_HINT = `If its volumes hold only uploads, and two versions may run at once, start-first checks a release while the old one still serves:
+  npx pulumi config set updateOrder start-first`;
+const SECOND_NODE_HINT = `If two containers may always run, and need no shared memory:
+  npx pulumi config set nodeCount 2`;
+
 /** Keeps the number of containers that Docker Compose runs. A database always gets one node. */
 function deriveNodeCount(model: ComposeModel, names: string[]): DerivedSite {
   const isDatabase = names.some((name) => findDatabaseFolder(model, name));
@@ -277,11 +284,21 @@ function deriveNodeCount(model: ComposeModel, names: string[]): DerivedSite {
       return `${name} writes to ${location}`;
     }),
   );
-  if (!written) return isDatabase ? { ...ONE_NODE, notes: [] } : ONE_NODE;
-  const reason = `One node, because ${written}, and two could damage the data.
-During an update, requests wait for the new version for up to 30 s.`;
-  const commands = `If two containers may write at the same time, and need no shared memory, run one of these commands:
-  npx pulumi config set updateOrder start-first   # two only during an update
-  npx pulumi config set nodeCount 2               # always two`;
-  return { ...ONE_NODE, notes: isDatabase ? [reason] : [reason, commands] };
+  const services = names.map((name) => model.services[name]);
+  const order = services.some(stopsFirst) ? [STOP_FIRST_COST] : [];
+  if (order.length > 0 && !isDatabase) order.push(START_FIRST_HINT);
+  if (!written) return { ...ONE_NODE, notes: isDatabase ? order : [...ONE_NODE.notes, ...order] };
+  const notes = [`One node, because ${written}, and two could damage the data.`, ...order];
+  if (!isDatabase) notes.push(SECOND_NODE_HINT);
+  return { ...ONE_NODE, notes };
+}
+
+/** Predicts what rollout/checks/planSpares.ts decides for a single node. */
+function stopsFirst({ allVolumes, deploy, volumes = [] }: Service): boolean {
+  const order = deploy?.update_config?.order;
+  if (order) return order === "stop-first";
+  return (allVolumes ?? volumes).some(
+    ({ read_only, source = "", type }) =>
+      ["bind", "volume"].includes(type) && !read_only && !source.endsWith(".sock"),
+  );
 }

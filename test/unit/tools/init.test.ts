@@ -316,6 +316,22 @@ test.each<[string, Service, boolean]>([
   expect(notes.join()).toContain(writes ? "two could damage the data" : "nodes share no memory");
 });
 
+test.each<[string, boolean, Service]>([
+  ["data", true, { volumes: [mount("/data")] }],
+  ["a writable configuration file", true, { volumes: [mount("/etc/nginx/nginx.conf")] }],
+  ["a read-only mount", false, { volumes: [{ ...mount("/data"), read_only: true }] }],
+  [
+    "its own order",
+    false,
+    { volumes: [mount("/data")], deploy: { update_config: { order: "start-first" } } },
+  ],
+])("init explains stop-first to a service with %s: %s", (_, isExplained, web) => {
+  const services = { web: { image: "shop", expose: [80], ...web } };
+  const { notes, settings } = deriveSiteSettings({ name: "shop", services });
+  expect(/broken release.*only uploads/.test(notes.join())).toBe(isExplained);
+  expect(settings.updateOrder).toBeUndefined();
+});
+
 test.each<Service>([{ scale: 3 }, { deploy: { replicas: 3 } }])(
   "each replica becomes a node, also with shared data: %j",
   (replicas) => {
