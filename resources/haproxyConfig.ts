@@ -2,6 +2,7 @@ import type { ContainerNames } from "../lib/checks/host";
 import { withoutServers } from "../lib/haproxy/configLines";
 import { formatClosedNotice, type ConfigStatus } from "../lib/haproxy/protocol/control";
 import type { Declaration } from "../lib/haproxy/protocol/declaration";
+import { healthOf } from "../lib/haproxy/render";
 import { diffParts, diffReplacedNodes } from "../lib/provider/diff";
 import { isUnknown, type Context, type ResourceType } from "../lib/provider/resourceType";
 import { isScalingOnly } from "../lib/pulumi/unattended";
@@ -91,7 +92,7 @@ export const defineHaproxyConfig = (
 function toServing(inputs: HaproxyConfigInputs): Serving {
   const { backends, container, sitePasswordHash, statsPasswordHash, text, tlsCertificate } = inputs;
   const rules = [withoutServers(text), sitePasswordHash, statsPasswordHash, tlsCertificate].join();
-  return { nodes: backends, balancer: container, rules };
+  return { nodes: backends, balancer: container, rules, steps: inputs.__steps };
 }
 
 /**
@@ -119,7 +120,8 @@ async function push(inputs: HaproxyConfigInputs, context: Context, last?: Haprox
   const names = { [container]: "ha", ...nameById(backends) };
   const ports = Object.fromEntries(declaration.nodes.map(({ name, port }) => [name, port]));
   const restarting = new Set<string>();
-  const awaited = { names, appPort: declaration.handMade.port, ports, restarting };
+  const findCheck = (node: string) => healthOf(declaration.settings, node);
+  const awaited = { names, appPort: declaration.handMade.port, ports, restarting, findCheck };
   const secrets = { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate };
   const request = { do: "push", declaration, ...secrets } as const;
   const finished = new AbortController();

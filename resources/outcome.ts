@@ -3,6 +3,7 @@ import { listReplaced } from "../lib/provider/diff";
 import type { Context } from "../lib/provider/resourceType";
 import { compareNames } from "../lib/text/compareNames";
 import { formatList } from "../lib/text/formatList";
+import { WITH_ERRORS } from "../rollout/inputs";
 
 /** The containers that serve a site, each as a string that changes when it is replaced. */
 export interface Serving {
@@ -11,19 +12,33 @@ export interface Serving {
   balancer?: string;
   /** Changes when HAProxy has to reload. */
   rules?: string;
+  /** The results of the rollout's steps. A step in an older state can lack one. */
+  steps?: (string | null)[];
 }
+
+export const CANARY_CAVEAT =
+  "But the canary check saw errors. To undo the release: npx scaling-lab rollback";
 
 /**
  * Such as `Done: added s3. All nodes are healthy.`
  *
  * @param last undefined for a new site
  * @param others clauses on changes besides those of the nodes and the balancer
+ * @param caveats lines on what the update does not vouch for
  */
 export function formatOutcome(
   last: Serving | undefined,
   next: Serving,
   others: string[] = [],
+  caveats: string[] = [],
 ): string {
+  const lines = [formatChanges(last, next, others), ...caveats];
+  const results = (next.steps ?? []).filter((result) => !last?.steps?.includes(result));
+  if (results.some((result) => result?.endsWith(WITH_ERRORS))) lines.push(CANARY_CAVEAT);
+  return lines.join("\n");
+}
+
+function formatChanges(last: Serving | undefined, next: Serving, others: string[]): string {
   const names = Object.keys(next.nodes).sort(compareNames);
   const health = names.length > 1 ? "All nodes are healthy." : "The node is healthy.";
   if (!last) return `Done. ${health}`;
@@ -64,9 +79,13 @@ export function deferOutcome(context: Context): void {
 }
 
 /** @returns undefined if there is nothing to say */
-export function takeDeferredOutcome(context: Context, others: string[]): string | undefined {
+export function takeDeferredOutcome(
+  context: Context,
+  others: string[],
+  caveats: string[],
+): string | undefined {
   const { last, next } = deferred.get(siteOf(context)) ?? {};
   deferred.delete(siteOf(context));
-  if (next) return formatOutcome(last, next, others);
-  return others.length > 0 ? `Done: ${others.join("; ")}.` : undefined;
+  if (next) return formatOutcome(last, next, others, caveats);
+  return others.length > 0 ? [`Done: ${others.join("; ")}.`, ...caveats].join("\n") : undefined;
 }

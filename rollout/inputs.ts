@@ -40,6 +40,8 @@ export interface SurgeInputs {
   inPlace?: true;
   /** Set if Pulumi adopts the containers that were started in place, instead of creating them again. */
   isAdopted?: true;
+  /** The check with which parked nodes return. The step's last inputs can have one that they have failed. */
+  parkedHealth?: HealthCheck;
   warning?: string;
 }
 
@@ -92,6 +94,9 @@ export interface GuardInputs {
 
 /** `id` is the id of the node's next container, once it exists. */
 export type GuardRequest = pulumi.Unwrap<GuardInputs> & { id?: string };
+
+/** Ends the result of a step whose canary check has passed with a warning of errors, so that the verdict can say so. */
+export const WITH_ERRORS = " with errors";
 
 /** Identifies a service among all sites of a program. */
 export const serviceKeyOf = ({ balancer, __suffix: suffix = "" }: StepProperties) =>

@@ -1,7 +1,9 @@
 /** Collects the settings and findings that decide how a new version replaces the nodes of one service. */
 import type { BackendFindings, ContainerNames } from "../lib/checks/host";
+import { healthOf } from "../lib/haproxy/render";
 import type { App } from "../lib/plan/app";
 import { planHealthCheck } from "../lib/plan/healthCheck";
+import type { HealthCheck } from "../lib/settings/version";
 import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import { readySeconds } from "./readySeconds";
 
@@ -13,6 +15,8 @@ export interface RolloutPlan extends Pick<
   suffix: string;
   /** How the balancer reaches the nodes and checks their health. */
   app: Pick<App, "hasAgent" | "health" | "port">;
+  /** The health check in the last haproxy.cfg that was applied. */
+  appliedHealth?: HealthCheck;
   /** Name of the balancer's container. */
   balancer: string;
   /** Nodes that have a container, but are no longer declared. */
@@ -32,13 +36,15 @@ export interface RolloutPlan extends Pick<
 
 /** @param backend by default the web service, which an update replaces last */
 export function planRollout(
-  { backends, config, findings, topology }: PlannedSite,
+  { backends, config, findings, recorded: { proxy }, topology }: PlannedSite,
   backend: FoundBackend = backends.at(-1)!,
 ): RolloutPlan {
   const { app, nodesWithContainer, originalContainers, service, spares, surplus } = backend;
   return {
     suffix: service && `.${service}`,
     app: { ...app, health: planHealthCheck(backend.config, app) },
+    // The oldest states have no `others`.
+    appliedHealth: proxy?.others && healthOf(proxy, backend.nodes[0].name),
     balancer: topology.balancer.containerName,
     originalContainers,
     nodesWithContainer,

@@ -1,8 +1,8 @@
 /** Finds out whether the container of a service has crashed. Docker's status does not show that once it has restarted. */
-import { text } from "node:stream/consumers";
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { ignoreEngineError } from "../../lib/engine/errors";
+import { readLastExitCode } from "../../lib/engine/exitCode";
 
 export interface Crash {
   exitCode: number;
@@ -38,21 +38,4 @@ export async function findCrashSince(id: string, status: string, since = 0) {
   const inspected = connectDocker().getContainer(id).inspect();
   const crash = await inspected.then(findCrash).catch(ignoreEngineError);
   return crash && crash.at > since ? crash : undefined;
-}
-
-/**
- * A restart erases the exit code, so only Docker's events have it.
- *
- * @returns undefined if the exit is not among the 256 events that Docker keeps
- */
-async function readLastExitCode({ Id, State }: Docker.ContainerInspectInfo) {
-  const events = await connectDocker().getEvents({
-    since: 1,
-    until: Date.parse(State.StartedAt) / 1000,
-    filters: { container: [Id], event: ["die"] },
-  });
-  const line = (await text(events)).trim().split("\n").at(-1);
-  if (!line) return undefined;
-  const { Actor } = JSON.parse(line) as { Actor: { Attributes: { exitCode: string } } };
-  return Number(Actor.Attributes.exitCode);
 }

@@ -5,7 +5,7 @@ import { formatList } from "../../lib/text/formatList";
 import { isUnhealthy } from "../compose/crashes";
 import { mapValues, omit, type ComposeModel } from "../compose/model";
 import type { ProjectChange } from "./project";
-import { findWorkers } from "./workers";
+import { alwaysRestarts, findWorkers } from "./workers";
 
 /** A container of a service. */
 export type Replica = Docker.ContainerInspectInfo & { service: string };
@@ -71,6 +71,23 @@ function wasStarted({ Id, RestartCount, State }: Replica, before: Replica[]): bo
   if (!old) return true;
   const isRestartedByDocker = old.State.Running && RestartCount > 0;
   return old.State.StartedAt !== State.StartedAt && !isRestartedByDocker;
+}
+
+/**
+ * Whether new nodes may crash only because of this container: it is a job that still runs, or a service with another
+ * image than the application's, such as a database, that this update has started.
+ */
+export function mayDelayNodes(
+  replica: Replica,
+  before: Replica[],
+  change?: ProjectChange,
+): boolean {
+  const { service, State } = replica;
+  if (!State.Running) return false;
+  const traits = change && findTraits(change)[service];
+  if (!traits?.isWorker) return wasStarted(replica, before);
+  if (alwaysRestarts(change!.next.model.services[service])) return false;
+  return !traits.wasRecorded || before.some((old) => old.service === service && hasSucceeded(old));
 }
 
 /** Clauses, such as `ran the job migrate` and `replaced the workers beat and celery`. */

@@ -1,12 +1,9 @@
-import type Docker from "dockerode";
-import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { connectDocker } from "../../lib/engine/connect";
 import { readLastLines } from "../../lib/engine/logs";
 import { diffParts } from "../../lib/provider/diff";
-import type { Context, ResourceType } from "../../lib/provider/resourceType";
+import type { ResourceType } from "../../lib/provider/resourceType";
 import { formatList } from "../../lib/text/formatList";
-import { deferOutcome, takeDeferredOutcome } from "../../resources/outcome";
-import { serviceOf } from "../compose/containers";
-import { listContainers } from "../compose/stopped";
+import { takeDeferredOutcome } from "../../resources/outcome";
 import {
   chooseSeverities,
   listServiceChanges,
@@ -14,6 +11,7 @@ import {
   type ServiceTraits,
   type Severity,
 } from "../release/verdict";
+import { findReplicasBefore, inspectReplicas } from "./serviceSteps";
 import { findFault, watchForFault, type Fault } from "./watchService";
 
 /** See hosting/components/services.ts. Pulumi does not show properties that begin with two underscores. */
@@ -39,22 +37,6 @@ interface Outputs {
 /** A worker that is younger than this has hardly had the time to crash. */
 const JUST_STARTED_MS = 5000;
 
-/** By project: its containers before this update. */
-const beginnings = new Map<string, Replica[]>();
-
-/**
- * Each step calls this before it changes a service, so that `ComposeOutcome` gives the verdict for the whole site.
- *
- * @returns the project's containers before the first step
- */
-export async function beginServiceStep(project: string, context: Context): Promise<Replica[]> {
-  if (!beginnings.has(project)) {
-    beginnings.set(project, await inspectReplicas(project));
-    deferOutcome(context);
-  }
-  return beginnings.get(project)!;
-}
-
 /** Checks the services once the release is recorded, so that `rollback` can undo it. Reverts nothing itself. */
 export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
   diff: (last, news) => diffParts(["__steps"], last, news),
@@ -63,7 +45,7 @@ export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
   async apply(news, context, last) {
     const { __project: project, __services: services } = news;
     const now = await inspectReplicas(project);
-    const before = beginnings.get(project) ?? now;
+    const before = findReplicasBefore(project) ?? now;
     const accepted = last?.__accepted ?? before.map(({ Id }) => Id);
 
     const checks = now
@@ -81,21 +63,12 @@ export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
       throw new Error([...errors, ...listHints(news, faults, before)].join("\n"));
 
     const workers = Object.keys(services).filter((name) => services[name].isWorker);
-    const verdict = takeDeferredOutcome(context, listServiceChanges(before, now, workers));
-    if (verdict) context.log("info", [verdict, ...listCaveats(faults, now, workers)].join("\n"));
+    const changes = listServiceChanges(before, now, workers);
+    const verdict = takeDeferredOutcome(context, changes, listCaveats(faults, now, workers));
+    if (verdict) context.log("info", verdict);
     return { __accepted: now.map(({ Id }) => Id), __checkedAt: Date.now() };
   },
 };
-
-async function inspectReplicas(project: string): Promise<Replica[]> {
-  const inspect = async (container: Docker.ContainerInfo) => {
-    const service = serviceOf(container, project);
-    if (!service) return [];
-    const info = await connectDocker().getContainer(container.Id).inspect().catch(ignoreNotFound);
-    return info ? [{ ...info, service }] : [];
-  };
-  return (await Promise.all((await listContainers(project)).map(inspect))).flat();
-}
 
 /** One report for each service, with the log of one of its containers. */
 function reportFaults(faults: Fault[], severity: Severity): Promise<string[]> {

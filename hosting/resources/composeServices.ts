@@ -10,7 +10,6 @@ import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
 import { runCompose } from "../compose/run";
 import { listJobs } from "../compose/stopped";
-import { beginServiceStep } from "./composeOutcome";
 import { checkImageVolumes, recordVolumes, returnToCompose, trimRecord } from "./composeVolumes";
 import {
   isPrebuilt,
@@ -18,6 +17,7 @@ import {
   startsBeforeNodes,
   type ComposeServicesInputs,
 } from "./servicesInputs";
+import { beginServiceStep } from "./serviceSteps";
 import { listComposeServices, removeServices, startServices } from "./startServices";
 import { WorkerUpdate } from "./workerUpdate";
 
@@ -73,7 +73,7 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
 
   async apply(news, context, last) {
     const { __change: change, __folder: folder, __isRetry: isRetry = false } = news;
-    await beginServiceStep(news.__project, context);
+    await beginServiceStep(news.__project, context, change);
     const workers = change && (await WorkerUpdate.begin(change, folder, isRetry, context));
     const outputs = news.__selected
       ? await updateUnattended(news, news.__selected, last, context)

@@ -1,5 +1,6 @@
 import { dockerStarter, type NodeStarter } from "../../rollout/resources/starter";
 import { startNode, type ComposeNodeInputs } from "./composeNode";
+import { isServicePending } from "./serviceSteps";
 
 const isComposeNode = (inputs: object): inputs is ComposeNodeInputs => "service" in inputs;
 
@@ -10,4 +11,6 @@ export const composeStarter: NodeStarter = {
 
   start: (inputs, context) =>
     isComposeNode(inputs) ? startNode(inputs, context) : dockerStarter.start(inputs, context),
+
+  isServicePending: async (inputs) => isComposeNode(inputs) && isServicePending(inputs.__project),
 };

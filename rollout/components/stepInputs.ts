@@ -129,7 +129,11 @@ export function buildSurge(group: ContainerPlan[], { template, plan }: RolloutAr
   });
   return {
     nodes: successors,
-    ...(inPlace && { inPlace, isAdopted: template.adoptsSuccessor }),
+    ...(inPlace && {
+      inPlace,
+      isAdopted: template.adoptsSuccessor,
+      parkedHealth: plan.appliedHealth,
+    }),
     warning,
   };
 }

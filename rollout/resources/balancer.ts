@@ -42,7 +42,7 @@ type Attempt = (
  * Meanwhile, a {@link StartupWatcher} checks the containers in `awaited` for crashes.
  *
  * @param seconds the timeout
- * @returns why the canary check has failed, if it has
+ * @returns the warnings, which are shown already, and why the canary check has failed, if it has
  * @throws Error if the configurator refuses the request or on a timeout, with the most likely cause first; before the
  *   timeout if waiting cannot help
  */
@@ -51,7 +51,7 @@ export async function retryUntilDone(
   awaited: WatchTargets,
   attempt: Attempt,
   { everyMs = RETRY_MS, seconds = context.timeoutSeconds } = {},
-): Promise<string | undefined> {
+): Promise<{ warnings?: string[]; worse?: string }> {
   const { log } = context;
   const finished = new AbortController();
   const signal = AbortSignal.any([context.signal, finished.signal]);
@@ -83,14 +83,14 @@ export async function retryUntilDone(
     if (outcome === undefined || "done" in outcome) {
       for (const note of outcome?.notes ?? []) log("info", note);
       for (const warning of outcome?.warnings ?? []) log("warning", warning);
-      return outcome?.worse;
+      return outcome ?? {};
     }
     const timedOut = `not serving after ${seconds} s`;
     const reason = "refused" in outcome ? outcome.refused : `${timedOut}: ${outcome.unavailable}`;
     const cause = watch.explain();
     if (cause) throw new NodeFailure(`${cause}\n${reason}`);
     // Every released balancer reports its deadline with these words.
-    const hints = reason.startsWith("not serving ") ? await watch.explainTimeout() : [];
+    const hints = reason.startsWith("not serving ") ? await watch.explainTimeout(reason) : [];
     const message = [reason, ...hints].join("\n");
     if ("refused" in outcome && outcome.code === "node-failed") throw new NodeFailure(message);
     throw new Error(message);

@@ -1,12 +1,15 @@
 /** The containers of a rollout on the Docker engine. */
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { ignoreRefusal } from "../../lib/engine/errors";
 import { isLostImage } from "../../lib/engine/image";
 import { LAB_LABEL, PREVIOUS, SPARE_LABEL } from "../../lib/engine/labels";
 import { startAgain, stopContainer } from "../../lib/engine/lifecycle";
+import { readLastRun } from "../../lib/engine/logs";
 import { stopAndRemoveContainer } from "../../lib/engine/remove";
 import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
 import { suffixOf } from "../../lib/settings/nodeName";
+import { isInSite } from "../../lib/state/userResources";
 import { containerNameOf, type SurgeInputs, type StepProperties } from "../inputs";
 import { saveRejectedLog } from "./rejectedLog";
 import type { Containers, ContainerIds } from "./stage";
@@ -74,6 +77,10 @@ export function connectContainers(
 
     start: (node) => startAgain(current(node), options),
 
+    async stopQuickly(node) {
+      await current(node).stop({ t: 1 }).catch(ignoreRefusal);
+    },
+
     remove: forEach(async (node) => {
       if (await inspectIfOurs(current(node))) await stopAndRemoveContainer(current(node), options);
     }),
@@ -82,6 +89,14 @@ export function connectContainers(
 
     saveLogs: (nodes) =>
       saveRejectedLog(step.__labId, Object.fromEntries(nodes.map((node) => [node, current(node)]))),
+
+    readLog: (node) => readLastRun(current(node)),
+
+    async isServicePending() {
+      // In your Pulumi program, any other resource can have restarted a database.
+      if (isInSite(context.urn)) return true;
+      return surge!.starter.isServicePending?.(surge!.nodes[0].container) ?? false;
+    },
 
     park: forEach(async (node) => {
       const info = await current(node).inspect().catch(ignoreNotFound);

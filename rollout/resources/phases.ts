@@ -3,15 +3,19 @@ import { reportedElsewhere } from "../../lib/engine/errors";
 import { poll } from "../../lib/engine/poll";
 import { formatUnset } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
+import { CrashLoop } from "./health/crashLimit";
 import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
-import { namesOf, type StageState, type RolloutTools, type BalancerNodes } from "./stage";
+import {
+  namesOf,
+  type Failure,
+  type StageState,
+  type RolloutTools,
+  type BalancerNodes,
+  type WatchOptions,
+} from "./stage";
 
-/** @param isInterrupted whether Pulumi is exiting, so that little time is left */
-type PhaseHandler = (
-  state: StageState,
-  tools: RolloutTools,
-  isInterrupted: boolean,
-) => Promise<void>;
+/** @param failure the reason for a recovery */
+type PhaseHandler = (state: StageState, tools: RolloutTools, failure?: Failure) => Promise<void>;
 
 /** After an interruption, open requests delay the return of the previous version for at most this long. */
 const INTERRUPTED_DRAIN_S = 1;
@@ -23,9 +27,12 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     state.ids = await containers.surge();
   },
 
-  canary: ({ successors, ids, leaving }, { traffic }) => traffic.compare(successors, ids, leaving),
+  async canary(state, tools) {
+    const { successors, leaving } = state;
+    state.hasErrors = await tools.traffic.compare(successors, buildWatch(state, tools), leaving);
+  },
 
-  verify: ({ successors, ids }, { traffic }) => traffic.admit(successors, { ids }),
+  verify: (state, tools) => tools.traffic.admit(state.successors, buildWatch(state, tools)),
 
   drain({ successors, ids, leaving, sparesBefore, stage }, { traffic }) {
     // Spare nodes left by an interrupted update are outdated too. The last stage removes their containers.
@@ -70,14 +77,18 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
   restore,
 
-  async withdraw({ successors, leaving, stage }, tools, isInterrupted) {
+  async withdraw({ successors, leaving, stage }, tools, failure) {
     const { containers, traffic } = tools;
     const names = namesOf(successors);
+    // A program that has only just restarted has nothing to finish, and may ignore the signal while requests wait.
+    if (stage === "stop-first" && failure?.error instanceof CrashLoop)
+      await containers.stopQuickly(failure.error.node);
     const view = await traffic.view();
     const serving = namesOf(await listServing(tools, view));
     // The roles are reversed here: the old nodes take the clients back from the new ones.
     const restored = leaving.filter((name) => serving.includes(name));
-    const seconds = isInterrupted && stage === "stop-first" ? INTERRUPTED_DRAIN_S : undefined;
+    const seconds =
+      failure?.isInterruption && stage === "stop-first" ? INTERRUPTED_DRAIN_S : undefined;
     // After a failed canary check, the balancer has already sent the clients back.
     const inUse = namesOf(view.declared).filter((name) => names.includes(name));
     // The balancer waits for a node's health check until the next request arrives, so it can still admit the node.
@@ -102,6 +113,12 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
   revert: ({ originals: names = [] }, { originals }) => originals.restore(names),
 };
+
+const buildWatch = ({ ids, stage }: StageState, { containers }: RolloutTools): WatchOptions => ({
+  ids,
+  mayReject: isFirstStage(stage),
+  isUrgent: async () => stage === "stop-first" && !(await containers.isServicePending()),
+});
 
 /** @throws Error if nodes served before the stage, and none of them serves now */
 async function restore({ before, previousHealth: health }: StageState, tools: RolloutTools) {
@@ -157,7 +174,8 @@ const succeeds = (work: Promise<unknown>, { logInfo }: RolloutTools) =>
   work.then(
     () => true,
     ({ message }: Error) => {
-      logInfo(`the recovery continues after: ${message}`);
+      // The other lines are hints for a new version.
+      logInfo(`the recovery continues after: ${message.split("\n")[0]}`);
       return false;
     },
   );

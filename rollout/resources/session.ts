@@ -78,6 +78,7 @@ export class Session {
     state.ids = {};
     if (surge.inPlace) {
       state.isAdopted = surge.isAdopted;
+      state.previousHealth = surge.parkedHealth ?? previous.__health;
       // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
       const { declared } = state.before;
       const undeclared = listSuccessors(previous.__appPort).filter(

@@ -3,7 +3,8 @@ import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../../lib/settings/version";
 import type { PathResults } from "../visitorPath";
-import type { Stage } from "./machine";
+import type { WatchTargets } from "./health/watch";
+import type { Phase, Stage } from "./machine";
 
 /** Container ids by node name. */
 export type ContainerIds = Record<string, string>;
@@ -13,6 +14,8 @@ export interface BalancerNodes {
   declared: DeclaredNode[];
   /** Names of the declared nodes that pass their health check. */
   serving: string[];
+  /** Names of the nodes in `serving` whose check returns an error. They get requests only as a last resort. */
+  failing?: string[];
   /** Whether the balancer also has nodes of other services, which have their own rollouts. */
   hasOtherServices?: boolean;
 }
@@ -32,6 +35,8 @@ export interface StageState {
   before: BalancerNodes;
   /** The health check of the nodes that leave. */
   previousHealth: HealthCheck;
+  /** Whether the canary check has passed with a warning of errors. */
+  hasErrors?: boolean;
   /** Whether Pulumi adopts the containers that `surge` starts in place. Otherwise, Pulumi creates them again. */
   isAdopted?: boolean;
   /** Names of the containers of `docker compose up` that the nodes replace. */
@@ -40,9 +45,19 @@ export interface StageState {
   visited?: PathResults;
 }
 
-export interface AdmitOptions {
+export interface Failure {
+  phase: Phase;
+  error: Error;
+  /** Whether Pulumi is exiting, so that little time is left. */
+  isInterruption: boolean;
+}
+
+export interface WatchOptions extends Pick<WatchTargets, "isUrgent" | "mayReject"> {
   /** The containers to watch. If one of them exits, the wait fails. */
   ids?: ContainerIds;
+}
+
+export interface AdmitOptions extends WatchOptions {
   /** By default, the health check of the new version. */
   health?: HealthCheck;
   /** The timeout. By default, `readyTimeout`. */
@@ -54,8 +69,13 @@ export interface TrafficControl {
   view: () => Promise<BalancerNodes>;
   /** Sends requests to the nodes, and waits until all have passed a new health check. */
   admit(nodes: DeclaredNode[], options: AdmitOptions): Promise<void>;
-  /** Like `admit`, followed by the canary check. @param replaces nodes whose sticky clients take part */
-  compare(nodes: DeclaredNode[], ids: ContainerIds, replaces: string[]): Promise<void>;
+  /**
+   * Like `admit`, followed by the canary check.
+   *
+   * @param replaces nodes whose sticky clients take part
+   * @returns whether the check has warned of errors
+   */
+  compare(nodes: DeclaredNode[], watch: WatchOptions, replaces: string[]): Promise<boolean>;
   /**
    * Takes nodes out of the balancer, and waits for their open requests.
    *
@@ -77,12 +97,18 @@ export interface Containers {
   surge(): Promise<ContainerIds>;
   /** Starts an existing container again. */
   start(node: string): Promise<void>;
+  /** Stops a container with a grace period of one second, and without its hooks. */
+  stopQuickly(node: string): Promise<void>;
   /** Stops the containers, each with its grace period, and removes them. Skips containers without the site's label. */
   remove(nodes: string[]): Promise<void>;
   /** Like `remove`, for containers that the checks have attributed to the site. The oldest ones have no such label. */
   removeDrained(nodes: string[]): Promise<void>;
   /** @returns the file with the logs; undefined if they are empty */
   saveLogs(nodes: string[]): Promise<string | undefined>;
+  /** The last lines of a node's log. */
+  readLog(node: string): Promise<string[]>;
+  /** Whether the containers of `surge` may have to wait for a database or a job that this update has started. */
+  isServicePending(): Promise<boolean>;
   park(nodes: string[]): Promise<void>;
   /** Does nothing for a node without a parked container. */
   unpark(nodes: string[]): Promise<void>;

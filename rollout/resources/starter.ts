@@ -10,6 +10,8 @@ export interface NodeStarter {
   imageOf(inputs: object): string | undefined;
   /** @returns the id of the container */
   start(inputs: object, context: Context): Promise<string>;
+  /** Whether the node may have to wait for a database or a job that this update has started. */
+  isServicePending?(inputs: object): Promise<boolean>;
 }
 
 /** Starts nodes from the inputs of a `docker.Container`. ../components/checkNodeArgs.ts names what they do not get. */

@@ -9,7 +9,12 @@ import {
   type Context,
   type ResourceType,
 } from "../../lib/provider/resourceType";
-import type { GroupProperties, SpareNodesInputs, SurgeInputs } from "../inputs";
+import {
+  WITH_ERRORS,
+  type GroupProperties,
+  type SpareNodesInputs,
+  type SurgeInputs,
+} from "../inputs";
 import { checkImage, listSpares } from "./containers";
 import { listServing } from "./phases";
 import { Session } from "./session";
@@ -60,7 +65,8 @@ export const defineRollingStep = (
     }
     await tools.containers.removeDrained(surplus);
     if (surplus.length > 0) tools.logInfo(`removed ${surplus.join(", ")}`, true);
-    return { done: last || isNew ? randomUUID() : "" };
+    const mark = stages.find(news)?.hasErrors ? WITH_ERRORS : "";
+    return { done: last || isNew ? randomUUID() + mark : "" };
   },
 });
 

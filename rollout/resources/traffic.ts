@@ -4,12 +4,18 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { NodeFailure, type RollRequest } from "../../lib/haproxy/protocol/control";
-import { isDraining, isInRotation, isLastResort } from "../../lib/haproxy/serverStatus";
+import { isDown, isDraining, isInRotation, isLastResort } from "../../lib/haproxy/serverStatus";
 import type { Context } from "../../lib/provider/resourceType";
 import { suffixOf } from "../../lib/settings/nodeName";
 import type { StepProperties } from "../inputs";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";
-import { CanaryFailure, type ContainerIds, type TrafficControl, type BalancerNodes } from "./stage";
+import {
+  CanaryFailure,
+  namesOf,
+  type TrafficControl,
+  type BalancerNodes,
+  type WatchOptions,
+} from "./stage";
 
 const POLL_INTERVAL_MS = 500;
 /** A drain fails after this long without a serving successor. HAProxy holds requests for 6 s, which leaves 4 s for `restore`. */
@@ -17,13 +23,16 @@ const UNSERVED_FOR_MS = 2000;
 /** A balancer that has just started needs a moment. */
 const VIEW_WITHIN_S = 10;
 
+/** The words with which the released balancers warn of errors that the canary check cannot attribute. */
+const CANARY_WARNING = "requests to the new version failed";
+
 const EMPTY: BalancerNodes = { declared: [], serving: [] };
 
 /** The traffic of a site without a balancer, which this update creates. */
 export const NO_TRAFFIC: TrafficControl = {
   view: () => Promise.resolve(EMPTY),
   admit: () => Promise.resolve(),
-  compare: () => Promise.resolve(),
+  compare: () => Promise.resolve(false),
   drain: () => Promise.resolve(),
 };
 
@@ -37,7 +46,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
 
   /** Sends `roll`, and sends it again if the balancer restarts meanwhile, so that no check is skipped. */
   function roll(fields: Partial<RollRequest>, options: RollOptions = {}) {
-    const { ids = {}, mayReject, seconds, signal = context.signal } = options;
+    const { ids = {}, isUrgent, mayReject, seconds, signal = context.signal } = options;
     const request = {
       do: "roll" as const,
       arrived: [],
@@ -50,7 +59,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     const timeout = seconds === undefined ? context.timeoutSeconds : seconds + drainTimeout;
     return retryUntilDone(
       { ...context, signal },
-      { names: nameById(ids), appPort, mayReject },
+      { names: nameById(ids), appPort, isUrgent, mayReject, findCheck: () => request.health },
       async (deadlineMs, send) => {
         if (!(await startBalancer(balancer, context))) throw new Error(`${balancer} was removed`);
         const readyMs = deadlineMs - 1000 * request.drainTimeout;
@@ -83,7 +92,13 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
         );
         const serving = declared.filter(({ name }) => used.some((server) => server.name === name));
         const hasOtherServices = declared.length < allDeclared.length;
-        result = { declared, serving: serving.map(({ name }) => name), hasOtherServices };
+        const failing = used.filter((server) => isDown(server) && server.check === "L7STS");
+        result = {
+          declared,
+          serving: namesOf(serving),
+          failing: namesOf(failing),
+          hasOtherServices,
+        };
         return undefined;
       },
       { seconds: VIEW_WITHIN_S },
@@ -133,13 +148,14 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       if (nodes.length > 0) await roll({ arrived: nodes, health }, options);
     },
 
-    async compare(nodes, ids, replaces) {
+    async compare(nodes, watch, replaces) {
       const compareSeconds = step.__compareSeconds;
-      const reason = await roll(
+      const { warnings = [], worse } = await roll(
         { arrived: nodes, replaces, compareSeconds },
-        { ids, mayReject: true },
+        watch,
       );
-      if (reason) throw new CanaryFailure(`the canary check failed: ${reason}`);
+      if (worse) throw new CanaryFailure(`the canary check failed: ${worse}`);
+      return warnings.some((warning) => warning.includes(CANARY_WARNING));
     },
 
     async drain(leaving, { successors = [], ids = {}, seconds = drainTimeout } = {}) {
@@ -159,11 +175,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
   };
 }
 
-interface RollOptions {
-  /** The containers to watch. */
-  ids?: ContainerIds;
-  /** Whether a failure restores the old version; see health/watch.ts. */
-  mayReject?: boolean;
+interface RollOptions extends WatchOptions {
   /** Timeout for the health checks. */
   seconds?: number;
   signal?: AbortSignal;

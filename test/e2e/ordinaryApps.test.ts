@@ -302,6 +302,7 @@ describe("stop-first with one node", () => {
     );
     site.setOutage(false);
     expect(output).toMatch(/warning: .* of \d+ requests to the new version failed.* a database/);
+    expect(output).toMatch(/Done: .*\n +But the canary check saw errors.* rollback\n/);
     expect(code).toBe(0);
     expect(await site.readVersions()).toEqual({ s1: site.version });
   });

@@ -38,6 +38,11 @@ export async function probeNodes(
       await removeContainer(container);
     }
   };
-  const awaited = { names: nameById(ids), appPort: first.port, waitingFor: Object.keys(ids) };
+  const awaited = {
+    names: nameById(ids),
+    appPort: first.port,
+    waitingFor: Object.keys(ids),
+    findCheck: () => probe.health,
+  };
   await retryUntilDone(context, awaited, runProbe);
 }

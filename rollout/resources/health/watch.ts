@@ -1,28 +1,35 @@
 /** Finds out during an update why new nodes or spare nodes do not serve, and fails early if they stop or keep crashing. */
-import { basename, resolve } from "node:path/posix";
 import { setTimeout as delay } from "node:timers/promises";
 import type Docker from "dockerode";
 import { connectDocker } from "../../../lib/engine/connect";
 import { nameOf } from "../../../lib/engine/containerName";
 import { formatStoppedHint, STOPPED_STATES } from "../../../lib/engine/containerState";
-import { ignoreEngineError, ignoreRefusal } from "../../../lib/engine/errors";
+import { ignoreEngineError } from "../../../lib/engine/errors";
 import { runInContainer } from "../../../lib/engine/exec";
-import { PROCESSES, readLastLines, type Process } from "../../../lib/engine/logs";
-import { MEBIBYTE } from "../../../lib/engine/units";
+import { readLastExitCode } from "../../../lib/engine/exitCode";
+import {
+  formatLog,
+  PROCESSES,
+  readLastLines,
+  readLastRun,
+  type Process,
+} from "../../../lib/engine/logs";
 import { NodeFailure } from "../../../lib/haproxy/protocol/control";
 import { parseUrn } from "../../../lib/provider/protocol";
 import type { Context } from "../../../lib/provider/resourceType";
 import { formatSet } from "../../../lib/settings/hints";
-import { suffixOf } from "../../../lib/settings/nodeName";
+import type { HealthCheck } from "../../../lib/settings/version";
+import { CrashLoop, shouldGiveUp, type Crashes } from "./crashLimit";
+import { explainCrash } from "./explainCrash";
 import { explainPort, readListeners } from "./listeners";
+import { explainVisitorCheck } from "./visitorCheck";
 
 const POLL_INTERVAL_MS = 500;
 /** Longer than Docker needs to restart a container. */
 const STOPPED_FOR_MS = 2000;
 /** Number of restarts from which a container counts as crash-looping. */
 const REPORT_AFTER_RESTARTS = 2;
-/** Number of crashes, about one per second, after which the rollout gives up on a new version. */
-const GIVE_UP_AFTER_CRASHES = 6;
+const RECOVERED_AFTER_MS = 30_000;
 
 /** Prints one line per recent exit of a process: the time, `exitcode 1` or `signal SIGKILL`, and the process name. */
 const LIST_EXITS = 'for it in app serf; do s6-svdt /etc/s6/$it | sed "s/$/ $it/"; done | sort';
@@ -42,6 +49,10 @@ export interface WatchTargets {
    * wait for a program that keeps crashing.
    */
   mayReject?: boolean;
+  /** Whether fewer crashes reject the version; see crashLimit.ts. */
+  isUrgent?: () => Promise<boolean>;
+  /** The health check of a node, for the hints after a timeout. */
+  findCheck?: (node: string) => HealthCheck;
   /** Whether the containers run on a Swarm, which replaces them when they exit. */
   isOnSwarm?: boolean;
   /** Ids of the containers that the update is restarting. A busy engine shows them as exited for some seconds. */
@@ -53,10 +64,13 @@ export class StartupWatcher {
   private readonly stoppedAt = new Map<string, number>();
   /** Exit records from s6, by container id. The first entry dates from before the wait. */
   private readonly exitRecords = new Map<string, string[]>();
-  /** Why a node crashes, by node name. */
-  private readonly crashes = new Map<string, string>();
+  /** By container id. */
+  private readonly restartCounts = new Map<string, number>();
+  /** Why and when a node has last crashed, by node name. */
+  private readonly crashes = new Map<string, { text: string; at: number }>();
   /** Why the balancer cannot reach a node's port, by node name. */
   private readonly portProblems = new Map<string, string | undefined>();
+  private isUrgent?: boolean;
   private lastLine = "";
   private readonly startedAt = Date.now();
 
@@ -97,50 +111,76 @@ export class StartupWatcher {
   /** The most likely reason why a node does not serve; undefined if the containers look healthy. */
   explain(): string | undefined {
     const { waitingFor = [] } = this.targets;
-    const causes = [this.crashes, this.portProblems];
-    return causes.flatMap((byNode) => waitingFor.flatMap((name) => byNode.get(name) ?? []))[0];
+    const crashes = waitingFor.flatMap((name) => this.crashes.get(name)?.text ?? []);
+    return crashes[0] ?? waitingFor.flatMap((name) => this.portProblems.get(name) ?? [])[0];
   }
 
-  /** Lines for a wait that has timed out without a known cause. The application may only be slow to start. */
-  async explainTimeout(): Promise<string[]> {
-    const { names, waitingFor = [] } = this.targets;
+  /**
+   * Lines for a wait that has timed out without a known cause. The application may only be slow to start.
+   *
+   * @param reason the results of the last health checks
+   */
+  async explainTimeout(reason: string): Promise<string[]> {
+    const { findCheck, names, waitingFor = [] } = this.targets;
     if (waitingFor.length === 0) return [];
-    const seconds = Math.round((Date.now() - this.startedAt) / 1000);
-    const hint = `The update has waited ${seconds} s. If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`;
     const id = Object.keys(names).find((candidate) => waitingFor.includes(names[candidate]));
-    const lines = id ? await readLastLines(connectDocker().getContainer(id)) : [];
-    if (lines.length === 0) return [hint];
-    return [`The log of ${names[id!]} ends with:`, ...lines.map((line) => `  ${line}`), hint];
+    const [node] = waitingFor;
+    const seconds = Math.round((Date.now() - this.startedAt) / 1000);
+    return [
+      ...(id ? formatLog(names[id], await readLastRun(connectDocker().getContainer(id))) : []),
+      `The update has waited ${seconds} s. If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`,
+      ...(findCheck ? explainVisitorCheck(node, findCheck(node), reason) : []),
+    ];
   }
 
   private async checkState(info: Docker.ContainerInfo): Promise<void> {
     const { Id, State } = info;
-    const { isOnSwarm, restarting } = this.targets;
-    if (State === "running" || isOnSwarm || restarting?.has(Id)) {
-      this.stoppedAt.delete(Id);
+    const { isOnSwarm, mayReject, names, restarting, waitingFor = [] } = this.targets;
+    const name = names[Id];
+    const isExempt = isOnSwarm || restarting?.has(Id);
+    if (isExempt || State === "running") this.stoppedAt.delete(Id);
+    if (isExempt) return;
+    if (!STOPPED_STATES.includes(State)) {
+      if (mayReject || waitingFor.includes(name)) await this.countRestarts(info);
       return;
     }
     if (!this.stoppedAt.has(Id)) this.stoppedAt.set(Id, Date.now());
-    const name = this.targets.names[Id];
-    if (STOPPED_STATES.includes(State)) {
-      if (Date.now() - this.stoppedAt.get(Id)! < STOPPED_FOR_MS) return;
-      // The rollout removes this container, so no command would help.
-      if (this.targets.mayReject) throw new NodeFailure(`${name} has stopped: ${info.Status}`);
-      const { stack } = parseUrn(this.context.urn);
-      throw new NodeFailure(`${name} ${formatStoppedHint(nameOf(info), State, stack)}`);
+    if (Date.now() - this.stoppedAt.get(Id)! < STOPPED_FOR_MS) return;
+    // The rollout removes this container, so no command would help.
+    if (mayReject) throw new NodeFailure(`${name} has stopped: ${info.Status}`);
+    const { stack } = parseUrn(this.context.urn);
+    throw new NodeFailure(`${name} ${formatStoppedHint(nameOf(info), State, stack)}`);
+  }
+
+  /** Docker's first restart delays are shorter than a poll, so only `RestartCount` shows each crash. */
+  private async countRestarts(info: Docker.ContainerInfo): Promise<void> {
+    const { Id } = info;
+    const details = await connectDocker().getContainer(Id).inspect().catch(ignoreEngineError);
+    if (!details) return;
+    const { Created, RestartCount: count, State } = details;
+    // A container that runs when the wait begins may have recovered from its earlier crashes.
+    const known = this.restartCounts.get(Id) ?? (State.Restarting ? 0 : count);
+    this.restartCounts.set(Id, count);
+    if (count <= known) return;
+    if (count >= REPORT_AFTER_RESTARTS) {
+      const code = State.Restarting
+        ? State.ExitCode
+        : await readLastExitCode(details).catch(ignoreEngineError);
+      const exit = State.OOMKilled ? "signal SIGKILL" : `exitcode ${code ?? "unknown"}`;
+      const until = State.Restarting ? 0 : Date.parse(State.StartedAt) / 1000;
+      await this.recordCrash(info, exit, { until });
     }
-    const { RestartCount, State: current } = await connectDocker().getContainer(Id).inspect();
-    // The container may be up again by now. Docker also sets `Running` between restarts, so check `Restarting`.
-    if (RestartCount < REPORT_AFTER_RESTARTS || !current.Restarting) return;
-    const exit = current.OOMKilled ? "signal SIGKILL" : `exitcode ${current.ExitCode}`;
-    await this.recordCrash(info, exit);
-    this.failIfCrashLooping(name, RestartCount);
+    const afterMs = Date.parse(State.FinishedAt) - Date.parse(Created);
+    await this.failIfCrashLooping(this.targets.names[Id], { count, afterMs });
   }
 
   /** @throws NodeFailure if waiting cannot help */
-  private failIfCrashLooping(name: string, crashCount: number): void {
-    if (this.targets.mayReject && crashCount >= GIVE_UP_AFTER_CRASHES)
-      throw new NodeFailure(this.crashes.get(name));
+  private async failIfCrashLooping(name: string, crashes: Crashes): Promise<void> {
+    if (!this.targets.mayReject) return;
+    // The first crash decides: a job that has ended since can still be the cause of the next one.
+    this.isUrgent ??= (await this.targets.isUrgent?.()) ?? false;
+    if (shouldGiveUp(crashes, this.isUrgent))
+      throw new CrashLoop(name, this.crashes.get(name)!.text);
   }
 
   private async checkProcesses(info: Docker.ContainerInfo, signal: AbortSignal): Promise<void> {
@@ -158,9 +198,13 @@ export class StartupWatcher {
     if (latest && latest !== records.at(-1)) {
       records.push(latest);
       const [, exit, process] = / (.*) (\w+)$/.exec(latest)!;
-      await this.recordCrash(info, exit, process as Process);
-      this.failIfCrashLooping(name, records.length - 1);
+      await this.recordCrash(info, exit, { process: process as Process });
+      const afterMs = Date.now() - this.startedAt;
+      await this.failIfCrashLooping(name, { count: records.length - 1, afterMs });
     }
+    // A node that runs long after its crashes fails its check for another reason.
+    if (Date.now() - (this.crashes.get(name)?.at ?? 0) > RECOVERED_AFTER_MS)
+      this.crashes.delete(name);
     const listeners = (await readListeners(container, signal).catch(ignoreEngineError)) ?? [];
     const { appPort, ports } = this.targets;
     const problem = explainPort(listeners, ports?.[name] ?? appPort, name);
@@ -168,49 +212,26 @@ export class StartupWatcher {
     this.portProblems.set(name, problem && `${name}'s application ${problem}\n${ifSlow}`);
   }
 
-  /** @param exit as s6 reports it: `exitcode 1` or `signal SIGKILL` */
-  private async recordCrash(info: Docker.ContainerInfo, exit: string, process?: Process) {
+  /**
+   * @param exit as s6 reports it: `exitcode 1` or `signal SIGKILL`
+   * @param until Unix time in seconds, at which the log of the next run begins
+   */
+  private async recordCrash(
+    info: Docker.ContainerInfo,
+    exit: string,
+    { process, until = 0 }: { process?: Process; until?: number },
+  ) {
     const container = connectDocker().getContainer(info.Id);
     const name = this.targets.names[info.Id];
     const subject = process ? `${name}'s ${PROCESSES[process]}` : name;
-    const lines = await readLastLines(container, process);
+    const lines = await readLastLines(container, process, { until });
     if (lines.some((line) => line.includes("exec format error"))) {
       throw new NodeFailure(`${subject} cannot start; its image is for another CPU architecture`);
     }
     // The rollout removes a successor, and its logs with it.
     const logHint = this.targets.mayReject ? "" : `; see: docker logs ${nameOf(info)}`;
-    let reason = `keeps crashing: ${exit}`;
-    if (/SIGKILL|exitcode 137/.test(exit)) {
-      const { HostConfig } = await container.inspect();
-      const limit = Math.round((HostConfig.Memory ?? 0) / MEBIBYTE);
-      const command = formatSet(`nodeMemory${suffixOf(name)}`, 2 * limit);
-      reason = limit
-        ? `was killed, probably because it needs more than ${limit} MiB of memory; to allow more: ${command}`
-        : "was killed";
-    } else {
-      const script = await findWindowsScript(container);
-      if (script) {
-        const hint = `to convert them: sed -i 's/\\r$//' ${basename(script)}`;
-        reason = `keeps crashing, because ${script} has Windows line endings; ${hint}`;
-      }
-    }
-    this.crashes.set(name, [`${subject} ${reason}${logHint}`, ...lines].join("\n  "));
+    const reason = await explainCrash(container, name, exit);
+    const text = [`${subject} ${reason}${logHint}`, ...lines].join("\n  ");
+    this.crashes.set(name, { text, at: Date.now() });
   }
-}
-
-/** Finds a startup script with Windows line endings, for which Linux seeks an interpreter whose name ends in `\r`. */
-async function findWindowsScript(container: Docker.Container): Promise<string | undefined> {
-  const { Args, Config, Path } = await container.inspect();
-  const words = [Path, ...Args].flatMap((text) => text.split(/[\s;&|]+/).filter(Boolean));
-  const folders = [Config.WorkingDir || "/", "/usr/local/bin"];
-  const scripts = words.flatMap((word) => folders.map((folder) => resolve(folder, word)));
-  for (const path of [...scripts, "/etc/s6/app/run"]) {
-    const archive = await container.getArchive({ path }).catch(ignoreRefusal);
-    for await (const part of archive ?? []) {
-      // Skip the tar header, which has 512 bytes.
-      if (/^#!.*\r\n/.test(String(part).slice(512))) return path;
-      break;
-    }
-  }
-  return undefined;
 }

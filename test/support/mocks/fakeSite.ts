@@ -28,6 +28,8 @@ export class FakeSite {
   readonly parked = new Map<string, FakeContainer>();
   /** Names of the nodes in the balancer. */
   readonly declared = new Set<string>();
+  /** Names of the nodes that get requests only as a last resort. */
+  readonly failing: string[] = [];
   /** The nodes that got the clients of the last drain. */
   successors: string[] = [];
   isOriginalRunning = false;
@@ -91,9 +93,13 @@ export class FakeSite {
       this.expectHealthy(namesOf(nodes));
     };
     return {
-      view: async () => ({ declared: [...this.declared].map(toNode), serving: this.reported }),
+      view: async () => ({
+        declared: [...this.declared].map(toNode),
+        serving: this.reported,
+        failing: this.failing,
+      }),
       admit,
-      compare: admit,
+      compare: (nodes) => admit(nodes).then(() => false),
       drain: async (nodes, { ids = {}, successors = [] } = {}) => {
         this.successors = successors;
         for (const name of nodes) this.declared.delete(name);
@@ -118,10 +124,15 @@ export class FakeSite {
       start: async (name) => {
         containers.get(name)!.isRunning = true;
       },
+      stopQuickly: async (name) => {
+        containers.get(name)!.isRunning = false;
+      },
       remove: async (names) => names.forEach((name) => containers.delete(name)),
       removeDrained: async (names) => names.forEach((name) => containers.delete(name)),
       park: async (names) => move(names, containers, parked, false),
       unpark: async (names) => move(names, parked, containers, true),
+      readLog: async (name) => [`log of ${containers.get(name)!.id}`],
+      isServicePending: async () => false,
       saveLogs: async () => undefined,
       discardParked: async (names) => names.forEach((name) => parked.delete(name)),
     };

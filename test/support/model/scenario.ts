@@ -123,11 +123,12 @@ export const STARTS = {
   "left by Ctrl-C": interruptRelease("Ctrl-C"),
   "left by a killed update": interruptRelease("kill"),
   async "with an older state"(scenario) {
-    const older = structuredClone(scenario.state);
+    // In Jest, Pulumi does not recognize the arrays that `structuredClone` creates.
+    const older = JSON.stringify([...scenario.state]);
     scenario.config.nodeCount++;
     scenario.release();
     await scenario.up();
-    scenario.state = new Map(older);
+    scenario.state = new Map(JSON.parse(older) as typeof scenario.state);
     // `npx scaling-lab start` refreshes first.
     await refresh(scenario.state);
   },

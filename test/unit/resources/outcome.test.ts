@@ -1,4 +1,5 @@
 import { formatOutcome, type Serving } from "../../../resources/outcome";
+import { WITH_ERRORS } from "../../../rollout/inputs";
 
 const BEFORE: Serving = { nodes: { s1: "a", s2: "b" }, balancer: "h" };
 
@@ -12,4 +13,10 @@ test.each<[Partial<Serving>, string]>([
   ],
 ])("the verdict after %j", (change, verdict) => {
   expect(formatOutcome(BEFORE, { ...BEFORE, ...change })).toBe(verdict);
+});
+
+test("errors in the canary check are in the last line, and only in the verdict of their release", () => {
+  const next = { ...BEFORE, steps: [`a${WITH_ERRORS}`, null] };
+  expect(formatOutcome(BEFORE, next, [], ["A caveat."])).toMatch(/caveat\.\nBut .* rollback$/);
+  expect(formatOutcome(next, next)).not.toContain("rollback");
 });

@@ -1,6 +1,7 @@
 import {
   chooseSeverities,
   listServiceChanges,
+  mayDelayNodes,
   type Replica,
   type ServiceTraits,
 } from "../../../../hosting/release/verdict";
@@ -57,4 +58,28 @@ test.each([
   expect(listServiceChanges(before.map(toReplica), now.map(toReplica), ["a", "b"])).toEqual(
     expected,
   );
+});
+
+test.each([
+  ["a replaced database", true, "db 1 running", "db 2 running"],
+  ["a started database", true, "db 1 completed", "db 1 started"],
+  ["an untouched database", false, "db 1 running", "db 1 running"],
+  ["a replaced worker", false, "worker 1 running", "worker 2 running"],
+  ["a worker without restart", false, "recorded 1 running", "recorded 2 running"],
+  ["a running job", true, "job 1 completed", "job 2 running"],
+  ["a job of the last attempt", true, "job 2 running", "job 2 running"],
+  ["a job that outlasted its last release", true, "recorded 1 completed", "recorded 2 running"],
+  ["a completed job", false, "job 1 completed", "job 2 completed"],
+])("%s may delay new nodes: %s", (_, expected, before, now) => {
+  const app = { image: "shop" };
+  const services = {
+    web: app,
+    job: app,
+    recorded: app,
+    worker: { ...app, restart: "always" },
+    db: { image: "postgres" },
+  };
+  const next = { model: { name: "shop", services }, nodeServices: ["web"] };
+  const change = { next, previous: { ...next, images: { recorded: "1" } } };
+  expect(mayDelayNodes(toReplica(now), [toReplica(before)], change)).toBe(expected);
 });

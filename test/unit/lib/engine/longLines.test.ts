@@ -1,10 +1,15 @@
 import type Docker from "dockerode";
 import { Readable } from "node:stream";
-import { readLastLoggedError, readLogs, readTimedLines } from "../../../../lib/engine/logs";
+import {
+  readLastLines,
+  readLastLoggedError,
+  readLogs,
+  readTimedLines,
+} from "../../../../lib/engine/logs";
 import { Lines } from "../../../../lib/engine/output";
 
 const container = (log: Buffer | Readable) =>
-  ({ logs: () => Promise.resolve(log) }) as unknown as Docker.Container;
+  ({ logs: async () => log, inspect: async () => ({ State: {} }) }) as unknown as Docker.Container;
 
 async function read(container: Docker.Container): Promise<string[]> {
   const lines: string[] = [];
@@ -95,4 +100,16 @@ test("finds the failure reason separately for each process in a node", async () 
   expect(await readLastLoggedError(log(), "serf")).toBe(
     "==> Error decoding '/etc/serf/colour.json'",
   );
+});
+
+test("the last lines keep the application's error and frame, but not the frames of Python's libraries", async () => {
+  const own = [
+    '  File "/app/wsgi.py", line 3, in <module>',
+    "    import shop",
+    "ImportError: shop",
+  ];
+  const frame =
+    '  File "/usr/lib/python3/dist-packages/gunicorn/arbiter.py", line 1, in run\n    self.stop()\n';
+  const log = `${own.join("\n")}\nTraceback (most recent call last):\n${frame.repeat(9)}HaltServer\n`;
+  expect(await readLastLines(container(Buffer.from(log)))).toEqual([...own, "HaltServer"]);
 });

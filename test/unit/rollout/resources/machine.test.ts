@@ -159,7 +159,7 @@ function expectTrueReport(message: string, site: FakeSite): void {
   );
   if (site.isOriginalRunning) truth.push("shop-web-1: started by Docker Compose");
   expect(claims.sort()).toEqual(truth.sort());
-  expect(message.includes("No node serves.")).toBe(truth.length === 0);
+  expect(/No node serves\.|The site is down/.test(message)).toBe(truth.length === 0);
 }
 
 const isServing = (site: FakeSite) => site.serving.length > 0 || site.isOriginalRunning;
@@ -330,3 +330,35 @@ test.each(["an error at its start", "Ctrl-C"])(
     expect(message.includes("To migrate without this check")).toBe(failure !== "Ctrl-C");
   },
 );
+
+describe("if the previous version does not work after stop-first", () => {
+  function reject(error: Error, breakPrevious: (site: FakeSite) => unknown) {
+    const scenario = setUp(STARTS["stop-first"]);
+    inject(scenario, "canary", async ({ site }) => {
+      breakPrevious(site);
+      throw error;
+    });
+    return messageOf(run(scenario));
+  }
+
+  test.each([
+    [
+      new CanaryFailure("404"),
+      "after all: npx pulumi config set compareSeconds 0 && npx pulumi up",
+    ],
+    [new NodeFailure("crash"), "after all, fix its error above, and run: npx pulumi up"],
+  ])("the message after %s has its log, the likely cause and a command", async (error, command) => {
+    const message = await reject(error, (site) => (site.parked.get("s1")!.isBroken = true));
+    expect(message).toMatch(
+      /The site is down: .* does not start[^]*log of s1 previous\n.*migrated/,
+    );
+    expect(message).toContain(command);
+    expect(message).not.toContain("No node was replaced");
+  });
+
+  test("a node that only returns errors is not reported as serving", async () => {
+    const message = await reject(new NodeFailure("crash"), (site) => site.failing.push("s1"));
+    expect(message).toContain("The site is down: the previous version fails its health check.");
+    expect(message).not.toContain("Serving now");
+  });
+});

@@ -22,7 +22,7 @@ jest.mock("../../../../../lib/engine/connect", () => ({
     getContainer: () => ({
       inspect: async () => ({
         RestartCount: 6,
-        State: { Restarting: true, ExitCode: 127 },
+        State: { Restarting: mockState === "restarting", ExitCode: 127 },
         Path: mockCommand[0],
         Args: mockCommand.slice(1),
         Config: { WorkingDir: "/app" },

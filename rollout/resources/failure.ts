@@ -1,0 +1,165 @@
+/** Tells the user what a failed stage has left behind, and what to do next. */
+import { reportedElsewhere } from "../../lib/engine/errors";
+import { formatLog } from "../../lib/engine/logs";
+import { NodeFailure } from "../../lib/haproxy/protocol/control";
+import { CodedError } from "../../lib/provider/failureCode";
+import { formatSet, formatUnset } from "../../lib/settings/hints";
+import { suffixOf } from "../../lib/settings/nodeName";
+import { isFirstStage } from "./machine";
+import { explainReturnToCompose, listServing } from "./phases";
+import { CanaryFailure, namesOf, type Failure, type StageState, type RolloutTools } from "./stage";
+
+/** The errors of the engine and of the hooks for a container that cannot start with its image. */
+export const CANNOT_START =
+  /exec: "|exec format error|unable to find (user|group)|(pre|post)_start\b/;
+
+const PREVIOUS_VERSION = "previous version";
+
+const TO_CONTINUE = "To continue: npx pulumi up";
+
+/** @param details lines on the recovery, which has ended */
+export async function reportFailure(
+  rollout: StageState,
+  tools: RolloutTools,
+  failure: Failure,
+  details: string[],
+): Promise<CodedError> {
+  const versions = await reportVersions(rollout, tools);
+  const outage = await explainOutage(rollout, tools, failure).catch(reportedElsewhere);
+  const [state, ...hints] = outage ?? [versions.text, ...listHints(rollout, failure)];
+  const lines = [
+    failure.error.message,
+    ...details,
+    `The rollout stopped in the phase "${failure.phase}". ${state}`,
+    ...hints,
+  ];
+  // If the previous version does not serve either, the cause may be elsewhere, such as in a database.
+  const isVersionToBlame = versions.isPreviousServing && isFaultOfNodes(failure);
+  const code = isVersionToBlame ? "version-failed" : "rollout-stopped";
+  return new CodedError(code, lines.join("\n"), { cause: failure.error });
+}
+
+/** @returns lines if stop-first has started the previous version again, and no node works */
+async function explainOutage(
+  { ids, leaving, stage }: StageState,
+  tools: RolloutTools,
+  failure: Failure,
+) {
+  const [node] = leaving;
+  if (stage !== "stop-first" || !node || failure.phase === "drain") return undefined;
+  const view = await tools.traffic.view();
+  const serving = await listServing(tools, view);
+  if (serving.some(({ name }) => !view.failing?.includes(name))) return undefined;
+  const container = await tools.containers.inspect(node);
+  if (!container || container.id === ids[node]) return undefined;
+
+  const service = suffixOf(node).slice(1);
+  const symptom = serving.length > 0 ? "fails its health check" : "does not start again";
+  return [
+    `${service ? `The service ${service}` : "The site"} is down: the previous version ${symptom}.`,
+    ...formatLog(`${node} (${PREVIOUS_VERSION})`, await tools.containers.readLog(node)),
+    "The likely cause is that the release has migrated the data, which nothing reverts.",
+    ...explainWayForward(failure),
+  ];
+}
+
+function explainWayForward(failure: Failure): string[] {
+  const goal = "To deploy the new version after all";
+  if (failure.error instanceof CanaryFailure) {
+    return [
+      `${goal}: ${formatSet("compareSeconds", 0, { deploys: true })}`,
+      `Then turn the canary check on again: ${formatUnset("compareSeconds")}`,
+    ];
+  }
+  return [
+    `${goal}${isFaultOfNodes(failure) ? ", fix its error above, and run" : ""}: npx pulumi up`,
+  ];
+}
+
+/** Whether a phase has failed because of the nodes with the new version. */
+export function isFaultOfNodes({ error, phase }: Failure): boolean {
+  switch (phase) {
+    case "surge":
+      // A busy engine or a full disk fails here too.
+      return CANNOT_START.test(error.message);
+    case "canary":
+    case "verify":
+    case "drain":
+      // A fault of the balancer fails these phases too.
+      return error instanceof NodeFailure;
+    default:
+      return false;
+  }
+}
+
+/** Says which version serves where. Queries the balancer and the engine, because a recovery can fail too. */
+async function reportVersions(
+  rollout: StageState,
+  tools: RolloutTools,
+): Promise<{ text: string; isPreviousServing: boolean }> {
+  try {
+    const nodes = await groupByVersion(rollout, tools);
+    const originals = await tools.originals.listRunning(rollout.originals ?? []);
+    const groups = Object.entries({ "started by Docker Compose": originals, ...nodes })
+      .filter(([, names]) => names.length > 0)
+      .map(([version, names]) => `${names.join(", ")} (${version})`);
+    const text = groups.length > 0 ? `Serving now: ${groups.join("; ")}.` : "No node serves.";
+    return { text, isPreviousServing: PREVIOUS_VERSION in nodes };
+  } catch (error) {
+    const text = `It is not known which nodes serve: ${(error as Error).message}`;
+    return { text, isPreviousServing: false };
+  }
+}
+
+/** The names of the nodes that serve, by the version that they run. */
+async function groupByVersion({ ids, sparesBefore, stage }: StageState, tools: RolloutTools) {
+  const groups: Record<string, string[]> = {};
+  for (const { id, name } of await listServing(tools)) {
+    let version = id === ids[name] ? "new version" : PREVIOUS_VERSION;
+    if (sparesBefore.includes(name)) {
+      version = isFirstStage(stage) ? "version of an interrupted update" : "new version";
+    }
+    groups[version] ??= [];
+    groups[version].push(name);
+  }
+  return groups;
+}
+
+function listHints(rollout: StageState, failure: Failure): string[] {
+  const { successors, originals = [], stage } = rollout;
+  const { error, isInterruption, phase } = failure;
+  if (stage === "migration") {
+    const nodesKept = `The nodes stay for the next attempt; ${explainReturnToCompose(successors[0].name)}`;
+    const command = `docker stop ${originals.join(" ")} && npx pulumi up`;
+    if (phase === "confirm" && !isInterruption) {
+      const port = formatSet(`appPort${suffixOf(successors[0].name)}`, "PORT");
+      return [
+        nodesKept,
+        `If the proxy forwards to another port than ${successors[0].port}: ${port}`,
+        `To migrate without this check: ${command}`,
+      ];
+    }
+    if (phase !== "probe" || isInterruption) return [nodesKept];
+    return [
+      nodesKept,
+      `If they only fail while the original containers run, as with a locked file: ${command}`,
+    ];
+  }
+  if (!isFirstStage(stage)) {
+    const replaced = namesOf(successors).join(", ");
+    return [replaced ? `${replaced} already got the new version. ${TO_CONTINUE}` : TO_CONTINUE];
+  }
+  // In these phases, an old container can be gone.
+  if (phase === "commit" || phase === "replace") return [TO_CONTINUE];
+  const untouched = rollout.before.hasOtherServices
+    ? "No node of this service was replaced."
+    : "No node was replaced.";
+  if (error instanceof CanaryFailure) {
+    return [`${untouched} To update without a canary check: ${formatSet("compareSeconds", 0)}`];
+  }
+  if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
+  if (phase === "canary" && !isFaultOfNodes(failure)) return [untouched];
+  // A lock or a connection limit can break a program that would work if it ran alone.
+  const command = formatSet(`updateOrder${suffixOf(successors[0].name)}`, "stop-first");
+  return [`${untouched} If the new version only fails while the current one runs: ${command}`];
+}
