@@ -4,10 +4,13 @@ import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { findWorkspaceFile } from "../lib/pulumi/internals/files";
+import { nameArguments } from "../lib/settings/siteArguments";
+import { CANARY_CAVEAT } from "../resources/outcome";
 import { listAccessHints, detectThisComputer } from "./site/access";
 import { receivesRequests } from "./site/nodeState";
 import { formatProblem, type LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
+import { listRedirectedChecks } from "./site/redirectedChecks";
 import { listUnconfirmedPaths } from "./site/visitorPaths";
 import { repair } from "./repair";
 import { readKind } from "./stack/kind";
@@ -85,8 +88,13 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
     await createStack(stack.name);
   }
   if (kind === "program") await requireOnlySite(stack);
+  let hasCanaryErrors = false;
+  const onEvent = createStepReporter((message) => {
+    hasCanaryErrors ||= message.endsWith(CANARY_CAVEAT);
+    console.log(message);
+  });
   if (isVerbose) await stack.up({ inTerminal: true });
-  else await stack.up({ onEvent: createStepReporter(console.log) }).catch(explainFailure(stack));
+  else await stack.up({ onEvent }).catch(explainFailure(stack));
   const { httpsUrl, url } = await stack.readAddresses();
   const server = findServer() ?? detectThisComputer();
   const access = listAccessHints(url, stack.readSetting("publishAddress"), server);
@@ -98,6 +106,10 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
     const hint = commandToLeaveRollback(stack.name);
     console.log(`\nThe site is rolled back. To deploy the application's current files:\n  ${hint}`);
   }
+  for (const warning of await listRedirectedChecks(stack)) {
+    console.log(`\nwarning: ${kind === "program" ? nameArguments(warning) : warning}`);
+  }
+  if (hasCanaryErrors) console.log(`\n${styleText("red", CANARY_CAVEAT + option)}`);
 }
 
 /** Returns an error handler that adds which nodes still serve, and what to do next. */
