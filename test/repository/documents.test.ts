@@ -11,6 +11,7 @@ import { regenerateTables } from "../../workshop/reference";
 const DOCUMENTS = [
   "README.md",
   "CONTRIBUTING.md",
+  "docs/example/README.md",
   ...readdirSync("docs")
     .filter((name) => name.endsWith(".md") && !name.startsWith("."))
     .map((name) => `docs/${name}`),

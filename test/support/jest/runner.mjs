@@ -2,7 +2,14 @@ import { basename } from "node:path";
 import Runner from "jest-runner";
 
 /** These files start many nodes at once, or check promises that hold only if containers start in time. */
-const NEED_WHOLE_CPU = ["largeLab", "releaseLosses", "scaling", "swarmFaults"];
+const NEED_WHOLE_CPU = [
+  "largeLab",
+  "releaseLosses",
+  "scaling",
+  "stopFirst",
+  "swarmFaults",
+  "typicalSite",
+];
 
 const runsAlone = ({ path }) => NEED_WHOLE_CPU.includes(basename(path, ".test.ts"));
 

@@ -102,11 +102,15 @@ export class ManualReader extends UserProject {
   /** Runs `init`, which cannot know the ports and the subnet that other tests are about to use. */
   async init(): Promise<string> {
     const output = await this.type("npx scaling-lab init --yes");
-    const settings = { ...this.ports, subnet: await findFreeSubnet(engine, this.name) };
+    this.configure({ ...this.ports, subnet: await findFreeSubnet(engine, this.name) });
+    return output;
+  }
+
+  /** Has the effect of `pulumi config set`, in less time. */
+  configure(settings: Record<string, string | number>): void {
     for (const [key, value] of Object.entries(settings)) {
       writeStackConfig("dev", key, String(value), join(this.folder, this.directory));
     }
-    return output;
   }
 
   edit(file: string, from: string | RegExp, to: string): void {

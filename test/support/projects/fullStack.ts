@@ -77,7 +77,7 @@ export class FullStack extends ManualReader {
 }
 
 /** The images stay on the engine, as pulled ones would. A parallel build, or an attestation, would change their id. */
-async function buildDataStores(): Promise<void> {
+export async function buildDataStores(): Promise<void> {
   const release = await acquireLock("data stores");
   const tags = ["--tag=e2e-fixture/postgres", "--tag=e2e-fixture/redis"];
   const env = { ...process.env, BUILDX_NO_DEFAULT_ATTESTATIONS: "1" };

@@ -20,7 +20,8 @@ export class SmallServices extends ManualReader {
     await this.type("npx pulumi stack select --create dev");
   }
 
+  /** The services can mount the volume `data`. */
   setServices(services: object): void {
-    this.write({ "compose.yaml": JSON.stringify({ services }) });
+    this.write({ "compose.yaml": JSON.stringify({ services, volumes: { data: {} } }) });
   }
 }

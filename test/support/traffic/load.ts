@@ -54,6 +54,8 @@ export interface LoadOptions extends LoadLimits {
   place?: { host: string; headers: { host: string } };
   /** Port of 127.0.0.1, if it is not the lab's `httpPort`. */
   port?: number;
+  /** By default, the home page. */
+  path?: string;
   /** Whether the port is for HTTPS. */
   isSecure?: boolean;
 }
@@ -355,14 +357,14 @@ class Load {
     if (method === "GET") this.sent[shape]++;
     else exchange.id = randomUUID();
     const { id } = exchange;
-    const { expectedStatuses, isSecure, place } = this.options;
+    const { expectedStatuses, isSecure, path = "/", place } = this.options;
     try {
       signal.throwIfAborted();
       const sent = (isSecure ? https : http).request({
         host: place?.host ?? "127.0.0.1",
         port: this.port,
         method,
-        path: id ? `/?id=${id}` : "/",
+        path: id ? `${path}?id=${id}` : path,
         servername: place?.headers.host,
         rejectUnauthorized: false,
         agent: shape === "fresh" ? false : agent,

@@ -12,6 +12,6 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(Path("version").read_bytes())
 
 
-if Path("start.sh").exists():
-    subprocess.run(["sh", "start.sh"], check=True)
+if Path("start.sh").exists() and subprocess.call(["sh", "start.sh"]) != 0:
+    raise SystemExit(1)
 ThreadingHTTPServer(("", 8000), Handler).serve_forever()
