@@ -45,7 +45,7 @@ onLinux.each([
   const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
   const result = spawnSync(join(folder, ".ci/run"), { env, input: "", encoding: "utf8" });
   expect(result.stdout).toMatch(
-    /^terminal: test\r\n[^]*terminal: run lint[^]*terminal: run test:e2e [^]*terminal: .* test:unit test:e2e /,
+    /^terminal: test\r\n[^]*terminal: run lint[^]*terminal: run test:e2e [^]*terminal: .* test:unit .* test:e2e /,
   );
   expect(result.stdout).toMatch(new RegExp(`notice\n${last}\n$`));
   expect(result.status).toBe(status);
