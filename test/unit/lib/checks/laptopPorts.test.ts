@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { createServer, type AddressInfo, type Server } from "node:net";
 import { join } from "node:path";
+import { LAB_LABEL } from "../../../../lib/engine/labels";
 import type { LabConfig } from "../../../../lib/settings/labConfig";
 import { Computer, type Hardware } from "../../../support/mocks/computer";
 import { FakeEngine } from "../../../support/mocks/fakeEngine";
@@ -26,6 +27,7 @@ afterEach(() => {
 async function startEngine(...containers: object[]): Promise<void> {
   engine = await FakeEngine.start("1.45", {
     "/info": [200, { Name: "docker-desktop" }],
+    "/containers/1/json": [200, containers[0]],
     "/networks": [200, []],
     "/containers/json": [200, containers],
     "/containers/json?all=true": [200, containers],
@@ -62,7 +64,7 @@ function check(settings: Partial<LabConfig>, hardware?: Hardware, variables = {}
     const config = ${JSON.stringify({ ...LAB, adminAddress: "127.0.0.1", ...settings })};
     const lab = { config, topology: require("./lib/plan/planTopology").planTopology(config) };
     const recorded = require("./lib/state/stackState").parseStackState([], "test");
-    const host = await require("./lib/checks/inspectHost").inspectHost(lab, recorded);
+    const host = await require("./lib/checks/inspectHost").inspectHost(lab, { ...recorded, labId: "1f" });
     for (const problem of require("./lib/checks/checkPorts").checkPorts(lab, host)) console.log(problem);`;
   return computer.run(script, hardware, { DOCKER_HOST: engine.address, ...variables });
 }
@@ -119,6 +121,16 @@ test("on a Mac, the port of another program is refused although the engine accep
   const output = await check({ ...ports, adminPort: await listen(), nodePorts: 0 }, MAC);
   expect(output).toContain(`has 127.0.0.1:${ports.httpPort}; to see it: sudo lsof`);
   expect(output).toContain(`has 127.0.0.1:${ports.statsPort}; to see it: sudo lsof`);
+});
+
+test("the port of the site's own node in a crash loop is no conflict", async () => {
+  const nodePorts = await listen();
+  const PortBindings = { "3000/tcp": [{ HostIp: "127.0.0.1", HostPort: String(nodePorts) }] };
+  const node = { Id: "1", Labels: { [LAB_LABEL]: "1f" }, HostConfig: { PortBindings } };
+  await startEngine({ ...container("restarting"), ...node });
+  const output = await check({ httpPort: await listen(), nodeCount: 1, nodePorts }, MAC);
+  expect(output).toContain("httpPort:");
+  expect(output).not.toContain("nodePorts:");
 });
 
 test("on a Mac, the ports of programs and containers are not free", async () => {
