@@ -33,6 +33,13 @@ export interface StepInputs {
 
 export type StepProperties = pulumi.Unwrap<StepInputs>;
 
+/** The health check in the last haproxy.cfg that was applied, and a container that has passed it. */
+export interface PassedCheck {
+  health: HealthCheck;
+  node: string;
+  id: string;
+}
+
 /** The successors that the phase `surge` starts, with the settings of their containers. */
 export interface SurgeInputs {
   nodes: { name: string; address: string; hasAgent: boolean; container: { name: string } }[];
@@ -40,8 +47,7 @@ export interface SurgeInputs {
   inPlace?: true;
   /** Set if Pulumi adopts the containers that were started in place, instead of creating them again. */
   isAdopted?: true;
-  /** The check with which parked nodes return. The step's last inputs can have one that they have failed. */
-  parkedHealth?: HealthCheck;
+  lastCheck?: PassedCheck;
   warning?: string;
 }
 

@@ -3,8 +3,9 @@ import type { BackendFindings, ContainerNames } from "../lib/checks/host";
 import { healthOf } from "../lib/haproxy/render";
 import type { App } from "../lib/plan/app";
 import { planHealthCheck } from "../lib/plan/healthCheck";
-import type { HealthCheck } from "../lib/settings/version";
 import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
+import type { StackState } from "../lib/state/stackState";
+import type { PassedCheck } from "./inputs";
 import { readySeconds } from "./readySeconds";
 
 export interface RolloutPlan extends Pick<
@@ -15,8 +16,7 @@ export interface RolloutPlan extends Pick<
   suffix: string;
   /** How the balancer reaches the nodes and checks their health. */
   app: Pick<App, "hasAgent" | "health" | "port">;
-  /** The health check in the last haproxy.cfg that was applied. */
-  appliedHealth?: HealthCheck;
+  lastCheck?: PassedCheck;
   /** Name of the balancer's container. */
   balancer: string;
   /** Nodes that have a container, but are no longer declared. */
@@ -36,15 +36,14 @@ export interface RolloutPlan extends Pick<
 
 /** @param backend by default the web service, which an update replaces last */
 export function planRollout(
-  { backends, config, findings, recorded: { proxy }, topology }: PlannedSite,
+  { backends, config, findings, recorded, topology }: PlannedSite,
   backend: FoundBackend = backends.at(-1)!,
 ): RolloutPlan {
   const { app, nodesWithContainer, originalContainers, service, spares, surplus } = backend;
   return {
     suffix: service && `.${service}`,
     app: { ...app, health: planHealthCheck(backend.config, app) },
-    // The oldest states have no `others`.
-    appliedHealth: proxy?.others && healthOf(proxy, backend.nodes[0].name),
+    lastCheck: findLastCheck(recorded, backend.nodes[0].name),
     balancer: topology.balancer.containerName,
     originalContainers,
     nodesWithContainer,
@@ -59,4 +58,10 @@ export function planRollout(
     stopAfter: config.stopAfter,
     timeoutSeconds: readySeconds(backend.config, app) + topology.drainTimeout,
   };
+}
+
+function findLastCheck({ nodeIds, proxy }: StackState, node: string): PassedCheck | undefined {
+  const id = nodeIds?.[node];
+  // The oldest states have no `others`.
+  return id && proxy?.others ? { health: healthOf(proxy, node), id, node } : undefined;
 }

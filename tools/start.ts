@@ -106,7 +106,10 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
     const hint = commandToLeaveRollback(stack.name);
     console.log(`\nThe site is rolled back. To deploy the application's current files:\n  ${hint}`);
   }
-  for (const warning of await listRedirectedChecks(stack)) {
+  const warnings = await listRedirectedChecks(stack).catch(({ message }: Error) => [
+    `could not examine the health checks: ${message}`,
+  ]);
+  for (const warning of warnings) {
     console.log(`\nwarning: ${kind === "program" ? nameArguments(warning) : warning}`);
   }
   if (hasCanaryErrors) console.log(`\n${styleText("red", CANARY_CAVEAT + option)}`);

@@ -69,7 +69,7 @@ const REASONS = [/^[\w.]*(Error|Exception)\b/, /error|exception|fatal|panic/i, /
 
 /**
  * The last lines that a process in a node has logged, without health checks, successful requests and stack traces. A
- * line about a health check stays if it reports an error or a 5xx response.
+ * line about a health check stays if it reports an error.
  */
 export async function readLastLines(
   container: Docker.Container,
@@ -82,9 +82,7 @@ export async function readLastLines(
   const hasNames = lines.some((line) => PREFIX.test(line));
   return lines
     .filter((line) => !hasNames || PREFIX.exec(line)?.[1] === process)
-    .filter(
-      (line) => !/health-check| 200 /.test(line) || REASONS[1].test(line) || /" 5\d\d /.test(line),
-    )
+    .filter((line) => !/health-check| 200 /.test(line) || REASONS[1].test(line))
     .map((line) => line.replace(PREFIX, "").trimEnd().replace(/\p{C}/gu, "?"))
     .filter((line) => /[\p{L}\p{N}]/u.test(line) && !STACK_FRAME.test(line))
     .filter((line, i, kept) => line !== kept[i - 1])
@@ -115,7 +113,7 @@ export async function readLastRun(
 export const formatLog = (node: string, lines: string[]): string[] =>
   lines.length > 0
     ? [`The log of ${node} ends with:`, ...lines.map((line) => `  ${line}`)]
-    : [`The log of ${node} shows no error.`];
+    : [`Docker has no log lines of ${node} that explain it.`];
 
 /** The last error that a process in a node has logged, or its last line. */
 export async function readLastLoggedError(

@@ -24,6 +24,8 @@ export interface StackState {
   haproxyConfig?: string;
   /** The settings of haproxy.cfg. */
   proxy?: ProxySettings;
+  /** The nodes' container ids when haproxy.cfg was last applied, by node name. */
+  nodeIds?: Record<string, string>;
   /** The template of haproxy.cfg. */
   template?: string;
   /** Name of the site's component; undefined for the lab's program. */
@@ -71,6 +73,7 @@ export interface RecordedResource {
     mounts?: RecordedMount[] | null;
     labId?: string;
     text?: string;
+    backends?: Record<string, string>;
     __declaration?: Pick<Declaration, "settings" | "template">;
     imageName?: string;
     repoDigest?: string;
@@ -138,6 +141,7 @@ export function parseStackState(
     haproxyConfig: config?.text,
     proxy: (config?.__declaration ?? onSwarm?.__proxy)?.settings,
     template: (config?.__declaration ?? onSwarm?.__proxy)?.template,
+    nodeIds: config?.backends,
     site,
     release: release as RecordedRelease | undefined,
     images: resources.flatMap(({ outputs }) => outputs?.imageName ?? []).toReversed(),

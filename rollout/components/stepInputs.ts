@@ -132,7 +132,7 @@ export function buildSurge(group: ContainerPlan[], { template, plan }: RolloutAr
     ...(inPlace && {
       inPlace,
       isAdopted: template.adoptsSuccessor,
-      parkedHealth: plan.appliedHealth,
+      lastCheck: plan.lastCheck,
     }),
     warning,
   };

@@ -41,7 +41,7 @@ export async function reportFailure(
 
 /** @returns lines if stop-first has started the previous version again, and no node works */
 async function explainOutage(
-  { ids, leaving, stage }: StageState,
+  { before, ids, leaving, stage }: StageState,
   tools: RolloutTools,
   failure: Failure,
 ) {
@@ -53,12 +53,15 @@ async function explainOutage(
   const container = await tools.containers.inspect(node);
   if (!container || container.id === ids[node]) return undefined;
 
+  const wasHealthy = before.serving.includes(node) && !before.failing?.includes(node);
   const service = suffixOf(node).slice(1);
   const symptom = serving.length > 0 ? "fails its health check" : "does not start again";
   return [
     `${service ? `The service ${service}` : "The site"} is down: the previous version ${symptom}.`,
     ...formatLog(`${node} (${PREVIOUS_VERSION})`, await tools.containers.readLog(node)),
-    "The likely cause is that the release has migrated the data, which nothing reverts.",
+    wasHealthy
+      ? "The likely cause is that the release has migrated the data, which nothing reverts."
+      : "It was already failing before it was stopped. Either a job or an earlier attempt has migrated the data, or a service such as the database is down.",
     ...explainWayForward(failure),
   ];
 }

@@ -114,11 +114,18 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
   revert: ({ originals: names = [] }, { originals }) => originals.restore(names),
 };
 
-const buildWatch = ({ ids, stage }: StageState, { containers }: RolloutTools): WatchOptions => ({
-  ids,
-  mayReject: isFirstStage(stage),
-  isUrgent: async () => stage === "stop-first" && !(await containers.isServicePending()),
-});
+function buildWatch(
+  { before, ids, leaving, stage }: StageState,
+  { containers }: RolloutTools,
+): WatchOptions {
+  const holdsRequests =
+    stage === "stop-first" && before.serving.every((name) => leaving.includes(name));
+  return {
+    ids,
+    mayReject: isFirstStage(stage),
+    isUrgent: async () => holdsRequests && !(await containers.isServicePending()),
+  };
+}
 
 /** @throws Error if nodes served before the stage, and none of them serves now */
 async function restore({ before, previousHealth: health }: StageState, tools: RolloutTools) {

@@ -1,5 +1,6 @@
 /** Decides which stage a call from Pulumi runs, and connects it to the engine and the balancer. */
 import type { Context } from "../../lib/provider/resourceType";
+import type { HealthCheck } from "../../lib/settings/version";
 import { containerNameOf, type StepProperties } from "../inputs";
 import { BalancerCannotStart, startBalancer } from "./balancer";
 import { connectContainers, listSpares, type Surge } from "./containers";
@@ -78,7 +79,8 @@ export class Session {
     state.ids = {};
     if (surge.inPlace) {
       state.isAdopted = surge.isAdopted;
-      state.previousHealth = surge.parkedHealth ?? previous.__health;
+      // Pulumi records a changed check in the step's inputs even if the nodes then fail it.
+      state.previousHealth = (await this.findPassedCheck()) ?? previous.__health;
       // An interrupted update can have left the old nodes out of the balancer. A recovery puts them back too.
       const { declared } = state.before;
       const undeclared = listSuccessors(previous.__appPort).filter(
@@ -115,6 +117,14 @@ export class Session {
     const [before, sparesBefore] = await Promise.all([traffic.view(), listSpares(step)]);
     const { __arrived: successors, __containers: ids, __health: previousHealth } = step;
     return { stage, successors, ids, leaving: [], before, sparesBefore, previousHealth };
+  }
+
+  /** @returns undefined if an unfinished update has replaced the nodes since their last check */
+  private async findPassedCheck(): Promise<HealthCheck | undefined> {
+    const check = this.surge?.lastCheck;
+    if (!check) return undefined;
+    const container = await connectContainers(this.step, this.context).inspect(check.node);
+    return container?.id === check.id ? check.health : undefined;
   }
 
   private run(state: StageState): Promise<void> {

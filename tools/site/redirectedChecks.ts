@@ -69,7 +69,7 @@ export function explainRedirect(
   if (to.pathname !== from.pathname) return undefined;
   const problem = `The health check of ${node} is only redirected to ${to.origin}/, so a broken release can pass it.`;
   if (protocol === "https" && location === from.href) {
-    return `${problem}\nMake the application read X-Forwarded-Proto: see "Behind the balancer" in\n  ${pathOfPage("your-app")}`;
+    return `${problem}\nMake the application read X-Forwarded-Proto: see "Behind the balancer" in ${pathOfPage("your-app")}`;
   }
 
   const needsHttps = protocol === "http" && to.protocol === "https:";

@@ -10,6 +10,7 @@ import { removeImage } from "../../lib/engine/removeImage";
 import type { HostingState } from "../../hosting/state";
 import { imagesOf } from "../../lib/settings/version";
 import { listEarlierVersions, releasedImagesOf } from "../../lib/state/versions";
+import { CANARY_CAVEAT } from "../../resources/outcome";
 import {
   commandToRetry,
   formatRefused,
@@ -44,6 +45,7 @@ export class ImageUpdate {
   private readonly refused = new Set<string>();
   /** Errors that are collected, and thrown together at the end. */
   private readonly problems: string[] = [];
+  private hasCanaryErrors = false;
 
   /** @param stopped the services that the owner has stopped */
   constructor(
@@ -216,6 +218,7 @@ export class ImageUpdate {
     });
     let failed: string | undefined;
     const show = createStepReporter((line) => {
+      this.hasCanaryErrors ||= line.endsWith(CANARY_CAVEAT);
       if (/^(restarts|started|warning:) /.test(line)) console.log(line);
     });
     const onEvent = (event: EngineEvent) => {
@@ -259,5 +262,6 @@ export class ImageUpdate {
     }
     const isCurrent = updated.length + refused.length + this.problems.length === 0;
     if (isCurrent) console.log("No newer images");
+    if (this.hasCanaryErrors) console.log(`${CANARY_CAVEAT} --stack ${this.owner.stack}`);
   }
 }

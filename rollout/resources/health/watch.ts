@@ -64,8 +64,8 @@ export class StartupWatcher {
   private readonly stoppedAt = new Map<string, number>();
   /** Exit records from s6, by container id. The first entry dates from before the wait. */
   private readonly exitRecords = new Map<string, string[]>();
-  /** By container id. */
-  private readonly restartCounts = new Map<string, number>();
+  /** By container id. `firstStart` is the earliest start that a poll has seen, on the engine's clock. */
+  private readonly restarts = new Map<string, { count: number; firstStart: number }>();
   /** Why and when a node has last crashed, by node name. */
   private readonly crashes = new Map<string, { text: string; at: number }>();
   /** Why the balancer cannot reach a node's port, by node name. */
@@ -157,11 +157,14 @@ export class StartupWatcher {
     const { Id } = info;
     const details = await connectDocker().getContainer(Id).inspect().catch(ignoreEngineError);
     if (!details) return;
-    const { Created, RestartCount: count, State } = details;
+    const { RestartCount: count, State } = details;
     // A container that runs when the wait begins may have recovered from its earlier crashes.
-    const known = this.restartCounts.get(Id) ?? (State.Restarting ? 0 : count);
-    this.restartCounts.set(Id, count);
-    if (count <= known) return;
+    const known = this.restarts.get(Id) ?? {
+      count: State.Restarting ? 0 : count,
+      firstStart: Date.parse(State.StartedAt),
+    };
+    this.restarts.set(Id, { ...known, count });
+    if (count <= known.count) return;
     if (count >= REPORT_AFTER_RESTARTS) {
       const code = State.Restarting
         ? State.ExitCode
@@ -170,7 +173,7 @@ export class StartupWatcher {
       const until = State.Restarting ? 0 : Date.parse(State.StartedAt) / 1000;
       await this.recordCrash(info, exit, { until });
     }
-    const afterMs = Date.parse(State.FinishedAt) - Date.parse(Created);
+    const afterMs = Date.parse(State.FinishedAt) - known.firstStart;
     await this.failIfCrashLooping(this.targets.names[Id], { count, afterMs });
   }
 

@@ -48,8 +48,9 @@ test("a version that exits after 11 s is rejected at its second crash", async ()
 
 test("a version that returns 500 to everything gets its whole readyTimeout", async () => {
   site.edit("app/server.py", "else 200", "else 500");
+  site.write({ "app/start.sh": "echo PAYMENT_KEY is not set" });
   const { output } = await underLoad(() => site.fail(UP));
-  expect(output).toMatch(/The log of s1 ends with:\n.* 500 [^]*The update has waited 6\d s/);
+  expect(output).toMatch(/The log of s1 ends with:\n +PAYMENT_KEY[^]*The update has waited 6\d s/);
   expect(output).toContain(RESTORED);
 });
 
@@ -108,5 +109,15 @@ test("the empty lock file of a full disk blocks neither repair nor up", async ()
   const file = ".pulumi-state/.pulumi/locks/organization/shop/dev/a.json.1.tmp";
   await site.type(`touch ${file}`, "npx scaling-lab repair");
   await site.type(`touch -d '11 seconds ago' ${file}`, UP);
+  expect(await site.readPage()).toBe("2");
+});
+
+test("a node of an unfinished release returns with that release's health check", async () => {
+  // Version 2 fails the default check, which stays in haproxy.cfg because its resource is excluded.
+  site.write({ "app/broken": "/?health-check" });
+  site.configure({ healthPath: "/ready" });
+  await site.type(`${UP} --exclude '**::haproxy.cfg'`);
+  site.write({ "app/version": "3", "app/start.sh": "exit 1" });
+  expect(await site.fail(UP)).toContain(RESTORED);
   expect(await site.readPage()).toBe("2");
 });

@@ -356,6 +356,14 @@ describe("if the previous version does not work after stop-first", () => {
     expect(message).not.toContain("No node was replaced");
   });
 
+  test("an outage from before the update is not blamed on the release alone", async () => {
+    const scenario = setUp(STARTS["stop-first"]);
+    scenario.rollout.before.failing = ["s1"];
+    scenario.site.failing.push("s1");
+    inject(scenario, "canary", FAILURES["the successors break"]);
+    expect(await messageOf(run(scenario))).toMatch(/already failing.* the database is down/);
+  });
+
   test("a node that only returns errors is not reported as serving", async () => {
     const message = await reject(new NodeFailure("crash"), (site) => site.failing.push("s1"));
     expect(message).toContain("The site is down: the previous version fails its health check.");

@@ -8,6 +8,8 @@ useFakeClock();
 let mockNode: { createdAt: number; runMs: number; maxCrashes: number };
 const mockCountCrashes = () =>
   Math.min(mockNode.maxCrashes, Math.floor((Date.now() - mockNode.createdAt) / mockNode.runMs));
+const mockLastStart = () =>
+  new Date(mockNode.createdAt + mockCountCrashes() * mockNode.runMs).toISOString();
 const mockEvents = () => Readable.from(['{"Actor":{"Attributes":{"exitCode":"3"}}}']);
 
 jest.mock("../../../../../lib/engine/exec", () => ({
@@ -19,14 +21,8 @@ jest.mock("../../../../../lib/engine/connect", () => ({
     getEvents: async () => mockEvents(),
     getContainer: () => ({
       inspect: async () => ({
-        Created: new Date(mockNode.createdAt).toISOString(),
         RestartCount: mockCountCrashes(),
-        State: {
-          ExitCode: 0,
-          FinishedAt: new Date(
-            mockNode.createdAt + mockCountCrashes() * mockNode.runMs,
-          ).toISOString(),
-        },
+        State: { ExitCode: 0, FinishedAt: mockLastStart(), StartedAt: mockLastStart() },
         Path: "app",
         Args: [],
         Config: {},
