@@ -32,6 +32,8 @@ export interface LabContainer {
   state: string;
   /** Docker's status text, such as `Up 3 seconds`; absent on a Swarm. */
   status?: string;
+  /** How often Docker has restarted the container. Only `status` and `live` read it, for a node that is starting. */
+  restartCount?: number;
   /** Short id of its image. */
   image?: string;
   /** Address in the site's network. A stopped container keeps it. */

@@ -124,6 +124,9 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
   }
   // Matches Docker's status text for an uptime below 10 s.
   const isNew = /^Up (Less than a|\d) second/.test(container.status ?? "");
+  if (isNew && (container.restartCount ?? 0) > 1) {
+    return { state: "failing", reason: "it keeps crashing", ...referToLog(container) };
+  }
   if (isNew) return { state: "starting", reason };
   if (facts.hasJustLeft) return { state: "leaving", reason: "it finishes its open requests" };
   if (server && isLastResort(server, cluster.servers)) {

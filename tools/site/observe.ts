@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { findCrashSince } from "../../hosting/compose/crashes";
 import { connectDocker } from "../../lib/engine/connect";
-import { ignoreAbort, reportedElsewhere } from "../../lib/engine/errors";
+import { ignoreAbort, ignoreEngineError, reportedElsewhere } from "../../lib/engine/errors";
 import { readLastLoggedError } from "../../lib/engine/logs";
 import { watchConfigurator } from "../../lib/haproxy/client";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
@@ -76,7 +76,11 @@ export async function followLab(
 }
 
 /** Builds the model, and adds the last logged error of each failing node for which no other reason is known. */
-async function buildModelWithLogs(lab: SiteInventory, cluster?: ClusterView): Promise<LabModel> {
+async function buildModelWithLogs(
+  inventory: SiteInventory,
+  cluster?: ClusterView,
+): Promise<LabModel> {
+  const lab = await addRestartCounts(inventory, cluster);
   const local = listUnexplained(lab, cluster).filter(({ container }) => !container.isElsewhere);
   const logErrors = local.map(async ({ container, node }) => {
     // If a node with a gossip agent is not in haproxy.cfg, the agent is the reason.
@@ -90,4 +94,18 @@ async function buildModelWithLogs(lab: SiteInventory, cluster?: ClusterView): Pr
     crash: await findCrashSince(service.id, service.status, lab.checkedAt),
   }));
   return buildSiteModel({ ...lab, services: await Promise.all(services) }, cluster, lastErrors);
+}
+
+/** Between two crashes, Docker lists a node like one that has only just been started. */
+async function addRestartCounts(lab: SiteInventory, cluster?: ClusterView): Promise<SiteInventory> {
+  const starting = buildSiteModel(lab, cluster).nodes.filter(({ state }) => state === "starting");
+  const containers = lab.containers.map(async (container) => {
+    if (container.task || !starting.some(({ name }) => name === container.name)) return container;
+    const info = await connectDocker()
+      .getContainer(container.id)
+      .inspect()
+      .catch(ignoreEngineError);
+    return { ...container, restartCount: info?.RestartCount };
+  });
+  return { ...lab, containers: await Promise.all(containers) };
 }

@@ -20,6 +20,7 @@ MIDDLEWARE = [
 ]
 TEMPLATES = [{"BACKEND": "django.template.backends.django.DjangoTemplates", "APP_DIRS": True}]
 
+TIME_ZONE = "UTC"
 MEDIA_ROOT = "/uploads"
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 DATABASES = {

@@ -99,6 +99,13 @@ test.each<[string, Partial<LabContainer> | undefined, Partial<ClusterView>, stri
     [],
   ],
   [
+    "between two crashes",
+    { status: "Up 3 seconds", restartCount: 2 },
+    { servers: [server("s1", down), server("s9")] },
+    "failing",
+    ["s1 is failing: it keeps crashing.", "docker logs x-s1"],
+  ],
+  [
     "in maintenance",
     {},
     {
@@ -316,4 +323,10 @@ test("the log explains a node that fails its health check, but not one that is s
     { node: { name: "s1" }, container: siteContainers[1] },
   ]);
   expect(JSON.stringify(buildModel(siteContainers, view))).not.toContain("logOf");
+});
+
+test("an interrupted update is the first problem, and names start", () => {
+  const lab = { stack: "dev", containers: [], relays: [], wasInterrupted: true };
+  const [first] = buildSiteModel(lab as unknown as SiteInventory).problems;
+  expect(first.command).toBe("npx scaling-lab start --stack dev");
 });
