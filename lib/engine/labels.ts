@@ -15,6 +15,8 @@ export const SPARE_LABEL = "dynamic-scaling-lab.spare";
 export const PROJECT_LABEL = "dynamic-scaling-lab.project";
 /** Key of the label that counts how often a container was missing; see lib/checks/generations.ts. */
 export const GENERATION_LABEL = "dynamic-scaling-lab.generation";
+/** Key of a node's label with a digest of edited arguments; see rollout/components/labelFixedArgs.ts. */
+export const ARGUMENTS_LABEL = "dynamic-scaling-lab.arguments";
 /** Key of the label on the image for `docker run`, with the id of the same image without the gossip key. */
 export const IMAGE_LABEL = "dynamic-scaling-lab.image";
 /** Key of the label with the version of the shared proxy. */

@@ -47,3 +47,15 @@ test("a new version replaces all nodes, and no request is lost", async () => {
   }
   expect(await identity(lab, "ha")).toEqual(ha);
 });
+
+// Without the label, both providers plan a CPU quota as an update in place, and the official one does not apply it.
+test("a CPU quota replaces the nodes, and so does its removal", async () => {
+  const preview = (...args: string[]) => lab.succeed("preview", "--stack", lab.stack, ...args);
+  const quota = "cpuPeriod: 100000, cpuQuota: 90000,";
+  lab.edit("components/webapp.ts", "    ...member,", `$& ${quota}`);
+  expect(await lab.up()).toContain("Done: replaced s1, s2 and s3.");
+  expect((await lab.container("s3").inspect()).HostConfig.CpuQuota).toBe(90_000);
+  await preview("--expect-no-changes");
+  lab.edit("components/webapp.ts", quota, "");
+  expect(await preview()).toContain("Replaces s1, s2 and s3 in a rolling update.");
+});
