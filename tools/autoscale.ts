@@ -1,4 +1,5 @@
 import { setTimeout as delay } from "node:timers/promises";
+import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { ignoreAbort } from "../lib/engine/errors";
 import { DEFAULTS } from "../lib/settings/labConfig";
 import { connectDocker } from "../lib/engine/connect";
@@ -12,7 +13,7 @@ import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import type { SiteInventory } from "./site/inventory";
 import { findLab, SiteNotRunning, requireBalancer } from "./site/lab";
-import { createStepReporter } from "./stack/events";
+import { toPlainText } from "./stack/events";
 import { applyLimited, previewLimited } from "./stack/limitedUpdate";
 import type { Stack } from "./stack/stack";
 import { readStackConfig, writeStackConfig } from "./stack/stackConfig";
@@ -69,6 +70,12 @@ async function readLoad(lab: SiteInventory): Promise<number | undefined> {
   return loads.reduce((sum, load) => sum + Number(load), 0);
 }
 
+/** Shows what the check of the services finds. Other warnings concern the settings, and would repeat with each step. */
+function showServiceWarnings({ diagnosticEvent: event }: EngineEvent): void {
+  if (event?.severity !== "warning" || !event.urn?.includes("lab:index:ComposeOutcome::")) return;
+  console.log(`warning: ${toPlainText(event.message)}`);
+}
+
 /** Scales the site to the number of nodes that `choose` returns, until the signal aborts. */
 export async function runAutoscaler(
   stack: Stack,
@@ -107,11 +114,8 @@ export async function runAutoscaler(
       throw error;
     }
     isIncomplete = true;
-    const showWarnings = createStepReporter((line) => {
-      if (line.startsWith("warning: the service ")) console.log(line);
-    });
     // Ctrl-C stops the autoscaler only after the update, so that the state is complete.
-    await applyLimited(stack, NO_SERVICES, showWarnings, new AbortController().signal);
+    await applyLimited(stack, NO_SERVICES, showServiceWarnings, new AbortController().signal);
     isIncomplete = false;
   };
   const takeSample = async (at: number): Promise<LoadSample | undefined> => {

@@ -1,8 +1,9 @@
 import { setMaxListeners } from "node:events";
 import { statSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { stripVTControlCharacters, styleText } from "node:util";
+import { styleText } from "node:util";
 import type Docker from "dockerode";
+import { isCheckLine } from "../lib/engine/checkLines";
 import { connectDocker, liftConnectionLimit } from "../lib/engine/connect";
 import { formatStoppedHint } from "../lib/engine/containerState";
 import { ignoreAbort, ignoreCodes, ignoreEngineError } from "../lib/engine/errors";
@@ -80,32 +81,11 @@ export function parseRange({ since, tail }: { since?: string; tail?: string }): 
   };
 }
 
-/** Where access logs have the status, from the most certain place to the least. */
-const STATUS_PATTERNS = [
-  /HTTP\/1\.[01]"? (\d{3})\b/,
-  /status_?(?:code)?"?[:=] ?"?(\d{3})\b/i,
-  /\[(\d{3})\]: GET /,
-  /\s([1-5]\d\d)(?=\s|$)(?! (ms|bytes))/,
-];
-
-/** Rails and Fastify also log a request when it arrives, without a status. */
-const REQUEST_START = /\bGET\b|\?health-check|"health-check" ?=>/;
-const FAILURE = /error|fail|exception|refused|unavailable|timed? ?out/i;
-
-/**
- * Whether a line logs a health check, and no failure of it. The check's user agent or URL contains `health-check`.
- *
- * @param path the setting `healthPath`
- */
-export function isPassedCheck(line: LogLine, path = ""): boolean {
-  const text = stripVTControlCharacters(line.text);
-  const hasPath = path.length > 1 && text.includes(`GET ${path} `);
-  if (!hasPath && !text.includes("health-check")) return false;
-  const status = STATUS_PATTERNS.map((pattern) => pattern.exec(text)?.[1]).find(Boolean);
-  if (status === undefined) return REQUEST_START.test(text) && !FAILURE.test(text);
+/** @param path the setting `healthPath` */
+export function isPassedCheck({ text }: LogLine, path = ""): boolean {
   const isDefaultCheck = path === "" || text.includes(DEFAULT_APP_HEALTH.path);
   const expected = isDefaultCheck ? DEFAULT_APP_HEALTH.status : HEALTH_PATH_STATUS;
-  return isHealthyStatus(Number(status), expected);
+  return isCheckLine(text, (status) => isHealthyStatus(status, expected), path);
 }
 
 function format({ time, name, text }: LogLine, width: number): string {

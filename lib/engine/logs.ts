@@ -1,5 +1,6 @@
 /** Reads container logs, as `docker logs` does. */
 import type Docker from "dockerode";
+import { isCheckLine } from "./checkLines";
 import { ignoreEngineError } from "./errors";
 import { Lines, readOutputChunks } from "./output";
 
@@ -67,6 +68,9 @@ const PYTHON_HEADING = /^(Traceback \(most recent|During handling of the above).
 /** Patterns for a line that explains a failure, most specific first. The first pattern that matches any line wins. */
 const REASONS = [/^[\w.]*(Error|Exception)\b/, /error|exception|fatal|panic/i, /./];
 
+/** Even failed checks explain nothing, and come once a second. */
+const isRequestLine = (line: string) => isCheckLine(line, () => true) || line.includes(" 200 ");
+
 /**
  * The last lines that a process in a node has logged, without health checks, successful requests and stack traces. A
  * line about a health check stays if it reports an error.
@@ -82,7 +86,7 @@ export async function readLastLines(
   const hasNames = lines.some((line) => PREFIX.test(line));
   return lines
     .filter((line) => !hasNames || PREFIX.exec(line)?.[1] === process)
-    .filter((line) => !/health-check| 200 /.test(line) || REASONS[1].test(line))
+    .filter((line) => !isRequestLine(line) || REASONS[1].test(line))
     .map((line) => line.replace(PREFIX, "").trimEnd().replace(/\p{C}/gu, "?"))
     .filter((line) => /[\p{L}\p{N}]/u.test(line) && !STACK_FRAME.test(line))
     .filter((line, i, kept) => line !== kept[i - 1])
