@@ -1,11 +1,10 @@
 /** Reads the user's application: a folder with a Dockerfile, a compose file or an image. */
 import { buildComposeApp, openComposeFile } from "./compose/app";
-import { listServiceDependencies } from "./compose/model";
+import { countReplicas, listServiceDependencies } from "./compose/model";
 import { buildSharedNodeModel } from "./compose/nodeModel";
 import { withoutReplacedProxies } from "./frontProxy/detect";
 import { findComposeFile } from "./compose/read";
 import { readRolloutHints } from "./compose/rolloutHints";
-import { countReplicas } from "./compose/stopped";
 import { LOGGING } from "../lib/engine/containerPlan";
 import { DEFAULT_APP_HEALTH, chooseHealth, readApp, type App } from "../lib/plan/app";
 import type { Backend } from "../lib/plan/topology";

@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 import type Docker from "dockerode";
+import { listContainers } from "../hosting/compose/containers";
 import { imageOf, listExternalVolumes } from "../hosting/compose/model";
 import { readLocalImageId } from "../hosting/compose/outdated";
 import { readCompose } from "../hosting/compose/read";
 import { runCompose } from "../hosting/compose/run";
-import { listContainers } from "../hosting/compose/stopped";
 import { listProjectVolumes, returnVolumes } from "../hosting/compose/anonymousVolumes";
 import { connectDocker } from "../lib/engine/connect";
 import { removeUnlessInUse, stopAndRemoveMatching, type Removal } from "../lib/engine/remove";

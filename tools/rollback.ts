@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { listUnrestored } from "../hosting/release/record";
 import type { HostingState } from "../hosting/state";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { listChanged } from "../lib/settings/version";
@@ -133,6 +134,8 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
     services.every(({ image, name }) => name !== service || image === toShortId(to)),
   );
   console.log(`\nRolled back:${await formatChanges(done)}`);
+  const unrestored = listUnrestored(await stack.readState());
+  if (unrestored.length > 0) console.log(["Not rolled back:", ...unrestored].join("\n  "));
   console.log(`The site stays on this version. To deploy the application again, run:\n\n  ${hint}`);
   return 0;
 }

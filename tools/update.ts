@@ -1,5 +1,5 @@
+import { listContainers } from "../hosting/compose/containers";
 import { readCluster } from "../lib/checks/readCluster";
-import { listContainers } from "../hosting/compose/stopped";
 import { STOPPED_STATES } from "../lib/engine/containerState";
 import { formatClosedNotice, type ClusterView } from "../lib/haproxy/protocol/control";
 import type { HostingState } from "../hosting/state";

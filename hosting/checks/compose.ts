@@ -1,5 +1,6 @@
 /** Finds problems that would make the services of a compose file fail, or write to data that is already in use. */
 import type Docker from "dockerode";
+import { hasProcesses } from "../../lib/engine/containerState";
 import type { ComposeApp } from "../compose/app";
 import { serviceOf } from "../compose/containers";
 import { listWritable } from "../compose/sharedData";
@@ -77,8 +78,7 @@ function checkOwner(
 /** Refuses data that a running container outside the project also writes to. Two databases would corrupt it. */
 function checkData({ config }: DeclaredLab, app: ComposeApp, { containers }: Host): string[] {
   const { model, service: web } = app;
-  const isActive = (state: string) => ["running", "restarting", "paused"].includes(state);
-  const outside = containers.filter(({ own, state }) => !own && isActive(state));
+  const outside = containers.filter(({ own, state }) => !own && hasProcesses(state));
   const problems: string[] = [];
   for (const [name, service] of Object.entries(model.services)) {
     if (name === web) continue;

@@ -9,6 +9,8 @@ declare module "../../lib/checks/host" {
     removals?: Removal[];
     /** In a rollback, the image ids for the workers that do not run them yet. */
     restored?: Record<string, string>;
+    /** In a rollback, a sentence for each service that it has to leave as it is. */
+    unrestored?: string[];
     /** The services whose containers have data in an anonymous volume. */
     withAnonymousVolumes?: string[];
     /** Whether the site stops using the shared proxy with this update. */

@@ -4,7 +4,7 @@
  */
 import type { BackendFindings } from "../../lib/checks/host";
 import type { HostingHost } from "../state";
-import { countReplicas } from "../compose/stopped";
+import { countReplicas } from "../compose/model";
 import { toMountPath } from "../compose/anonymousVolumes";
 import type { VolumeNames } from "../compose/volumeRecord";
 import type { Backend } from "../../lib/plan/topology";

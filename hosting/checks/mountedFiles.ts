@@ -20,8 +20,7 @@ import { asOriginal } from "../../lib/pulumi/asOriginal";
 import { formatList } from "../../lib/text/formatList";
 import { listNodes } from "../compose/anonymousVolumes";
 import type { ComposeApp } from "../compose/app";
-import { nodeOf, serviceOf } from "../compose/containers";
-import { listContainers } from "../compose/stopped";
+import { listContainers, nodeOf, serviceOf } from "../compose/containers";
 import { listMounts } from "./mounts";
 
 /** A larger file is not copied out of its container for a comparison. */

@@ -8,16 +8,18 @@ import { listChanged, type Version } from "../../lib/settings/version";
 import { assumeHealthy } from "../../rollout/checks/assumeHealthy";
 import { listReplicas } from "../compose/containers";
 import { findCrashSince } from "../compose/crashes";
-import { listServiceDependencies } from "../compose/model";
-import { listJobs } from "../compose/stopped";
+import { inspectReplicas, selectReplicas } from "../compose/replicas";
 import { findSuccessor, planRemovals, type Removal } from "../release/order";
-import { nameImages, readDeployedProject, type DeployedProject } from "../release/record";
 import {
-  alwaysRestarts,
+  nameImages,
+  readDeployedProject,
+  withRoles,
+  type DeployedProject,
+} from "../release/record";
+import { assignRoles, isSafeToRun, listFollowers } from "../release/roles";
+import {
   findReleasedImage,
-  findWorkers,
   isActive,
-  isLongRunning,
   listActiveNodes,
   RESTORED_LABEL,
   runsImage,
@@ -25,7 +27,7 @@ import {
 
 type ServiceFindings = Pick<
   EngineFindings,
-  "crashed" | "outdated" | "removals" | "restored" | "stopped" | "warnings"
+  "crashed" | "outdated" | "removals" | "restored" | "stopped" | "unrestored"
 >;
 
 /**
@@ -90,7 +92,11 @@ function findRemovals(
   const nodeServices = backendsOf(topology).map(({ app }) => app.compose!.service);
   return planRemovals(names, { ...deployed.model, services }, model, sitePorts).map((removal) => ({
     ...removal,
-    successor: findSuccessor(removal.name, released, { model, nodeServices }),
+    successor: findSuccessor(
+      removal.name,
+      released.roles,
+      withRoles({ model, nodeServices }).roles,
+    ),
   }));
 }
 
@@ -103,7 +109,7 @@ async function listCrashedWorkers(
   containers: Docker.ContainerInfo[],
 ) {
   const crashed = new Set<string>();
-  for (const name of Object.keys(findWorkers(released))) {
+  for (const name of listFollowers(released.roles)) {
     for (const { Id, Status } of listReplicas(containers, released.model.name, name)) {
       if (await findCrashSince(Id, Status, checkedAt)) crashed.add(name);
     }
@@ -114,7 +120,7 @@ async function listCrashedWorkers(
 /** The workers that a failed update, a rollback or `docker compose` has left in a state that Pulumi does not record. */
 function listDivergedWorkers({ released }: DeployedProject, containers: Docker.ContainerInfo[]) {
   const { images, model } = released;
-  return Object.keys(findWorkers(released)).filter((name) =>
+  return listFollowers(released.roles).filter((name) =>
     listReplicas(containers, model.name, name)
       .filter(isActive)
       .some(
@@ -130,7 +136,7 @@ function listDivergedWorkers({ released }: DeployedProject, containers: Docker.C
  */
 async function planRollback(
   version: Version,
-  { model: deployed, released }: DeployedProject,
+  { released }: DeployedProject,
   containers: Docker.ContainerInfo[],
   stopped: string[],
 ) {
@@ -138,36 +144,38 @@ async function planRollback(
   // Once the rollback is recorded, that record also has the workers that the version lacks.
   const isRecorded = listChanged(released.images, pinned).length === 0;
   const target = { ...released, images: isRecorded ? { ...released.images, ...pinned } : pinned };
-  const workers = findWorkers(released);
+  const { model, roles } = released;
+  const targetRoles = assignRoles(target, { running: Object.keys(target.images) });
+  const replicas = await inspectReplicas(model.name, containers);
   const restored: Record<string, string> = {};
-  const warnings: string[] = [];
-  for (const [name, leader] of Object.entries(readUnattended() ? {} : workers)) {
-    if (!(leader in target.images)) continue;
+  const unrestored: string[] = [];
+  for (const name of readUnattended() ? [] : listFollowers(roles)) {
+    if (!(roles[name].leader! in target.images)) continue;
+    const image = await findReleasedImage(name, target);
+    if (runsImage(listReplicas(containers, model.name, name), image)) continue;
     // A job can have been running at one release, but the next one has seen it complete.
-    if (![target, released].every((release) => isLongRunning(name, release, containers))) {
-      warnings.push(
-        `rollback: ${name} keeps its version, because it may be a job, such as a migration; ` +
+    const own = selectReplicas(replicas, name);
+    if (!isSafeToRun(targetRoles[name], own) || !isSafeToRun(roles[name], own)) {
+      unrestored.push(
+        `${name} keeps its version, because it may be a job, such as a migration; ` +
           "a worker needs `restart: unless-stopped`",
       );
-      continue;
-    }
-    const image = await findReleasedImage(name, target);
-    if (!image) {
-      warnings.push(
-        `rollback: ${name} keeps its version, because the engine has no image of it from that release; ` +
+    } else if (!image) {
+      unrestored.push(
+        `${name} keeps its version, because the engine has no image of it from that release; ` +
           "to restore it too, check out that release's commit, and deploy it",
       );
-    } else if (!runsImage(listReplicas(containers, deployed.name, name), image)) {
+    } else {
       restored[name] = image;
     }
   }
 
-  // Any other service could be a job that nothing waits for.
-  const needed = released.nodeServices.flatMap((name) => listServiceDependencies(deployed, name));
-  const jobs = listJobs(deployed);
-  const mayStart = (name: string) =>
-    name in released.model.services &&
-    !(name in workers || jobs.includes(name)) &&
-    (needed.includes(name) || alwaysRestarts(deployed.services[name]));
-  return { restored, stopped: stopped.filter(mayStart), warnings };
+  for (const { Name, service } of replicas) {
+    if (!stopped.includes(service) || roles[service]?.kind !== "service or job") continue;
+    unrestored.push(
+      `${service} stays stopped, because it may be a job; if it is none, run: docker start ${Name.slice(1)}`,
+    );
+  }
+  const started = stopped.filter((name) => roles[name]?.kind === "service");
+  return { restored, stopped: started, unrestored };
 }

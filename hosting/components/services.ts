@@ -1,5 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { isScalingOnly, readUnattended } from "../../lib/pulumi/unattended";
+import { listChanged } from "../../lib/settings/version";
 import { LabComponent, LabResource, type Args } from "../../lib/site/labResource";
 import type { Findings, FoundBackend } from "../../lib/site/planSite";
 import type { Effects } from "../../summary/effects";
@@ -15,12 +16,12 @@ import {
   pickOtherSections,
   type ComposeModel,
 } from "../compose/model";
+import { inspectReplicas } from "../compose/replicas";
 import { splitProject } from "../compose/split";
-import { listCompletedServices } from "../compose/stopped";
 import type { ProjectChange } from "../release/project";
-import { listQueueWorkers, listStoppableWorkers } from "../release/requests";
-import { findTraits } from "../release/verdict";
-import { findWorkers } from "../release/workers";
+import { withRoles } from "../release/record";
+import { listFollowers } from "../release/roles";
+import type { Health } from "../release/verdict";
 import type { ComposeOutcomeInputs } from "../resources/composeOutcome";
 import type { ComposeProjectInputs } from "../resources/composeProject";
 import type { ComposeReleaseInputs } from "../resources/composeRelease";
@@ -61,7 +62,7 @@ export class ComposeServices extends LabComponent {
   private readonly project: pulumi.Resource;
   private readonly dependents?: ComposeModel;
   private readonly change: ProjectChange;
-  private readonly queueWorkers: string[];
+  private healthBefore?: pulumi.Output<Health | undefined>;
   /** Whether this is a rollback, which neither runs a job nor applies a change of the compose file to a service. */
   private readonly keepsServices: boolean;
 
@@ -80,8 +81,10 @@ export class ComposeServices extends LabComponent {
     const declared = { model, nodeServices: [web, ...this.routed] };
     // Without a deployed project, as after `destroy`, even a rollback has to create the services from the file.
     this.keepsServices = args.isRollback && previous !== undefined;
-    this.change = { previous, next: this.keepsServices ? omit(previous!, "images") : declared };
-    this.queueWorkers = listQueueWorkers(this.change.next);
+    const next = this.keepsServices
+      ? omit(previous!, "images")
+      : withRoles(declared, findings.deployed?.observed);
+    this.change = { previous, next };
 
     const isFrozen = (service: string) =>
       rollbackImages.has(service) ? rollbackImages.get(service) !== undefined : this.keepsServices;
@@ -147,31 +150,40 @@ export class ComposeServices extends LabComponent {
       }
     });
 
-    // The state records the services that have completed, so that the next update does not run them again. An unattended
-    // update leaves stopped services alone, and these have not completed, whatever their exit code.
-    const leftStopped = readUnattended() ? (findings.stopped ?? []) : [];
-    const ended = pulumi
-      .all([haproxyConfig.id, dependents?.id])
-      .apply(() => listCompletedServices(compose.model.name))
-      .apply((names) => names.filter((name) => !leftStopped.includes(name)));
-    this.registerOutputs({ ended });
+    this.registerOutputs({
+      ended: pulumi.all([haproxyConfig.id, dependents?.id]).apply(() => this.listEnded()),
+      __unrestored: release.workerImages.apply((images) => explainUnrestored(findings, images)),
+    });
+    this.healthBefore = release.__healthBefore;
     this.steps.push(release.workerImages);
-    const hasWorkers = Object.keys(findWorkers(this.change.next)).length > 0;
+    const hasWorkers = listFollowers(this.change.next.roles).length > 0;
     return { lastStep: release, workers: hasWorkers ? release.workerImages : undefined };
   }
 
   /** Declares the check of the services, which comes after the record of the release. */
   verify(recorded: pulumi.Resource): void {
-    const { change } = this;
+    const { model, nodeServices, roles } = this.change.next;
     const inputs: Args<ComposeOutcomeInputs> = {
-      __project: change.next.model.name,
-      __services: findTraits(change),
+      __project: model.name,
+      __roles: omit(roles, ...nodeServices),
+      __healthBefore: this.healthBefore,
       __steps: this.steps,
       __onlyWarns: this.args.isRollback || isScalingOnly(),
       __hasHistory: this.args.findings.deployed?.hasHistory ?? false,
     };
     const opts = { parent: this, dependsOn: recorded };
     new LabResource<ComposeOutcomeInputs>("ComposeOutcome", "outcome", inputs, opts);
+  }
+
+  /** The state records the services that have completed, so that the next update does not run them again. */
+  private async listEnded(): Promise<string[] | undefined> {
+    const { deployed, stopped = [] } = this.args.findings;
+    // A rollback and an unattended update leave stopped services alone. These have not completed, whatever their exit code.
+    if (this.keepsServices) return deployed!.observed.ended;
+    const leftStopped = readUnattended() ? stopped : [];
+    return (await inspectReplicas(this.change.next.model.name))
+      .filter(({ isCompleted, service }) => isCompleted && !leftStopped.includes(service))
+      .map(({ service }) => service);
   }
 
   private declareRelease(serving: pulumi.Resource, dependents?: ServiceGroup): ComposeRelease {
@@ -183,7 +195,7 @@ export class ComposeServices extends LabComponent {
       : [this.changes, dependents?.done];
     const inputs: Args<ComposeReleaseInputs> = {
       __change: pulumi.secret(this.change),
-      __workers: findWorkers(this.change.next),
+      __checkedAt: findings.deployed?.checkedAt ?? 0,
       __parts: pulumi.all(updates).apply((parts) => parts.map((done) => done ?? "")),
       __folder: compose.folder,
     };
@@ -191,13 +203,13 @@ export class ComposeServices extends LabComponent {
     if (Object.keys(restored).length > 0) {
       inputs.restored = restored;
       this.effects.push(
-        pulumi.output(listRollbackEffects(Object.keys(restored), this.queueWorkers)),
+        pulumi.output(listRollbackEffects(Object.keys(restored), this.change.next.roles)),
       );
     }
     const opts = {
       parent: this,
       dependsOn: dependents ? [serving, dependents] : serving,
-      outputs: ["workerImages"],
+      outputs: ["workerImages", "__healthBefore"],
     };
     return new ComposeRelease("ComposeRelease", "cleanup", inputs, opts);
   }
@@ -259,13 +271,8 @@ export class ComposeServices extends LabComponent {
     if (unattended) inputs.__selected = inGroup(unattended.selected);
     const withVolumes = inGroup(findings.withAnonymousVolumes);
     if (withVolumes.length > 0) inputs.__withAnonymousVolumes = withVolumes;
-    if (this.keepsServices) {
-      inputs.__isRollback = true;
-    } else {
-      inputs.__workers = findWorkers(this.change.next);
-      inputs.__queueWorkers = this.queueWorkers;
-      inputs.__stoppable = listStoppableWorkers(this.change.next, this.queueWorkers);
-    }
+    if (this.keepsServices) inputs.__isRollback = true;
+    else inputs.__roles = this.change.next.roles;
 
     const outputs = ["webImage", "otherImages", "done", "__effects"];
     const declared = new ServiceGroup("ComposeServices", name, inputs, {
@@ -280,6 +287,17 @@ export class ComposeServices extends LabComponent {
     return declared;
   }
 }
+
+/** The last lines of `rollback`. @param images those that the workers have in the end */
+const explainUnrestored = (
+  { restored = {}, unrestored = [] }: Findings,
+  images: Record<string, string> = {},
+) => [
+  ...unrestored,
+  ...listChanged(restored, images).map(
+    (name) => `${name} keeps its version, because it does not start with the earlier image`,
+  ),
+];
 
 /** By service: the paths at which its nodes may share a `VOLUME`. The provider refuses an image with any other. */
 function listShareablePaths(backends: FoundBackend[]): Record<string, string[]> {
@@ -302,5 +320,6 @@ class ServiceGroup extends LabResource<ComposeServicesInputs> {
 }
 
 class ComposeRelease extends LabResource<ComposeReleaseInputs> {
+  declare readonly __healthBefore: pulumi.Output<Health | undefined>;
   declare readonly workerImages: pulumi.Output<Record<string, string>>;
 }

@@ -1,5 +1,6 @@
 /** Recognizes the containers of a Compose project by Compose's labels. */
 import type Docker from "dockerode";
+import { connectDocker } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
 import { PREVIOUS } from "../../lib/engine/labels";
 import { COMPOSE_LABEL, nodesProjectOf } from "./nodeModel";
@@ -73,3 +74,10 @@ export function chooseProject(
     findProject(name) === alternate || findProject(name + PREVIOUS) === nodesProject;
   return isAlternate ? alternate : nodesProject;
 }
+
+/** The containers of a Compose project, including stopped ones and those of `docker compose run`. */
+export const listContainers = (project: string) =>
+  connectDocker().listContainers({
+    all: true,
+    filters: { label: [`${COMPOSE_LABEL}=${project}`] },
+  });

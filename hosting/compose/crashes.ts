@@ -13,6 +13,9 @@ export interface Crash {
 /** A container that has run for this long has recovered from its crash. */
 const RECOVERED_AFTER_MS = 5 * 60_000;
 
+export const isHealthy = ({ State }: Docker.ContainerInspectInfo): boolean =>
+  State.Status === "running" && State.Health?.Status === "healthy";
+
 export const isUnhealthy = ({ State }: Docker.ContainerInspectInfo): boolean =>
   State.Status === "running" && State.Health?.Status === "unhealthy";
 

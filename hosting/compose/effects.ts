@@ -3,7 +3,7 @@ import { formatList } from "../../lib/text/formatList";
 import { isUnknown } from "../../lib/provider/resourceType";
 import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../summary/effects";
 import type { Removal } from "../release/order";
-import { alwaysRestarts, type Workers } from "../release/workers";
+import { listAwaitedJobs, listFollowers, type Role, type Roles } from "../release/roles";
 import { isServiceChanged, type Replaceable } from "./changes";
 import { mapValues, omit, type ComposeModel, type Service } from "./model";
 import { isScratch, listSharedMounts } from "./sharedData";
@@ -23,16 +23,11 @@ export interface PartChange {
   onNodes: { last: string[]; next: string[] };
   /** The services that are no longer in the compose file. */
   removed: Removal[];
-  workers: Workers;
-  /** See hosting/release/requests.ts. */
-  queueWorkers: string[];
-  stoppable: string[];
-  /** The services that exit when they have done their work. No request waits for them. */
-  jobs: string[];
+  roles: Roles;
 }
 
 export function listServiceEffects(change: PartChange): Effects {
-  const { last, next, onNodes, removed, jobs, queueWorkers } = change;
+  const { last, next, onNodes, removed, roles } = change;
   const effects = noEffects();
   const added: string[] = [];
   const replaced: string[] = [];
@@ -55,7 +50,7 @@ export function listServiceEffects(change: PartChange): Effects {
   );
   addAction("Starts", started);
   addAction("Replaces", replaced);
-  effects.interruptions.push(...listInterruptions(replaced, [...jobs, ...queueWorkers]));
+  effects.interruptions.push(...listInterruptions(replaced, roles));
   for (const { name, conflict, successor } of removed) {
     if (successor) {
       effects.notes.push(`${name} stops before ${successor} starts, so that no task runs twice.`);
@@ -74,25 +69,24 @@ export function listServiceEffects(change: PartChange): Effects {
 }
 
 /** @param workers the ones that a rollback replaces */
-export const listRollbackEffects = (workers: string[], queueWorkers: string[]): Effects => ({
+export const listRollbackEffects = (workers: string[], roles: Roles): Effects => ({
   ...noEffects(),
   actions: [`Rolls back ${formatList(workers)}.`],
-  interruptions: listInterruptions(workers, queueWorkers),
+  interruptions: listInterruptions(workers, roles),
 });
 
-function listInterruptions(replaced: string[], withoutRequests: string[]): string[] {
-  const needed = replaced.filter((name) => !withoutRequests.includes(name));
+function listInterruptions(replaced: string[], roles: Roles): string[] {
+  const needed = replaced.filter((name) => roles[name]?.getsRequests ?? true);
   return needed.length > 0 ? [`requests that need ${formatList(needed)} can fail meanwhile`] : [];
 }
 
-/** When the workers get the release. Any service that does not always restart may be a job, which is never undone. */
-function listWorkerNotes(replaced: string[], change: PartChange): string[] {
-  const { next, onNodes, stoppable, workers } = change;
-  const select = (isChosen: (name: string) => boolean) =>
-    formatList(replaced.filter((name) => name in workers && isChosen(name)));
+/** When the workers get the release. A service that may be a job is never undone. */
+function listWorkerNotes(replaced: string[], { onNodes, roles }: PartChange): string[] {
+  const select = (isChosen: (role: Role) => boolean) =>
+    formatList(replaced.filter((name) => roles[name]?.leader && isChosen(roles[name])));
   const notes: string[] = [];
   if (onNodes.next.length > 0) {
-    const early = select((name) => alwaysRestarts(next.services[name]));
+    const early = select(({ kind }) => kind === "worker");
     if (early) {
       notes.push(
         `The update replaces ${early} before the nodes, and undoes that if they reject the release.`,
@@ -100,8 +94,8 @@ function listWorkerNotes(replaced: string[], change: PartChange): string[] {
     }
     return notes;
   }
-  const stopped = select((name) => stoppable.includes(name));
-  const late = select((name) => !stoppable.includes(name));
+  const stopped = select(({ stopsForRollout }) => stopsForRollout);
+  const late = select(({ stopsForRollout }) => !stopsForRollout);
   if (stopped) {
     notes.push(`Because of depends_on, a new image stops ${stopped} until the nodes have it.`);
   }
@@ -122,7 +116,8 @@ function getsNewContainer(name: string, last: ProjectPart, next: ProjectPart): b
 }
 
 function listDataRisks(last: ProjectPart, change: PartChange): string[] {
-  const { next, onNodes, removed, jobs, workers } = change;
+  const { next, onNodes, removed, roles } = change;
+  const application = [...onNodes.next, ...listFollowers(roles), ...listAwaitedJobs(roles)];
   const risks: string[] = [];
   // If the project's folder has moved, its bind mounts have moved with it.
   const hasMoved = last.__folder !== next.__folder;
@@ -142,7 +137,7 @@ function listDataRisks(last: ProjectPart, change: PartChange): string[] {
     }
 
     // The application's own code changes with every release.
-    if (!after || onNodes.next.includes(name) || name in workers || jobs.includes(name)) continue;
+    if (!after || application.includes(name)) continue;
     const getsNewImage =
       before.image !== after.image ||
       last.images[name] !== next.images[name] ||

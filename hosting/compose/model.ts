@@ -171,3 +171,13 @@ export const imageOf = (
   service: string,
   { image }: Service,
 ) => image ?? `${name}-${service}`;
+
+/** The number of replicas that the compose file sets for a service, if any. */
+export const countReplicas = ({ scale, deploy }: Service): number | undefined =>
+  (scale as number | undefined) ?? deploy?.replicas;
+
+export interface ComposeProject {
+  model: ComposeModel;
+  /** The services that nodes run; first the web service. */
+  nodeServices: string[];
+}

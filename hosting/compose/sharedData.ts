@@ -15,17 +15,19 @@ export const isConfigMount = ({ type, target }: Volume): boolean =>
 export const isScratch = (path: string): boolean =>
   /^\/(run|var\/(log|run))(\/|$)|(^|\/)(\.?cache|te?mp|node_modules)(\/|$)/.test(path);
 
+/** Sockets hold no data. */
+export const isWritable = ({ read_only, source, target, type }: Volume): boolean =>
+  ["bind", "volume"].includes(type) && !read_only && !(source ?? target).endsWith(".sock");
+
 /**
- * The mounts through which several containers of a service would corrupt data, or see different data. Sockets hold no
- * data. For an anonymous volume, `source` is its mount path.
+ * The mounts through which several containers of a service would corrupt data, or see different data. For an anonymous
+ * volume, `source` is its mount path.
  */
 export const listSharedMounts = ({ allVolumes, volumes = [] }: Service) =>
-  (allVolumes ?? volumes).flatMap((volume) => {
-    const { read_only, source = volume.target, target, type } = volume;
-    const isData = volume.source ? !isConfigMount(volume) : !isScratch(target);
-    const isShared = ["bind", "volume"].includes(type) && !source.endsWith(".sock");
-    return isData && isShared && !read_only ? [{ ...volume, source }] : [];
-  });
+  (allVolumes ?? volumes)
+    .filter(isWritable)
+    .filter((volume) => (volume.source ? !isConfigMount(volume) : !isScratch(volume.target)))
+    .map((volume) => ({ ...volume, source: volume.source ?? volume.target }));
 
 /** The volume names and host paths that a service can write to, except sockets. */
 export const listWritable = ({ volumes = [] }: Service, model: Omit<ComposeModel, "services">) =>

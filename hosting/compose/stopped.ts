@@ -1,9 +1,8 @@
 /** Finds the services of a compose file that should be running but are not, for updates and for `status`. */
 import type Docker from "dockerode";
-import { connectDocker } from "../../lib/engine/connect";
-import { listReplicas, serviceOf } from "./containers";
-import type { ComposeModel, Service } from "./model";
-import { COMPOSE_LABEL } from "./nodeModel";
+import { assignRoles, listByRole } from "../release/roles";
+import { listReplicas } from "./containers";
+import { countReplicas, type ComposeModel } from "./model";
 
 type Services = ComposeModel["services"];
 
@@ -23,22 +22,15 @@ export interface RecordedServices {
 
 type ContainerSummary = Pick<Docker.ContainerInfo, "Labels" | "State" | "Status">;
 
-export const hasCompleted = ({ Status }: ContainerSummary) => Status.startsWith("Exited (0)");
+const hasCompleted = ({ Status }: ContainerSummary) => Status.startsWith("Exited (0)");
 
 /** A worker can exit on purpose, such as after a number of tasks, and leave its restart to Docker. */
 const isRecycling = ({ Status }: ContainerSummary) => Status.startsWith("Restarting (0)");
 
-/** The services that exit when they have done their work, such as a migration. */
-export function listJobs({
-  services,
-  ended = [],
-}: Pick<RecordedServices, "services" | "ended">): string[] {
-  const awaited = Object.values(services).flatMap(({ depends_on }) =>
-    Object.entries(depends_on ?? {})
-      .filter(([, { condition }]) => condition === "service_completed_successfully")
-      .map(([name]) => name),
-  );
-  return [...new Set([...awaited, ...ended])];
+/** The recorded services whose role is to exit, such as a migration. */
+export function listJobs({ ended, project: name, services }: RecordedServices): string[] {
+  const roles = assignRoles({ model: { name, services }, nodeServices: [] }, { ended });
+  return listByRole(roles, ({ shouldRun }) => !shouldRun);
 }
 
 /**
@@ -62,25 +54,6 @@ export function listStopped(recorded: RecordedServices, containers: ContainerSum
       if (replicas.length === 0) return !jobs.has(name) && countReplicas(services[name]) !== 0;
       return replicas.some((container) => isStopped(container, jobs.has(name)));
     });
-}
-
-/** The number of replicas that the compose file sets for a service, if any. */
-export const countReplicas = ({ scale, deploy }: Service): number | undefined =>
-  (scale as number | undefined) ?? deploy?.replicas;
-
-/** The containers of a Compose project, including stopped ones and those of `docker compose run`. */
-export const listContainers = (project: string) =>
-  connectDocker().listContainers({
-    all: true,
-    filters: { label: [`${COMPOSE_LABEL}=${project}`] },
-  });
-
-/** The services that have exited with code 0. */
-export async function listCompletedServices(project: string): Promise<string[]> {
-  const containers = await listContainers(project);
-  return containers
-    .filter(hasCompleted)
-    .flatMap((container) => serviceOf(container, project) ?? []);
 }
 
 /** The resources of Pulumi's state. */

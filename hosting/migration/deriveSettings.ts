@@ -1,8 +1,7 @@
 /** Derives settings from a compose file, so that visitors find the site at the same address after the migration. */
 import { relative } from "node:path";
-import type { ComposeModel, Port, Service } from "../compose/model";
-import { findDatabaseFolder, listSharedMounts } from "../compose/sharedData";
-import { countReplicas } from "../compose/stopped";
+import { countReplicas, type ComposeModel, type Port, type Service } from "../compose/model";
+import { findDatabaseFolder, isWritable, listSharedMounts } from "../compose/sharedData";
 import { readProxy } from "../frontProxy/detect";
 import {
   chooseWebService,
@@ -18,6 +17,7 @@ import {
 import { isLoopback } from "../../lib/engine/address";
 import { ALL_ADDRESSES } from "../../lib/settings/publishAddress";
 import { pathOfPage } from "../../lib/text/pathOfPage";
+import { assignRoles } from "../release/roles";
 import { joinAddresses } from "./addresses";
 import {
   chooseBehindProxy,
@@ -145,12 +145,21 @@ function deriveServiceSettings(
     settings: { ...settings, ...kept.settings },
     notes: [
       `The nodes run the service ${name}.`,
+      ...formatRoles(model, name, replacesProxy ? entry : undefined),
       ...kept.notes,
       ...explainAccess(model, access),
       ...proposeRoutes(model, [entry, name], paths),
       ...listCgiWarnings(model, name),
     ],
   };
+}
+
+/** One line, if Docker Compose keeps any service. */
+function formatRoles(model: ComposeModel, web: string, replacedProxy?: string): string[] {
+  const roles = Object.entries(assignRoles({ model, nodeServices: [web] }, {}))
+    .filter(([name]) => name !== web && name !== replacedProxy)
+    .map(([name, { kind }]) => `${name} (${kind})`);
+  return roles.length > 0 ? [`Roles: ${roles.join(", ")}.`] : [];
 }
 
 /** @param name the service that the nodes run */
@@ -297,8 +306,5 @@ function deriveNodeCount(model: ComposeModel, names: string[]): DerivedSite {
 function stopsFirst({ allVolumes, deploy, volumes = [] }: Service): boolean {
   const order = deploy?.update_config?.order;
   if (order) return order === "stop-first";
-  return (allVolumes ?? volumes).some(
-    ({ read_only, source = "", type }) =>
-      ["bind", "volume"].includes(type) && !read_only && !source.endsWith(".sock"),
-  );
+  return (allVolumes ?? volumes).some(isWritable);
 }

@@ -7,17 +7,14 @@
  * | 1. Images              |                           | `ComposeImage`                 |
  * | 2. Services and jobs   | `splitProject`            | `ComposeServices` "services"   |
  * | 3. Workers             | {@link listAfterJobs}     | the same                       |
- * | 4. Nodes               | rollout/resources/machine.ts        | `RollingStep`, `ComposeNode`   |
+ * | 4. Nodes               | the rollout's machine.ts  | `RollingStep`, `ComposeNode`   |
  * | 5. Dependents          | `splitProject`            | `ComposeServices` "dependents" |
  * | 6. Removals            | {@link planRemovals}      | `ComposeRelease`               |
  * | 7. Check               | verdict.ts                | `ComposeOutcome`               |
  */
 import { listServiceDependencies, type ComposeModel, type Service } from "../compose/model";
 import { listSharedMounts, listWritable } from "../compose/sharedData";
-import { listJobs } from "../compose/stopped";
-import type { Project } from "./project";
-import { listQueueWorkers } from "./requests";
-import { alwaysRestarts, type Workers } from "./workers";
+import { listAwaitedJobs, listByRole, type Role, type Roles } from "./roles";
 
 /**
  * The services that Compose must not touch until the jobs have succeeded. It would remove their old containers first,
@@ -27,17 +24,17 @@ import { alwaysRestarts, type Workers } from "./workers";
  */
 export function listAfterJobs(
   model: Pick<ComposeModel, "services">,
-  workers: Workers,
+  roles: Roles,
   running: string[],
 ): string[] {
-  const jobs = listJobs(model);
+  const jobs = listAwaitedJobs(roles).filter((name) => name in model.services);
   if (jobs.length === 0) return [];
   const needsAnyOf = (name: string, others: string[]) =>
     listServiceDependencies(model, name).some((needed) => others.includes(needed));
   const neededByJobs = jobs.flatMap((job) => [job, ...listServiceDependencies(model, job)]);
   const others = Object.keys(model.services).filter((name) => !neededByJobs.includes(name));
   const waiting = others.filter(
-    (name) => running.includes(name) && (name in workers || needsAnyOf(name, jobs)),
+    (name) => running.includes(name) && (roles[name].leader || needsAnyOf(name, jobs)),
   );
   return others.filter((name) => waiting.includes(name) || needsAnyOf(name, waiting));
 }
@@ -52,13 +49,13 @@ export interface Removal {
 }
 
 /** A renamed scheduler that ran beside its successor would fire each task twice. */
-export function findSuccessor(removed: string, previous: Project, next: Project) {
-  if (!listQueueWorkers(previous).includes(removed)) return undefined;
-  const { services } = previous.model;
+export function findSuccessor(removed: string, previous: Roles, next: Roles) {
+  const isQueued = ({ getsRequests, leader }: Role) => leader !== undefined && !getsRequests;
+  if (!listByRole(previous, isQueued).includes(removed)) return undefined;
   // A new job usually has another restart policy.
   const isAlike = (name: string) =>
-    alwaysRestarts(next.model.services[name]) === alwaysRestarts(services[removed]);
-  return listQueueWorkers(next).find((name) => !(name in services) && isAlike(name));
+    (next[name].kind === "worker") === (previous[removed].kind === "worker");
+  return listByRole(next, isQueued).find((name) => !(name in previous) && isAlike(name));
 }
 
 /**

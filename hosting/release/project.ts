@@ -1,10 +1,9 @@
 /** A Compose project on both sides of an update. */
-import type { ComposeModel } from "../compose/model";
+import type { ComposeProject } from "../compose/model";
+import type { Roles } from "./roles";
 
-export interface Project {
-  model: ComposeModel;
-  /** The services that nodes run; first the web service. */
-  nodeServices: string[];
+export interface Project extends ComposeProject {
+  roles: Roles;
 }
 
 /** The project as the last successful update has left it. */

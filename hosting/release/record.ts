@@ -3,18 +3,18 @@ import type Docker from "dockerode";
 import type { StackState } from "../../lib/state/stackState";
 import { imagesOf, WEB_SERVICE, type Version } from "../../lib/settings/version";
 import { currentVersionOf, listEarlierVersions } from "../../lib/state/versions";
-import type { ComposeModel } from "../compose/model";
+import type { ComposeModel, ComposeProject } from "../compose/model";
 import { listOutputs, readRecordedServices } from "../compose/stopped";
 import type { ComposeServicesInputs } from "../resources/servicesInputs";
 import { explainHalfRelease } from "./halfRelease";
-import type { ProjectChange, ReleasedProject } from "./project";
-import type { Workers } from "./workers";
+import type { Project, ProjectChange, ReleasedProject } from "./project";
+import { listProxyTargets } from "./requests";
+import { assignRoles, type ServiceRecord } from "./roles";
 
 /** See hosting/resources/composeRelease.ts. */
 export interface ReleaseRecord {
   /** Secret, so only the program and the provider can read it. */
   __change: ProjectChange;
-  __workers: Workers;
   /** The outputs `done` of the project's parts, which change with each of their updates. */
   __parts: string[];
 }
@@ -23,6 +23,7 @@ type RecordedPart = ComposeServicesInputs & { done?: string };
 
 export interface DeployedProject {
   released: ReleasedProject;
+  observed: ServiceRecord;
   /** The definitions of all services that can have a container, also after a failed update. */
   model: ComposeModel;
   /** The same services, and those whose removal is still due. */
@@ -63,6 +64,16 @@ export function findHalfRelease(state: StackState, containers: Docker.ContainerI
 export const findCheckTime = ({ resources }: StackState): number =>
   listOutputs<{ __checkedAt?: number }>(resources, "lab:index:ComposeOutcome")[0]?.__checkedAt ?? 0;
 
+export const withRoles = (project: ComposeProject, observed: ServiceRecord = {}): Project => ({
+  ...project,
+  roles: assignRoles(project, observed, listProxyTargets),
+});
+
+/** What the last update, if it was a rollback, has not restored: one sentence for each service. */
+export const listUnrestored = ({ resources }: StackState): string[] =>
+  listOutputs<{ __unrestored?: string[] } | undefined>(resources, "lab:index:Compose")[0]
+    ?.__unrestored ?? [];
+
 /** Needs the state's secrets. @returns undefined if the state has no project with this name */
 export function readDeployedProject(state: StackState, name: string): DeployedProject | undefined {
   const parts = listOutputs<RecordedPart>(state.resources, "lab:index:ComposeServices").filter(
@@ -80,8 +91,14 @@ export function readDeployedProject(state: StackState, name: string): DeployedPr
   const { model, nodeServices } = candidates.find((project) => project?.model.name === name)!;
   const all = mergeModels(name, [model, attempted.model]);
   const due = (first.__removals ?? []).map((removal) => removal.name);
+  const images = readReleasedImages(state, nodeServices[0]);
+  const observed = {
+    running: Object.keys(images),
+    ended: readRecordedServices(state.resources)!.ended,
+  };
   return {
-    released: { model, nodeServices, images: readReleasedImages(state, nodeServices[0]) },
+    released: { ...withRoles({ model, nodeServices }, observed), images },
+    observed,
     model: all,
     names: [...new Set([...Object.keys(all.services), ...(first.__all ?? []), ...due])],
     isUnfinished: record ? record.__parts[0] !== (first.done ?? "") : "__change" in first,

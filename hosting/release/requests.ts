@@ -4,37 +4,17 @@ import { listNames } from "../compose/nodeModel";
 import { isFrontProxy } from "../compose/webService";
 import { readProxyConfig } from "../frontProxy/config";
 import { canReceiveVisitors, isTunnel } from "../frontProxy/visitorPaths";
-import type { Project } from "./project";
-import { findWorkers, hasSameImage } from "./workers";
 
-/** The workers to which nothing in the project leads a request. Reads the configuration of the project's proxies. */
-export function listQueueWorkers(project: Project): string[] {
-  const { model } = project;
-  const workers = Object.keys(findWorkers(project));
-  if (workers.length === 0) return [];
-  const proxied = listProxyTargets(model);
-  const unreached = workers.filter(
-    (name) => !proxied.includes(name) && !isExposed(model, name) && !isAddressed(model, name),
-  );
+/** Those of the services to which nothing in the compose file leads a request. */
+export function listUnreached(model: ComposeModel, names: string[]): string[] {
+  const unreached = names.filter((name) => !isExposed(model, name) && !isAddressed(model, name));
   // A scheduler that depends on a worker brings no requests.
   return unreached.filter((name) =>
     listDependents(model, name).every((dependent) => unreached.includes(dependent)),
   );
 }
 
-/** The queue workers that `depends_on` starts only after the new nodes, and that may stop until then. */
-export function listStoppableWorkers(project: Project, queueWorkers: string[]): string[] {
-  const { model, nodeServices } = project;
-  const leaders = findWorkers(project);
-  return queueWorkers.filter(
-    (name) =>
-      hasSameImage(model, name, leaders[name]) &&
-      listDependents(model, name).length === 0 &&
-      listServiceDependencies(model, name).some((needed) => nodeServices.includes(needed)),
-  );
-}
-
-const listDependents = (model: ComposeModel, name: string) =>
+export const listDependents = (model: ComposeModel, name: string) =>
   Object.keys(model.services).filter((other) =>
     listServiceDependencies(model, other).includes(name),
   );
@@ -51,11 +31,14 @@ function isExposed(model: ComposeModel, name: string): boolean {
   );
 }
 
-/** Whether a variable or a command has the service's address, such as `http://chat` or `chat:8080`. */
+/** Whether a variable or a command has the service's address, such as `http://chat`, `chat:8080` or `CHAT_HOST=chat`. */
 function isAddressed(model: ComposeModel, name: string): boolean {
   const address = new RegExp(
     listNames(model, name)
-      .map((host) => `//${host}(?![\\w.:@-])|(?<![\\w.-])${host}:\\d`)
+      .map(
+        (host) =>
+          `//${host}(?![\\w.:@-])|(?<![\\w.-])${host}:\\d|(?:HOST(?:NAME)?|[Hh]ost)":"${host}"`,
+      )
       .join("|"),
   );
   return Object.values(model.services).some(({ command, environment }) =>
@@ -63,8 +46,8 @@ function isAddressed(model: ComposeModel, name: string): boolean {
   );
 }
 
-/** A proxy whose configuration is not known can lead to any service. */
-function listProxyTargets(model: ComposeModel): string[] {
+/** Reads the files of the proxies. A proxy whose configuration is not known can lead to any service. */
+export function listProxyTargets(model: ComposeModel): string[] {
   const all = Object.keys(model.services);
   return Object.entries(model.services).flatMap(([name, service]) => {
     if (isTunnel(service)) return all;

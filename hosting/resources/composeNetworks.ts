@@ -6,12 +6,11 @@
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { ignoreRefusal } from "../../lib/engine/errors";
-import { serviceOf } from "../compose/containers";
+import { listContainers, serviceOf } from "../compose/containers";
 import { mapValues, omit, type ComposeModel } from "../compose/model";
 import { listDetached, listMembers, listOwnNetworks } from "../compose/networks";
 import { runCompose, type ComposeRun } from "../compose/run";
 import { selectForStart } from "../compose/split";
-import { listContainers } from "../compose/stopped";
 
 type Run = ComposeRun & { model: ComposeModel };
 type Warn = (message: string) => void;

@@ -4,21 +4,25 @@ import { diffParts } from "../../lib/provider/diff";
 import type { ResourceType } from "../../lib/provider/resourceType";
 import { formatList } from "../../lib/text/formatList";
 import { takeDeferredOutcome } from "../../resources/outcome";
+import { inspectReplicas, type Replica } from "../compose/replicas";
+import { listFollowers, type Roles } from "../release/roles";
 import {
   chooseSeverities,
   listServiceChanges,
-  type Replica,
-  type ServiceTraits,
+  summarizeHealth,
+  type Health,
   type Severity,
 } from "../release/verdict";
-import { findReplicasBefore, inspectReplicas } from "./serviceSteps";
+import { findReplicasBefore } from "./serviceSteps";
 import { findFault, watchForFault, type Fault } from "./watchService";
 
 /** See hosting/components/services.ts. Pulumi does not show properties that begin with two underscores. */
 export interface ComposeOutcomeInputs {
   __project: string;
   /** The services that Compose runs. */
-  __services: Record<string, ServiceTraits>;
+  __roles: Roles;
+  /** Stands in for a service that the last success has not recorded. */
+  __healthBefore?: Health;
   /** Changes with each step that has worked on the services. */
   __steps: unknown[];
   /** Set for a rollback and for the autoscaler, which have to succeed on a site that is in trouble. */
@@ -32,6 +36,8 @@ interface Outputs {
   __accepted: string[];
   /** Clock time of that success, ms. Earlier crashes have had their verdict. */
   __checkedAt: number;
+  /** At that success. Older states do not have this field. */
+  __health?: Health;
 }
 
 /** A worker that is younger than this has hardly had the time to crash. */
@@ -43,15 +49,23 @@ export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
   bookkeeping: { inputs: [], action: "check that the services keep running" },
 
   async apply(news, context, last) {
-    const { __project: project, __services: services } = news;
+    const { __project: project, __roles: roles } = news;
     const now = await inspectReplicas(project);
     const before = findReplicasBefore(project) ?? now;
     const accepted = last?.__accepted ?? before.map(({ Id }) => Id);
+    const health = { ...news.__healthBefore, ...last?.__health };
 
     const checks = now
-      .filter(({ service }) => service in services)
+      .filter(({ service }) => service in roles)
       .map(async (replica): Promise<Fault | undefined> => {
-        const severities = chooseSeverities(replica, services[replica.service], before, accepted);
+        const { service } = replica;
+        const severities = chooseSeverities(
+          replica,
+          roles[service],
+          before,
+          accepted,
+          health[service],
+        );
         if (!news.__onlyWarns) return watchForFault(replica, severities, context);
         const fault = await findFault(replica, severities);
         return fault && { ...fault, severity: "warning" };
@@ -62,11 +76,13 @@ export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
     if (errors.length > 0)
       throw new Error([...errors, ...listHints(news, faults, before)].join("\n"));
 
-    const workers = Object.keys(services).filter((name) => services[name].isWorker);
+    const workers = listFollowers(roles);
     const changes = listServiceChanges(before, now, workers);
     const verdict = takeDeferredOutcome(context, changes, listCaveats(faults, now, workers));
     if (verdict) context.log("info", verdict);
-    return { __accepted: now.map(({ Id }) => Id), __checkedAt: Date.now() };
+    // A service can have recovered while it was watched.
+    const __health = summarizeHealth(await inspectReplicas(project));
+    return { __accepted: now.map(({ Id }) => Id), __checkedAt: Date.now(), __health };
   },
 };
 
@@ -74,11 +90,12 @@ export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
 function reportFaults(faults: Fault[], severity: Severity): Promise<string[]> {
   const chosen = faults.filter((fault) => fault.severity === severity);
   const byService = new Map(chosen.map((fault) => [fault.replica.service, fault]));
-  const reports = [...byService].map(async ([service, { replica, text }]) => {
+  const reports = [...byService].map(async ([service, { checkOutput = [], replica, text }]) => {
     const log = await readLastLines(connectDocker().getContainer(replica.Id));
     return [
       `the service ${service} ${text}`,
       ...log.map((line) => `  ${line}`),
+      ...checkOutput,
       `Its full log: npx scaling-lab logs ${service}`,
     ].join("\n");
   });
@@ -86,7 +103,7 @@ function reportFaults(faults: Fault[], severity: Severity): Promise<string[]> {
 }
 
 function listHints(
-  { __hasHistory, __services }: ComposeOutcomeInputs,
+  { __hasHistory, __roles }: ComposeOutcomeInputs,
   faults: Fault[],
   before: Replica[],
 ) {
@@ -96,7 +113,7 @@ function listHints(
   ];
   const hasEarlierImage = ({ Image, service }: Replica) =>
     __hasHistory || before.some((old) => old.service === service && old.Image !== Image);
-  const ofWorkers = faults.filter(({ replica }) => __services[replica.service].isWorker);
+  const ofWorkers = faults.filter(({ replica }) => __roles[replica.service].leader);
   if (ofWorkers.some(({ replica }) => hasEarlierImage(replica))) {
     hints.push("If the new code is the cause: npx scaling-lab rollback");
   }

@@ -1,9 +1,8 @@
 import { diffParts } from "../../lib/provider/diff";
 import type { ResourceType } from "../../lib/provider/resourceType";
 import { listProjectVolumes, listAnonymousVolumes } from "../compose/anonymousVolumes";
-import { serviceOf } from "../compose/containers";
+import { listContainers, serviceOf } from "../compose/containers";
 import { runCompose } from "../compose/run";
-import { listContainers } from "../compose/stopped";
 import { readVolumes, writeRecord, type VolumeRecords } from "../compose/volumeRecord";
 import { reconnectMembers } from "./composeNetworks";
 

@@ -1,15 +1,14 @@
-import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { hasImage } from "../../lib/engine/image";
 import { diffParts } from "../../lib/provider/diff";
 import type { Context, ResourceType } from "../../lib/provider/resourceType";
 import { readUnattended } from "../../lib/pulumi/unattended";
 import { CANNOT_START } from "../../rollout/resources/failure";
-import { listReplicas } from "../compose/containers";
-import { listContainers } from "../compose/stopped";
+import { inspectReplicas, selectReplicas, type Replica } from "../compose/replicas";
+import type { Project } from "../release/project";
 import type { ReleaseRecord } from "../release/record";
-import { hasSucceeded, type Replica } from "../release/verdict";
-import { alwaysRestarts, isActive, isLongRunning } from "../release/workers";
+import { listFollowers, shouldRecord } from "../release/roles";
+import { summarizeHealth, type Health } from "../release/verdict";
 import { beginServiceStep } from "./serviceSteps";
 import { listOldNetworkWarnings } from "./oldNames";
 import { removeServices } from "./startServices";
@@ -23,11 +22,15 @@ export interface ComposeReleaseInputs extends ReleaseRecord {
   /** In a rollback, the image ids for the workers that do not run them yet; absent if there are none. */
   restored?: Record<string, string>;
   __folder: string;
+  /** The time of the last successful update, which all attempts at the next one share. */
+  __checkedAt: number;
 }
 
 interface Outputs {
   /** The image ids of the workers that run, for the resource `Release`. */
   workerImages: Record<string, string>;
+  /** From before the first attempt, for `ComposeOutcome`, which can store nothing when it fails. */
+  __healthBefore?: Health;
 }
 
 /**
@@ -35,59 +38,63 @@ interface Outputs {
  * return if the next update fails.
  */
 export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
-  diff: (last, news) => diffParts(["__parts", "__workers"], last, news),
+  diff: (last, news) => diffParts(["__parts"], last, news),
   triggers: ["removed", "restored"],
   bookkeeping: { inputs: [], action: "record the services of this release" },
 
-  async apply(news, context) {
+  async apply(news, context, last) {
     const { log, signal } = context;
     const { __change: change, __folder: folder } = news;
     const project = change.next.model.name;
-    const before = await beginServiceStep(project, context);
+    const { replicas: before } = await beginServiceStep(project, context);
     await WorkerUpdate.finish(project, signal);
-    await rollBackWorkers(news, context);
+    await rollBackWorkers(news.restored ?? {}, news, context);
     await removeServices({ project, folder, signal }, news.removed ?? []);
     for (const warning of await listOldNetworkWarnings(change)) log("warning", warning);
-    return { workerImages: await readWorkerImages(news, before) };
+    const isRepeated = last?.__checkedAt === news.__checkedAt;
+    return {
+      workerImages: await readWorkerImages(change.next, before),
+      __healthBefore: { ...summarizeHealth(before), ...(isRepeated && last.__healthBefore) },
+    };
   },
 };
 
-async function rollBackWorkers(inputs: ComposeReleaseInputs, { log, signal }: Context) {
-  const { __change: change, __folder: folder, restored = {} } = inputs;
-  for (const [name, image] of Object.entries(restored)) {
-    try {
-      await restoreWorkers(change.next, { [name]: image }, { folder, signal });
-    } catch (error) {
-      // An image from before the worker was added can lack its program, and no repetition would help.
-      const { message } = error as Error;
-      if (!CANNOT_START.test(message)) throw error;
-      log("warning", `rollback: ${name} does not start with the earlier image: ${message}`);
-      const current = change.previous?.images[name];
-      if (current) await restoreWorkers(change.next, { [name]: current }, { folder, signal });
+async function rollBackWorkers(
+  images: Record<string, string>,
+  inputs: ComposeReleaseInputs,
+  context: Context,
+): Promise<void> {
+  const { next, previous } = inputs.__change;
+  const run = { folder: inputs.__folder, signal: context.signal };
+  try {
+    await restoreWorkers(next, images, run);
+  } catch (error) {
+    // An image from before a worker was added can lack its program, and no repetition would help.
+    const { message } = error as Error;
+    if (!CANNOT_START.test(message)) throw error;
+    const names = Object.keys(images);
+    if (names.length > 1) {
+      // Compose does not say which worker that is.
+      for (const name of names) await rollBackWorkers({ [name]: images[name] }, inputs, context);
+      return;
     }
+    const [name] = names;
+    context.log("warning", `rollback: ${name} does not start with the earlier image: ${message}`);
+    const current = previous?.images[name];
+    if (current) await restoreWorkers(next, { [name]: current }, run);
   }
 }
 
 /** @param before the project's containers before the update */
-async function readWorkerImages({ __change, __workers }: ComposeReleaseInputs, before: Replica[]) {
-  const known = { ...__change.next, images: __change.previous?.images ?? {} };
-  const all = await listContainers(known.model.name);
+async function readWorkerImages({ model, roles }: Project, before: Replica[]) {
+  const all = await inspectReplicas(model.name);
   // An unattended update leaves stopped workers on their old image.
-  const containers = readUnattended() ? all.filter(isActive) : all;
-
-  // A rollback starts what is recorded here, so a slow or failed migration must not count.
-  const isWorker = (name: string, { Id, State }: Docker.ContainerInfo) => {
-    if (alwaysRestarts(known.model.services[name])) return true;
-    const completed = before.filter((old) => old.service === name && hasSucceeded(old));
-    // A worker exits with 0 too when the machine shuts down, but the next update starts the same container.
-    if (completed.length > 0) return State === "running" && completed.some((old) => old.Id === Id);
-    return State === "running" || isLongRunning(name, known, containers);
-  };
-
+  const replicas = readUnattended() ? all.filter(({ State }) => State.Running) : all;
   const images: Outputs["workerImages"] = {};
-  for (const name of Object.keys(__workers)) {
-    const replicas = listReplicas(containers, known.model.name, name);
-    const image = replicas.find((replica) => isWorker(name, replica))?.ImageID;
+  for (const name of listFollowers(roles)) {
+    const image = selectReplicas(replicas, name).find((replica) =>
+      shouldRecord(roles[name], replica, selectReplicas(before, name)),
+    )?.Image;
     // The containerd image store can delete the image of a running container.
     if (image && (await hasImage(connectDocker(), image))) images[name] = image;
   }

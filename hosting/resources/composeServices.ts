@@ -9,7 +9,6 @@ import { imageOf, mapValues, omit } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
 import { runCompose } from "../compose/run";
-import { listJobs } from "../compose/stopped";
 import { checkImageVolumes, recordVolumes, returnToCompose, trimRecord } from "./composeVolumes";
 import {
   isPrebuilt,
@@ -73,12 +72,14 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
 
   async apply(news, context, last) {
     const { __change: change, __folder: folder, __isRetry: isRetry = false } = news;
-    await beginServiceStep(news.__project, context, change);
-    const workers = change && (await WorkerUpdate.begin(change, folder, isRetry, context));
+    const before = await beginServiceStep(news.__project, context, news.__roles);
+    const workers =
+      change?.previous && new WorkerUpdate(change.previous, change.next, before, folder, isRetry);
+    workers?.begin(context);
     const outputs = news.__selected
       ? await updateUnattended(news, news.__selected, last, context)
       : await update(news, last, context);
-    await workers?.stopDependents(news.__stoppable ?? [], context);
+    await workers?.stopDependents(context);
     return outputs;
   },
 
@@ -222,10 +223,7 @@ function predictEffects(next: ComposeServicesInputs, last?: ComposeServicesInput
     next,
     onNodes: { last: last ? listNodeServices(last) : [], next: listNodeServices(next) },
     removed: next.__removals ?? [],
-    workers: next.__workers ?? {},
-    queueWorkers: next.__queueWorkers ?? [],
-    stoppable: next.__stoppable ?? [],
-    jobs: listJobs(next),
+    roles: next.__roles ?? {},
   });
 }
 

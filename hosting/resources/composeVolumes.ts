@@ -9,9 +9,9 @@ import {
   returnVolumes,
   toMountPath,
 } from "../compose/anonymousVolumes";
+import { listContainers } from "../compose/containers";
 import { imageOf, type ComposeModel } from "../compose/model";
 import { isScratch } from "../compose/sharedData";
-import { listContainers } from "../compose/stopped";
 import { firstNodeOf, readVolumes, writeRecord } from "../compose/volumeRecord";
 
 /** The inputs of `ComposeServices` that matter here. */

@@ -2,9 +2,8 @@
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
-import { listReplicas } from "../compose/containers";
+import { listContainers, listReplicas } from "../compose/containers";
 import { listNetworksOf } from "../compose/networks";
-import { listContainers } from "../compose/stopped";
 import { listOldNames } from "../release/oldNames";
 import type { ProjectChange } from "../release/project";
 import { isActive } from "../release/workers";

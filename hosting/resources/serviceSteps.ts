@@ -1,52 +1,54 @@
 /** What the steps of one update share about the services of a project. */
 import type Docker from "dockerode";
-import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { connectDocker } from "../../lib/engine/connect";
+import { wasSignalled } from "../../lib/engine/exitCode";
 import type { Context } from "../../lib/provider/resourceType";
 import { deferOutcome } from "../../resources/outcome";
-import { serviceOf } from "../compose/containers";
 import { nodesProjectOf } from "../compose/nodeModel";
-import { listContainers } from "../compose/stopped";
-import type { ProjectChange } from "../release/project";
-import { mayDelayNodes, type Replica } from "../release/verdict";
+import { inspectReplicas, type Replica } from "../compose/replicas";
+import type { Roles } from "../release/roles";
+import { mayDelayNodes } from "../release/verdict";
 
-/** By project: its containers before this update, and the change of its compose file, which a rollback lacks. */
-const beginnings = new Map<string, { before: Replica[]; change?: ProjectChange }>();
+/** A project before the first step of this update. */
+export interface Snapshot {
+  /** All containers of the engine, because the nodes are in other projects. */
+  containers: Docker.ContainerInfo[];
+  replicas: Replica[];
+  /** Empty in a rollback. */
+  roles: Roles;
+}
 
-/**
- * Each step calls this before it changes a service, so that `ComposeOutcome` gives the verdict for the whole site.
- *
- * @returns the project's containers before the first step
- */
-export async function beginServiceStep(
-  project: string,
-  context: Context,
-  change?: ProjectChange,
-): Promise<Replica[]> {
-  if (!beginnings.has(project)) {
-    beginnings.set(project, { before: await inspectReplicas(project), change });
+const snapshots = new Map<string, Snapshot>();
+
+/** Docker soon forgets a signal, so a container that has run for longer than this counts as stopped too. */
+const LONGEST_JOB_MS = 60 * 60_000;
+
+/** Each step calls this before it changes a service, so that `ComposeOutcome` gives the verdict for the whole site. */
+export async function beginServiceStep(project: string, context: Context, roles: Roles = {}) {
+  if (!snapshots.has(project)) {
+    const containers = await connectDocker().listContainers({ all: true });
+    const replicas = await inspectReplicas(project, containers);
+    // A worker also exits with 0 when its owner stops it for a release.
+    for (const replica of replicas.filter(
+      ({ service }) => roles[service]?.kind === "observed worker",
+    )) {
+      const ranMs = Date.parse(replica.State.FinishedAt) - Date.parse(replica.State.StartedAt);
+      replica.isCompleted &&= ranMs < LONGEST_JOB_MS && !(await wasSignalled(replica));
+    }
+    snapshots.set(project, { containers, replicas, roles });
     deferOutcome(context);
   }
-  return findReplicasBefore(project)!;
+  return snapshots.get(project)!;
 }
 
 /** @returns undefined if no step has worked on the services */
-export const findReplicasBefore = (project: string) => beginnings.get(project)?.before;
+export const findReplicasBefore = (project: string) => snapshots.get(project)?.replicas;
 
 /** Whether new nodes may have to wait for a service of this update; see {@link mayDelayNodes}. */
 export async function isServicePending(nodesProject: string): Promise<boolean> {
-  const project = [...beginnings.keys()].find((name) => nodesProjectOf(name) === nodesProject);
+  const project = [...snapshots.keys()].find((name) => nodesProjectOf(name) === nodesProject);
   if (!project) return false;
-  const { before, change } = beginnings.get(project)!;
+  const { replicas: before, roles } = snapshots.get(project)!;
   const replicas = await inspectReplicas(project);
-  return replicas.some((replica) => mayDelayNodes(replica, before, change));
-}
-
-export async function inspectReplicas(project: string): Promise<Replica[]> {
-  const inspect = async (container: Docker.ContainerInfo) => {
-    const service = serviceOf(container, project);
-    if (!service) return [];
-    const info = await connectDocker().getContainer(container.Id).inspect().catch(ignoreNotFound);
-    return info ? [{ ...info, service }] : [];
-  };
-  return (await Promise.all((await listContainers(project)).map(inspect))).flat();
+  return replicas.some((replica) => mayDelayNodes(replica, before, roles[replica.service]));
 }

@@ -3,7 +3,7 @@ import type { Restarts } from "../compose/changes";
 import type { ComposeModel } from "../compose/model";
 import type { Removal } from "../release/order";
 import type { ProjectChange } from "../release/project";
-import type { Workers } from "../release/workers";
+import type { Roles } from "../release/roles";
 import type { VolumeInputs } from "./composeVolumes";
 
 /** See hosting/components/services.ts. Pulumi does not show properties that begin with two underscores. */
@@ -31,11 +31,8 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   __otherImages?: Record<string, string | undefined>;
   /** The balancer's container, if these services start after it. The nodes have to serve after each change. */
   __balancer?: string;
-  /** The workers of both parts. Absent in a rollback, which restores them after the nodes. */
-  __workers?: Workers;
-  /** The workers that get no requests, and those of them that stop for a rollout; see hosting/release/requests.ts. */
-  __queueWorkers?: string[];
-  __stoppable?: string[];
+  /** For both parts. Absent in a rollback, which runs no job, and restores the workers after the nodes. */
+  __roles?: Roles;
   /** The whole project; secret. Only the part before the nodes has it, and not in a rollback. */
   __change?: ProjectChange;
   /** The services of both parts that are no longer in the file; absent if there are none. */

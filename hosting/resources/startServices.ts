@@ -10,14 +10,13 @@ import { suffixOf } from "../../lib/settings/nodeName";
 import { awaitServing } from "../../rollout/resources/balancer";
 import { listNodes } from "../compose/anonymousVolumes";
 import { listRestartCauses } from "../compose/changes";
-import { listReplicas, nodeOf, serviceOf } from "../compose/containers";
+import { listContainers, listReplicas, nodeOf, serviceOf } from "../compose/containers";
 import { limitLogs } from "../compose/logLimit";
 import { imageOf, omit, type ComposeModel } from "../compose/model";
 import { listChangedNetworks } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
 import { runCompose, type ComposeRun } from "../compose/run";
 import { withoutContainers } from "../compose/split";
-import { listContainers } from "../compose/stopped";
 import { listAfterJobs } from "../release/order";
 import { isActive } from "../release/workers";
 import { recreateDetached, replaceNetworks } from "./composeNetworks";
@@ -121,10 +120,10 @@ async function startJobsFirst(
 }
 
 async function findAfterJobs(inputs: ComposeServicesInputs, names: string[]): Promise<string[]> {
-  const { __project: project, __workers: workers = {} } = inputs;
+  const { __project: project, __roles: roles = {} } = inputs;
   const containers = (await listContainers(project)).filter(isActive);
   const running = containers.flatMap((container) => serviceOf(container, project) ?? []);
-  return listAfterJobs(inputs, workers, running).filter((name) => names.includes(name));
+  return listAfterJobs(inputs, roles, running).filter((name) => names.includes(name));
 }
 
 /** Adds a placeholder for each of these services, for which Compose pulls the image and waits for the other services. */
@@ -141,9 +140,9 @@ function withPlaceholders(model: ComposeModel, names: string[]): ComposeModel {
 
 /** Compose finds an image by its name, which `docker compose build` may have given to other code than that of the nodes. */
 async function tagWorkerImages(inputs: ComposeServicesInputs): Promise<void> {
-  const { __project: project, __workers: workers = {}, images, services } = inputs;
+  const { __project: project, __roles: roles = {}, images, services } = inputs;
   for (const [name, id] of Object.entries(images)) {
-    if (!(name in workers)) continue;
+    if (!roles[name]?.leader) continue;
     const repo = imageOf({ name: project }, name, services[name]);
     if ((await readLocalImageId(repo)) !== id) await connectDocker().getImage(id).tag({ repo });
   }

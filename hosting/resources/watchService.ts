@@ -2,17 +2,21 @@
 import { connectDocker } from "../../lib/engine/connect";
 import { poll } from "../../lib/engine/poll";
 import type { Context } from "../../lib/provider/resourceType";
-import { findCrash, isUnhealthy } from "../compose/crashes";
-import type { Replica, Severities, Severity } from "../release/verdict";
+import { findCrash, isHealthy, isUnhealthy } from "../compose/crashes";
+import type { Replica } from "../compose/replicas";
+import type { Severities, Severity } from "../release/verdict";
 
 export interface Fault {
   replica: Replica;
   severity: Severity;
   /** The end of a sentence about the service. */
   text: string;
+  /** Lines about the last run of a failing `healthcheck`. */
+  checkOutput?: string[];
 }
 
 const WATCH_SECONDS = 15;
+const CHECK_LINES = 5;
 
 /** Does not wait. */
 export async function findFault(
@@ -27,7 +31,14 @@ export async function findFault(
 }
 
 function findFailedCheck(replica: Replica, { unhealthy: severity }: Severities): Fault | undefined {
-  return severity && isUnhealthy(replica) ? { replica, severity, text: "is unhealthy" } : undefined;
+  if (!severity || !isUnhealthy(replica)) return undefined;
+  const { ExitCode = "unknown", Output = "" } = replica.State.Health!.Log.at(-1) ?? {};
+  const lines = Output.split(/[\r\n]/).filter((line) => line.trim() !== "");
+  const checkOutput = [
+    `Its healthcheck exits with code ${ExitCode}${lines.length > 0 ? ":" : ", and prints nothing."}`,
+    ...lines.slice(-CHECK_LINES).map((line) => `  ${line.replace(/\p{C}/gu, " ")}`),
+  ];
+  return { replica, severity, text: "is unhealthy", checkOutput };
 }
 
 /**
@@ -46,18 +57,20 @@ export async function watchForFault(
   log("info", `watching ${service}`, true);
   const container = connectDocker().getContainer(Id);
   // Docker can wait a minute before its next attempt. A manual restart also resets the count.
-  if (State.Restarting) await container.restart({ t: 0 });
+  if (State.Restarting) await container.restart();
   const restarts = State.Restarting ? 0 : RestartCount;
-  const findNextCrash = async () => {
-    const now = await container.inspect();
-    return now.RestartCount > restarts || !now.State.Running ? findCrash(now) : undefined;
+  const observe = async () => {
+    const now = { ...replica, ...(await container.inspect()) };
+    const hasExited = now.RestartCount > restarts || !now.State.Running;
+    const crash = hasExited ? await findCrash(now) : undefined;
+    return { now, crash, isDecided: crash !== undefined || isHealthy(now) || !now.State.Running };
   };
   const options = { everyMs: 250, withinMs: WATCH_SECONDS * 1000, signal };
-  const crash = await poll(findNextCrash, Boolean, options);
+  const { crash, isDecided, now } = await poll(observe, (seen) => seen.isDecided, options);
   if (crash) return { ...fault, text: `keeps crashing with exit code ${crash.exitCode}` };
 
-  const failedCheck = findFailedCheck({ ...(await container.inspect()), service }, severities);
-  if (!failedCheck)
-    log("info", `${service} failed at first, but has not crashed in the last ${WATCH_SECONDS} s.`);
+  const failedCheck = findFailedCheck(now, severities);
+  const result = isDecided ? "has recovered" : `has not crashed in the last ${WATCH_SECONDS} s`;
+  if (!failedCheck) log("info", `${service} failed at first, but ${result}.`);
   return failedCheck;
 }

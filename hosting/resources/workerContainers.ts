@@ -2,12 +2,12 @@
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
 import { removeContainer } from "../../lib/engine/remove";
+import { listContainers } from "../compose/containers";
 import { createLogLimiter } from "../compose/logLimit";
 import { mapValues, omit, type ComposeModel } from "../compose/model";
 import { toExternal } from "../compose/nodeModel";
 import { runCompose, type ComposeRun } from "../compose/run";
 import { splitProject } from "../compose/split";
-import { listContainers } from "../compose/stopped";
 import type { Project } from "../release/project";
 import { RESTORED_LABEL } from "../release/workers";
 

@@ -12,18 +12,14 @@ import { hasSameSettings } from "../compose/changes";
 import { listReplicas } from "../compose/containers";
 import { imageOf } from "../compose/model";
 import { readLocalImageId } from "../compose/outdated";
+import { selectReplicas } from "../compose/replicas";
 import { runCompose } from "../compose/run";
 import { splitProject } from "../compose/split";
 import { explainHalfRelease } from "../release/halfRelease";
-import type { Project, ProjectChange, ReleasedProject } from "../release/project";
-import {
-  findReleasedImage,
-  findWorkers,
-  isActive,
-  isLongRunning,
-  listActiveNodes,
-  runsImage,
-} from "../release/workers";
+import type { Project, ReleasedProject } from "../release/project";
+import { isSafeToRun, listByRole, listFollowers } from "../release/roles";
+import { findReleasedImage, isActive, listActiveNodes, runsImage } from "../release/workers";
+import type { Snapshot } from "./serviceSteps";
 import { removeServices } from "./startServices";
 import { restoreWorkers, startWorkers } from "./workerContainers";
 
@@ -46,30 +42,22 @@ export class WorkerUpdate {
   private readonly stopped: string[] = [];
   private unregister: (() => void)[] = [];
 
-  /** @param before the engine's containers before the update */
-  private constructor(
+  /** @param isRetry whether the last update has failed, and may have left the workers with its settings */
+  constructor(
     private readonly previous: ReleasedProject,
     private readonly next: Project,
-    private readonly before: Containers,
+    private readonly before: Snapshot,
     private readonly folder: string,
     private readonly isRetry: boolean,
   ) {}
 
-  /**
-   * @param isRetry whether the last update has failed, and may have left the workers with its settings
-   * @returns undefined if there is no version to return to
-   */
-  static async begin(change: ProjectChange, folder: string, isRetry: boolean, context: Context) {
-    const { previous, next } = change;
-    if (!previous) return undefined;
-    const update = new WorkerUpdate(previous, next, await listAll(), folder, isRetry);
-    inProgress.set(next.model.name, update);
-    update.unregister = [
-      context.onFailure(() => update.recover()),
+  begin(context: Context): void {
+    inProgress.set(this.next.model.name, this);
+    this.unregister = [
+      context.onFailure(() => this.recover()),
       // Pulumi gives a plugin 5 s to exit, which is too short to replace a container safely.
-      context.onExit(() => update.reportChanged()),
+      context.onExit(() => this.reportChanged()),
     ];
-    return update;
   }
 
   /** Ends the update of a project whose nodes have the new version. */
@@ -80,18 +68,20 @@ export class WorkerUpdate {
   }
 
   /** Stops those of the workers that get a new image together with their nodes. Their tasks queue up. */
-  async stopDependents(stoppable: string[], { log, signal }: Context): Promise<void> {
+  async stopDependents({ log, signal }: Context): Promise<void> {
     const { before, folder, next } = this;
-    const { model } = next;
+    const { model, roles } = next;
     const getsNewImage = async (name: string, containers: Containers) => {
       const id = await readLocalImageId(imageOf(model, name, model.services[name]));
       return containers.some((container) => isActive(container) && container.ImageID !== id);
     };
-    for (const [name, leader] of Object.entries(findWorkers(next))) {
+    for (const name of listByRole(roles, ({ stopsForRollout }) => stopsForRollout)) {
+      const leader = roles[name].leader!;
       const isSelected = readUnattended()?.outdated.includes(name) ?? true;
-      if (!stoppable.includes(name) || !isSelected || !this.shouldRun(name)) continue;
-      if (!(await getsNewImage(leader, listActiveNodes(before, next, leader)))) continue;
-      if (await getsNewImage(name, this.replicasOf(name, before))) this.stopped.push(name);
+      if (!isSelected || !this.shouldRun(name)) continue;
+      if (!(await getsNewImage(leader, listActiveNodes(before.containers, next, leader)))) continue;
+      if (await getsNewImage(name, this.replicasOf(name, before.containers)))
+        this.stopped.push(name);
     }
     if (this.stopped.length === 0) return;
     log("info", `stops ${formatList(this.stopped)} until the nodes have the new version`, true);
@@ -111,12 +101,11 @@ export class WorkerUpdate {
   }
 
   private async recoverWorkers(): Promise<string[]> {
-    const workers = { ...findWorkers(this.next), ...findWorkers(this.previous) };
-    const names = Object.keys(workers);
+    const names = [...new Set([this.next.roles, this.previous.roles].flatMap(listFollowers))];
     if (names.length === 0) return [];
     try {
       const now = await listAll();
-      const returning = names.filter((name) => this.hasOnlyOldNodes(workers[name], now));
+      const returning = names.filter((name) => this.hasOnlyOldNodes(this.leaderOf(name), now));
       const lines = await this.restore(returning, now);
       await this.startStopped(this.stopped.filter((name) => !returning.includes(name)));
       return lines;
@@ -132,7 +121,7 @@ export class WorkerUpdate {
     );
     await removeServices({ project: previous.model.name, folder }, added);
 
-    const wanted = names.filter((name) => name in findWorkers(previous) && this.shouldRun(name));
+    const wanted = names.filter((name) => previous.roles[name]?.leader && this.shouldRun(name));
     const { services: dependents = {} } = splitProject(next.model, next.nodeServices).after ?? {};
     const images: Record<string, string> = {};
     for (const name of wanted) {
@@ -148,7 +137,7 @@ export class WorkerUpdate {
     await restoreWorkers(previous, images, { folder });
 
     const lines: string[] = [];
-    const leaders = [...new Set(wanted.map((name) => findWorkers(previous)[name]))];
+    const leaders = [...new Set(wanted.map((name) => this.leaderOf(name)))];
     const nodes = previous.nodeServices.length > 1 ? leaders : ["The nodes"];
     if (wanted.length > 0)
       lines.push(`${formatList([...nodes, ...wanted])} have the previous version.`);
@@ -159,29 +148,29 @@ export class WorkerUpdate {
 
   /** Whether a service runs again after a failure. One that only keeps restarting can be a failed migration. */
   private shouldRun(name: string): boolean {
-    const { before, previous } = this;
-    const replicas = this.replicasOf(name, before);
-    if (replicas.some(({ State }) => State === "running")) return true;
+    const { roles } = this.previous;
+    const replicas = selectReplicas(this.before.replicas, name);
+    if (replicas.some(({ State }) => State.Status === "running")) return true;
     // An unattended update starts nothing that the owner has stopped.
-    if (readUnattended() && !replicas.some(isActive)) return false;
-    return name in previous.model.services && isLongRunning(name, previous, before);
+    if (readUnattended() && !replicas.some(({ State }) => State.Running)) return false;
+    return name in roles && isSafeToRun(roles[name], replicas);
   }
 
   /** The release that a worker's nodes run. If the state does not have it, the containers supply the images. */
   private findServing(name: string): ReleasedProject {
     const { before, previous } = this;
-    const leader = findWorkers(previous)[name];
-    const [node] = listActiveNodes(before, previous, leader);
+    const leader = this.leaderOf(name);
+    const [node] = listActiveNodes(before.containers, previous, leader);
     if (name in previous.images && node.ImageID === previous.images[leader]) return previous;
-    const [worker] = this.replicasOf(name, before);
+    const [worker] = this.replicasOf(name, before.containers);
     return { ...previous, images: { [leader]: node.ImageID, [name]: worker?.ImageID } };
   }
 
   /** Whether a service still has the nodes from before this update, all with one image. */
   private hasOnlyOldNodes(service: string, now: Containers): boolean {
-    const old = listActiveNodes(this.before, this.previous, service);
+    const old = listActiveNodes(this.before.containers, this.previous, service);
     const isOld = ({ Id, ImageID }: Docker.ContainerInfo) =>
-      this.before.some((container) => container.Id === Id) && ImageID === old[0].ImageID;
+      this.before.containers.some((container) => container.Id === Id) && ImageID === old[0].ImageID;
     return old.length > 0 && listActiveNodes(now, this.previous, service).every(isOld);
   }
 
@@ -191,7 +180,9 @@ export class WorkerUpdate {
       this.replicasOf(name, containers)
         .filter((container) => container.State !== "exited")
         .map(({ Id }) => Id);
-    return this.stopped.includes(name) || listIds(this.before).join() !== listIds(now).join();
+    return (
+      this.stopped.includes(name) || listIds(this.before.containers).join() !== listIds(now).join()
+    );
   }
 
   private async startStopped(names: string[], signal?: AbortSignal): Promise<void> {
@@ -206,7 +197,7 @@ export class WorkerUpdate {
     const half = explainHalfRelease(this.previous, now);
     if (half)
       throw new Error(["the update has ended early", half, ...TO_END_HALF_RELEASE].join("\n"));
-    const names = Object.keys(findWorkers(this.next)).filter((name) => this.isChanged(name, now));
+    const names = listFollowers(this.next.roles).filter((name) => this.isChanged(name, now));
     if (names.length === 0) return;
     throw new Error(
       `the update has ended early, and has already stopped or replaced ${formatList(names)}. ${TO_REPAIR}`,
@@ -216,6 +207,10 @@ export class WorkerUpdate {
   private end(): void {
     inProgress.delete(this.next.model.name);
     for (const unregister of this.unregister) unregister();
+  }
+
+  private leaderOf(name: string): string {
+    return this.previous.roles[name]?.leader ?? this.next.roles[name].leader!;
   }
 
   private replicasOf(name: string, containers: Containers): Containers {

@@ -1,20 +1,26 @@
+/** What only Docker's events say about the exit of a container. Docker keeps the last 256 events, until it restarts. */
 import { text } from "node:stream/consumers";
 import type Docker from "dockerode";
 import { connectDocker } from "./connect";
 
-/**
- * A restart erases the exit code, so only Docker's events have it.
- *
- * @returns undefined if the exit is not among the 256 events that Docker keeps
- */
+/** @returns JSON; empty if there is no such event */
+async function readLastEvent(id: string, event: string, since: number, until: number) {
+  const filters = { container: [id], event: [event] };
+  const events = await connectDocker().getEvents({ since, until, filters });
+  return (await text(events)).trim().split("\n").at(-1)!;
+}
+
+const toSeconds = (time: string) => Date.parse(time) / 1000;
+
+/** A restart erases the exit code from the container's state. */
 export async function readLastExitCode({ Id, State }: Docker.ContainerInspectInfo) {
-  const events = await connectDocker().getEvents({
-    since: 1,
-    until: Date.parse(State.StartedAt) / 1000,
-    filters: { container: [Id], event: ["die"] },
-  });
-  const line = (await text(events)).trim().split("\n").at(-1);
+  const line = await readLastEvent(Id, "die", 1, toSeconds(State.StartedAt));
   if (!line) return undefined;
   const { Actor } = JSON.parse(line) as { Actor: { Attributes: { exitCode: string } } };
   return Number(Actor.Attributes.exitCode);
 }
+
+/** Whether `docker stop` or `docker kill` has ended a container. Docker can log the signal just after the exit. */
+export const wasSignalled = async ({ Id, State }: Docker.ContainerInspectInfo) =>
+  (await readLastEvent(Id, "kill", toSeconds(State.StartedAt), toSeconds(State.FinishedAt) + 2)) !==
+  "";

@@ -212,7 +212,11 @@ test.each([
   ["a renamed network", { name: RENAMED }, {}],
   ["a dropped alias", {}, { db: { ...IDLE, volumes: ["/data"] } }],
 ])("the old node still reaches the database after %s", async (_what, network, services) => {
-  const readProject = () => ({ model: readCompose({ folder }).model, nodeServices: ["web"] });
+  const readProject = () => ({
+    model: readCompose({ folder }).model,
+    roles: {},
+    nodeServices: ["web"],
+  });
   const previous = { ...readProject(), images: {} };
   write(network, services);
   await update({ __change: { previous, next: readProject() } });

@@ -1,8 +1,8 @@
 /** Pulls the images of a compose file, deploys the newer ones, and removes the images that they replace. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
-import { serviceOf } from "../../hosting/compose/containers";
+import { listContainers, serviceOf } from "../../hosting/compose/containers";
 import { listPrebuiltImages, readDigests, readLocalImageId } from "../../hosting/compose/outdated";
-import { listContainers, type RecordedServices } from "../../hosting/compose/stopped";
+import { type RecordedServices } from "../../hosting/compose/stopped";
 import { pullAgain } from "../../lib/engine/baseImages";
 import { connectDocker } from "../../lib/engine/connect";
 import { LAB_LABEL } from "../../lib/engine/labels";

@@ -24,6 +24,7 @@ test("half a release is called that, and `rollback` undoes it", async () => {
     const output = await site.fail(command);
     expect(output).toMatch(/Half a release: .* for api, but not for web\.[^]*scaling-lab rollback/);
     expect(output).not.toContain("No node was replaced");
+    expect(output.includes("With a shared state, this is normal")).toBe(command === STATUS);
   }
   expect((await site.get("/api")).body).toBe("2");
   await site.type(ROLLBACK);
@@ -51,13 +52,20 @@ test.each(["SIGINT", "SIGKILL"] as const)(
 test("a worker that the earlier image cannot run keeps its version, and does not fail the rollback", async () => {
   await site.prepare({ web: WEB });
   await release(1);
-  site.setServices({ web: WEB, worker: { ...APP, init: false, command: "./work" } });
+  site.setServices({
+    web: WEB,
+    worker: { ...APP, init: false, command: "./work" },
+    beat: { ...APP, command: IDLE },
+  });
   site.write({ "app/work": `#!/bin/sh\n${IDLE}` });
   await site.run("chmod +x app/work");
   expect(await release(2)).toContain(
-    "Done: replaced s1; added the worker worker; reloaded HAProxy.",
+    "Done: replaced s1; added the workers beat and worker; reloaded HAProxy.",
   );
-  expect(await site.type(ROLLBACK)).toContain("worker does not start with the earlier image");
+  expect(await site.type(ROLLBACK)).toMatch(
+    /worker does not start with the earlier image[^]*Not rolled back:\n {2}worker keeps/,
+  );
+  expect(await site.type("docker exec shop-beat-1 cat version")).toBe("1");
   expect(await site.readPage()).toBe("1");
   expect(await site.type("docker exec shop-worker-1 cat version")).toBe("2");
   await site.type("npx pulumi preview --expect-no-changes", STATUS);
@@ -113,7 +121,7 @@ test("a job that was still running at one release fails no later one, and no rol
   expect(await release(2)).toContain("But see the warning about seed.");
   await site.type(UP);
   const start = await site.startTimeOf("seed-1");
-  expect(await site.type(ROLLBACK)).not.toMatch(/Rolled back:[^]*seed/);
+  expect(await site.type(ROLLBACK)).not.toMatch(/Rolled back:[^]*seed from/);
   expect(await site.startTimeOf("seed-1")).toBe(start);
 });
 
@@ -126,4 +134,44 @@ test("an update without changes watches a worker that has crashed, and ignores t
   await eventually(async () => expect(await site.fail(STATUS)).toContain("worker has crashed"));
   expect(await site.type(UP)).toContain("worker failed at first");
   await site.type("npx pulumi preview --expect-no-changes");
+});
+
+const awaitHealth = (name: string, status: string) =>
+  eventually(async () =>
+    expect((await site.container(name).inspect()).State.Health?.Status).toBe(status),
+  );
+
+test("a check that has never passed fails no update, and one that passed only after the last update fails each attempt", async () => {
+  const check = { interval: "1s", retries: 1 };
+  const late = { ...APP, command: IDLE, healthcheck: { ...check, test: "ls ready" } };
+  const services = {
+    web: { ...WEB, volumes: ["data:/data"] },
+    never: { ...APP, command: IDLE, healthcheck: { ...check, test: "false" } },
+    late: { ...late, healthcheck: { ...late.healthcheck, start_period: "1h" } },
+  };
+  await site.prepare(services);
+  expect(await release(1)).toContain("But see the warning about never.");
+  site.write({ "app/start.sh": "false" });
+  await site.fail(UP);
+  site.write({ "app/start.sh": "sleep 2" });
+  expect(await release(2)).toContain("But see the warning about never.");
+  await site.type("npx pulumi config set nodeCount 2", UP);
+
+  await site.type("docker exec shop-late-1 touch ready");
+  await awaitHealth("late-1", "healthy");
+  site.setServices({ ...services, late });
+  for (const version of ["3", "3", "4"]) {
+    site.write({ "app/version": version });
+    expect(await site.fail(UP)).toMatch(/the service late is unhealthy\n.*\n +ls: cannot access/);
+  }
+});
+
+test("a worker that was stopped for a rejected release returns to the previous version", async () => {
+  const command = `sh -c 'trap "exit 0" TERM; ${IDLE} & wait'`;
+  await site.prepare({ web: WEB, worker: { ...APP, command, restart: "on-failure" } });
+  await release(1);
+  await site.type("docker stop shop-worker-1");
+  site.write({ "app/version": "2", "app/start.sh": "false" });
+  await site.fail(UP);
+  expect(await site.type("docker exec shop-worker-1 cat version")).toBe("1");
 });

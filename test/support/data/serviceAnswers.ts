@@ -7,23 +7,19 @@ import { COMPOSE_SERVICE_LABEL } from "../../../hosting/compose/containers";
 import { listServiceEffects } from "../../../hosting/compose/effects";
 import type { Service } from "../../../hosting/compose/model";
 import { COMPOSE_LABEL, nodesProjectOf } from "../../../hosting/compose/nodeModel";
-import { listJobs, listStopped } from "../../../hosting/compose/stopped";
+import { inspectReplicas } from "../../../hosting/compose/replicas";
+import { listStopped } from "../../../hosting/compose/stopped";
 import { listAfterJobs } from "../../../hosting/release/order";
-import type { DeployedProject } from "../../../hosting/release/record";
-import { listQueueWorkers } from "../../../hosting/release/requests";
-import { chooseSeverities, findTraits } from "../../../hosting/release/verdict";
-import { findWorkers } from "../../../hosting/release/workers";
+import { withRoles, type DeployedProject } from "../../../hosting/release/record";
+import { chooseSeverities } from "../../../hosting/release/verdict";
 import { composeRelease } from "../../../hosting/resources/composeRelease";
-import {
-  beginServiceStep,
-  inspectReplicas,
-  isServicePending,
-} from "../../../hosting/resources/serviceSteps";
+import { beginServiceStep, isServicePending } from "../../../hosting/resources/serviceSteps";
 import type { DeclaredLab } from "../../../lib/checks/host";
 import { connectDocker } from "../../../lib/engine/connect";
 import type { Context } from "../../../lib/provider/resourceType";
 import { listStoppedByOwner } from "../../../tools/update/plan";
 
+/** A "stopped" container has exited with 0 after `docker stop`, and one that is "shut down" after running for days. */
 type ContainerState = "running" | "exited with 0" | "stopped" | "shut down" | "failed" | "removed";
 
 export interface ServiceCase {
@@ -59,7 +55,7 @@ function setContainer(project: string, state: ContainerState, Id = "old") {
   jest.mocked(connectDocker).mockReturnValue({
     listContainers: () => Promise.resolve(containers),
     getContainer: () => ({
-      inspect: () => Promise.resolve({ Id, Image: "2", RestartCount: 0, State }),
+      inspect: () => Promise.resolve({ Id, Name: `/${Id}`, Image: "2", RestartCount: 0, State }),
     }),
     getImage: () => ({ inspect: () => Promise.resolve({}) }),
     getEvents: () => Promise.resolve(Readable.from(state === "stopped" ? ["{}\n"] : [])),
@@ -74,10 +70,11 @@ export async function listAnswers({ container, subject, recorded, web }: Service
   const toImages = (id: string): Record<string, string> =>
     recorded === "running" ? { subject: id } : {};
   const ended = recorded === "ended" ? ["subject"] : [];
-  const next = { model: { name, services }, nodeServices: ["web"] };
+  const running = Object.keys(toImages("2"));
+  const next = withRoles({ model: { name, services }, nodeServices: ["web"] }, { ended, running });
   const released = { ...next, images: { web: "2", ...toImages("2") } };
   const change = { next, previous: released };
-  const workers = findWorkers(next);
+  const { roles } = next;
 
   const containers = setContainer(name, container);
   const site = { project: name, folder: "", web: "web", services, ended };
@@ -88,34 +85,31 @@ export async function listAnswers({ container, subject, recorded, web }: Service
     next: { ...part, outdated: ["subject"] },
     onNodes: { last: ["web"], next: ["web"] },
     removed: [],
-    workers,
-    queueWorkers: listQueueWorkers(next),
-    stoppable: [],
-    jobs: listJobs(part),
+    roles,
   });
   const rollback = await planServices(
-    { config: { rollback: { image: "1", services: toImages("1") } } } as DeclaredLab,
+    { config: { rollback: { image: "1", workers: toImages("1") } } } as DeclaredLab,
     { model: next.model, released } as unknown as DeployedProject,
     containers,
     { outdated: [], stopped },
   );
 
-  const before = await beginServiceStep(name, context, change);
+  const { replicas: before } = await beginServiceStep(name, context, roles);
   const isRecorded = async (state: ContainerState) => {
     setContainer(name, state, "new");
-    const inputs = { __change: change, __folder: "", __parts: [], __workers: workers };
+    const inputs = { __change: change, __folder: "", __parts: [], __checkedAt: 0 };
     const outputs = await composeRelease.apply!(inputs, context, undefined);
-    return "subject" in outputs.workerImages;
+    return "subject" in outputs!.workerImages;
   };
   const recordsFailed = await isRecorded("failed");
   const [failed] = await inspectReplicas(name);
   if (subject.restart) failed.RestartCount = 1;
-  const { crash } = chooseSeverities(failed, findTraits(change).subject, before, ["old"]);
+  const { crash } = chooseSeverities(failed, roles.subject, before, ["old"]);
   const recordsRunning = await isRecorded("running");
 
   const answers = {
     "preview: interruption": interruptions.length > 0,
-    "up: workers wait": listAfterJobs(part, workers, ["worker"]).includes("worker"),
+    "up: workers wait": listAfterJobs(part, roles, ["worker"]).includes("worker"),
     "up: nodes may wait": await isServicePending(nodesProjectOf(name)),
     "up: recorded if running": recordsRunning,
     "up: recorded if failed": recordsFailed,

@@ -345,6 +345,20 @@ test.each<Service>([{ scale: 3 }, { deploy: { replicas: 3 } }])(
   },
 );
 
+test("one line names the role of each other service", () => {
+  const depends_on = { migrate: { condition: "service_completed_successfully", required: true } };
+  const services = {
+    web: { image: "shop", expose: [80], depends_on },
+    migrate: { image: "shop" },
+    celery: { image: "shop", restart: "unless-stopped" },
+    seed: { image: "shop" },
+    db: { image: "postgres", restart: "always" },
+  };
+  expect(deriveSiteSettings({ name: "shop", services }, "web").notes).toContain(
+    "Roles: migrate (awaited job), celery (worker), seed (worker or job), db (service).",
+  );
+});
+
 test("a new site has one node if one of several possible web services writes to shared data", () => {
   const a = { build: { context: "." }, expose: [80] };
   const services = { a, b: { ...a, volumes: [mount("/data")] } };

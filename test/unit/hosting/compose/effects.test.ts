@@ -4,6 +4,7 @@ import {
   type ProjectPart,
 } from "../../../../hosting/compose/effects";
 import type { Service } from "../../../../hosting/compose/model";
+import { withRoles } from "../../../../hosting/release/record";
 import { UNKNOWN } from "../../../../lib/provider/resourceType";
 import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../../../summary/effects";
 
@@ -28,23 +29,24 @@ const DB_UPGRADED = {
   risks: ["another image of db opens the data in shop_data, which no rollback undoes"],
 };
 
+function toRoles(other: Service) {
+  const model = { name: "shop", services: { ...LAST.services, other } };
+  return withRoles({ model, nodeServices: ["web"] }, { ended: ["migrate"] }).roles;
+}
+
 const UNCHANGED: PartChange = {
   last: LAST,
   next: LAST,
   onNodes: { last: ["web"], next: ["web"] },
   removed: [],
-  jobs: ["migrate"],
-  workers: {},
-  queueWorkers: [],
-  stoppable: [],
+  roles: toRoles({}),
 };
 
 /** A release for the service `other`, which has the application's image and data. */
-const releaseWorker = (restart: string) => ({
+const releaseWorker = (restart: string, keys: Service = {}) => ({
   last: withServices({ other: { ...WEB, restart } }).next,
   ...withServices({ other: { ...WEB, restart, image: "shop:2" } }),
-  workers: { other: "web" },
-  queueWorkers: ["other"],
+  roles: toRoles({ ...WEB, restart, ...keys }),
 });
 const OTHER_REPLACED = { actions: ["Replaces the service other."] };
 const AFTER_NODES = { onNodes: { last: [], next: [] } };
@@ -81,7 +83,7 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
   ["a job that nothing waits for", releaseWorker("on-failure"), OTHER_REPLACED],
   [
     "a queue worker that depends on the nodes",
-    { ...releaseWorker("always"), ...AFTER_NODES, stoppable: ["other"] },
+    { ...releaseWorker("always", { links: ["web"] }), ...AFTER_NODES },
     {
       ...OTHER_REPLACED,
       notes: ["Because of depends_on, a new image stops other until the nodes have it."],
@@ -89,7 +91,7 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
   ],
   [
     "a proxy from the application's Dockerfile",
-    { ...releaseWorker("always"), ...AFTER_NODES, queueWorkers: [] },
+    { ...releaseWorker("always", { expose: ["80"] }), ...AFTER_NODES },
     {
       ...OTHER_REPLACED,
       interruptions: ["requests that need other can fail meanwhile"],

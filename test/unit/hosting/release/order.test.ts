@@ -2,6 +2,7 @@ import { parse } from "yaml";
 import type { ComposeModel } from "../../../../hosting/compose/model";
 import { listOldNames } from "../../../../hosting/release/oldNames";
 import { listAfterJobs, planRemovals } from "../../../../hosting/release/order";
+import { withRoles } from "../../../../hosting/release/record";
 
 const toModel = (services: string): ComposeModel => ({
   name: "shop",
@@ -12,7 +13,7 @@ const toModel = (services: string): ComposeModel => ({
 
 describe("the services that wait for the jobs", () => {
   const AFTER_JOB = "depends_on: { migrate: { condition: service_completed_successfully } }";
-  const BASE = `web: { ${AFTER_JOB} }, db: {}, worker: {}`;
+  const BASE = `web: { ${AFTER_JOB} }, db: {}, worker: { image: shop-web }`;
   const RUNNING = ["db", "worker", "other"];
 
   test.each([
@@ -32,9 +33,11 @@ describe("the services that wait for the jobs", () => {
       ["worker", "new"],
     ],
   ])("include %s", (_what, services, running, expected) => {
-    expect(listAfterJobs(toModel(`${BASE}, ${services}`), { worker: "web" }, running)).toEqual(
-      expected,
-    );
+    const { model, roles } = withRoles({
+      model: toModel(`${BASE}, ${services}`),
+      nodeServices: ["web"],
+    });
+    expect(listAfterJobs(model, roles, running)).toEqual(expected);
   });
 });
 
@@ -62,7 +65,11 @@ test.each([
   ["db: { networks: { a: null } }, sql: { networks: { a: null } }", []],
 ])("with %s, the old nodes still need the names %j", (services, expected) => {
   const toProject = (others: string) => {
-    return { model: toModel(`web: { networks: { a: null } }, ${others}`), nodeServices: ["web"] };
+    return {
+      model: toModel(`web: { networks: { a: null } }, ${others}`),
+      roles: {},
+      nodeServices: ["web"],
+    };
   };
   const previous = { ...toProject("db: { networks: { a: { aliases: [sql] } } }"), images: {} };
   const kept = listOldNames({ previous, next: toProject(services) });

@@ -1,7 +1,7 @@
 import { parse } from "yaml";
 import type { ComposeModel } from "../../../../hosting/compose/model";
 import { findSuccessor } from "../../../../hosting/release/order";
-import { listQueueWorkers, listStoppableWorkers } from "../../../../hosting/release/requests";
+import { withRoles } from "../../../../hosting/release/record";
 
 const DOCKERFILE = 'context: /shop, dockerfile_inline: "FROM debian"';
 const APP = `build: { ${DOCKERFILE} }`;
@@ -14,7 +14,7 @@ const toProxy = (config: string) =>
   `configs: [{ source: ${config}, target: /etc/nginx/conf.d/default.conf }]`;
 const toConfig = (directive: string) => ({ content: `server { location / { ${directive}; } }` });
 
-function toProject(services: string) {
+function toRoles(services: string) {
   const model: ComposeModel = {
     name: "shop",
     services: parse(`{ web: { ${APP} }, ${services} }`, {
@@ -28,14 +28,13 @@ function toProject(services: string) {
       cgi: toConfig("fastcgi_pass other:9000"),
     },
   };
-  return { model, nodeServices: ["web"] };
+  return withRoles({ model, nodeServices: ["web"] }).roles;
 }
 
 function classify(services: string): string {
-  const project = toProject(services);
-  const queueWorkers = listQueueWorkers(project);
-  if (listStoppableWorkers(project, queueWorkers).includes("other")) return "stops";
-  return queueWorkers.includes("other") ? "keeps running" : "may get requests";
+  const { getsRequests, stopsForRollout } = toRoles(services).other;
+  if (stopsForRollout) return "stops";
+  return getsRequests ? "may get requests" : "keeps running";
 }
 
 test.each([
@@ -91,5 +90,5 @@ test.each([
   [`old: { ${APP}, restart: always }`, `new: { ${APP} }`, undefined],
   ["old: { image: redis }", `new: { ${APP} }`, undefined],
 ])("from %s to %s, the successor is: %s", (previous, next, expected) => {
-  expect(findSuccessor("old", toProject(previous), toProject(next))).toBe(expected);
+  expect(findSuccessor("old", toRoles(previous), toRoles(next))).toBe(expected);
 });

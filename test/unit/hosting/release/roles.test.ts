@@ -1,5 +1,6 @@
 /** The snapshot has the answers of the preview, the update, the check, `rollback`, `status` and `update` for each case. */
 import type { Service } from "../../../../hosting/compose/model";
+import { assignRoles } from "../../../../hosting/release/roles";
 import { listAnswers, type ServiceCase } from "../../../support/data/serviceAnswers";
 
 jest.mock("../../../../lib/engine/connect", () => ({
@@ -46,7 +47,7 @@ test.each(Object.entries(SERVICES))("%s", async (_name, service) => {
 test.each<[string, Service["environment"], boolean]>([
   ["a URL", { RPC: "http://subject" }, true],
   ["a host and a port", { RPC: "subject:9000" }, true],
-  ["a host", { RPC_HOST: "subject" }, false],
+  ["a host", { RPC_HOST: "subject" }, true],
   ["another host", { RPC_HOST: "subject.example.com" }, false],
   ["only its name", { ROLE: "subject" }, false],
 ])(
@@ -60,3 +61,10 @@ test.each<[string, Service["environment"], boolean]>([
     expect(answers.includes("preview: interruption")).toBe(expected);
   },
 );
+
+test("a service that always restarts should run, even if an older rollback has recorded it as a job", () => {
+  const model = { name: "shop", services: { web: APP, worker: WORKER } };
+  expect(
+    assignRoles({ model, nodeServices: ["web"] }, { ended: ["worker"] }).worker.shouldRun,
+  ).toBe(true);
+});

@@ -1,9 +1,10 @@
+import type { Replica } from "../../../../hosting/compose/replicas";
+import { assignRoles } from "../../../../hosting/release/roles";
 import {
   chooseSeverities,
   listServiceChanges,
   mayDelayNodes,
-  type Replica,
-  type ServiceTraits,
+  summarizeHealth,
 } from "../../../../hosting/release/verdict";
 
 const RUNNING = { Running: true, Status: "running" };
@@ -12,6 +13,8 @@ const STATES = {
   restarted: { ...RUNNING, StartedAt: "later" },
   started: { ...RUNNING, StartedAt: "later" },
   unhealthy: { ...RUNNING, Health: { Status: "unhealthy" } },
+  healthy: { ...RUNNING, Health: { Status: "healthy" } },
+  starting: { ...RUNNING, Health: { Status: "starting" } },
   failed: { Status: "exited", ExitCode: 1 },
   completed: { Status: "exited", ExitCode: 0 },
 };
@@ -21,27 +24,62 @@ function toReplica(text: string): Replica {
   const [service, number, state] = text.split(" ");
   const RestartCount = state === "restarted" ? 1 : 0;
   const State = STATES[state as keyof typeof STATES];
-  return { Id: service + number, service, RestartCount, State } as Replica;
+  return {
+    Id: service + number,
+    service,
+    RestartCount,
+    State,
+    isCompleted: state === "completed",
+  } as Replica;
 }
 
-test.each<[string, string, Partial<ServiceTraits>, string | undefined]>([
-  ["1 running", "2 restarted", {}, "error"],
-  ["2 restarted", "2 restarted", {}, "error"],
-  ["1 restarted", "1 restarted", {}, "warning"],
-  ["1 restarted", "1 restarted", { isWorker: true }, "error"],
-  ["1 running", "2 failed", {}, "error"],
-  ["1 failed", "2 failed", { wasRecorded: true }, "error"],
-  ["1 completed", "2 failed", { isWorker: true, wasRecorded: true }, "warning"],
-  ["1 failed", "1 failed", { wasRecorded: true }, undefined],
-  ["1 running", "2 unhealthy", { isWorker: true, hasHealthcheck: true }, "error"],
-  ["1 running", "2 unhealthy", { isWorker: true }, undefined],
-  ["2 unhealthy", "2 unhealthy", {}, "error"],
-  ["1 unhealthy", "2 unhealthy", {}, "warning"],
-])("after a success with container 1, from %s to %s with %j: %s", (before, now, set, expected) => {
-  const traits = { hasHealthcheck: false, isWorker: false, wasRecorded: false, ...set };
-  const predecessors = [toReplica(`a ${before}`)];
-  const severities = chooseSeverities(toReplica(`a ${now}`), traits, predecessors, ["a1"]);
-  expect(now.endsWith("unhealthy") ? severities.unhealthy : severities.crash).toBe(expected);
+const app = { image: "shop" };
+const services = {
+  web: app,
+  job: app,
+  recorded: app,
+  worker: { ...app, restart: "always" },
+  checked: { ...app, healthcheck: {} },
+  db: { image: "postgres" },
+};
+const roles = assignRoles(
+  { model: { name: "shop", services }, nodeServices: ["web"] },
+  { running: ["recorded"] },
+);
+
+/** The last successful update has accepted container 1. */
+function judge(service: string, before: string, now: string, wasHealthy?: boolean) {
+  const [old, replica] = [before, now].map((text) => toReplica(`${service} ${text}`));
+  return chooseSeverities(replica, roles[service], [old], [`${service}1`], wasHealthy);
+}
+
+test.each([
+  ["a replaced service", "error", "db", "1 running", "2 restarted"],
+  ["a service that the last attempt has replaced", "error", "db", "2 restarted", "2 restarted"],
+  ["an untouched service", "warning", "db", "1 restarted", "1 restarted"],
+  ["an untouched worker", "error", "worker", "1 restarted", "1 restarted"],
+  ["a service that ran before", "error", "db", "1 running", "2 failed"],
+  ["a recorded worker that had failed before", "error", "recorded", "1 failed", "2 failed"],
+  ["a job that outlasted its last release", "warning", "recorded", "1 completed", "2 failed"],
+  ["a worker that was not started", undefined, "recorded", "1 failed", "1 failed"],
+])("the crash of %s: %s", (_name, expected, service, before, now) => {
+  expect(judge(service, before, now).crash).toBe(expected);
+});
+
+test.each([
+  ["a replaced worker that was healthy", "error", "checked", "2", true],
+  ["a worker with the image's check", undefined, "worker", "2", true],
+  ["an untouched service that was healthy", "warning", "db", "1", true],
+  ["a replaced service that was unhealthy", "warning", "db", "2", false],
+  ["a service whose check had no result", "warning", "db", "2", undefined],
+])("the failed check of %s: %s", (_name, expected, service, container, wasHealthy) => {
+  const state = `${container} unhealthy`;
+  expect(judge(service, state, state, wasHealthy).unhealthy).toBe(expected);
+});
+
+test("a service counts as healthy if one of its containers is, and a check without a result is not recorded", () => {
+  const replicas = ["a 1 healthy", "a 2 unhealthy", "b 1 unhealthy", "c 1 starting", "d 1 failed"];
+  expect(summarizeHealth(replicas.map(toReplica))).toEqual({ a: true, b: false });
 });
 
 test.each([
@@ -71,15 +109,6 @@ test.each([
   ["a job that outlasted its last release", true, "recorded 1 completed", "recorded 2 running"],
   ["a completed job", false, "job 1 completed", "job 2 completed"],
 ])("%s may delay new nodes: %s", (_, expected, before, now) => {
-  const app = { image: "shop" };
-  const services = {
-    web: app,
-    job: app,
-    recorded: app,
-    worker: { ...app, restart: "always" },
-    db: { image: "postgres" },
-  };
-  const next = { model: { name: "shop", services }, nodeServices: ["web"] };
-  const change = { next, previous: { ...next, images: { recorded: "1" } } };
-  expect(mayDelayNodes(toReplica(now), [toReplica(before)], change)).toBe(expected);
+  const replica = toReplica(now);
+  expect(mayDelayNodes(replica, [toReplica(before)], roles[replica.service])).toBe(expected);
 });

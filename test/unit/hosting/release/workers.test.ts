@@ -1,8 +1,8 @@
 import { COMPOSE_SERVICE_LABEL } from "../../../../hosting/compose/containers";
-import type { Service } from "../../../../hosting/compose/model";
+import { mapValues, type Service } from "../../../../hosting/compose/model";
 import { COMPOSE_LABEL } from "../../../../hosting/compose/nodeModel";
 import { explainHalfRelease } from "../../../../hosting/release/halfRelease";
-import { findWorkers, isLongRunning } from "../../../../hosting/release/workers";
+import { assignRoles } from "../../../../hosting/release/roles";
 import { ROLE_LABEL } from "../../../../lib/engine/labels";
 
 const build = { context: "/shop", dockerfile: "Dockerfile" };
@@ -22,33 +22,23 @@ function container(name: string, ImageID: string, Status = "Up") {
   return { ImageID, Labels, Status, State: Status === "Up" ? "running" : "exited" };
 }
 
-test.each<[Service, string | undefined]>([
-  [{ build }, "web"],
-  [{ build: { ...build, target: "worker" } }, "web"],
-  [{ image: "shop-web" }, "web"],
-  [{ image: "api:latest" }, "api"],
-  [{ image: "redis" }, undefined],
-  [{ build: { ...build, dockerfile: "nginx.Dockerfile" } }, undefined],
-  [{ build, scale: 0 }, undefined],
-  [{ build, volumes: [{ type: "volume", target: "/var/lib/mysql" }] }, undefined],
-])("%j is a worker of %s", (service, leader) => {
-  expect(findWorkers(withService(service))).toEqual({ other: leader });
+test.each<[string, Service, string | undefined]>([
+  ["the same build", { build }, "web"],
+  ["another target", { build: { ...build, target: "worker" } }, "web"],
+  ["the built image", { image: "shop-web" }, "web"],
+  ["the image of a routed service", { image: "api:latest" }, "api"],
+  ["another image", { image: "redis" }, undefined],
+  ["another Dockerfile", { build: { ...build, dockerfile: "nginx.Dockerfile" } }, undefined],
+  ["no replicas", { build, scale: 0 }, undefined],
+  [
+    "a database's folder",
+    { build, volumes: [{ type: "volume", target: "/var/lib/mysql" }] },
+    undefined,
+  ],
+])("whose releases a service with %s follows", (_name, service, leader) => {
+  const leaders = mapValues(assignRoles(withService(service), {}), (role) => role.leader);
+  expect(leaders).toEqual({ other: leader });
 });
-
-test.each([
-  ["no", "Up", true, true],
-  ["on-failure", "Up", false, false],
-  ["always", "Exited (0)", false, true],
-  ["no", "Exited (1)", true, true],
-  ["on-failure", "Exited (1)", false, false],
-  ["no", "Exited (0)", true, false],
-])(
-  "restart: %s, %s, running at the release: %s; long-running: %s",
-  (restart, status, ran, expected) => {
-    const released = withService({ build, restart }, ran ? { other: "1" } : {});
-    expect(isLongRunning("other", released, [container("other", "1", status)])).toBe(expected);
-  },
-);
 
 test.each([
   ["worker1", ["web1", "web1"], undefined],
