@@ -14,13 +14,17 @@ const onEngine = (displayName, folder, ...otherFiles) => ({
   ...common,
 });
 
-/** Simulations, and tests that start the compiler or Pulumi several times. `npm test` leaves them to `test:unit`. */
+/** Simulations, and tests that start the compiler, Pulumi, Compose or git several times. `npm test` leaves them to `test:unit`. */
 const HEAVY = [
+  "hosting/relayOrder",
+  "hosting/routes",
   "images/buildContexts",
   "images/ha/canary",
   "rollout/model",
   "sdk/userProgram",
   "tools/passphrase",
+  "tools/review/composeFiles",
+  "tools/serverScripts",
 ].map((name) => `<rootDir>/test/unit/${name}.test.ts`);
 
 export default {

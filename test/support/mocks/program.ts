@@ -138,13 +138,18 @@ export async function runProgram(
   return { registered, outputs };
 }
 
+const formatUnmapped = (error: Error, frames: unknown[]) => [error, ...frames].join("\n    at ");
+
 /** Pulumi's SDK formats a stack trace for each of its promises, and Jest maps up to 100 frames of each to their sources. */
 async function withShortStackTraces<T>(work: () => Promise<T>): Promise<T> {
-  const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = 1;
+  const { prepareStackTrace, stackTraceLimit } = Error as {
+    prepareStackTrace: unknown;
+    stackTraceLimit: number;
+  };
+  Object.assign(Error, { prepareStackTrace: formatUnmapped, stackTraceLimit: 1 });
   try {
     return await work();
   } finally {
-    Error.stackTraceLimit = stackTraceLimit;
+    Object.assign(Error, { prepareStackTrace, stackTraceLimit });
   }
 }
