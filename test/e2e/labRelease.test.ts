@@ -1,8 +1,5 @@
-/** A change of the lab: its review, its preview, and its rollout under load. */
+/** The review of a setting, and an edit of the nodes' arguments. rolling.test.ts has a new version. */
 import { LabCheckout } from "../support/lab/checkout";
-import { expectConfig } from "../support/lab/expectConfig";
-import { underLoad } from "../support/traffic/load";
-import { get, identity, names, portOf } from "../support/lab/observe";
 import { commitAll, readHeadlines, runGit, runReview } from "../support/lab/review";
 
 let lab: LabCheckout;
@@ -23,29 +20,6 @@ test("review names the stack that a commit scales", async () => {
   });
   expect(code).toBe(1);
   await lab.configure("nodeCount", 3);
-});
-
-test("a new version replaces all nodes, and no request is lost", async () => {
-  const ha = await identity(lab, "ha");
-  lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "again"');
-  const preview = await lab.succeed("preview", "--diff", "--stack", lab.stack);
-  expect(preview).toContain("Replaces s1, s2 and s3 in a rolling update. No interruption.");
-  expect(preview).toContain("Changed: images/webapp/src/app.ts.");
-  let output = "";
-  const { lost } = await underLoad(lab, async () => {
-    output = await lab.up();
-  });
-  expect(output.match(/starts spare1|removed spare1/g)).toHaveLength(2);
-  expect(output).toMatch(
-    /^Diagnostics:$[^]*^ +Done: replaced s1, s2 and s3\. All nodes are healthy/m,
-  );
-  expect(lost).toEqual([]);
-  await expectConfig(lab, 3);
-  for (const i of names(3).keys()) {
-    const { body } = await get(portOf(lab, "nodePorts") + i);
-    expect(JSON.parse(body)).toMatchObject({ hello: "again" });
-  }
-  expect(await identity(lab, "ha")).toEqual(ha);
 });
 
 // Without the label, both providers plan a CPU quota as an update in place, and the official one does not apply it.

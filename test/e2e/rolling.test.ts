@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { engine, LabCheckout } from "../support/lab/checkout";
 import { expectAgreement } from "../support/lab/cluster";
+import { expectConfig } from "../support/lab/expectConfig";
 import { underLoad } from "../support/traffic/load";
 import { identity, names, portOf } from "../support/lab/observe";
 import { readGreetings, setGreeting } from "../support/lab/greeting";
@@ -64,15 +65,24 @@ test("a broken version stops the update, a good one replaces all nodes, and no r
 
   lab.edit(RUN, broken, "");
   setGreeting(lab, "healed");
+  const preview = await lab.succeed("preview", "--diff", "--stack", lab.stack);
+  expect(preview).toContain("Replaces s1, s2, s3 and s4 in a rolling update. No interruption.");
+  expect(preview).toContain("Changed: images/webapp/src/app.ts.");
+  let output = "";
   let isOver = false;
   const visitors = Array.from({ length: 20 }, () => browse(() => isOver));
   const second = await underLoad(lab, async () => {
-    await lab.up();
+    output = await lab.up();
   });
   isOver = true;
   // A visitor moves at most twice: to a spare node, and from there to a node with the new version.
   const changes = (await Promise.all(visitors)).map(({ length }) => length - 1);
   expect(Math.max(...changes)).toBeLessThanOrEqual(2);
+  expect(output.match(/starts spare1|removed spare1/g)).toHaveLength(2);
+  expect(output).toMatch(
+    /^Diagnostics:$[^]*^ +Done: replaced s1, s2, s3 and s4\. All nodes are healthy/m,
+  );
+  await expectConfig(lab, 4);
   expect(second.lost).toEqual([]);
   console.log(`4 nodes in 3 steps: ${second.sent} requests sent, ${second.lost.length} lost`);
   expect(await expectAgreement(lab)).toEqual(names(4));
