@@ -90,13 +90,10 @@ function findRemovals(
   // What a failed update has added is still new to the previous version.
   const services = { ...pick(deployed.model.services, names), ...released.model.services };
   const nodeServices = backendsOf(topology).map(({ app }) => app.compose!.service);
+  const { roles } = withRoles({ model, nodeServices });
   return planRemovals(names, { ...deployed.model, services }, model, sitePorts).map((removal) => ({
     ...removal,
-    successor: findSuccessor(
-      removal.name,
-      released.roles,
-      withRoles({ model, nodeServices }).roles,
-    ),
+    successor: findSuccessor(removal.name, released.roles, roles),
   }));
 }
 

@@ -176,14 +176,19 @@ export class ComposeServices extends LabComponent {
   }
 
   /** The state records the services that have completed, so that the next update does not run them again. */
-  private async listEnded(): Promise<string[] | undefined> {
+  private async listEnded(): Promise<string[]> {
     const { deployed, stopped = [] } = this.args.findings;
-    // A rollback and an unattended update leave stopped services alone. These have not completed, whatever their exit code.
-    if (this.keepsServices) return deployed!.observed.ended;
+    const { model, roles } = this.change.next;
+    // An unattended update leaves stopped services alone. These have not completed, whatever their exit code.
     const leftStopped = readUnattended() ? stopped : [];
-    return (await inspectReplicas(this.change.next.model.name))
+    const ended = (await inspectReplicas(model.name))
       .filter(({ isCompleted, service }) => isCompleted && !leftStopped.includes(service))
       .map(({ service }) => service);
+    if (!this.keepsServices) return ended;
+    // So does a rollback. It adds only the slow jobs of the release before it, whose record tells them from workers.
+    const { isUnfinished, observed } = deployed!;
+    const slowJobs = ended.filter((name) => !isUnfinished && roles[name]?.kind === "worker or job");
+    return [...(observed.ended ?? []), ...slowJobs];
   }
 
   private declareRelease(serving: pulumi.Resource, dependents?: ServiceGroup): ComposeRelease {

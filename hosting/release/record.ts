@@ -28,7 +28,7 @@ export interface DeployedProject {
   model: ComposeModel;
   /** The same services, and those whose removal is still due. */
   names: string[];
-  /** Whether an update has changed services since the release, and has then failed. */
+  /** Whether the last update was a rollback, or has changed services and then failed. */
   isUnfinished: boolean;
   /** Whether the state has the part that starts after the nodes. */
   hasDependents: boolean;

@@ -37,7 +37,7 @@ function isAddressed(model: ComposeModel, name: string): boolean {
     listNames(model, name)
       .map(
         (host) =>
-          `//${host}(?![\\w.:@-])|(?<![\\w.-])${host}:\\d|(?:HOST(?:NAME)?|[Hh]ost)":"${host}"`,
+          `//${host}(?![\\w.:@-])|(?<![\\w.-])${host}:\\d|(?<![Vv])(?:HOST|[Hh]ost)":"${host}"`,
       )
       .join("|"),
   );

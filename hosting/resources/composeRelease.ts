@@ -46,14 +46,15 @@ export const composeRelease: ResourceType<ComposeReleaseInputs, Outputs> = {
     const { log, signal } = context;
     const { __change: change, __folder: folder } = news;
     const project = change.next.model.name;
-    const { replicas: before } = await beginServiceStep(project, context);
+    const { replicas: before, stopped } = await beginServiceStep(project, context);
     await WorkerUpdate.finish(project, signal);
     await rollBackWorkers(news.restored ?? {}, news, context);
     await removeServices({ project, folder, signal }, news.removed ?? []);
     for (const warning of await listOldNetworkWarnings(change)) log("warning", warning);
+    const predecessors = before.filter((replica) => !stopped.includes(replica));
     const isRepeated = last?.__checkedAt === news.__checkedAt;
     return {
-      workerImages: await readWorkerImages(change.next, before),
+      workerImages: await readWorkerImages(change.next, predecessors),
       __healthBefore: { ...summarizeHealth(before), ...(isRepeated && last.__healthBefore) },
     };
   },
@@ -85,7 +86,7 @@ async function rollBackWorkers(
   }
 }
 
-/** @param before the project's containers before the update */
+/** @param before the project's containers before the update, except those of stopped workers */
 async function readWorkerImages({ model, roles }: Project, before: Replica[]) {
   const all = await inspectReplicas(model.name);
   // An unattended update leaves stopped workers on their old image.

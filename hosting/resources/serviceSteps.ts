@@ -1,7 +1,7 @@
 /** What the steps of one update share about the services of a project. */
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
-import { wasSignalled } from "../../lib/engine/exitCode";
+import { wasStopped } from "../../lib/engine/exitCode";
 import type { Context } from "../../lib/provider/resourceType";
 import { deferOutcome } from "../../resources/outcome";
 import { nodesProjectOf } from "../compose/nodeModel";
@@ -14,28 +14,25 @@ export interface Snapshot {
   /** All containers of the engine, because the nodes are in other projects. */
   containers: Docker.ContainerInfo[];
   replicas: Replica[];
+  /** The workers among them that have exited with 0 only because they were stopped. */
+  stopped: Replica[];
   /** Empty in a rollback. */
   roles: Roles;
 }
 
 const snapshots = new Map<string, Snapshot>();
 
-/** Docker soon forgets a signal, so a container that has run for longer than this counts as stopped too. */
-const LONGEST_JOB_MS = 60 * 60_000;
-
 /** Each step calls this before it changes a service, so that `ComposeOutcome` gives the verdict for the whole site. */
 export async function beginServiceStep(project: string, context: Context, roles: Roles = {}) {
   if (!snapshots.has(project)) {
     const containers = await connectDocker().listContainers({ all: true });
     const replicas = await inspectReplicas(project, containers);
-    // A worker also exits with 0 when its owner stops it for a release.
-    for (const replica of replicas.filter(
-      ({ service }) => roles[service]?.kind === "observed worker",
-    )) {
-      const ranMs = Date.parse(replica.State.FinishedAt) - Date.parse(replica.State.StartedAt);
-      replica.isCompleted &&= ranMs < LONGEST_JOB_MS && !(await wasSignalled(replica));
+    const stopped: Replica[] = [];
+    for (const replica of replicas) {
+      if (roles[replica.service]?.kind !== "observed worker" || !replica.isCompleted) continue;
+      if (await wasStopped(replica)) stopped.push(replica);
     }
-    snapshots.set(project, { containers, replicas, roles });
+    snapshots.set(project, { containers, replicas, roles, stopped });
     deferOutcome(context);
   }
   return snapshots.get(project)!;

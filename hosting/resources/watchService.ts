@@ -63,7 +63,8 @@ export async function watchForFault(
     const now = { ...replica, ...(await container.inspect()) };
     const hasExited = now.RestartCount > restarts || !now.State.Running;
     const crash = hasExited ? await findCrash(now) : undefined;
-    return { now, crash, isDecided: crash !== undefined || isHealthy(now) || !now.State.Running };
+    const isOver = !now.State.Running || (isHealthy(now) && hasOutlived(now, replica));
+    return { now, crash, isDecided: crash !== undefined || isOver };
   };
   const options = { everyMs: 250, withinMs: WATCH_SECONDS * 1000, signal };
   const { crash, isDecided, now } = await poll(observe, (seen) => seen.isDecided, options);
@@ -73,4 +74,11 @@ export async function watchForFault(
   const result = isDecided ? "has recovered" : `has not crashed in the last ${WATCH_SECONDS} s`;
   if (!failedCheck) log("info", `${service} failed at first, but ${result}.`);
   return failedCheck;
+}
+
+/** A crash loop can pass its check between two crashes, so the current run has to be twice as long as the failed ones. */
+function hasOutlived(now: Replica, { Created, RestartCount, State }: Replica): boolean {
+  if (RestartCount === 0) return true;
+  const meanRunMs = (Date.parse(State.FinishedAt) - Date.parse(Created)) / RestartCount;
+  return Date.now() - Date.parse(now.State.StartedAt) > 2 * meanRunMs;
 }

@@ -18,7 +18,9 @@ export function restoreWorkers(project: Project, images: Record<string, string>,
   const services = { ...project.model.services };
   for (const [name, image] of Object.entries(images)) {
     const labels = { ...services[name].labels, [RESTORED_LABEL]: "true" };
-    services[name] = { ...omit(services[name], "build"), image, labels, pull_policy: "never" };
+    // Compose would leave a worker down until another one is healthy.
+    const service = omit(services[name], "build", "depends_on");
+    services[name] = { ...service, image, labels, pull_policy: "never" };
   }
   const model = { ...project.model, services };
   return startWorkers({ ...project, model }, Object.keys(images), run);

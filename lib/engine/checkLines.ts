@@ -3,7 +3,7 @@ import { stripVTControlCharacters } from "node:util";
 /** Where access logs have the status, from the most certain place to the least. */
 const STATUS_PATTERNS = [
   /HTTP\/1\.[01]"? (\d{3})\b/,
-  /status_?(?:code)?"?[:=] ?"?(\d{3})\b/i,
+  /(?:status_?(?:code)?|\bcode)"?[:=] ?"?(\d{3})\b/i,
   /\[(\d{3})\]: GET /,
   /\s([1-5]\d\d)(?=\s|$)(?! (ms|bytes))/,
 ];

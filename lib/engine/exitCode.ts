@@ -20,7 +20,13 @@ export async function readLastExitCode({ Id, State }: Docker.ContainerInspectInf
   return Number(Actor.Attributes.exitCode);
 }
 
-/** Whether `docker stop` or `docker kill` has ended a container. Docker can log the signal just after the exit. */
-export const wasSignalled = async ({ Id, State }: Docker.ContainerInspectInfo) =>
-  (await readLastEvent(Id, "kill", toSeconds(State.StartedAt), toSeconds(State.FinishedAt) + 2)) !==
-  "";
+const LONGEST_JOB_S = 24 * 3600;
+/** Docker logs a stop after the exit, once it has cleaned up. */
+const CLEANUP_S = 10;
+
+/** Whether a container has exited because of `docker stop`, or has run for too long to be a job. */
+export async function wasStopped({ Id, State }: Docker.ContainerInspectInfo): Promise<boolean> {
+  const exit = toSeconds(State.FinishedAt);
+  if (exit - toSeconds(State.StartedAt) > LONGEST_JOB_S) return true;
+  return (await readLastEvent(Id, "stop", exit, exit + CLEANUP_S)) !== "";
+}

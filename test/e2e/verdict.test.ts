@@ -16,7 +16,7 @@ test("a crashing worker fails each `up` and `status`, and its rollback runs no m
   await site.prepare(
     {
       web: WEB,
-      worker: { ...APP, command: "sh work.sh" },
+      worker: { ...APP, command: "sh work.sh", healthcheck: { test: "true", interval: "1s" } },
       recycler: { ...APP, command: "sleep 2" },
       waiter: { ...APP, command: `sh -c 'getent hosts web && exec ${IDLE}'` },
       migrate: { ...APP, command: "grep 1 version", restart: "on-failure" },
@@ -31,7 +31,7 @@ test("a crashing worker fails each `up` and `status`, and its rollback runs no m
     expect(await site.fail(STATUS)).toContain("worker has crashed with exit code 143");
   });
 
-  site.write({ "app/version": "2", "app/work.sh": "sleep 1; echo KeyError: SMTP_HOST; exit 3" });
+  site.write({ "app/version": "2", "app/work.sh": "sleep 2; echo KeyError: SMTP_HOST; exit 3" });
   site.write({ "app/start.sh": "sleep 3" });
   for (const command of ["npx pulumi up --yes", UP]) {
     const output = await site.fail(command);

@@ -166,12 +166,30 @@ test("a check that has never passed fails no update, and one that passed only af
   }
 });
 
-test("a worker that was stopped for a rejected release returns to the previous version", async () => {
-  const command = `sh -c 'trap "exit 0" TERM; ${IDLE} & wait'`;
-  await site.prepare({ web: WEB, worker: { ...APP, command, restart: "on-failure" } });
-  await release(1);
-  await site.type("docker stop shop-worker-1");
-  site.write({ "app/version": "2", "app/start.sh": "false" });
-  await site.fail(UP);
-  expect(await site.type("docker exec shop-worker-1 cat version")).toBe("1");
+test("a rollback waits for no worker's health, and tells a completed job from a stopped worker", async () => {
+  const healthcheck = { test: "test ! -e /data/outage", interval: "1s", retries: 1 };
+  const untilDone = {
+    ...APP,
+    command: `sh -c 'trap "exit 0" TERM; until test -e done; do sleep 1; done'`,
+    restart: "no",
+  };
+  await site.prepare({
+    web: WEB,
+    worker: { ...APP, command: IDLE, healthcheck, volumes: ["data:/data"] },
+    beat: { ...APP, command: IDLE, depends_on: { worker: { condition: "service_healthy" } } },
+    seed: untilDone,
+    mailer: untilDone,
+  });
+  for (const version of [1, 2]) {
+    await release(version);
+    await site.type("docker exec --detach shop-seed-1 touch done", "docker wait shop-seed-1");
+  }
+  await site.type("docker exec shop-worker-1 touch /data/outage", "docker stop shop-mailer-1");
+  for (const command of [ROLLBACK, UP]) {
+    await site.type(command);
+    expect(await site.type("docker exec shop-beat-1 cat version")).toBe("1");
+    const report = await site.fail(STATUS);
+    expect(report).toContain("mailer is unhealthy");
+    expect(report).not.toContain("seed is unhealthy");
+  }
 });

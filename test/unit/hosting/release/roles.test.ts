@@ -49,6 +49,8 @@ test.each<[string, Service["environment"], boolean]>([
   ["a host and a port", { RPC: "subject:9000" }, true],
   ["a host", { RPC_HOST: "subject" }, true],
   ["another host", { RPC_HOST: "subject.example.com" }, false],
+  ["a broker's virtual host", { RABBITMQ_VHOST: "subject" }, false],
+  ["a name for metrics", { DD_HOSTNAME: "subject" }, false],
   ["only its name", { ROLE: "subject" }, false],
 ])(
   "whether a variable with %s leads requests to a worker",

@@ -6,20 +6,31 @@ import type { Context } from "../../../../lib/provider/resourceType";
 
 jest.mock("../../../../lib/engine/connect");
 
+const secondsAgo = (seconds: number) => new Date(Date.now() - 1000 * seconds).toISOString();
 const RUNNING = { Running: true, Status: "running", ExitCode: 0 };
-const RESTARTING = { Running: true, Restarting: true, Status: "restarting", ExitCode: 1 };
+const RESTARTING = {
+  Running: true,
+  Restarting: true,
+  Status: "restarting",
+  ExitCode: 1,
+  FinishedAt: secondsAgo(500),
+};
 const toReplica = (State: object, RestartCount = 0) =>
-  ({ service: "worker", RestartCount, State }) as Replica;
+  ({ service: "worker", Created: secondsAgo(1000), RestartCount, State }) as Replica;
+
+const healthySince = (seconds: number) =>
+  toReplica({ ...RUNNING, Health: { Status: "healthy" }, StartedAt: secondsAgo(seconds) });
 
 test.each([
-  ["healthy", toReplica({ ...RUNNING, Health: { Status: "healthy" } }), undefined],
+  ["healthy", healthySince(300), undefined],
   ["a final exit with 0", toReplica({ Status: "exited", ExitCode: 0 }), undefined],
   ["the next crash", toReplica(RESTARTING, 2), "keeps crashing with exit code 1"],
 ])(
   "the watch restarts a service with its grace period, and ends at %s",
   async (_name, last, expected) => {
     const undecided = [
-      toReplica({ ...RUNNING, Health: { Status: "starting" } }),
+      // Each of the five failed runs took 100 s.
+      healthySince(50),
       toReplica({ ...RESTARTING, ExitCode: 0 }, 1),
     ];
     const container = { restart: jest.fn(), inspect: jest.fn(() => undecided.shift() ?? last) };
