@@ -213,7 +213,7 @@ async function refuseProtected(stack: Stack): Promise<void> {
 }
 
 export default command({
-  about: "Removes the site, its images and collected logs.",
+  about: "Removes the site, its images, all rollback versions and collected logs.",
   details:
     "Also removes manually added nodes. Asks for confirmation; without a terminal, it needs --yes.",
   supports: {
@@ -235,7 +235,7 @@ export default command({
     const retryCommand = `${PROGRAM} clean --yes${flags} --stack ${stack.name}`;
     const keys = certificates ? ", certificates" : "";
     const data = volumes ? ", AND THE DATA IN ITS VOLUMES" : "";
-    const question = `Take the site of stack ${stack.name} down, with its images${keys} and collected logs${data}?`;
+    const question = `Take the site of stack ${stack.name} down, with its images, all rollback versions${keys} and collected logs${data}?`;
     if (!yes && !process.stdin.isTTY) {
       throw new Error(
         `${question}\nThere is no terminal to ask in. To confirm, run: ${retryCommand}`,

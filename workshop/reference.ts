@@ -45,7 +45,11 @@ export function regenerateTables(text: string): string {
         .filter(([, setting]) => (setting.owner === "swarm") === isSwarmOnly)
         .flatMap(([key, setting]) => [
           ...(key in TITLES ? [[`**${TITLES[key]}**`, "", ""]] : []),
-          [`\`${key}\``, formatDefault(setting), formatMeaning(setting)],
+          [
+            `\`${key}\`${setting.owner === "hosting" ? " †" : ""}`,
+            formatDefault(setting),
+            formatMeaning(setting),
+          ],
         ]),
     ]);
   const keys = [formatKeyTable(false), "Only for a Swarm:", formatKeyTable(true)].join("\n\n");

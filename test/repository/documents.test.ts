@@ -105,3 +105,7 @@ test("a project from `init` has the provider entry that the manual names for it"
   const files = buildProjectFiles("package", { name: "lab" });
   expect(files.find(({ path }) => path === "Pulumi.yaml")!.text).toContain(entry);
 });
+
+test("the guide shows the compose file of the example, which the tests deploy", () => {
+  expect(read("docs/your-app.md")).toContain(read("docs/example/compose.yaml"));
+});
