@@ -90,7 +90,7 @@ test("without a terminal, clean removes nothing, and names the complete command"
   process.stdin.isTTY = false;
   await expect(clean({ yes: false })).rejects.toThrow(/npx scaling-lab clean --yes --stack dev$/);
   await expect(clean({ yes: false, certificates: true, volumes: true })).rejects.toThrow(
-    /images, certificates and .*THE DATA.*\n.*clean --yes --certificates --volumes --stack dev$/,
+    /images, all rollback versions, certificates and .*THE DATA.*\n.*clean --yes --certificates --volumes --stack dev$/,
   );
   process.stdin.isTTY = isTTY;
   expect(destroy).not.toHaveBeenCalled();
