@@ -85,6 +85,7 @@ function findRemovals(
   const names = deployed.names.filter(
     (name) => !(name in model.services) && name !== released.nodeServices[0] && exists(name),
   );
+  if (names.length === 0) return [];
   const ports = containersOf(topology).flatMap((container) => container.ports);
   const sitePorts = ports.map(({ external }) => external);
   // What a failed update has added is still new to the previous version.

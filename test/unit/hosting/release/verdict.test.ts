@@ -49,7 +49,8 @@ const roles = assignRoles(
 
 /** The last successful update has accepted container 1. */
 function judge(service: string, before: string, now: string, wasHealthy?: boolean) {
-  const [old, replica] = [before, now].map((text) => toReplica(`${service} ${text}`));
+  const old = toReplica(`${service} ${before}`);
+  const replica = toReplica(`${service} ${now}`);
   return chooseSeverities(replica, roles[service], [old], [`${service}1`], wasHealthy);
 }
 
