@@ -31,6 +31,7 @@ export const RELEASES = [
   "4a6a03d8",
   "13d104ec",
   "9a77dd27",
+  "ab44be5e",
 ];
 
 /** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
