@@ -30,8 +30,8 @@ export interface ServiceTasks {
   id: string;
   name: string;
   isGlobal: boolean;
-  /** Whether Swarm has restored the previous settings, because new tasks failed. */
-  isRolledBack: boolean;
+  /** Set if Swarm restores the previous settings, because new tasks failed. The next update of the service clears it. */
+  rollback?: "running" | "ended";
   /** Newest first, including some that have exited. Tasks on engines that are down are left out. */
   tasks: Task[];
 }
@@ -58,6 +58,13 @@ interface NodeInfo {
   Status: { State: string };
 }
 
+/** By the state of a service's last update. Swarm never resumes a paused rollback. */
+const ROLLBACKS: Record<string, ServiceTasks["rollback"]> = {
+  rollback_started: "running",
+  rollback_paused: "ended",
+  rollback_completed: "ended",
+};
+
 /**
  * Reads services by their names or ids, with their tasks. Services that do not exist are left out.
  *
@@ -81,7 +88,7 @@ export async function readServices(names: string[]): Promise<ServiceTasks[]> {
       id: ID,
       name: Spec.Name,
       isGlobal: Spec.Mode?.Global !== undefined,
-      isRolledBack: UpdateStatus?.State?.startsWith("rollback") ?? false,
+      rollback: ROLLBACKS[UpdateStatus?.State ?? ""],
       tasks: tasks
         .filter((task) => task.ServiceID === ID && !isEngineDown(task, nodes))
         .map((task) => ({

@@ -48,7 +48,7 @@ export const swarmServing: ResourceType<ServingInputs> = {
    * Waits until the balancers on all engines send requests to the nodes.
    *
    * @throws Error at the deadline, with a line for each balancer and node that does not serve: its engine and the last
-   *   error of its task
+   *   error of its task; earlier if Swarm has rolled the balancers back
    */
   async apply({ balancer, balancerRun, runs, text }, context, last) {
     const isLastStep = text !== undefined;
@@ -86,6 +86,10 @@ export const swarmServing: ResourceType<ServingInputs> = {
         { nodes, balancers: find(balancer), response: localReply },
         isLastStep,
       );
+      // Waiting cannot undo a rollback, so the update fails as soon as that is the only problem left.
+      if (isLastStep && find(balancer)?.rollback === "ended" && waiting.length === 1) {
+        return { refused: waiting[0] };
+      }
       // One check is not enough, because it can show the health status of a task that has just exited.
       if (waiting.length === 0 && hasServed) return undefined;
       hasServed = waiting.length === 0;

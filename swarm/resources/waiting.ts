@@ -51,7 +51,7 @@ export function listWaiting(
 /** Lists the tasks that are not running, and why. */
 function listTaskProblems(name: string, service: ServiceTasks | undefined): string[] {
   if (service === undefined) return [`${name} has no service`];
-  const { isGlobal, isRolledBack, tasks } = service;
+  const { isGlobal, rollback, tasks } = service;
   const retired = tasks.filter(({ isWanted }) => !isWanted);
   const wanted = tasks.filter(({ isWanted }) => isWanted);
   const lines = wanted
@@ -64,7 +64,7 @@ function listTaskProblems(name: string, service: ServiceTasks | undefined): stri
       );
       return formatTask(name, task.error || !failed ? task : failed);
     });
-  if (isRolledBack) {
+  if (rollback) {
     const failed = retired.find(
       (task) => !task.isCurrent && /^(failed|rejected)$/.test(task.state),
     );

@@ -40,7 +40,6 @@ const service = (name: string, ...tasks: Task[]): ServiceTasks => ({
   id: `${name}-id`,
   name: `x-${name}`,
   isGlobal: name === "ha",
-  isRolledBack: false,
   tasks,
 });
 
@@ -138,7 +137,7 @@ test.each<[string, Scenario, string[]]>([
   ["another haproxy.cfg", { live: "other" }, ["haproxy.cfg is not as declared on this engine"]],
   [
     "balancers that were rolled back",
-    { balancers: { ...service("ha", task("m1"), task("m2")), isRolledBack: true } },
+    { balancers: { ...service("ha", task("m1"), task("m2")), rollback: "ended" } },
     ["the balancer was rolled back; try again with: npx pulumi up --refresh"],
   ],
   [
@@ -146,7 +145,7 @@ test.each<[string, Scenario, string[]]>([
     {
       balancers: {
         ...service("ha", task("m1"), task("m2"), task("m2", { ...failed, isCurrent: false })),
-        isRolledBack: true,
+        rollback: "ended",
       },
     },
     ["the balancer was rolled back, as the new one on m2 is failed: task: non-zero exit (1)"],
@@ -197,7 +196,7 @@ test("the newest tasks of a service come first, and tasks that have exited keep 
   };
   expect(await readServices(["x-s1"])).toMatchObject([
     {
-      isRolledBack: true,
+      rollback: "ended",
       tasks: [
         { state: "running", isCurrent: true, isWanted: true },
         { state: "failed", isCurrent: false, isWanted: false, error: "exit 1" },

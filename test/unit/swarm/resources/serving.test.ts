@@ -14,11 +14,12 @@ jest.mock("../../../../lib/engine/poll", () => ({
   },
 }));
 const mockList = jest.fn();
+let mockWaiting: string[];
 jest.mock("../../../../swarm/resources/waiting", () => ({
   isUp: () => true,
   listWaiting({ nodes }: SwarmSnapshot, isLast: boolean) {
     mockList(Object.keys(nodes), isLast);
-    return [];
+    return mockWaiting;
   },
 }));
 let mockBalancers: object[];
@@ -37,6 +38,8 @@ jest.mock("../../../../rollout/resources/health/watch", () => ({
     constructor(given: WatchTargets) {
       awaited = given;
     }
+    explain = () => undefined;
+    explainTimeout = () => [];
     follow = () => new Promise(() => undefined);
   },
 }));
@@ -47,6 +50,7 @@ const group = { balancer: "x-ha", runs: { s1: "1 a", s2: "2 a" } };
 const lastStep = { ...group, text: "global", balancerRun: "3 a" };
 beforeEach(() => {
   jest.clearAllMocks();
+  mockWaiting = [];
   mockBalancers = [{ tasks: [{ isWanted: true }, { isWanted: true }, {}] }];
 });
 
@@ -85,4 +89,26 @@ test("the wait looks for the reason in the nodes on this engine that fail their 
   mockBalancers = [{ tasks: [] }, { id: "2", tasks: [{ isHere: true, container: "c2" }] }];
   await swarmServing.apply!(lastStep, context, lastStep);
   expect(awaited).toMatchObject({ names: { c2: "s2" }, ports: { s2: 80 }, waitingFor: ["s2"] });
+});
+
+test.each([
+  { name: "a rollback that has ended fails at once", rollback: "ended", error: /^rolled back$/ },
+  { name: "a running rollback is awaited", rollback: "running", error: /^not serving after/ },
+  {
+    name: "after a rollback, the restored balancer is awaited",
+    rollback: "ended",
+    others: ["the balancer is starting"],
+    error: /^not serving after/,
+  },
+  {
+    name: "an earlier rollback does not fail a step between two groups",
+    rollback: "ended",
+    step: group,
+    error: /^not serving after/,
+  },
+])("$name", async ({ rollback, others = [], step = lastStep, error }) => {
+  mockBalancers = [{ name: "x-ha", rollback, tasks: [] }];
+  mockWaiting = ["rolled back", ...others];
+  const last = { ...step, runs: { s1: "1 old" } };
+  await expect(swarmServing.apply!(step, context, last)).rejects.toThrow(error);
 });
