@@ -47,10 +47,11 @@ export default {
       ...common,
     },
     onEngine("e2e", "e2e"),
-    // `npm run test:long` runs these, and the simulations with more cases.
+    // `npm run test:long` runs these, and the files that have more cases with `LONG`.
     onEngine(
       "slow",
       "e2e/slow",
+      "<rootDir>/test/e2e/ipv6.test.ts",
       "<rootDir>/test/unit/rollout/model.test.ts",
       "<rootDir>/test/unit/images/ha/canary.test.ts",
     ),

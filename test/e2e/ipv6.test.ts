@@ -3,7 +3,6 @@ import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { get as getHttp, type IncomingMessage } from "node:http";
 import { get as getHttps } from "node:https";
-import { createServer } from "node:net";
 import { networkInterfaces, tmpdir } from "node:os";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -15,6 +14,7 @@ import { sharedProxyNameOf } from "../../hosting/sharedProxy";
 import { IPV6_CLIENT } from "../../lib/haproxy/ipv6";
 import { promptForWebService } from "../../tools/init/promptForWebService";
 import { createTestCertificate } from "../support/data/certificate";
+import { LONG } from "../support/jest/long";
 import { engine, LabCheckout } from "../support/lab/checkout";
 import { addressIn } from "../support/lab/cluster";
 import { configOf, eventually, portOf } from "../support/lab/observe";
@@ -84,16 +84,6 @@ if (requireFromMachine("ipv6", hasIpv6)) {
     rmSync(folder, { recursive: true });
   });
 
-  test("a program on the IPv6 port stops the update before anything changes", async () => {
-    const server = createServer().listen(portOf(shop, "httpPort"), IPV6);
-    await once(server, "listening");
-    await configure(shop, { publishAddress: "0.0.0.0,::" });
-    await expect(shop.up())
-      .rejects.toThrow(`another program on this host has [::]:${portOf(shop, "httpPort")}`)
-      .finally(() => server.close());
-    expect(await shop.leftovers()).toEqual([]);
-  });
-
   test("a port without an address stays on IPv6, where no visitor counts as a trusted proxy", async () => {
     await compose("up", "--detach");
     await eventually(async () => expect((await visit(IPV6)).body).toBe("web"));
@@ -150,6 +140,9 @@ if (requireFromMachine("ipv6", hasIpv6)) {
       await shop.up();
       await expectPublicSite();
     });
+
+    // These rare cases need the same site.
+    if (!LONG) return;
 
     const inspectProxy = (address: string) =>
       engine

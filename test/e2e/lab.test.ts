@@ -349,18 +349,6 @@ test("the stats page requires the password, which appears in no output, log or s
   }
 });
 
-test("a changed template appears as a text diff, and does not replace the balancer", async () => {
-  const ha = await identity(lab, "ha");
-  lab.edit("lib/haproxy/haproxy.cfg.hbs", "balance roundrobin", "balance leastconn");
-  const args = ["up", "--diff", "--yes", "--skip-preview", "--stack", lab.stack];
-  const diff = await lab.succeed(...args);
-  expect(diff).toContain("-   balance roundrobin");
-  expect(diff).toContain("+   balance leastconn");
-  expect(diff).toMatch(/Resources:\n {4}~ 1 updated\n {4}\d+ unchanged\n/);
-  expect(await configOnDisk(lab)).toContain("  balance leastconn\n");
-  expect(await identity(lab, "ha")).toEqual(ha);
-});
-
 describe("an edit of the template", () => {
   const TEMPLATE = "lib/haproxy/haproxy.cfg.hbs";
 
@@ -377,14 +365,18 @@ describe("an edit of the template", () => {
     expect(status.code).toBe(1);
   });
 
-  test("an extra server is no node, and stays until its line is removed", async () => {
+  test("an extra server is no node, and stays until its line is removed, which appears as a text diff", async () => {
+    const ha = await identity(lab, "ha");
     const line = "  server sorry 127.0.0.1:8503 backup no-check\n";
     const undo = lab.edit(TEMPLATE, /^\{\{#each nodes/m, `${line}$&`);
     expect(await lab.scale(2)).not.toContain("not validated");
     expect(await runningServers(lab)).toHaveProperty("sorry", expect.stringMatching(/^no check/));
     expect((await lab.run("status")).output).toContain("No problems. 2 of 2 nodes serve.");
     undo();
-    await lab.up();
+    const diff = await lab.succeed("up", "--diff", "--yes", "--skip-preview", "--stack", lab.stack);
+    expect(diff).toContain(`- ${line}`);
+    expect(diff).toMatch(/Resources:\n {4}~ 1 updated\n {4}\d+ unchanged\n/);
+    expect(await identity(lab, "ha")).toEqual(ha);
     expect(Object.keys(await runningServers(lab))).toEqual(["s1", "s2"]);
   });
 });

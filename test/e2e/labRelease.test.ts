@@ -1,5 +1,6 @@
-/** The review of a setting, and an edit of the nodes' arguments. rolling.test.ts has a new version. */
-import { LabCheckout } from "../support/lab/checkout";
+/** Reviews and previews of settings, and an edit of the nodes' arguments. rolling.test.ts has a new version. */
+import { findFreeSubnet } from "../../lib/checks/freePorts";
+import { engine, LabCheckout } from "../support/lab/checkout";
 import { commitAll, readHeadlines, runGit, runReview } from "../support/lab/review";
 
 let lab: LabCheckout;
@@ -20,6 +21,13 @@ test("review names the stack that a commit scales", async () => {
   });
   expect(code).toBe(1);
   await lab.configure("nodeCount", 3);
+});
+
+test("the preview warns that a new subnet interrupts the site", async () => {
+  await lab.configure("subnet", await findFreeSubnet(engine, `${lab.stack}-moved`));
+  const preview = await lab.succeed("preview", "--stack", lab.stack);
+  await lab.configure("subnet", lab.config.subnet);
+  expect(preview).toContain("subnet: this update interrupts the site");
 });
 
 // Without the label, both providers plan a CPU quota as an update in place, and the official one does not apply it.

@@ -17,7 +17,7 @@ import {
   runningServers,
 } from "../support/lab/observe";
 import { RolloutSite } from "../support/lab/rolloutSite";
-import { openPage, whileVisiting } from "../support/traffic/visitors";
+import { openPage, sendLong, whileVisiting } from "../support/traffic/visitors";
 
 const expectedStatuses = { GET: 200, POST: 200 };
 const WAITS_FOR_IDLE = "for idle connections from before its last reload";
@@ -73,9 +73,12 @@ test("after a reload, scaling down and a rollout lose no request on connections 
     expect(await getWith(idle)).toEqual({ status: 200, isReused: true });
   };
   const work = async () => {
+    // These begin before the reload. There are several, so that the node that is removed gets one.
+    const slow = Array.from({ length: 6 }, () => sendLong(site.port, "slow POST", 50));
     await site.lab.configure("serverTimeout", 500_000);
     await site.lab.up();
     await site.lab.scale(1);
+    expect((await Promise.all(slow)).filter(Boolean)).toEqual([]);
     await getWith(idle);
     restoreTimeouts();
     await site.lab.configure("serverTimeout", 400_000);

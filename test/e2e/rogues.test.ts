@@ -17,6 +17,7 @@ import {
   listRespondingNodes,
   renderPreviewedConfig,
 } from "../support/lab/observe";
+import { testLivePage } from "./live.cases";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -24,6 +25,9 @@ beforeAll(async () => {
   await lab.up();
 });
 afterAll(() => lab.remove());
+
+// These tests come first, because the page would show the rogue members.
+describe("live", () => testLivePage(() => lab));
 
 interface Rogue {
   node_name: string;
@@ -75,7 +79,7 @@ test.each([
   ["a wrong key", Buffer.alloc(32, 7).toString("base64")],
 ])("an agent with %s does not become a member", async (_what, encrypt_key) => {
   const before = (await membersOfHa()).sort();
-  const rogue = await startRogue({ node_name: "s9", tags: asBackend, encrypt_key });
+  const rogue = await startRogue({ node_name: "s7", tags: asBackend, encrypt_key });
   try {
     await eventually(async () => expect(await readLogs(rogue)).toMatch(/Join .*failed|joining/i));
     // After three attempts, a successful join would be visible.
@@ -110,7 +114,7 @@ const listRogues = (): [why: string, rogue: Rogue][] => [
   ],
   [
     "the address of a declared node",
-    { node_name: "s9", advertise: `${at(12)}:7946`, tags: asBackend },
+    { node_name: "s7", advertise: `${at(12)}:7946`, tags: asBackend },
   ],
   ["the role of a balancer", { node_name: "hb", tags: { role: "balancer" } }],
 ];

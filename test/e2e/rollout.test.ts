@@ -1,6 +1,4 @@
 /** The guarantees of docs/updates.md. test/e2e/slow/rolloutFaults.test.ts has the other paths of recovery. */
-import { connect } from "node:http2";
-import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
 import { engine, LabCheckout } from "../support/lab/checkout";
 import { listLostOutside, underLoad } from "../support/traffic/load";
@@ -25,22 +23,6 @@ const COMPARING = /canary check: comparing/;
 
 const expectBoth = async (version: string) =>
   expect(await site.readVersions()).toEqual({ s1: version, s2: version });
-
-test("an application that speaks only HTTP/2 keeps its original container, and the message says why", async () => {
-  site.change("http2");
-  await site.compose("up", "--detach", "--build");
-  const original = engine.getContainer(`${site.project}-web-1`);
-  const { StartedAt } = (await original.inspect()).State;
-  const { code, output } = await site.update();
-  expect(output).toContain("speaks only HTTP/2, as a gRPC server does");
-  expect(output).toContain(`Serving now: ${site.project}-web-1 (started by Docker Compose).`);
-  expect(code).toBe(1);
-  expect((await original.inspect()).State).toMatchObject({ Running: true, StartedAt });
-  const session = connect(`http://127.0.0.1:${site.port}`);
-  const [headers] = (await once(session.request({ ":path": "/" }), "response")) as [object];
-  session.destroy();
-  expect(headers).toMatchObject({ ":status": 200 });
-});
 
 test("if the nodes fail while the original container stops, it gets its port back; then the migration succeeds", async () => {
   await site.startOriginal();

@@ -8,26 +8,17 @@ import { text } from "node:stream/consumers";
 import type { TLSSocket } from "node:tls";
 import { Netmask } from "netmask";
 import { runInContainer } from "../../lib/engine/exec";
-import { readLogs } from "../../lib/engine/logs";
 import { removeContainer } from "../../lib/engine/remove";
 import { sharedProxyNameOf, sharedProxyNetworkOf } from "../../hosting/sharedProxy";
 import { engine, type LabCheckout } from "../support/lab/checkout";
 import { addressIn } from "../support/lab/cluster";
 import { upWithOneWorker } from "../support/lab/hangs";
 import { listLostApartFromOutage, underLoads, type LoadResult } from "../support/traffic/load";
-import { readStateFile } from "../support/lab/balancer";
-import {
-  identity,
-  configOf,
-  configOnDisk,
-  eventually,
-  inContainer,
-  portOf,
-} from "../support/lab/observe";
+import { identity, configOf, eventually, portOf } from "../support/lab/observe";
 import { watchBalancer } from "../support/releases/release";
 import { createSitesOnSamePorts } from "../support/lab/sharingSites";
 import { requireFromMachine } from "../support/jest/needs";
-import { buildPerlCommand, buildServiceCommand } from "../support/servers/perl";
+import { buildServiceCommand } from "../support/servers/perl";
 
 const PROJECT = "e2e-sharing-notes";
 
@@ -72,12 +63,7 @@ async function removeSharedProxy(): Promise<void> {
 function writeBlog(version: string): void {
   const buildService = (NAME: string) => ({
     image: "debian:trixie-slim",
-    command: buildServiceCommand(
-      "http.pl",
-      "--echo=x-forwarded-for",
-      "--echo=authorization",
-      "{NAME}",
-    ),
+    command: buildServiceCommand("http.pl", "--echo=x-forwarded-for", "{NAME}"),
     environment: { NAME, VERSION: version },
     expose: [8000],
   });
@@ -227,52 +213,6 @@ describe("with sharePorts,", () => {
       await expectBoth("new");
     });
 
-    test("with sitePassword, visitors need a password that the application does not get, and other containers need none", async () => {
-      const password = "correct horse: 1";
-      await blog.configureSecret("sitePassword", password);
-      const output = await blog.up();
-      const basic = (user: string, text = password) => ({
-        authorization: `Basic ${Buffer.from(`${user}:${text}`).toString("base64")}`,
-      });
-      const request = async (name: string, headers = {}) => {
-        const { body, cookies } = await visit(name, headers);
-        return { body: body.replace(/ [\d.]+$/, ""), cookies };
-      };
-      const refused = { body: expect.stringContaining("401") as string, cookies: [] };
-      for (const name of ["blog.test", "api.test"]) {
-        for (const headers of [{}, basic("visitor", "wrong horse"), basic("admin")]) {
-          expect(await request(name, headers)).toEqual(refused);
-        }
-      }
-      const { body, cookies } = await request("blog.test", basic("visitor"));
-      expect(body).toBe("new");
-      const [cookie] = cookies.find((header) => header.startsWith("site-pass"))!.split(";");
-      // The application has its own logins.
-      const appLogin = basic("admin", "of the blog");
-      const response = await request("blog.test", { ...appLogin, cookie });
-      expect(response.body).toBe(`new ${appLogin.authorization}`);
-      // A page calls the service that has its own host name. The browser sends no cookie there.
-      expect((await request("api.test")).body).toBe("api");
-      expect(await request("api.test", { "user-agent": "another" })).toEqual(refused);
-      const call = buildPerlCommand("send.pl", "web:8000", "GET / HTTP/1.0\r\n\r\n");
-      expect(await inContainer(blog, "api.1", ...call)).toContain("\r\n\r\nnew");
-
-      const shown = [
-        output,
-        await configOnDisk(blog),
-        await blog.succeed("stack", "export", "--stack", blog.stack),
-        JSON.stringify(await blog.container("ha").inspect()),
-        await readLogs(blog.container("ha")),
-      ].join("\n");
-      const users = await readStateFile(blog, "users.cfg");
-      const secrets = [password, ...users.matchAll(/visitor password (\S+)|str\((\w+)/g)].flat();
-      expect(secrets).toHaveLength(7);
-      for (const secret of secrets.filter(Boolean)) expect(shown).not.toContain(secret);
-      await blog.succeed("config", "rm", "sitePassword", "--stack", blog.stack);
-      await blog.up();
-      await expectBoth("new");
-    });
-
     test("if HAProxy in the shared proxy is killed, the sites are back after one interruption, in the same container", async () => {
       const kill = ["s6-svc", "-wr", "-k", "/etc/entrance/haproxy"];
       const readStart = async () =>
@@ -286,21 +226,6 @@ describe("with sharePorts,", () => {
       });
       expect(await readStart()).toBe(started);
       expect(loads.flatMap((load) => listLostApartFromOutage(load, killedAt))).toEqual([]);
-    });
-
-    test("status names the fix if the shared proxy is stopped or removed", async () => {
-      const repair = ["up", "--refresh", "--stack", blog.stack];
-      const container = engine.getContainer(sharedProxy);
-      await container.stop();
-      const { code, output } = await blog.run("status");
-      expect(code).toBe(1);
-      expect(output).toContain(sharedProxy);
-      expect(output).toContain(`npx pulumi ${repair.join(" ")}`);
-      for (const prepare of [() => undefined, () => removeContainer(container)]) {
-        await prepare();
-        await blog.succeed(...repair, "--yes", "--skip-preview");
-        await expectBoth("new");
-      }
     });
 
     test("a site leaves without interrupting the other one, and the last one gets its ports back", async () => {

@@ -2,13 +2,11 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { readLogs } from "../../lib/engine/logs";
+import { FIXTURE_BASE } from "../support/engine/buildCache";
 import { engine } from "../support/lab/checkout";
 import { eventually, get } from "../support/lab/observe";
 
 const IMAGE = "e2e-signal-handlers";
-const DOCKERFILE = `FROM debian:trixie-slim
-RUN apt-get update && apt-get install -y --no-install-recommends nodejs python3
-`;
 
 /** Each program logs a request for /slow, and responds 3 s later. */
 const PROGRAMS = {
@@ -37,7 +35,7 @@ server = ThreadingHTTPServer(("", 8000), Handler)
 };
 
 beforeAll(() =>
-  execFileSync("docker", ["build", "--quiet", "--tag", IMAGE, "-"], { input: DOCKERFILE }),
+  execFileSync("docker", ["build", "--quiet", "--tag", IMAGE, "-"], { input: FIXTURE_BASE }),
 );
 
 test.each(Object.entries(PROGRAMS))(

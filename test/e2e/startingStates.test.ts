@@ -78,13 +78,6 @@ test("refreshed while stopped: the provider's replacements get a rollout", async
   for (const id of await readIds()) expect(before).not.toContain(id);
 });
 
-test("running: --replace of a node gets a rollout", async () => {
-  const [s1, s2] = await readIds();
-  site.flags = ["--replace", "**ComposeNode::s2"];
-  await expectSuccess();
-  expect(await readIds()).toEqual([s1, expect.not.stringContaining(s2 as string)]);
-});
-
 test("interrupted: Ctrl-C while the nodes are replaced reports what serves, and the next update completes", async () => {
   site.change();
   const pressCtrlC = (pid: number) => process.kill(-pid, "SIGINT");

@@ -1,12 +1,11 @@
 /** The lab on a Swarm of three machines. test/e2e/slow/swarmFaults.test.ts has its faults. */
 import { runInContainer } from "../../lib/engine/exec";
 import { connectMachine } from "../../workshop/machines/project";
-import { reserveMachines, findTask } from "../support/engine/machines";
+import { findTask } from "../support/engine/machines";
 import { eventually, names } from "../support/lab/observe";
 import { SwarmLab } from "../support/lab/swarmLab";
 
 let swarm: SwarmLab;
-reserveMachines();
 beforeAll(async () => {
   swarm = await SwarmLab.create("e2e-swarm");
 });

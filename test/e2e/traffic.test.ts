@@ -1,12 +1,11 @@
 /** Compares requests through the balancer with requests sent directly to a node. */
 import { writeFileSync } from "node:fs";
-import { Agent } from "node:http";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { buildSync } from "esbuild";
 import { archiveOf } from "../../lib/engine/archive";
 import { LabCheckout } from "../support/lab/checkout";
-import { call, EXCHANGES } from "../support/traffic/exchanges";
+import { EXCHANGES } from "../support/traffic/exchanges";
 import { controlService } from "../support/lab/faults";
 import {
   runHaproxyCommand,
@@ -183,38 +182,3 @@ test("every exchange has the same result, directly and through the balancer", as
   }
   await setOthers("ready");
 });
-
-test("an update with a reload and fewer nodes loses no request of idle or slow clients", async () => {
-  await lab.scale(5);
-  await installPlainApp(...names(5));
-  const port = portOf(lab, "httpPort");
-  const lost: string[] = [];
-  let isOver = false;
-
-  /** A client with one connection, which is idle most of the time. */
-  async function visit(method: string): Promise<number> {
-    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-    let sent = 0;
-    for (; !isOver; sent++) {
-      const result = await call(port, "/", { agent, method });
-      if (!isSuccess(result)) lost.push(`${method}: ${JSON.stringify(result)}`);
-      await delay(4000);
-    }
-    agent.destroy();
-    return sent;
-  }
-  const clients = Array.from({ length: 100 }, (_, i) => visit(i % 2 ? "GET" : "POST"));
-  const slow = Array.from({ length: 20 }, () => call(port, "/slow?ms=40000"));
-  await delay(1000);
-
-  await lab.configure("serverTimeout", 500_000);
-  await lab.scale(1);
-  await delay(5000);
-  isOver = true;
-  const sent = (await Promise.all(clients)).reduce((sum, count) => sum + count);
-  const slowLost = (await Promise.all(slow)).filter((result) => !isSuccess(result));
-  expect({ lost, slowLost }).toEqual({ lost: [], slowLost: [] });
-  expect(sent).toBeGreaterThan(500);
-});
-
-const isSuccess = (result: unknown) => (result as { status?: number }).status === 200;

@@ -364,11 +364,24 @@ describe("with a password,", () => {
   test("visitors need it, and then its cookie", async () => {
     await expectStatus(401, "/");
     await expectStatus(401, "/", { authorization: `Basic ${btoa("visitor:wrong horse")}` });
+    await expectStatus(401, "/", { authorization: `Basic ${btoa(`admin:${PASSWORD}`)}` });
     await expectStatus(200, "/", LOGIN);
     const { headers } = await visit("nginx", "/", LOGIN);
     const cookie = headers["set-cookie"]!.find((header) => header.startsWith("site-pass"))!;
     expect(cookie).toMatch(/; Secure$/);
     await expectStatus(200, "/", { cookie: cookie.split(";")[0] });
+  });
+
+  test("the application gets its own logins, but not the site's password", async () => {
+    const readLogin = async (path: string, headers: object) =>
+      /leaked=(.*)\./.exec((await visit(path, "/", headers)).body)?.[1];
+    await expectOnAll("", (path) => readLogin(path, LOGIN));
+    const { headers } = await visit("nginx", "/", LOGIN);
+    const [cookie] = headers["set-cookie"]!.find((text) => text.startsWith("site-pass"))!.split(
+      ";",
+    );
+    const authorization = `Basic ${btoa("admin:of the application")}`;
+    await expectOnAll(authorization, (path) => readLogin(path, { authorization, cookie }));
   });
 
   test("calls between services need none", () => expectCallsToPass("/"));

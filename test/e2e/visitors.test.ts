@@ -5,9 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { omit } from "../../hosting/compose/model";
 import { runInContainer } from "../../lib/engine/exec";
+import { readLogs } from "../../lib/engine/logs";
 import { createTestCertificate } from "../support/data/certificate";
+import { readStateFile } from "../support/lab/balancer";
 import { engine, LabCheckout } from "../support/lab/checkout";
-import { eventually, identity, portOf, visit } from "../support/lab/observe";
+import { configOnDisk, eventually, identity, portOf, visit } from "../support/lab/observe";
 import { buildProxies } from "../support/engine/proxyImages";
 
 const PROJECT = "e2e-visitors-shop";
@@ -112,10 +114,11 @@ test("while nginx serves files itself, close, the password and custom rules are 
 describe("once nginx only proxies", () => {
   const identify = () => Promise.all(["ha", "ha-relay", "s1"].map((name) => identity(lab, name)));
   let before: object[];
+  let output: string;
   beforeAll(async () => {
     before = await identify();
     writeProject("", ["worker", "newcomer"]);
-    await lab.up();
+    output = await lab.up();
   });
 
   test("the rules apply behind it, not to other services, and replace no container", async () => {
@@ -125,6 +128,20 @@ describe("once nginx only proxies", () => {
     expect(await statusOf("/internal", LOGIN)).toBe(403);
     expect(await statusOf("/webhook")).toBe(200);
     expect([await callFrom("worker"), await callFrom("newcomer")]).toEqual(["shop", "shop"]);
+  });
+
+  test("the password, its hash and its cookie appear in no output, log or state", async () => {
+    const shown = [
+      output,
+      await configOnDisk(lab),
+      await lab.succeed("stack", "export", "--stack", lab.stack),
+      JSON.stringify(await lab.container("ha").inspect()),
+      await readLogs(lab.container("ha")),
+    ].join("\n");
+    const users = await readStateFile(lab, "users.cfg");
+    const [, hash] = /visitor password (\S+)/.exec(users)!;
+    const [, cookie] = /str\((\w+)/.exec(users)!;
+    for (const secret of [PASSWORD, hash, cookie]) expect(shown).not.toContain(secret);
   });
 
   test("a closed site is also closed behind nginx, and an update that would bypass this is refused", async () => {

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { readLogs } from "../../../lib/engine/logs";
 import { LabCheckout } from "../../support/lab/checkout";
-import { underLoad } from "../../support/traffic/load";
+import { LIGHT_LOAD, underLoad } from "../../support/traffic/load";
 import { eventually, inContainer, names } from "../../support/lab/observe";
 
 /** How long the collector is unavailable, ms. */
@@ -100,7 +100,7 @@ test.each(FAULTS)("collector %s: no request and no log line is lost", async (wha
       to = now();
       await delay(1000);
     },
-    { rate: 100 },
+    LIGHT_LOAD,
   );
   expect(lost).toEqual([]);
   let lines = 0;

@@ -1,20 +1,26 @@
+/** After drift, a failure or an interruption, the next update reaches the declared state. */
 import { STACK_LABEL } from "../../../lib/engine/labels";
+import { poll } from "../../../lib/engine/poll";
 import { StartupWatcher } from "../../../rollout/resources/health/watch";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { ensureNodeCount } from "../../support/lab/cluster";
+import { expectConfig } from "../../support/lab/expectConfig";
 import { controlService } from "../../support/lab/faults";
+import { runUnlessHung, succeedUnlessHung, UP } from "../../support/lab/hangs";
 import {
-  runHaproxyCommand,
   CONFIG_PATH,
   configOnDisk,
   countResponsesByNode,
   eventually,
+  identity,
   inContainer,
   listRespondingNodes,
   names,
   renderPreviewedConfig,
+  runHaproxyCommand,
   runningServers,
 } from "../../support/lab/observe";
+import { commandsIn } from "../../support/manual/commandsIn";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -142,4 +148,75 @@ test("for a container in a restart loop, the error message has its last log line
     watching.abort();
     await looping.remove({ force: true });
   }
+});
+
+/** Starts an update, pauses Pulumi once `isTime` returns true, runs `whilePaused`, and then kills Pulumi. */
+async function killUpdate(isTime: () => Promise<boolean>, whilePaused: () => Promise<unknown>) {
+  const update = lab.startUpdate();
+  const signal = (name: NodeJS.Signals) => process.kill(-update.pid!, name);
+  const exited = new Promise((resolve) => update.on("exit", (_code, signal) => resolve(signal)));
+  try {
+    const options = { everyMs: 5, withinMs: 60_000 };
+    expect(await poll(isTime, Boolean, options)).toBe(true);
+    // While Pulumi is stopped, it keeps its lock and does not write its state.
+    signal("SIGSTOP");
+    await whilePaused();
+  } finally {
+    signal("SIGKILL");
+  }
+  expect(await exited).toBe("SIGKILL");
+}
+
+const exists = (name: string) =>
+  lab
+    .container(name)
+    .inspect()
+    .then(
+      () => true,
+      () => false,
+    );
+
+/** Expects that only the declared containers exist, that they are in the state, and that every node responds. */
+async function expectNodes(count: number): Promise<void> {
+  const filters = { label: [`${STACK_LABEL}=${lab.stack}`] };
+  const containers = await engine.listContainers({ all: true, filters });
+  const expected = ["ha", ...names(count)].map((name) => `/${lab.config.namePrefix}${name}`);
+  expect(containers.flatMap(({ Names }) => Names).sort()).toEqual(expected.sort());
+  expect(await listRespondingNodes(lab, count)).toEqual(names(count));
+  await lab.succeed("preview", "--refresh", "--expect-no-changes", "--stack", lab.stack);
+}
+
+test("repair refuses to run during an update, and npm start completes a killed update", async () => {
+  const kept = await identity(lab, "s1");
+  await lab.configure("nodeCount", 5);
+  await killUpdate(
+    () => exists("s4"),
+    async () => {
+      const { code, output } = await lab.run("repair");
+      expect({ code, output }).toEqual({
+        code: 1,
+        output: expect.stringMatching(/process \d+ on \S+ has locked stack e2e-conv/) as string,
+      });
+    },
+  );
+  // npm start repairs the lab first.
+  expect(await lab.run("start")).toMatchObject({ code: 0 });
+  await expectNodes(5);
+  expect(await identity(lab, "s1")).toEqual(kept);
+});
+
+test("the manual's commands recover from a failed scale-down with --continue-on-error", async () => {
+  await lab.configure("nodeCount", 2);
+  const undo = lab.edit("images/webapp/Dockerfile", /$/, "ENV NODE_OPTIONS=--mistyped\n");
+  expect((await runUnlessHung(lab, [...UP, "--continue-on-error"])).code).toBeGreaterThan(0);
+  // Once Pulumi has fixed this, the section of the manual can go.
+  const { output } = await lab.pulumi("preview", "--stack", lab.stack);
+  expect(output).toContain("snapshot integrity error");
+
+  undo();
+  for (const command of commandsIn("docs/troubleshooting.md", "After `--continue-on-error`")) {
+    const [, ...words] = command.replace(/ up$/, " up --yes").split(" ");
+    await succeedUnlessHung(lab, words);
+  }
+  await expectConfig(lab, 2);
 });

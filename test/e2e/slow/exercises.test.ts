@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { findExercise } from "../../../workshop/exercises/catalog";
 import { scenario } from "../../support/jest/scenario";
 import { engine, LabCheckout, type Outcome } from "../../support/lab/checkout";
-import { underLoad } from "../../support/traffic/load";
+import { LIGHT_LOAD, underLoad } from "../../support/traffic/load";
 import { expectNoLossUnlessBalancerReplaced } from "../../support/releases/release";
 
 const NAME = "e2e-exercises";
@@ -210,13 +210,8 @@ scenario("a student predicts, makes mistakes and solves the exercises", (test) =
     numbers.forEach(restore);
     for (const number of numbers) patch(number);
     hasDatabase = true;
-    expect(
-      (
-        await underLoad(lab, async () => {
-          await lab.up();
-        })
-      ).lost,
-    ).toEqual([]);
+    const { lost } = await underLoad(lab, async () => void (await lab.up()), LIGHT_LOAD);
+    expect(lost).toEqual([]);
     const output = await inTerminal("3");
     expect(output).toContain("You predicted: ha s1 s2. It was: s1 s2.");
     expect(output).toContain("You predicted: none. It was: s1 s2");

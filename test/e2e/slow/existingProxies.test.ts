@@ -8,9 +8,11 @@ import { readCompose } from "../../../hosting/compose/read";
 import { spawnAsync } from "../../../lib/engine/spawnAsync";
 import { promptForWebService } from "../../../tools/init/promptForWebService";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
+import { createTestCertificate } from "../../support/data/certificate";
 import { engine, LabCheckout } from "../../support/lab/checkout";
-import { eventually, portOf } from "../../support/lab/observe";
+import { eventually, portOf, visit as visitSecurely } from "../../support/lab/observe";
 import { buildProxies, hasTraefik } from "../../support/engine/proxyImages";
+import { whileVisiting } from "../../support/traffic/visitors";
 
 const PROJECT = "e2e-existing-shop";
 /** Must not begin with the stack's name, because creating a lab removes the images with that prefix. */
@@ -43,6 +45,7 @@ let removeImages: () => Promise<unknown>;
 /** The port to which visitors connect. */
 const port = () => portOf(lab, "nodePorts") + 19;
 const published = () => [`127.0.0.1:${port()}:80`];
+const httpsPort = () => port() - 2;
 const quick = { stop_grace_period: "0s" };
 const web = { ...quick, build: "web" };
 
@@ -95,6 +98,28 @@ const withTraefik = (flags = ""): Project => ({
     },
   },
 });
+
+/** Publishes the proxy's port 443, and mounts a certificate at /tls/site.pem. */
+function withCertificate({ files, services }: Project): Project {
+  const proxy = services.proxy as { volumes: string[] };
+  const ports = [...published(), `127.0.0.1:${httpsPort()}:443`];
+  const certificates = [{ certFile: "/tls/site.pem", keyFile: "/tls/site.pem" }];
+  return {
+    services: {
+      ...services,
+      proxy: { ...proxy, ports, volumes: [...proxy.volumes, "./tls:/tls:ro"] },
+    },
+    files: {
+      ...files,
+      "tls/site.pem": createTestCertificate("shop.test"),
+      "tls/traefik.yml": JSON.stringify({ tls: { certificates } }),
+    },
+  };
+}
+const NGINX_TLS =
+  "listen 443 ssl; ssl_certificate /tls/site.pem; ssl_certificate_key /tls/site.pem;";
+const TRAEFIK_TLS =
+  "--entrypoints.secure.address=:443 --entrypoints.secure.http.tls=true --providers.file.filename=/tls/traefik.yml";
 
 const compose = (...args: string[]) =>
   spawnAsync(["docker", "compose", "--project-directory", folder, ...args]);
@@ -156,7 +181,7 @@ beforeEach(async () => {
 afterEach(async () => {
   await lab.pulumi("destroy", "--yes", "--skip-preview", "--stack", lab.stack);
   await compose("down", "--volumes", "--rmi", "local");
-  await lab.remove(PROJECT);
+  await lab.remove();
   rmSync(folder, { recursive: true });
 });
 afterAll(() => removeImages());
@@ -192,16 +217,6 @@ const CASES: Case[] = [
     seen: `for=127.0.0.5,, ${SEEN_AS_HTTP} user=`,
   },
   {
-    name: "nginx in the compose file",
-    project: () => withNginx(KEEPS_NGINX),
-    seen: `for=203.0.113.7,gateway, ${SEEN_AS_HTTP} user=`,
-  },
-  {
-    name: "Traefik in the compose file, without a port label",
-    project: () => withTraefik("--entrypoints.secure.address=:443"),
-    seen: `for=gateway,, ${SEEN_AS_HTTP} user=admin`,
-  },
-  {
     name: "a replaced nginx",
     project: withNginx,
     isReplaced: true,
@@ -224,7 +239,9 @@ const CASES: Case[] = [
   },
 ];
 
-test.each(CASES.filter(({ name }) => hasTraefik || !name.includes("Traefik")))(
+const canRun = ({ name }: Case) => hasTraefik || !name.includes("Traefik");
+
+test.each(CASES.filter(canRun))(
   "with $name, the application sees the same visitor as before",
   async ({ isReplaced, project, seen }) => {
     const settings = await prepare(project());
@@ -235,6 +252,44 @@ test.each(CASES.filter(({ name }) => hasTraefik || !name.includes("Traefik")))(
     expect((await lab.run("start")).output).toContain("The site is up");
     expect(await isRunning("web")).toBe(false);
     expect([await visit(), await visit(FORGED)]).toEqual(before);
+  },
+);
+
+const HTTPS_CASES: Case[] = [
+  {
+    name: "nginx in the compose file",
+    project: () => withNginx(NGINX_TLS),
+    seen: `for=203.0.113.7,gateway, ${SEEN_AS_HTTP} user=`,
+  },
+  {
+    name: "Traefik in the compose file, without a port label",
+    project: () => withTraefik(TRAEFIK_TLS),
+    seen: `for=gateway,, ${SEEN_AS_HTTP} user=admin`,
+  },
+];
+
+test.each(HTTPS_CASES.filter(canRun))(
+  "with $name, the application sees the same visitor, who keeps HTTPS, and a release loses no request",
+  async ({ project, seen }) => {
+    const settings = await prepare(withCertificate(project()));
+    expect(settings.replacedProxy).toBeUndefined();
+    const before = [await visit(), await visit(FORGED)];
+    expect(before[1]).toBe(`200 ${seen}`);
+    const open = () => visitSecurely(httpsPort(), "shop.test");
+    const original = await open();
+    expect(original.body).toContain("proto=https");
+
+    const { output, visits } = await whileVisiting(open, 200, () => lab.run("start"));
+    expect(output).toContain("The site is up");
+    expect(visits.filter(({ certificate }) => certificate !== original.certificate)).toEqual([]);
+    expect(await isRunning("web")).toBe(false);
+    expect([await visit(), await visit(FORGED)]).toEqual(before);
+    expect(await open()).toEqual(original);
+
+    writeFileSync(join(folder, "web/app.cfg"), APP.replace('"for=', '"new for='));
+    const release = await whileVisiting(open, 100, () => lab.run("start"));
+    expect(release.visits.filter(({ status }) => status !== 200)).toEqual([]);
+    expect((await open()).body).toBe(`new ${original.body}`);
   },
 );
 

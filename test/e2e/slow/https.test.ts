@@ -1,4 +1,7 @@
-/** Sites with a valid certificate migrate from Docker Compose with `init` and `start`. Their visitors keep HTTPS. */
+/**
+ * Sites with a valid certificate migrate from Docker Compose with `init` and `start`. Their visitors keep HTTPS.
+ * existingProxies.test.ts has nginx, and Traefik with labels.
+ */
 import { execFile, execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { get } from "node:https";
@@ -48,17 +51,6 @@ const SITES: Record<string, (ports: string[]) => Site> = {
         "shop.test {\n  tls /certs/site.pem /certs/key.pem\n  reverse_proxy shop:3000\n}\n",
     },
   }),
-  nginx: (ports) => ({
-    services: {
-      shop,
-      proxy: { build: "proxy", restart: "always", ports, volumes: [certificate] },
-    },
-    files: {
-      "proxy/Dockerfile": `FROM ${imageOf("nginx")}\nCOPY site /etc/nginx/conf.d/default.conf\nCMD ["nginx", "-g", "daemon off;"]\n`,
-      "proxy/site": `server { ${LISTEN}; location / { proxy_pass http://shop:3000;
-        proxy_set_header X-Forwarded-For $remote_addr; } }`,
-    },
-  }),
   "traefik-file": (ports) => ({
     services: {
       shop,
@@ -78,27 +70,6 @@ const SITES: Record<string, (ports: string[]) => Site> = {
         },
       }),
     },
-  }),
-  "traefik-labels": (ports) => ({
-    services: {
-      shop: {
-        ...shop,
-        labels: [
-          "traefik.enable=true",
-          "traefik.http.routers.shop.rule=Host(`shop.test`)",
-          "traefik.http.routers.shop.tls=true",
-          "traefik.http.services.shop.loadbalancer.server.port=3000",
-        ],
-      },
-      proxy: {
-        image: imageOf("traefik"),
-        ports,
-        command:
-          "traefik --providers.docker.exposedbydefault=false --providers.file.filename=/tls.yml --entrypoints.all.address=:443",
-        volumes: [certificate, "./tls.yml:/tls.yml", "/var/run/docker.sock:/var/run/docker.sock"],
-      },
-    },
-    files: { "tls.yml": JSON.stringify({ tls }) },
   }),
   own: (ports) => ({
     services: { shop: { build: ".", ports, volumes: [certificate] } },
@@ -181,7 +152,6 @@ beforeAll(async () => {
   await run("chmod 644 certs/*");
   removeImages = await buildProxies(REPOSITORY, [
     "caddy",
-    "nginx",
     "chat",
     ...(hasTraefik ? ["traefik"] : []),
   ]);
@@ -220,9 +190,8 @@ test.each(names)("visitors keep HTTPS: %s", async (name) => {
     const restartsProxy = name === "caddy" && isOlder(await readVersion(), "2.30");
     const outcomes = moved.map((response) => (response.startsWith("200 ") ? "." : "x")).join("");
     expect(outcomes).toMatch(restartsProxy ? /^\.+(x+\.+)?x*\.*$/ : /^\.+x*\.*$/);
-    // No request fails because of the certificate. Traefik returns 404 while no running container has the labels.
-    const expected =
-      name === "traefik-labels" ? /^(200 1|50\d|ECONNRE|404)/ : /^(200 1|50\d|ECONNRE)/;
+    // No request fails because of the certificate.
+    const expected = /^(200 1|50\d|ECONNRE)/;
     expect(moved.filter((response) => !expected.test(response))).toEqual([]);
     // Until its first health check, the balancer treats the relay as a visitor.
     await eventually(async () => expect(await read(port)).toBe(before));

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LabCheckout } from "../../support/lab/checkout";
 import { expectAgreement, ensureNodeCount } from "../../support/lab/cluster";
-import { underLoad, underLoads } from "../../support/traffic/load";
+import { LIGHT_LOAD, underLoad, underLoads } from "../../support/traffic/load";
 import { identity, names, portOf } from "../../support/lab/observe";
 import { APP_FILE, readGreetings, setGreeting } from "../../support/lab/greeting";
 
@@ -20,9 +20,7 @@ test("a new health path works, also if the nodes join the gossip cluster late", 
   lab.edit("images/webapp/Dockerfile", /$/, "RUN sed -i '2i sleep 3' /etc/s6/serf/run\n");
   lab.config.healthPath = "/";
   await lab.configure("healthPath", "/");
-  const { lost } = await underLoad(lab, async () => {
-    await lab.scale(2);
-  });
+  const { lost } = await underLoad(lab, async () => void (await lab.scale(2)), LIGHT_LOAD);
   expect(lost).toEqual([]);
   expect(await expectAgreement(lab)).toEqual(names(2));
 });

@@ -1,4 +1,5 @@
 /** Each kind of update on 30 nodes, with `--parallel 1`. A wait for another resource hangs such an update. */
+import { scenario } from "../../support/jest/scenario";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { expectConfig } from "../../support/lab/expectConfig";
 import { setGreeting } from "../../support/lab/greeting";
@@ -52,45 +53,46 @@ async function listCreatedBy(update: () => Promise<unknown>): Promise<string[]> 
   return created.map(({ name }) => name).sort();
 }
 
-test("the first update, --replace, lost containers and destroy", async () => {
-  await scale(NODES);
-  await expectServing("first");
+scenario("30 nodes", (test) => {
+  test.step("scaling together with a new version, and a rollback", async () => {
+    await scale(10);
+    setGreeting(lab, "second");
+    expect(await listCreatedBy(() => scale(NODES))).toEqual(names(NODES).sort());
+    await expectServing("second");
 
-  // Two nodes of the second group, and one of the last.
-  const replaced = ["s2", "s30", "s4"];
-  const flags = replaced.flatMap((name) => ["--replace", `**Container::${name}`]);
-  expect(await listCreatedBy(() => upWithOneWorker(lab, ...flags))).toEqual(replaced);
-  await expectServing("first");
+    const rollBack = () =>
+      succeedUnlessHung(lab, ["scaling-lab", "rollback", "--yes"], { parallel: 1 });
+    expect(await listCreatedBy(rollBack)).toEqual(names(NODES).sort());
+    await expectServing("first");
+  });
 
-  // Nodes of each group.
-  const lost = ["s1", "s10", "s19", "s28", "s29", "s30"];
-  for (const name of lost) await lab.container(name).remove({ force: true });
-  expect(await listCreatedBy(() => upWithOneWorker(lab))).toEqual(lost);
-  await expectServing("first");
+  test.step("--replace, lost containers and destroy", async () => {
+    // Two nodes of the second group, and one of the last.
+    const replaced = ["s2", "s30", "s4"];
+    const flags = replaced.flatMap((name) => ["--replace", `**Container::${name}`]);
+    expect(await listCreatedBy(() => upWithOneWorker(lab, ...flags))).toEqual(replaced);
+    await expectServing("first");
 
-  await succeedUnlessHung(lab, ["pulumi", "destroy", "--yes", "--parallel", "1"]);
-  expect(await lab.leftovers()).toEqual([]);
-});
+    // Nodes of each group.
+    const lost = ["s1", "s10", "s19", "s28", "s29", "s30"];
+    for (const name of lost) await lab.container(name).remove({ force: true });
+    expect(await listCreatedBy(() => upWithOneWorker(lab))).toEqual(lost);
+    await expectServing("first");
 
-test("scaling together with a new version, and a rollback", async () => {
-  await scale(10);
-  setGreeting(lab, "second");
-  expect(await listCreatedBy(() => scale(NODES))).toEqual(names(NODES).sort());
-  await expectServing("second");
-
-  const rollBack = () =>
-    succeedUnlessHung(lab, ["scaling-lab", "rollback", "--yes"], { parallel: 1 });
-  expect(await listCreatedBy(rollBack)).toEqual(names(NODES).sort());
-  await expectServing("first");
+    await succeedUnlessHung(lab, ["pulumi", "destroy", "--yes", "--parallel", "1"]);
+    expect(await lab.leftovers()).toEqual([]);
+  });
 });
 
 test.each([
-  { nodeCount: NODES, parallel: 1 },
+  { name: "one worker", parallel: 1 },
   // Pulumi never resolves the id of a failed resource, so free workers do not end a wait for it.
-  { nodeCount: 5, parallel: 64 },
+  { name: "free workers", parallel: 64 },
 ])(
-  "a failed creation ends the update to $nodeCount nodes with --parallel $parallel, and the next one completes it",
-  async ({ nodeCount, parallel }) => {
+  "with $name, a failed creation ends the update, and the next one completes it",
+  async ({ parallel }) => {
+    // Five nodes are enough for several groups.
+    const nodeCount = 5;
     await scale(2);
     setGreeting(lab, "second");
     await lab.configure("nodeCount", nodeCount);
@@ -114,26 +116,30 @@ test.each([
   },
 );
 
-test("a new version of 20 nodes with rollingSteps 10", async () => {
-  await lab.configure("rollingSteps", 10);
-  await scale(20);
-  setGreeting(lab, "second");
-  expect(await listCreatedBy(() => succeedUnlessHung(lab, UP))).toEqual(names(20).sort());
-  await expectServing("second", 20);
-});
+const autoscaleTo = (count: string) =>
+  whileRunning(lab, ["autoscale", "--min", count, "--max", count], /→ \d+ nodes; done in/);
 
-test("autoscale goes to 20 nodes and back, and status and logs show all of them", async () => {
-  await lab.configure("nodeCapacity", 50);
-  lab.config.nodeCapacity = 50;
-  await scale(2);
-  const autoscaleTo = (count: string) =>
-    whileRunning(lab, ["autoscale", "--min", count, "--max", count], /→ \d+ nodes; done in/);
+scenario("20 nodes", (test) => {
+  test.step("autoscale adds them, and status and logs show all of them", async () => {
+    await lab.configure("rollingSteps", 10);
+    await lab.configure("nodeCapacity", 50);
+    lab.config.nodeCapacity = 50;
+    await scale(2);
+    await listCreatedBy(() => autoscaleTo("20"));
+    await expectServing("first", 20);
+    expect((await lab.run("status")).output).toContain("No problems. 20 of 20 nodes serve.");
+    await expectFollowedLogs(lab, `http://127.0.0.1:${portOf(lab, "httpPort")}`, names(20));
+  });
 
-  await listCreatedBy(() => autoscaleTo("20"));
-  await expectServing("first", 20);
-  expect((await lab.run("status")).output).toContain("No problems. 20 of 20 nodes serve.");
-  await expectFollowedLogs(lab, `http://127.0.0.1:${portOf(lab, "httpPort")}`, names(20));
+  test.step("a new version with rollingSteps 10", async () => {
+    await lab.configure("nodeCount", 20);
+    setGreeting(lab, "second");
+    expect(await listCreatedBy(() => succeedUnlessHung(lab, UP))).toEqual(names(20).sort());
+    await expectServing("second", 20);
+  });
 
-  expect(await listCreatedBy(() => autoscaleTo("2"))).toEqual([]);
-  await expectServing("first", 2);
+  test.step("autoscale removes them", async () => {
+    expect(await listCreatedBy(() => autoscaleTo("2"))).toEqual([]);
+    await expectServing("second", 2);
+  });
 });

@@ -1,4 +1,4 @@
-/** `npx scaling-lab machines`: several Docker engines on one host, connected to a Swarm. */
+/** `npx scaling-lab machines`: several Docker engines on one host, connected to a Swarm, and the tests that need one. */
 import { existsSync, readFileSync } from "node:fs";
 import type Docker from "dockerode";
 import { runInContainer } from "../../../lib/engine/exec";
@@ -14,13 +14,14 @@ import {
 import { engine } from "../../support/lab/checkout";
 import {
   removeMachines,
-  reserveMachines,
   expectNoMachines,
   portOf,
   runMachines,
 } from "../../support/engine/machines";
 import { eventually, get } from "../../support/lab/observe";
 import { buildPerlCommand } from "../../support/servers/perl";
+import { testCommands } from "./commands.cases";
+import { testSwarmApp } from "./swarmApp.cases";
 
 const BYSTANDER = "machine-of-a-user";
 const NAMES = ["machine1", "machine2", "machine3"];
@@ -30,13 +31,10 @@ let others: string[] | undefined;
 let machines: SwarmMachine[] = [];
 let printed: string;
 
-reserveMachines();
 beforeAll(async () => {
   await expectNoMachines();
   await engine.createVolume({ Name: BYSTANDER });
   others = await listObjects();
-  printed = await run("3");
-  machines = await listMachines();
 });
 afterAll(async () => {
   await engine.getVolume(BYSTANDER).remove({ force: true });
@@ -66,35 +64,6 @@ async function readStates(): Promise<Record<string, string>> {
   return Object.fromEntries([...rows].map(([, name, state]) => [name, state]));
 }
 const everywhere = <T>(value: T) => Object.fromEntries(NAMES.map((name) => [name, value]));
-
-test("three machines are Ready in a Swarm, and the output contains no secret", async () => {
-  expect(machines.map(({ name, state }) => `${name} ${state}`)).toEqual(
-    NAMES.map((name) => `${name} running`),
-  );
-  expect(await readStates()).toEqual(everywhere("ready"));
-  expect(printed).toContain(`export DOCKER_HOST=${machines[0].dockerHost}\n`);
-  expect(printed).not.toContain(readFileSync(PASSWORD_FILE, "utf8"));
-  expect(printed).not.toContain("SWMTKN");
-});
-
-test("the same command changes nothing the second time", async () => {
-  const identify = () =>
-    Promise.all(
-      NAMES.map(async (name) => (await engine.getContainer(name).inspect()).State.StartedAt),
-    );
-  const before = await identify();
-  expect(await run("3")).not.toContain("→");
-  expect(await identify()).toEqual(before);
-});
-
-test("a machine cannot reach the Docker API of another machine", async () => {
-  const script = `exec 3<>/dev/tcp/${machines[0].address}/2375`;
-  const result = await runInContainer(engine.getContainer("machine2"), ["bash", "-c", script]);
-  expect(result).toMatchObject({
-    exitCode: 1,
-    stderr: expect.stringContaining("refused") as string,
-  });
-});
 
 const authconfig = () => ({
   username: REGISTRY_USER,
@@ -140,43 +109,86 @@ async function probeAll(): Promise<Record<string, boolean>> {
   return Object.fromEntries(await Promise.all(results));
 }
 
-describe("with a deployed service,", () => {
+describe("with one machine,", () => {
+  beforeAll(() => run("1"));
+  testCommands(["swarm"], "other-e2e-swarm");
+});
+
+describe("with three machines,", () => {
   beforeAll(async () => {
-    const manager = connectMachine(machines[0]);
-    await createService(manager, await push(manager));
+    printed = await run("3");
+    machines = await listMachines();
   });
-  const expectAllToServe = () =>
-    eventually(async () => expect(await probeAll()).toEqual(everywhere(true)));
 
-  test("a global service with an image from the registry responds on port 80 of each machine", () =>
-    expectAllToServe());
-
-  test("a killed machine is down in the Swarm, and serves again after its start", async () => {
-    await expectAllToServe();
-    await run("kill", "2");
-    await eventually(async () =>
-      expect(await readStates()).toEqual({ ...everywhere("ready"), machine2: "down" }),
+  test("three machines are Ready in a Swarm, and the output contains no secret", async () => {
+    expect(machines.map(({ name, state }) => `${name} ${state}`)).toEqual(
+      NAMES.map((name) => `${name} running`),
     );
-    expect(await run()).toMatch(/^machine2 +exited +worker +down /m);
-    expect(await run("start", "2")).toMatch(/^machine2 +running +worker +ready /m);
     expect(await readStates()).toEqual(everywhere("ready"));
-    await expectAllToServe();
+    expect(printed).toContain(`export DOCKER_HOST=${machines[0].dockerHost}\n`);
+    expect(printed).not.toContain(readFileSync(PASSWORD_FILE, "utf8"));
+    expect(printed).not.toContain("SWMTKN");
   });
-});
 
-test("a machine whose container was removed is created again", async () => {
-  await engine.getContainer("machine3").remove({ force: true });
-  await engine.getVolume("machine3").remove();
-  expect(await run()).not.toContain("machine3");
-  await run("3");
-  machines = await listMachines();
-  expect(await readStates()).toEqual(everywhere("ready"));
-});
+  test("the same command changes nothing the second time", async () => {
+    const identify = () =>
+      Promise.all(
+        NAMES.map(async (name) => (await engine.getContainer(name).inspect()).State.StartedAt),
+      );
+    const before = await identify();
+    expect(await run("3")).not.toContain("→");
+    expect(await identify()).toEqual(before);
+  });
 
-test("down removes everything that the command created, and nothing else", async () => {
-  await run("down");
-  machines = [];
-  expect(await listObjects()).toEqual(others);
-  expect(existsSync(PASSWORD_FILE)).toBe(false);
-  expect(await run()).toMatch(/^There are no machines; /);
+  test("a machine cannot reach the Docker API of another machine", async () => {
+    const script = `exec 3<>/dev/tcp/${machines[0].address}/2375`;
+    const result = await runInContainer(engine.getContainer("machine2"), ["bash", "-c", script]);
+    expect(result).toMatchObject({
+      exitCode: 1,
+      stderr: expect.stringContaining("refused") as string,
+    });
+  });
+
+  describe("and your application,", testSwarmApp);
+
+  describe("and a deployed service,", () => {
+    beforeAll(async () => {
+      const manager = connectMachine(machines[0]);
+      await createService(manager, await push(manager));
+    });
+    const expectAllToServe = () =>
+      eventually(async () => expect(await probeAll()).toEqual(everywhere(true)));
+
+    test("a global service with an image from the registry responds on port 80 of each machine", () =>
+      expectAllToServe());
+
+    test("a killed machine is down in the Swarm, and serves again after its start", async () => {
+      await expectAllToServe();
+      await run("kill", "2");
+      await eventually(async () =>
+        expect(await readStates()).toEqual({ ...everywhere("ready"), machine2: "down" }),
+      );
+      expect(await run()).toMatch(/^machine2 +exited +worker +down /m);
+      expect(await run("start", "2")).toMatch(/^machine2 +running +worker +ready /m);
+      expect(await readStates()).toEqual(everywhere("ready"));
+      await expectAllToServe();
+    });
+  });
+
+  test("a machine whose container was removed is created again", async () => {
+    await engine.getContainer("machine3").remove({ force: true });
+    await engine.getVolume("machine3").remove();
+    expect(await run()).not.toContain("machine3");
+    await run("3");
+    machines = await listMachines();
+    expect(await readStates()).toEqual(everywhere("ready"));
+  });
+
+  test("down removes everything that the command created, and nothing else", async () => {
+    await run("down");
+    machines = [];
+    expect(await listObjects()).toEqual(others);
+    expect(existsSync(PASSWORD_FILE)).toBe(false);
+    expect(await run()).toMatch(/^There are no machines; /);
+  });
 });

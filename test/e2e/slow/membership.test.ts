@@ -17,6 +17,7 @@ import {
   names,
   portOf,
 } from "../../support/lab/observe";
+import { testManualNodes } from "./manualNodes.cases";
 
 let lab: LabCheckout;
 beforeAll(async () => {
@@ -284,3 +285,5 @@ test("a node can restart while all other nodes are paused", async () => {
   }
   expect(await expectAgreement(lab)).toEqual(names(4));
 });
+
+describe("manually added nodes", () => testManualNodes(() => lab));

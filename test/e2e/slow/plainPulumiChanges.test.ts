@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { expectAgreement } from "../../support/lab/cluster";
-import { underLoad } from "../../support/traffic/load";
-import { identity, listRespondingNodes, names } from "../../support/lab/observe";
+import { LIGHT_LOAD, underLoad } from "../../support/traffic/load";
+import { configOnDisk, identity, listRespondingNodes, names } from "../../support/lab/observe";
 import { attempt, run } from "../../support/lab/plainPulumi";
 
 let lab: LabCheckout;
@@ -63,6 +63,38 @@ test("an error names the TypeScript file and its line", async () => {
   expect(output).toMatch(new RegExp(`broken\n.*components/network\\.ts:${line}:`));
 });
 
+test.each([
+  {
+    name: "a template that HAProxy rejects",
+    file: "lib/haproxy/haproxy.cfg.hbs",
+    from: "balance roundrobin",
+    to: "balanc roundrobin",
+    message:
+      "from lib/haproxy/haproxy.cfg.hbs:LINE] : unknown keyword 'balanc' in 'backend' section",
+  },
+  {
+    name: "a type error in an image",
+    file: "images/ha/src/nodesFolder.ts",
+    from: "stringify(node)",
+    to: "stringify(node.adress)",
+    message:
+      "images/ha/src/nodesFolder.ts(LINE,76): error TS2551: Property 'adress' does not exist",
+  },
+])("$name changes nothing, and the error names the line", async ({ file, from, to, message }) => {
+  const observe = () =>
+    Promise.all([configOnDisk(lab), ...["ha", "s1", "s2"].map((name) => identity(lab, name))]);
+  const before = await observe();
+  const lines = readFileSync(join(lab.folder, file), "utf8").split("\n");
+  const line = lines.findIndex((text) => text.includes(from)) + 1;
+  const restore = lab.edit(file, from, to);
+  const { code, output } = await attempt(lab, "pulumi up --skip-preview").finally(restore);
+  expect(output).toContain(message.replace("LINE", String(line)));
+  expect(output).not.toMatch(/^ +at |unhandled/m);
+  expect(code).not.toBe(0);
+  expect(await observe()).toEqual(before);
+  await expectNoChanges();
+});
+
 test("a syntax error in a file that loads late stops the update before it removes a node", async () => {
   const s2 = await identity(lab, "s2");
   const restore = lab.edit("resources/outcome.ts", "export function", "export function function");
@@ -94,7 +126,7 @@ test("stop-first restores the nodes after a broken version, and replaces them wi
   await lab.configure("updateOrder", "stop-first");
   await lab.configure("rollingSteps", 2);
   const { Id } = await lab.container("s1").inspect();
-  const { lost } = await underLoad(lab, async () => {
+  const failAndRepair = async () => {
     const repair = lab.edit("images/webapp/rootfs/etc/s6/app/run", "\n", "\nexit 1\n");
     await lab.configure("readyTimeout", 10);
     const { code } = await attempt(lab, "pulumi up --skip-preview").finally(repair);
@@ -103,7 +135,8 @@ test("stop-first restores the nodes after a broken version, and replaces them wi
     await lab.configure("readyTimeout", 60);
     lab.edit("images/webapp/src/app.ts", /hello: "\w+"/, 'hello: "again"');
     await up();
-  });
+  };
+  const { lost } = await underLoad(lab, failAndRepair, LIGHT_LOAD);
   expect(lost).toEqual([]);
   expect((await lab.container("s1").inspect()).Id).not.toBe(Id);
   expect(await expectAgreement(lab)).toEqual(names(2));

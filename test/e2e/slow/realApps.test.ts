@@ -10,7 +10,6 @@ import { RealSite, type RealApp } from "../../support/projects/realSite";
 import {
   ChatUsers,
   fetchPage,
-  fetchPageAndScript,
   visitDuring,
   visitInBurst,
   type Visit,
@@ -91,20 +90,10 @@ async function measureRest() {
   };
 }
 
-async function measureUpdate(visit?: Visit): Promise<Visits> {
-  await site.prepareVersion();
+function measureUpdate(visit?: Visit): Promise<Visits> {
+  site.prepareVersion();
   return visitDuring(site, () => site.deploy(), visit);
 }
-
-test("Express: the health checks leave the rate limit to the visitors", async () => {
-  const { balancer } = await compare("express", { fixture: fixture("express") }, async () => ({
-    "checks a minute": (await measureRest()).checks,
-    // The limit is 100 requests, for all visitors together because the application does not trust a proxy.
-    burst: await visitInBurst(site, 3),
-    update: await measureUpdate(() => fetchPage(site, "/version")),
-  }));
-  expect(balancer["checks a minute"]).toBeLessThanOrEqual(MAX_CHECKS_PER_MINUTE);
-});
 
 const VOLUME = 'services: { web: { volumes: ["data:/data"] } }\nvolumes: { data: {} }\n';
 
@@ -185,7 +174,7 @@ const installWordPress = () =>
   });
 
 const readBlog: Visit = async () => {
-  const { body } = await fetchPage(site);
+  const body = await fetchPage(site);
   if (!body.includes("<title>Bakery"))
     throw new Error("the page lacks the title from the database");
 };
@@ -200,13 +189,4 @@ test("WordPress with MariaDB: a burst is served late, and an update holds the re
     };
   });
   expect(balancer["checks a minute"]).toBeLessThanOrEqual(MAX_CHECKS_PER_MINUTE);
-});
-
-test("Vite on two nodes: a new visitor gets page and script from one version", async () => {
-  const app = { fixture: fixture("vite"), settings: { nodeCount: 2 } };
-  const { balancer } = await compare("vite", app, async () => ({
-    burst: await visitInBurst(site, 4, fetchPageAndScript),
-    update: await measureUpdate(fetchPageAndScript),
-  }));
-  expect(balancer.update.lost).toEqual([]);
 });

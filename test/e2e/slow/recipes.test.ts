@@ -63,6 +63,8 @@ test("Start: the data stays, the database does not restart, and the worker works
   expect(startOutput).not.toContain("outside of its volumes");
   expect(await inNode("sh -c 'cat /files/photos/*'")).toBe("a photo");
   expect(await site.startTimeOf("db-1")).toBe(originalDatabaseStart);
+  const { State: original } = await site.container("web-1").inspect();
+  expect(original.Running).toBe(false);
   await expectData();
 });
 
@@ -134,6 +136,15 @@ test("The site is down: status names the stopped services, and start restores th
   );
   await site.type(start, status);
   await expectData();
+});
+
+test("an update starts a stopped service without rerunning the migration", async () => {
+  const migrationStart = await site.startTimeOf("migrate-1");
+  await site.type("docker stop shop-redis-1");
+  expect(await site.fail("npx scaling-lab status")).toContain("redis is unhealthy: Exited (0)");
+  await site.type("npx pulumi up --skip-preview");
+  expect((await site.container("redis-1").inspect()).State.Running).toBe(true);
+  expect(await site.startTimeOf("migrate-1")).toBe(migrationStart);
 });
 
 test("close shows the owner's page until open", async () => {

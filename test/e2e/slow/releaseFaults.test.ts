@@ -1,4 +1,4 @@
-/** The rarer cases of wholeRelease.test.ts. */
+/** The rarer cases of wholeRelease.test.ts that count lost jobs. workerFaults.test.ts has the others. */
 import { scenario } from "../../support/jest/scenario";
 import { ReleasingTeam, ROLLBACK, UP } from "../../support/projects/releasingTeam";
 
@@ -81,37 +81,6 @@ describe("once this version has deployed the site", () => {
     await expectServing("v2");
   });
 
-  test("after a kill, status names the worker, and its command helps", async () => {
-    await site.merge(() => {
-      site.addVersion("v4");
-      site.edit("shop/wsgi.py", /$/, '__import__("time").sleep(1000)\n');
-    });
-    await site.interrupt(UP, "SIGKILL", () => site.container("spare1").inspect());
-    const report = await site.fail("npx scaling-lab status");
-    const [, command] = /^Half a release: .*worker.* `(.*)` deploys/m.exec(report)!;
-    await site.revert();
-    await site.type("npx scaling-lab repair", `${command} --yes --skip-preview`);
-    await expectServing("v2");
-  });
-
-  test("Ctrl-C while Compose replaces the worker leaves one worker, with the version that serves", async () => {
-    // The old worker ignores its stop signal, as if it were finishing a long task.
-    await site.merge(() =>
-      site.edit("compose.yaml", "  worker:\n", "$&    stop_signal: SIGCONT\n"),
-    );
-    await site.type(UP);
-    await site.merge(() => {
-      site.addVersion("v5");
-      site.edit("compose.yaml", "    stop_signal: SIGCONT\n", "");
-    });
-    const listWorkers = () => site.type("docker ps -a -f name=shop-worker --format '{{.Names}}'");
-    await site.interrupt(UP, "SIGINT", async () => expect(await listWorkers()).toContain("_"));
-    await expectServing("v2");
-    expect(await listWorkers()).toBe(`${site.name}-worker-1\n`);
-    await site.type(UP);
-    await expectServing("v5");
-  });
-
   test("the old nodes keep a renamed network until they have stopped serving", async () => {
     const { web: version } = await site.readVersions();
     await reject(() =>
@@ -126,23 +95,6 @@ describe("once this version has deployed the site", () => {
     await expectServing(version);
   });
 
-  test("a renamed worker that needs the old one's container name is announced, and a rejection undoes it", async () => {
-    const { web: version } = await site.readVersions();
-    await site.merge(() =>
-      site.edit("compose.yaml", "  worker:\n", `$&    container_name: ${site.name}-tasks\n`),
-    );
-    await site.type(UP);
-    const { result } = await reject(() => {
-      site.addVersion("v6");
-      site.edit("compose.yaml", "  worker:", "  celery:");
-    });
-    expect(result).toContain("worker stops before celery starts");
-    expect(await site.readVersions()).toEqual({ web: version, worker: `${version}hello` });
-    await mendWebService();
-    await site.type(UP);
-    await expectServing("v6");
-  });
-
   test("a worker that depends on the web service never sees a task that it does not know", async () => {
     const { web: version } = await site.readVersions();
     const { lost } = await reject(() => {
@@ -155,19 +107,5 @@ describe("once this version has deployed the site", () => {
     expect((await site.underLoad(() => site.type(UP))).lost).toMatchObject(NO_LOSS);
     await expectServing("v7");
     await site.type("npx pulumi preview --expect-no-changes");
-  });
-
-  test("a job that nothing waits for is no worker", async () => {
-    await site.merge(() =>
-      site.edit("compose.yaml", "  db:\n", '  seed: { build: ., command: "true" }\n$&'),
-    );
-    await site.type(UP);
-    await reject(() => site.addVersion("v8"));
-    const start = await site.startTimeOf("seed-1");
-    expect(
-      await site.run(`docker cp ${site.name}-seed-1:/app/shop/__init__.py - | tar -xO`),
-    ).toContain("v8");
-    await site.type(ROLLBACK);
-    expect(await site.startTimeOf("seed-1")).toBe(start);
   });
 });

@@ -64,15 +64,6 @@ const SCALING_STEPS: Record<string, Change> = {
 };
 
 const LAB_CHANGES: Record<string, Change> = {
-  "the template": {
-    make: () => lab.edit("lib/haproxy/haproxy.cfg.hbs", "roundrobin", "leastconn"),
-    headline: "Reloads HAProxy with a changed haproxy.cfg. No interruption.",
-  },
-  "the web application": {
-    make: () => lab.edit("images/webapp/src/app.ts", 'hello: "world"', 'hello: "everybody"'),
-    headline: ROLLING,
-    details: ["Changed: images/webapp/src/app.ts."],
-  },
   "the memory limit": {
     make: () => set("nodeMemory", 256),
     headline: "Replaces no container. No interruption.",

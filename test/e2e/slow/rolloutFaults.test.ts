@@ -3,15 +3,17 @@
  * test/unit/rollout/resources/machine.test.ts has every fault in every phase.
  */
 import { once } from "node:events";
+import { connect } from "node:http2";
 import { createServer } from "node:net";
-import { LabCheckout } from "../../support/lab/checkout";
+import { engine, LabCheckout } from "../../support/lab/checkout";
 import {
   listLostApartFromKill,
   listLostApartFromOutage,
   underLoad,
 } from "../../support/traffic/load";
-import { eventually, get, portOf } from "../../support/lab/observe";
+import { eventually, get, identity, portOf } from "../../support/lab/observe";
 import { RolloutSite, SWITCH, type Disturbance } from "../../support/lab/rolloutSite";
+import { sendLong, whileVisiting } from "../../support/traffic/visitors";
 
 let site: RolloutSite;
 beforeAll(async () => {
@@ -52,6 +54,22 @@ async function expectCompletion(nodes: string[], victim: Victim): Promise<void> 
   expect(await get(site.port)).toEqual({ status: 200, body: site.version });
 }
 
+test("an application that speaks only HTTP/2 keeps its original container, and the message says why", async () => {
+  site.change("http2");
+  await site.compose("up", "--detach", "--build");
+  const original = engine.getContainer(`${site.project}-web-1`);
+  const { StartedAt } = (await original.inspect()).State;
+  const { code, output } = await site.update();
+  expect(output).toContain("speaks only HTTP/2, as a gRPC server does");
+  expect(output).toContain(`Serving now: ${site.project}-web-1 (started by Docker Compose).`);
+  expect(code).toBe(1);
+  expect((await original.inspect()).State).toMatchObject({ Running: true, StartedAt });
+  const session = connect(`http://127.0.0.1:${site.port}`);
+  const [headers] = (await once(session.request({ ":path": "/" }), "response")) as [object];
+  session.destroy();
+  expect(headers).toMatchObject({ ":status": 200 });
+});
+
 describe("migration", () => {
   const original = () => site.lab.host.engine.getContainer(`${site.project}-web-1`);
   const expectOriginal = async () => {
@@ -90,6 +108,22 @@ describe("migration", () => {
 describe("start-first", () => {
   // With `-t`, no earlier test has deployed the site.
   beforeAll(() => site.lab.up());
+
+  test("--replace of a node gets a rollout, which also drains it", async () => {
+    const readIds = () =>
+      Promise.all(["s1", "s2"].map(async (name) => (await identity(site.lab, name)).Id));
+    const [s1, s2] = await readIds();
+    site.flags = ["--replace", "**ComposeNode::s2"];
+    const { code, load, output, visits } = await whileVisiting(
+      () => sendLong(site.port, "slow POST", 3),
+      300,
+      () => site.updateUnderLoad(undefined, { rate: 10 }),
+    );
+    const lost = [...load.lost, ...visits.filter(Boolean)];
+    expect({ code, lost, output }).toEqual({ code: 0, lost: [], output });
+    expect(await readIds()).toEqual([s1, expect.not.stringContaining(s2)]);
+    expect(await site.readVersions()).toEqual({ s1: site.version, s2: site.version });
+  });
 
   test.each<[Phase, Victim, "succeeds" | "fails"]>([
     ["health check", "spare1", "fails"],

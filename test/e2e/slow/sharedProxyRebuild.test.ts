@@ -1,5 +1,6 @@
-/** Security updates reach the shared proxy, and nothing else replaces it. */
+/** Security updates reach the shared proxy, a refresh repairs it, and nothing else replaces it. */
 import { sharedProxyNameOf } from "../../../hosting/sharedProxy";
+import { removeContainer } from "../../../lib/engine/remove";
 import { scenario } from "../../support/jest/scenario";
 import { engine, type LabCheckout } from "../../support/lab/checkout";
 import { longestGap, underLoads } from "../../support/traffic/load";
@@ -71,6 +72,22 @@ scenario("the proxy gets the newest packages, and keeps them", (test) => {
     expect((await inspectProxy()).Id).toBe(Id);
     await expectBothSites();
   });
+});
+
+test("status names the fix if the shared proxy is stopped or removed", async () => {
+  const repair = ["up", "--refresh", "--stack", blog.stack];
+  const sharedProxy = sharedProxyNameOf(configOf(shop, 1));
+  const container = engine.getContainer(sharedProxy);
+  await container.stop();
+  const { code, output } = await blog.run("status");
+  expect(code).toBe(1);
+  expect(output).toContain(sharedProxy);
+  expect(output).toContain(`npx pulumi ${repair.join(" ")}`);
+  for (const prepare of [() => undefined, () => removeContainer(container)]) {
+    await prepare();
+    await blog.succeed(...repair, "--yes", "--skip-preview");
+    await expectBothSites();
+  }
 });
 
 test("a newer version replaces the proxy, and a rebuild in an older site does not undo that", async () => {

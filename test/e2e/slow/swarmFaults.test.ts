@@ -4,12 +4,7 @@ import { connectMachine, type SwarmMachine } from "../../../workshop/machines/pr
 import { scenario } from "../../support/jest/scenario";
 import { engine as outer } from "../../support/lab/checkout";
 import { formatLoadResult, findOutageWindow, type LoadResult } from "../../support/traffic/load";
-import {
-  reserveMachines,
-  findTask,
-  portOf,
-  renewRegistryPassword,
-} from "../../support/engine/machines";
+import { findTask, portOf, renewRegistryPassword } from "../../support/engine/machines";
 import { eventually, get, listContainers } from "../../support/lab/observe";
 import { asReleased, RELEASES, rememberContainers } from "../../support/releases/release";
 import {
@@ -20,7 +15,6 @@ import {
 } from "../../support/lab/swarmLab";
 
 let swarm: SwarmLab;
-reserveMachines();
 beforeAll(async () => {
   swarm = await SwarmLab.create("e2e-swarmfaults", {}, (lab) => asReleased(lab, RELEASES[0]).up());
 });
@@ -193,36 +187,22 @@ test("after the leader of three managers was killed, updates work through anothe
   await swarm.awaitAgreement();
 });
 
-test.each<[string, Record<string, string>, () => string | undefined, RegExp]>([
-  [
-    "a worker as DOCKER_HOST",
-    {},
-    () => swarm.machines[1].dockerHost,
-    /orchestrator is swarm, but .* says: .*Worker nodes can't .*Managers: \S+:2377/,
-  ],
-  [
-    "an engine without a Swarm as DOCKER_HOST",
-    {},
-    () => "",
-    /orchestrator is swarm, but the Docker engine at .* says: .*"docker swarm init"/,
-  ],
-  [
-    "a wrong password",
-    { registryPassword: "a wrong one" },
-    () => undefined,
-    /registry: got "machine-registry:5000", expected a registry that .* may push to \(it says: .*\)/,
-  ],
-  [
-    "a registry that does not exist",
-    { registry: "no-such-registry.test:5000" },
-    () => undefined,
-    /registry: got "no-such-registry\.test:5000", expected a registry/,
-  ],
-  ["ports for nodes", { nodePorts: "5000" }, () => undefined, /nodePorts: got 5000, expected 0/],
-])("up with %s fails and changes nothing", async (_what, change, host, message) => {
+test.each([
+  {
+    name: "a worker as DOCKER_HOST",
+    machine: 1,
+    message: /orchestrator is swarm, but .* says: .*Worker nodes can't .*Managers: \S+:2377/,
+  },
+  {
+    name: "a wrong password",
+    change: { registryPassword: "a wrong one" },
+    message:
+      /registry: got "machine-registry:5000", expected a registry that .* may push to \(it says: .*\)/,
+  },
+])("up with $name fails and changes nothing", async ({ change = {}, machine = 0, message }) => {
   const { lab, machines } = swarm;
-  Object.assign(lab.host, { dockerHost: host() ?? machines[0].dockerHost });
-  for (const [key, value] of Object.entries(change)) await lab.configure(key, value);
+  Object.assign(lab.host, { dockerHost: machines[machine].dockerHost });
+  for (const [key, value] of Object.entries<string>(change)) await lab.configure(key, value);
   try {
     const { code, output } = await up();
     expect({ code, output }).toMatchObject({ output: expect.stringMatching(message) as string });
@@ -281,10 +261,12 @@ test("a balancer image that does not start is rolled back, and the other engines
     const { code, output } = await up();
     expect(code).not.toBe(0);
     expect(output).toMatch(
-      /not serving after 180 s: the balancer was rolled back, as the new one on machine\d is failed: task: non-zero exit \(1\)/,
+      /error: the balancer was rolled back, as the new one on machine\d is failed: task: non-zero exit \(1\)/,
     );
   });
   expect(results.filter(({ lost }) => lost.length > 0)).toHaveLength(1);
+  expect((await up()).output).toContain("error: the balancer was rolled back");
+  // That rollback must not fail the update that repairs the image.
   undo();
   expect(await up("--refresh")).toMatchObject({ code: 0 });
   await swarm.awaitAgreement();

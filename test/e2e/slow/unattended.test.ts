@@ -1,7 +1,7 @@
-/** `update` and the autoscaler on a compose project whose images come from a registry. The tests share one site. */
+/** New images, `update` and the autoscaler on a compose project whose images come from a registry. The tests share one site. */
 import { setTimeout as delay } from "node:timers/promises";
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readLocalImageId } from "../../../hosting/compose/outdated";
@@ -75,6 +75,7 @@ function writeComposeFile(storeDigest: string, workerEnvironment = {}): void {
     tasks: { image: nameOf("shop:web"), command: forever },
     store: { image: `${nameOf("store:1")}@${storeDigest}`, command: forever },
     worker: { image: nameOf("worker"), command: forever, environment: workerEnvironment },
+    built: { build: "built", command: forever },
   };
   writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ name: PROJECT, services }));
 }
@@ -87,6 +88,9 @@ beforeAll(async () => {
   push("shop:web", "web1");
   push("shop:api", "api1");
   push("worker", "worker1");
+  push("base", "base1");
+  mkdirSync(join(folder, "built"));
+  writeFileSync(join(folder, "built/Dockerfile"), `FROM ${nameOf("base")}\n`);
   storeDigest = push("store:1", "store1");
   writeComposeFile(storeDigest);
   await lab.configure("app", join(folder, "compose.yaml"));
@@ -211,6 +215,30 @@ test("two bad images of one repository are tried once, and reported until fixed 
   expect(await listMarks(site)).toEqual([]);
   for (const id of refused) expect(await readLocalImageId(id!)).toBeUndefined();
   await lab.succeed("preview", "--expect-no-changes", "--stack", STACK);
+});
+
+test("a pull and `up` deploy a new image with the same tag, and only to its services", async () => {
+  const preview = (...args: string[]) => lab.succeed("preview", ...args, "--stack", STACK);
+  push("shop:web", "web8");
+  push("worker", "worker4");
+  await preview("--expect-no-changes");
+
+  docker("pull", "--quiet", nameOf("shop:web"));
+  expect(await preview("--diff")).toMatch(/\+ outdated *: \[[^]*"web"/);
+  expect(await listTouched(() => lab.up())).toEqual(["migrate-1", "s1", "s2", "tasks-1"]);
+  expect(await read()).toBe("web8");
+
+  docker("pull", "--quiet", nameOf("worker"));
+  expect(await listTouched(() => lab.up())).toEqual(["worker-1"]);
+  await preview("--expect-no-changes");
+});
+
+test("only `--replace` builds an image on the newest base", async () => {
+  push("base", "base2");
+  expect(await listTouched(() => lab.up())).toEqual([]);
+  const replace = ["--replace", "**ComposeImage::*"];
+  await lab.succeed("up", "--yes", "--skip-preview", ...replace, "--stack", STACK);
+  expect((await inspect("built")).Config.Env).toContain("VERSION=base2");
 });
 
 test("a node that hangs is restarted, also while a setting is not deployed", async () => {

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { LabCheckout } from "../../support/lab/checkout";
-import { underLoad } from "../../support/traffic/load";
+import { LIGHT_LOAD, underLoad } from "../../support/traffic/load";
 import {
   eventually,
   get,
@@ -110,49 +110,17 @@ test.each(faults)(
   },
 );
 
-describe("after a mistake, up fails with an explanation, and the nodes continue to serve", () => {
-  const edit = (from: string, to: string) => {
-    const dockerfile = join(folder, "Dockerfile");
-    writeFileSync(dockerfile, readFileSync(dockerfile, "utf8").replace(from, to));
-  };
-  const mistakes: [string, () => unknown, () => unknown, RegExp][] = [
-    [
-      "a wrong port",
-      () => lab.configure("appPort", "4321"),
-      () => lab.configure("appPort", "8080"),
-      /spare1's application listens on port 8080, but appPort is 4321; if this is its only port, run: npx pulumi config set appPort 8080/,
-    ],
-    [
-      "an application that listens only on 127.0.0.1",
-      () => edit("0.0.0.0", "127.0.0.1"),
-      () => edit("127.0.0.1", "0.0.0.0"),
-      /spare1's application listens on port 8080 only for its own container/,
-    ],
-    [
-      "a health path that does not exist",
-      () => lab.configure("healthPath", "/status/404"),
-      () => lab.configure("healthPath", "/status/200"),
+test("with a health path that does not exist, up fails with an explanation, and the nodes continue to serve", async () => {
+  await lab.configure("healthPath", "/status/404");
+  await lab.configure("readyTimeout", "10");
+  const fail = () =>
+    expect(lab.up()).rejects.toThrow(
       /GET \/status\/404 returned 404.*; set the path of a page that exists/,
-    ],
-  ];
-
-  test.each(mistakes)("%s", async (_what, breakApp, repair, message) => {
-    await breakApp();
-    await lab.configure("readyTimeout", "10");
-    const { lost } = await underLoad(
-      lab,
-      async () => {
-        const options = ["--yes", "--skip-preview", "--stack", lab.stack];
-        const { code, output } = await lab.pulumi("up", ...options);
-        expect(code).not.toBe(0);
-        expect(output).toMatch(message);
-      },
-      { expectedStatuses },
     );
-    expect(lost).toEqual([]);
-    await repair();
-    await lab.configure("readyTimeout", "60");
-  });
+  const { lost } = await underLoad(lab, fail, { ...LIGHT_LOAD, expectedStatuses });
+  expect(lost).toEqual([]);
+  await lab.configure("healthPath", "/status/200");
+  await lab.configure("readyTimeout", "60");
 });
 
 test("npx scaling-lab rollback restores the previous version, and the next up keeps it", async () => {

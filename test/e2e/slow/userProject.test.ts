@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { promisify } from "node:util";
 import { findCli } from "../../../tools/launcher/findCli";
+import { FIXTURE_BASE } from "../../support/engine/buildCache";
 import { LabCheckout } from "../../support/lab/checkout";
 import { commandsIn } from "../../support/manual/commandsIn";
 import { get, identity, portOf } from "../../support/lab/observe";
@@ -17,7 +18,7 @@ beforeAll(async () => {
   writeFileSync(join(shop, "index.html"), "a page of the shop");
   writeFileSync(
     join(shop, "Dockerfile"),
-    "FROM debian:trixie-slim\nRUN apt-get update && apt-get install -y --no-install-recommends python3\n" +
+    FIXTURE_BASE +
       'COPY index.html /shop/\nCMD ["python3", "-m", "http.server", "--directory", "/shop", "8000"]\n',
   );
   lab = await LabCheckout.create("e2e-shop");

@@ -1,4 +1,4 @@
-/** Functions for tests on the machines of `npx scaling-lab machines`. Only one test at a time can use them. */
+/** Functions for tests on the machines of `npx scaling-lab machines`. A run has only one file at a time that uses them. */
 import { execFile } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { promisify } from "node:util";
@@ -14,7 +14,6 @@ import {
   type SwarmMachine,
 } from "../../../workshop/machines/project";
 import type { LabHost } from "../lab/checkout";
-import { acquireLock } from "../jest/oneAtATime";
 
 export const portOf = (url: string) => Number(new URL(url).port);
 
@@ -26,27 +25,14 @@ export async function runMachines(machines: SwarmMachine[], ...args: string[]): 
   return (await promisify(execFile)(process.execPath, script, options)).stdout;
 }
 
-/** Longer than all test files with machines need together. */
-const MAX_WAIT_MS = 7_200_000;
-
-let releaseMachines: (() => void) | undefined;
-
-/** Makes the tests of this file or block wait until no other file uses the machines. {@link removeMachines} ends that. */
-export function reserveMachines(): void {
-  beforeAll(async () => {
-    releaseMachines = await acquireLock("machines");
-  }, MAX_WAIT_MS);
-}
-
 export async function removeMachines(machines: SwarmMachine[] = []): Promise<void> {
-  await runMachines(machines, "down").finally(releaseMachines);
+  await runMachines(machines, "down");
 }
 
 /** @throws if machines exist, because the test would remove machines of the user */
 export async function expectNoMachines(): Promise<void> {
   const names = (await listMachines()).map(({ name }) => name);
   if (names.length > 0) {
-    releaseMachines?.();
     throw new Error(
       `there are machines already: ${names.join(", ")}; npx scaling-lab machines down`,
     );

@@ -1,2 +1,2 @@
-/** True for `npm run test:long`, in which the simulations among the unit tests try more cases. */
+/** True for `npm run test:long`, in which some files of the shorter runs try more cases. */
 export const LONG = process.env.LONG === "1";

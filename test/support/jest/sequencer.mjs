@@ -1,11 +1,9 @@
 import { basename } from "node:path";
 import Sequencer from "@jest/test-sequencer";
 
-/**
- * The files that take longest start first, so that no worker runs alone at the end. Those that need the machines of a
- * Swarm are far apart, because they have to wait for each other.
- */
+/** The files that take longest start first, so that no worker runs alone at the end. */
 const FIRST = [
+  "wholeRelease",
   "lastNode",
   "verdict",
   "docs",
@@ -14,9 +12,9 @@ const FIRST = [
   "ordinaryApps",
   "package",
   "sharedPorts",
+  "machines",
   "releaseFaults",
   "unfinishedReleases",
-  "wholeRelease",
   "recipes",
   "courseCommands",
   "editedProgram",
@@ -33,7 +31,6 @@ const FIRST = [
   "unattended",
   "backup",
   "https",
-  "swarmApp",
   "callers",
   "rolloutFaults",
   "releases",
@@ -41,7 +38,6 @@ const FIRST = [
   "sharedProxyRebuild",
   "chaos",
   "review",
-  "machines",
 ];
 
 export default class LongestFirst extends Sequencer {

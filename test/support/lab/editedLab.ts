@@ -1,6 +1,6 @@
 /** A lab whose owner edits the program, and what the commands say about each edit. */
 import { toPlainText } from "../../../tools/stack/events";
-import { underLoad } from "../traffic/load";
+import { LIGHT_LOAD, underLoad } from "../traffic/load";
 import { engine, LabCheckout } from "./checkout";
 import { commitAll, readHeadlines, runGit, runReview } from "./review";
 
@@ -70,9 +70,10 @@ export async function deployEdit<T>(lab: LabCheckout, observe?: () => Promise<T>
   const before = await readIds(lab.stack);
   let update = "";
   let observed: T | undefined;
-  const { lost } = await underLoad(lab, async () => {
+  const deploy = async () => {
     [update, observed] = await Promise.all([lab.up(), observe?.()]);
-  });
+  };
+  const { lost } = await underLoad(lab, deploy, LIGHT_LOAD);
   const after = await readIds(lab.stack);
   const changed = Object.keys({ ...before, ...after }).filter(
     (name) => before[name] !== after[name],

@@ -48,31 +48,39 @@ export class SwarmLab {
   /**
    * Creates the machines and deploys the lab with two nodes.
    *
-   * @param config config keys in addition to those that every lab on a Swarm needs
-   * @param deploy deploys the lab, for example with a released version of the program
    * @throws if machines already exist
    */
-  static async create(
-    stack: string,
-    config: Record<string, string | number> = {},
-    deploy: (lab: LabCheckout) => Promise<unknown> = (lab) => lab.up(),
-  ): Promise<SwarmLab> {
+  static async create(...args: Parameters<typeof SwarmLab.deploy>): Promise<SwarmLab> {
     await expectNoMachines();
     try {
       await runMachines([], `${MACHINES}`);
-      const machines = await listMachines();
-      const host = onSwarm(machines);
-      const lab = await LabCheckout.create(stack, {
-        ...host,
-        config: { ...host.config!, ...config },
-      });
-      await deploy(lab);
-      lab.config.nodeCount = 2;
-      return new SwarmLab(machines, lab);
+      return await SwarmLab.deploy(...args);
     } catch (error) {
       await removeMachines();
       throw error;
     }
+  }
+
+  /**
+   * Deploys the lab with two nodes on the existing machines.
+   *
+   * @param config config keys in addition to those that every lab on a Swarm needs
+   * @param up deploys the lab, for example with a released version of the program
+   */
+  static async deploy(
+    stack: string,
+    config: Record<string, string | number> = {},
+    up: (lab: LabCheckout) => Promise<unknown> = (lab) => lab.up(),
+  ): Promise<SwarmLab> {
+    const machines = await listMachines();
+    const host = onSwarm(machines);
+    const lab = await LabCheckout.create(stack, {
+      ...host,
+      config: { ...host.config!, ...config },
+    });
+    await up(lab);
+    lab.config.nodeCount = 2;
+    return new SwarmLab(machines, lab);
   }
 
   /** Removes the machines, and with them the lab. */

@@ -1,6 +1,6 @@
 FROM debian:trixie-slim
-RUN apt-get update && apt-get install -y --no-install-recommends python3-minimal libpython3-stdlib && rm -rf /var/lib/apt/lists/* \
- && mkdir /uploads && chown 1234 /uploads
+RUN apt-get update && apt-get install -y --no-install-recommends nodejs python3
+RUN mkdir /uploads && chown 1234 /uploads
 COPY app.py /app.py
 ARG RELEASE
 ENV RELEASE=$RELEASE

@@ -9,7 +9,7 @@ import type { Kind } from "../../../tools/cli/scope";
 import { listMachines } from "../../../workshop/machines/project";
 import { engine, LabCheckout, removeObjects, type LabHost } from "../lab/checkout";
 import { copyInstalledPackage } from "./installedPackage";
-import { removeMachines, expectNoMachines, onSwarm, portOf, runMachines } from "../engine/machines";
+import { onSwarm, portOf } from "../engine/machines";
 import { declareOther, withOtherProvider } from "../otherProvider";
 import { userEnvironment } from "./userEnvironment";
 import { UserProject } from "./userProject";
@@ -117,18 +117,11 @@ async function createCompose(): Promise<Project> {
   return { ...project, prepare };
 }
 
+/** Needs a Swarm of one machine, so that its engine has all objects of the site. */
 async function createSwarm(): Promise<Project> {
-  await expectNoMachines();
-  try {
-    await runMachines([], "1");
-    const machines = await listMachines();
-    const { project } = await createClone(onSwarm(machines));
-    const remove = () => project.remove().finally(removeMachines);
-    return { ...project, port: portOf(machines[0].url), remove };
-  } catch (error) {
-    await removeMachines();
-    throw error;
-  }
+  const machines = await listMachines();
+  const { project } = await createClone(onSwarm(machines));
+  return { ...project, port: portOf(machines[0].url) };
 }
 
 /** Resources that the user's program declares next to the site. Their names resemble those of the site's objects. */

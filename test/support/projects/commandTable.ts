@@ -1,5 +1,5 @@
 /**
- * What each command does with each kind of project. test/e2e/slow/commands.test.ts runs the rows in this order, and
+ * What each command does with each kind of project. test/e2e/slow/commands.cases.ts runs the rows in this order, and
  * test/unit/tools/cli/scope.test.ts fails if a command has no row, or if a row contradicts the command's declaration.
  */
 import type { Kind } from "../../../tools/cli/scope";

@@ -16,8 +16,6 @@ export interface RealApp {
   files?: Record<string, string>;
   /** Host name that visitors use. */
   host?: string;
-  /** Settings that the owner adds between `init` and `start`. */
-  settings?: Record<string, string | number>;
 }
 
 export class RealSite {
@@ -65,7 +63,7 @@ export class RealSite {
     this.write({ ...this.app.files, ".env": `WEB_PORT=${this.port}\n` });
     // Packages are installed on the host, because a build may not trust the certificate of the host's registry.
     if (this.hasPackages) await this.run("cd app && npm install");
-    await this.prepareVersion();
+    this.prepareVersion();
     await this.deploy();
   }
 
@@ -75,7 +73,7 @@ export class RealSite {
     await this.run("npx scaling-lab init --yes");
     const subnet = await findFreeSubnet(engine, this.project);
     const { statsPort, adminPort, nodePorts } = this.ports;
-    const settings = { subnet, statsPort, adminPort, nodePorts, ...this.app.settings };
+    const settings = { subnet, statsPort, adminPort, nodePorts };
     const options = Object.entries(settings).map(([key, value]) => `--plaintext ${key}=${value}`);
     await this.run(`npx pulumi config set-all ${options.join(" ")}`);
     this.output = await this.run("npx scaling-lab start");
@@ -83,9 +81,8 @@ export class RealSite {
   }
 
   /** Changes the application's files, without deploying them. */
-  async prepareVersion(): Promise<void> {
+  prepareVersion(): void {
     this.write({ "app/version": `version ${++this.version}` });
-    if (this.hasPackages) await this.run("cd app && npm run build --if-present");
   }
 
   /** Deploys the files, and waits until their version serves. */

@@ -10,7 +10,7 @@ export const ROLLBACK = "npx scaling-lab rollback --yes";
 /** A stop-first update holds a request for 30 s. */
 const REQUEST_TIMEOUT_MS = 40_000;
 
-export interface Losses {
+interface Losses {
   sent: number;
   requests: number;
   /** Orders that the site has stored, and that no worker has completed. */

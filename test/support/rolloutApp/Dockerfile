@@ -1,4 +1,4 @@
 FROM debian:trixie-slim
-RUN apt-get update && apt-get install -y --no-install-recommends nodejs && rm -rf /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends nodejs python3
 COPY app.mjs /srv/
 CMD ["node", "/srv/app.mjs"]

@@ -57,7 +57,7 @@ function parseEcho(text: string): unknown {
 }
 
 /** Sends one request with Node.js's HTTP client. */
-export function call(port: number, path: string, options: Call = {}): Promise<unknown> {
+function call(port: number, path: string, options: Call = {}): Promise<unknown> {
   const { body = [], trailers, readsAfter = 0, headers = {}, ...others } = options;
   return new Promise((resolve) => {
     const interimStatuses: number[] = [];

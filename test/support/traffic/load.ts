@@ -60,6 +60,9 @@ export interface LoadOptions extends LoadLimits {
   isSecure?: boolean;
 }
 
+/** 20 requests per second, for a test whose subject is not the loss of requests. */
+export const LIGHT_LOAD: LoadOptions = { rate: 9, postRate: 1 };
+
 export interface Exchange extends Result {
   shape: Shape;
   method: "GET" | "POST";

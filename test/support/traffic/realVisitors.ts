@@ -4,7 +4,6 @@ import { request, type IncomingMessage } from "node:http";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { setTimeout as delay } from "node:timers/promises";
 import { poll } from "../../../lib/engine/poll";
 import { runSenders } from "./load";
 import type { RealSite } from "../projects/realSite";
@@ -12,8 +11,6 @@ import type { RealSite } from "../projects/realSite";
 /** Longer than the 30 s for which the balancer holds a request, so that its 503 is seen. */
 const PATIENCE_MS = 60_000;
 const VISITS_PER_SECOND = 5;
-/** Time between a page and its script, as on a slow connection. */
-const SCRIPT_DELAY_MS = 300;
 
 /** What one visitor does. Rejects with the reason if the visit fails. */
 export type Visit = (site: RealSite) => Promise<unknown>;
@@ -26,24 +23,16 @@ export interface Visits {
 }
 
 /** Requests a path on a new connection. @throws unless the status is 200 */
-export async function fetchPage(site: RealSite, path = "/", cookie?: string) {
-  const headers = { ...site.headers, ...(cookie && { cookie }) };
+export async function fetchPage(site: RealSite, path = "/"): Promise<string> {
+  const { headers } = site;
   const signal = AbortSignal.timeout(PATIENCE_MS);
   const sent = request({ host: "127.0.0.1", port: site.port, path, headers, agent: false, signal });
   sent.on("error", () => undefined).end();
   const [response] = (await once(sent, "response")) as [IncomingMessage];
   const body = await text(response);
   if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
-  const cookies = (response.headers["set-cookie"] ?? []).map((line) => line.split(";")[0]);
-  return { body, cookie: cookies.join("; ") };
+  return body;
 }
-
-/** A new visitor loads the page, and then its script with the cookies of the page. */
-export const fetchPageAndScript: Visit = async (site) => {
-  const { body, cookie } = await fetchPage(site);
-  await delay(SCRIPT_DELAY_MS);
-  await fetchPage(site, /src="(\/assets\/.+?)"/.exec(body)![1], cookie);
-};
 
 async function record(visits: Visits, visit: () => Promise<unknown>): Promise<void> {
   const began = performance.now();

@@ -1,6 +1,6 @@
 # Like node:slim, the image has npm but no git. The test provides npm, because Debian's needs hundreds of packages.
 FROM debian:trixie-slim
-RUN apt-get update && apt-get install -y --no-install-recommends nodejs
+RUN apt-get update && apt-get install -y --no-install-recommends nodejs python3
 ADD npm.tar /opt
 RUN ln -s /opt/npm/bin/npm-cli.js /usr/bin/npm
 WORKDIR /repo

@@ -1,5 +1,6 @@
 FROM debian:trixie-slim AS base
-RUN apt-get update && apt-get install -y --no-install-recommends nginx python3
+RUN apt-get update && apt-get install -y --no-install-recommends nodejs python3
+RUN apt-get update && apt-get install -y --no-install-recommends nginx
 WORKDIR /srv
 
 FROM base AS proxy

@@ -1,5 +1,5 @@
 FROM debian:trixie-slim
-RUN apt-get update && apt-get install -y --no-install-recommends nodejs
+RUN apt-get update && apt-get install -y --no-install-recommends nodejs python3
 WORKDIR /app
 COPY . .
 CMD ["node", "app.mjs"]

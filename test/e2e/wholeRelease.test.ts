@@ -1,6 +1,6 @@
 /** Releases a project with a worker, a migration and a database. */
-import { scenario } from "../../support/jest/scenario";
-import { ReleasingTeam, ROLLBACK, UP } from "../../support/projects/releasingTeam";
+import { scenario } from "../support/jest/scenario";
+import { ReleasingTeam, ROLLBACK, UP } from "../support/projects/releasingTeam";
 
 const site = new ReleasingTeam("e2e-whole");
 const NO_LOSS = { requests: 0, jobs: 0 };

@@ -1,4 +1,0 @@
-services:
-  web:
-    build: ./app
-    ports: ["127.0.0.1:${WEB_PORT}:8000"]
