@@ -51,13 +51,11 @@ test("config keys keep their types and defaults, and files keep their paths", ()
   compareInterface(["config", "file"], [...keys, ...files, ...contexts]);
 });
 
-test("commands keep their options and exit codes, and have an npm script", () => {
+test("commands keep their options, exit codes and npm scripts", () => {
   const { scripts } = JSON.parse(readFileSync("package.json", "utf8")) as {
     scripts: Record<string, string>;
   };
   const entries = Object.keys(COMMANDS).flatMap((name) => {
-    // `npm run init` would be useless, because this checkout is already a project.
-    if (name !== "init") expect(scripts[name]).toMatch(new RegExp(` ${name}$`));
     const declared = loadCommand(name);
     const options = formatCommandUsage(name, declared).matchAll(
       /(?<=^ +|^ +-\w, )(--?[a-z-]+(?: [A-Z]+)?)/gm,
@@ -65,6 +63,7 @@ test("commands keep their options and exit codes, and have an npm script", () =>
     const codes = /Exit codes: (.*)/.exec(declared.details ?? "")?.[1].matchAll(/\b\d\b/g) ?? [];
     return [
       `command ${name}`,
+      ...(scripts[name]?.endsWith(` ${name}`) ? [`command ${name} has an npm script`] : []),
       ...[...options].map(([, option]) => `command ${name} ${option}`),
       ...[...codes].map(([code]) => `command ${name} exits with ${code}`),
     ];
