@@ -73,12 +73,17 @@ test("after a reload, scaling down and a rollout lose no request on connections 
     expect(await getWith(idle)).toEqual({ status: 200, isReused: true });
   };
   const work = async () => {
-    // These begin before the reload. There are several, so that the node that is removed gets one.
-    const slow = Array.from({ length: 6 }, () => sendLong(site.port, "slow POST", 50));
     await site.lab.configure("serverTimeout", 500_000);
     await site.lab.up();
-    await site.lab.scale(1);
-    expect((await Promise.all(slow)).filter(Boolean)).toEqual([]);
+    // This update reloads too, while the node that it removes has slow requests.
+    await site.lab.configure("serverTimeout", 450_000);
+    await site.lab.configure("nodeCount", 1);
+    const sendSlow = () => sendLong(site.port, "slow POST", 12);
+    const scaling = await whileVisiting(sendSlow, 500, () => site.update());
+    expect({ ...scaling, lost: scaling.visits.filter(Boolean) }).toMatchObject({
+      code: 0,
+      lost: [],
+    });
     await getWith(idle);
     restoreTimeouts();
     await site.lab.configure("serverTimeout", 400_000);

@@ -100,7 +100,8 @@ test.each(FAULTS)("collector %s: no request and no log line is lost", async (wha
       to = now();
       await delay(1000);
     },
-    LIGHT_LOAD,
+    // A slow collector has to get enough lines to fill the pipes.
+    what === "too slow" ? { rate: 100 } : LIGHT_LOAD,
   );
   expect(lost).toEqual([]);
   let lines = 0;

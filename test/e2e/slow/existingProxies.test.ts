@@ -4,6 +4,7 @@ import { get, type IncomingMessage } from "node:http";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import { readCompose } from "../../../hosting/compose/read";
 import { spawnAsync } from "../../../lib/engine/spawnAsync";
 import { promptForWebService } from "../../../tools/init/promptForWebService";
@@ -12,7 +13,6 @@ import { createTestCertificate } from "../../support/data/certificate";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { eventually, portOf, visit as visitSecurely } from "../../support/lab/observe";
 import { buildProxies, hasTraefik } from "../../support/engine/proxyImages";
-import { whileVisiting } from "../../support/traffic/visitors";
 
 const PROJECT = "e2e-existing-shop";
 /** Must not begin with the stack's name, because creating a lab removes the images with that prefix. */
@@ -255,6 +255,16 @@ test.each(CASES.filter(canRun))(
   },
 );
 
+const open = () => visitSecurely(httpsPort(), "shop.test");
+
+/** Each visit follows the previous one, so that their order shows the number of interruptions. */
+async function startWhileVisiting() {
+  const visits = [];
+  const starting = lab.run("start");
+  while (!(await Promise.race([starting, delay(100)]))) visits.push(await open());
+  return { ...(await starting), visits };
+}
+
 const HTTPS_CASES: Case[] = [
   {
     name: "nginx in the compose file",
@@ -275,19 +285,21 @@ test.each(HTTPS_CASES.filter(canRun))(
     expect(settings.replacedProxy).toBeUndefined();
     const before = [await visit(), await visit(FORGED)];
     expect(before[1]).toBe(`200 ${seen}`);
-    const open = () => visitSecurely(httpsPort(), "shop.test");
     const original = await open();
     expect(original.body).toContain("proto=https");
 
-    const { output, visits } = await whileVisiting(open, 200, () => lab.run("start"));
+    const { output, visits } = await startWhileVisiting();
     expect(output).toContain("The site is up");
     expect(visits.filter(({ certificate }) => certificate !== original.certificate)).toEqual([]);
+    // The site is interrupted once. Traefik returns 404 while no running container has the labels.
+    const statuses = visits.map(({ status }) => `${status} `).join("");
+    expect(statuses).toMatch(/^(200 )+(50\d |404 )*(200 )*$/);
     expect(await isRunning("web")).toBe(false);
     expect([await visit(), await visit(FORGED)]).toEqual(before);
     expect(await open()).toEqual(original);
 
     writeFileSync(join(folder, "web/app.cfg"), APP.replace('"for=', '"new for='));
-    const release = await whileVisiting(open, 100, () => lab.run("start"));
+    const release = await startWhileVisiting();
     expect(release.visits.filter(({ status }) => status !== 200)).toEqual([]);
     expect((await open()).body).toBe(`new ${original.body}`);
   },

@@ -65,6 +65,13 @@ test("an error names the TypeScript file and its line", async () => {
 
 test.each([
   {
+    name: "an invalid setting",
+    file: "Pulumi.e2e-changes.yaml",
+    from: "httpPort: ",
+    to: "httpPort: 65536 # ",
+    message: "httpPort: got 65536, expected a port from 1 to 65535",
+  },
+  {
     name: "a template that HAProxy rejects",
     file: "lib/haproxy/haproxy.cfg.hbs",
     from: "balance roundrobin",
@@ -80,7 +87,7 @@ test.each([
     message:
       "images/ha/src/nodesFolder.ts(LINE,76): error TS2551: Property 'adress' does not exist",
   },
-])("$name changes nothing, and the error names the line", async ({ file, from, to, message }) => {
+])("$name changes nothing, and the error says where it is", async ({ file, from, to, message }) => {
   const observe = () =>
     Promise.all([configOnDisk(lab), ...["ha", "s1", "s2"].map((name) => identity(lab, name))]);
   const before = await observe();

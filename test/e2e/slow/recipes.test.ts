@@ -65,6 +65,7 @@ test("Start: the data stays, the database does not restart, and the worker works
   expect(await site.startTimeOf("db-1")).toBe(originalDatabaseStart);
   const { State: original } = await site.container("web-1").inspect();
   expect(original.Running).toBe(false);
+  expect(original.FinishedAt > (await site.startTimeOf("s1"))).toBe(true);
   await expectData();
 });
 

@@ -17,8 +17,16 @@ import type { LabHost } from "../lab/checkout";
 
 export const portOf = (url: string) => Number(new URL(url).port);
 
+let ownsMachines = false;
+
+/** Jest runs a file's other hooks even after {@link expectNoMachines} has failed in the first. */
+function expectOwnMachines(): void {
+  if (!ownsMachines) throw new Error("the machines may be those of the user");
+}
+
 /** Runs `npx scaling-lab machines` with the first machine as DOCKER_HOST, and returns the output. */
 export async function runMachines(machines: SwarmMachine[], ...args: string[]): Promise<string> {
+  expectOwnMachines();
   const script = ["tools/pulumi/bin/scaling-lab", "machines", ...args];
   const DOCKER_HOST = machines[0]?.dockerHost ?? "";
   const options = { cwd: programFolder, env: { ...process.env, DOCKER_HOST } };
@@ -37,6 +45,7 @@ export async function expectNoMachines(): Promise<void> {
       `there are machines already: ${names.join(", ")}; npx scaling-lab machines down`,
     );
   }
+  ownsMachines = true;
 }
 
 /** Gives the registry a new password, and returns it. */
@@ -48,6 +57,7 @@ export async function renewRegistryPassword(): Promise<string> {
 
 /** Engine and config keys for a lab on the Swarm of these machines. The first machine is the manager. */
 export function onSwarm([manager]: SwarmMachine[]): LabHost {
+  expectOwnMachines();
   return {
     engine: connectMachine(manager),
     dockerHost: manager.dockerHost,

@@ -97,18 +97,19 @@ test.each([
   {
     name: "after a rollback, the restored balancer is awaited",
     rollback: "ended",
-    others: ["the balancer is starting"],
+    waiting: ["rolled back", "the balancer is starting"],
     error: /^not serving after/,
   },
   {
-    name: "an earlier rollback does not fail a step between two groups",
+    name: "a step between two groups still waits for its node after an earlier rollback",
     rollback: "ended",
     step: group,
+    waiting: ["s1 is starting"],
     error: /^not serving after/,
   },
-])("$name", async ({ rollback, others = [], step = lastStep, error }) => {
+])("$name", async ({ rollback, waiting = ["rolled back"], step = lastStep, error }) => {
   mockBalancers = [{ name: "x-ha", rollback, tasks: [] }];
-  mockWaiting = ["rolled back", ...others];
+  mockWaiting = waiting;
   const last = { ...step, runs: { s1: "1 old" } };
   await expect(swarmServing.apply!(step, context, last)).rejects.toThrow(error);
 });
