@@ -7,6 +7,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { COMPOSE_LABEL } from "../../../hosting/compose/nodeModel";
 import { MANUAL_NODE_LABEL } from "../../../lib/engine/labels";
+import { FIXTURE_BASE } from "../../support/engine/buildCache";
 import { LabCheckout, engine } from "../../support/lab/checkout";
 import type { LoadOptions } from "../../support/traffic/load";
 import {
@@ -148,10 +149,9 @@ test("the nodes of a compose file are taken over under load, also after Ctrl-C, 
 test("this version takes over a Dockerfile app of the oldest release", async () => {
   const lab = await LabCheckout.create("e2e-release-folder");
   try {
-    const install = "apt-get update && apt-get install -y --no-install-recommends python3";
     const command = `STOPSIGNAL SIGINT\nCMD ["python3", "-m", "http.server", "3000"]`;
     mkdirSync(join(lab.folder, "shop"));
-    const dockerfile = `FROM debian:trixie-slim\nRUN ${install}\n${command}\n`;
+    const dockerfile = `${FIXTURE_BASE}${command}\n`;
     writeFileSync(join(lab.folder, "shop/Dockerfile"), dockerfile);
     await lab.configure("app", join(lab.folder, "shop"));
     await asReleased(lab, OLDEST).up();
