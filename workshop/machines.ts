@@ -121,7 +121,7 @@ async function list(): Promise<void> {
   const manager = connectMachine(machines[0]);
   const swarmNodes = ((await manager.listNodes().catch(ignoreEngineError)) ?? []) as SwarmNode[];
   const rows = machines.map(({ number, name, state, url, statsUrl, dockerHost }) => {
-    const inSwarm = swarmNodes.find((node) => node.Description.Hostname === name)?.Status.State;
+    const inSwarm = findSwarmState(swarmNodes, name);
     const role = number === 1 ? "manager" : "worker";
     return [name, state, role, inSwarm ?? "unknown", url, statsUrl, dockerHost];
   });
@@ -134,8 +134,15 @@ async function list(): Promise<void> {
 }
 
 interface SwarmNode {
+  CreatedAt: string;
   Description: { Hostname: string };
   Status: { State: string };
+}
+
+/** A recreated machine joins as a new node, and the Swarm keeps the old one with the same host name. */
+export function findSwarmState(nodes: SwarmNode[], name: string): string | undefined {
+  const newestFirst = nodes.toSorted((a, b) => b.CreatedAt.localeCompare(a.CreatedAt));
+  return newestFirst.find((node) => node.Description.Hostname === name)?.Status.State;
 }
 
 async function down(): Promise<void> {

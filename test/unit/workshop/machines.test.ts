@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { chooseHostEngine, parseMachinesAction } from "../../../workshop/machines";
+import { chooseHostEngine, findSwarmState, parseMachinesAction } from "../../../workshop/machines";
 
 test.each([
   ["", "list 3"],
@@ -41,4 +41,14 @@ test("the machines run on this host's engine, even if DOCKER_HOST is one of the 
   expect(chooseHostEngine(env)).toBe("unix:///run/other.sock");
   const machine = { ...env, DOCKER_HOST: "tcp://127.0.0.1:21000" };
   expect(chooseHostEngine(machine)).toBe("unix:///var/run/docker.sock");
+});
+
+test("a recreated machine has the state of its newest node, in whichever order the Swarm lists them", () => {
+  const Description = { Hostname: "machine3" };
+  const nodes = [
+    { Description, CreatedAt: "2026-01-01T10:00:00Z", Status: { State: "down" } },
+    { Description, CreatedAt: "2026-01-01T10:05:00Z", Status: { State: "ready" } },
+  ];
+  expect(findSwarmState(nodes, "machine3")).toBe("ready");
+  expect(findSwarmState(nodes.toReversed(), "machine3")).toBe("ready");
 });
