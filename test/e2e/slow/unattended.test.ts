@@ -229,7 +229,8 @@ test("a pull and `up` deploy a new image with the same tag, and only to its serv
   expect(await read()).toBe("web8");
 
   docker("pull", "--quiet", nameOf("worker"));
-  expect(await listTouched(() => lab.up())).toEqual(["worker-1"]);
+  // Like `docker compose up`, and unlike `update`, this runs the job again.
+  expect(await listTouched(() => lab.up())).toEqual(["migrate-1", "worker-1"]);
   await preview("--expect-no-changes");
 });
 
