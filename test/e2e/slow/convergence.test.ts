@@ -183,7 +183,7 @@ async function expectNodes(count: number): Promise<void> {
   const expected = ["ha", ...names(count)].map((name) => `/${lab.config.namePrefix}${name}`);
   expect(containers.flatMap(({ Names }) => Names).sort()).toEqual(expected.sort());
   expect(await listRespondingNodes(lab, count)).toEqual(names(count));
-  await lab.succeed("preview", "--refresh", "--expect-no-changes", "--stack", lab.stack);
+  await expectNothingToDo();
 }
 
 test("repair refuses to run during an update, and npm start completes a killed update", async () => {

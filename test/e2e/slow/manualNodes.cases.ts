@@ -83,7 +83,7 @@ export function testManualNodes(getLab: () => LabCheckout): void {
       try {
         await expectServing("happy-curie", ...others);
         expect((await lab.run("node", "list")).output).toMatch(
-          /^happy-curie .* running +\S+-Happy_Curie$/m,
+          new RegExp(`^happy-curie .* running +${lab.stack}-Happy_Curie$`, "m"),
         );
         expect(await lab.succeed("preview", "--stack", lab.stack)).toMatch(/ unchanged/);
         await node.stop();

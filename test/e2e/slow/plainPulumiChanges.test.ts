@@ -77,7 +77,7 @@ test.each([
     from: "balance roundrobin",
     to: "balanc roundrobin",
     message:
-      "from lib/haproxy/haproxy.cfg.hbs:LINE] : unknown keyword 'balanc' in 'backend' section",
+      "from lib/haproxy/haproxy.cfg.hbs:LINE] : unknown keyword 'balanc' in 'backend' section; did you mean 'balance' maybe ?",
   },
   {
     name: "a type error in an image",
@@ -85,7 +85,7 @@ test.each([
     from: "stringify(node)",
     to: "stringify(node.adress)",
     message:
-      "images/ha/src/nodesFolder.ts(LINE,76): error TS2551: Property 'adress' does not exist",
+      "images/ha/src/nodesFolder.ts(LINE,76): error TS2551: Property 'adress' does not exist on type 'ProxyNode'",
   },
 ])("$name changes nothing, and the error says where it is", async ({ file, from, to, message }) => {
   const observe = () =>
