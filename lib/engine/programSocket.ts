@@ -38,7 +38,9 @@ export function connectProgram(endpoint: Endpoint): Duplex {
   const socket = Duplex.from({ readable, writable });
   // Unlike a real socket, this stream emits an error when it is destroyed, even if no request listens any more.
   socket.on("error", () => undefined);
+  let idleTimer: NodeJS.Timeout | undefined;
   socket.on("close", () => {
+    clearTimeout(idleTimer);
     stdin.destroy();
     // While a stream is open, Docker's CLI ignores the first two SIGTERMs.
     program.kill("SIGKILL");
@@ -64,8 +66,17 @@ export function connectProgram(endpoint: Endpoint): Duplex {
     for (const handle of handles) handle[method]();
     return socket;
   };
-  const ignore = () => socket;
-  const ignored = { setKeepAlive: ignore, setNoDelay: ignore, setTimeout: ignore };
-  // `unref` lets Node exit while the connection is idle.
-  return Object.assign(socket, { ref: forward("ref"), unref: forward("unref"), ...ignored });
+  return Object.assign(socket, {
+    ref: forward("ref"),
+    // This lets Node exit while the connection is idle.
+    unref: forward("unref"),
+    setKeepAlive: () => socket,
+    setNoDelay: () => socket,
+    // The agent calls this after each response, and ignores the event during a call.
+    setTimeout(ms: number) {
+      clearTimeout(idleTimer);
+      if (ms > 0) idleTimer = setTimeout(() => socket.emit("timeout"), ms).unref();
+      return socket;
+    },
+  });
 }

@@ -24,6 +24,8 @@ export class FakeEngine {
         response.writeHead(status, { "api-version": api }).end(JSON.stringify(body));
       }).on("connection", () => engine.connections++),
     );
+    // Node would close an idle connection after 5 s, and announce that to the client.
+    engine.server.keepAliveTimeout = 0;
     await new Promise<void>((resolve) => engine.server.listen(engine.socket, resolve));
     return engine;
   }

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
-import { get, type Agent } from "node:http";
+import { get, request, type Agent } from "node:http";
 import { join } from "node:path";
 import type Docker from "dockerode";
 import { connectTo } from "../../../../lib/engine/connect";
@@ -74,17 +74,43 @@ test("an ssh:// engine is reached through one ssh process, which serves several 
   );
 });
 
+function awaitIdle(agent: Agent, count: number): Promise<number> {
+  const countIdle = async () => Object.keys(agent.freeSockets).length;
+  return poll(countIdle, (idle) => idle === count, { everyMs: 20, withinMs: 20_000 });
+}
+
+test.each([
+  { name: "local", open: () => connect() },
+  { name: "remote", open: () => writeSsh("ssh://far.invalid", `exec ${writeRelay()}`) },
+])(
+  "an idle $name connection ends before Docker's limit, but a slow call does not",
+  async ({ open }) => {
+    engine = await FakeEngine.start("1.41");
+    const { agent } = open().modem as unknown as {
+      agent: Agent & { options: { timeout: number } };
+    };
+    expect(agent.options.timeout).toBeLessThan(300_000);
+    agent.options.timeout = 50;
+    get({ agent }, (response) => response.resume());
+    await once(agent, "free");
+
+    const slow = request({ agent }, (response) => response.resume());
+    await once(slow, "timeout", { signal: AbortSignal.timeout(20_000) });
+    slow.end();
+    await once(agent, "free");
+    expect(engine.connections).toBe(1);
+    expect(await awaitIdle(agent, 0)).toBe(0);
+  },
+);
+
 test("after a remote engine has closed an idle connection, the next call opens a new one", async () => {
   engine = await FakeEngine.start("1.41", { "/info": [200, { Name: "far" }] });
   const docker = writeSsh("ssh://far.invalid", `exec ${writeRelay()}`);
   const { agent } = docker.modem as unknown as { agent: Agent };
-  const countIdle = async () => Object.keys(agent.freeSockets).length;
-  const awaitIdle = (count: number) =>
-    poll(countIdle, (idle) => idle === count, { everyMs: 20, withinMs: 20_000 });
   await docker.info();
-  expect(await awaitIdle(1)).toBe(1);
+  expect(await awaitIdle(agent, 1)).toBe(1);
   engine.closeConnections();
-  expect(await awaitIdle(0)).toBe(0);
+  expect(await awaitIdle(agent, 0)).toBe(0);
   expect(await docker.info()).toEqual({ Name: "far" });
   expect(engine.connections).toBe(2);
 });
