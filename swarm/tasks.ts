@@ -47,10 +47,13 @@ interface TaskInfo {
   Status: { State: string; Err?: string; ContainerStatus?: { ContainerID?: string } };
   NetworksAttachments?: { Network: { Spec: { Name: string } }; Addresses?: string[] }[];
 }
-interface ServiceInfo {
+export interface LastUpdate {
+  UpdateStatus?: { State?: string };
+  PreviousSpec?: object;
+}
+interface ServiceInfo extends LastUpdate {
   ID: string;
   Spec: { Name: string; Mode?: { Global?: object }; TaskTemplate: { ContainerSpec?: object } };
-  UpdateStatus?: { State?: string };
 }
 interface NodeInfo {
   ID: string;
@@ -64,6 +67,13 @@ const ROLLBACKS: Record<string, ServiceTasks["rollback"]> = {
   rollback_paused: "ended",
   rollback_completed: "ended",
 };
+
+/** Whether Swarm is rolling back a service's last update, or has done so. */
+export function findRollback({ UpdateStatus, PreviousSpec }: LastUpdate): ServiceTasks["rollback"] {
+  const state = UpdateStatus?.State ?? "";
+  // Swarm can overwrite "rollback_completed" with "completed". Only a rollback removes the previous settings.
+  return state === "completed" && !PreviousSpec ? "ended" : ROLLBACKS[state];
+}
 
 /**
  * Reads services by their names or ids, with their tasks. Services that do not exist are left out.
@@ -84,11 +94,11 @@ export async function readServices(names: string[]): Promise<ServiceTasks[]> {
     nodes.find(({ ID }) => ID === NodeID)?.Description?.Hostname ?? "";
   return services
     .filter(({ ID, Spec }) => names.includes(ID) || names.includes(Spec.Name))
-    .map(({ ID, Spec, UpdateStatus }) => ({
+    .map(({ ID, Spec, ...update }) => ({
       id: ID,
       name: Spec.Name,
       isGlobal: Spec.Mode?.Global !== undefined,
-      rollback: ROLLBACKS[UpdateStatus?.State ?? ""],
+      rollback: findRollback(update),
       tasks: tasks
         .filter((task) => task.ServiceID === ID && !isEngineDown(task, nodes))
         .map((task) => ({

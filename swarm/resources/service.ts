@@ -6,6 +6,7 @@ import { toLabelMap, type Label } from "../../lib/engine/labels";
 import { compareInputs, LABELS } from "../../lib/provider/containers/inputs";
 import { diffParts } from "../../lib/provider/diff";
 import { UNKNOWN, type ResourceType } from "../../lib/provider/resourceType";
+import { findRollback, type LastUpdate } from "../tasks";
 import { removeService } from "./removal";
 
 /** What a service runs, in the terms of Docker's API. */
@@ -22,10 +23,9 @@ export interface SwarmServiceInputs {
   login: Docker.AuthConfig;
 }
 
-interface ServiceInfo {
+interface ServiceInfo extends LastUpdate {
   Version: { Index: number };
   Spec: ServiceSpec;
-  UpdateStatus?: { State: string };
 }
 
 const compared = compareInputs<SwarmServiceInputs>(
@@ -65,7 +65,7 @@ export const swarmService: ResourceType<SwarmServiceInputs, { run?: string }> = 
 
   /** Swarm restores the old image and configs if the new tasks fail. */
   async read({ spec }, { id }) {
-    const { Spec, UpdateStatus } = (await connectDocker().getService(id).inspect()) as ServiceInfo;
+    const { Spec, ...update } = (await connectDocker().getService(id).inspect()) as ServiceInfo;
     // The Docker provider created this service, so the state has no `spec`.
     if (spec === undefined) return {};
     const { Image, Configs } = Spec.TaskTemplate.ContainerSpec;
@@ -74,7 +74,7 @@ export const swarmService: ResourceType<SwarmServiceInputs, { run?: string }> = 
     const actual = { spec: { ...spec, Mode: Spec.Mode, TaskTemplate } };
     // Swarm reports a service as rolled back until its next update, even if the restored settings are declared again.
     // Dropping the recorded login forces that update.
-    return UpdateStatus?.State.startsWith("rollback") ? { ...actual, login: undefined } : actual;
+    return findRollback(update) ? { ...actual, login: undefined } : actual;
   },
 
   delete({ spec }, { id, signal }) {

@@ -383,13 +383,18 @@ describe("after a change of the registry's password", () => {
     expect(after).toEqual(before);
   });
 
-  test.each(["rollback_completed", "completed"])(
-    "after a refresh, only a service that Swarm rolled back needs an update: %s",
-    async (State) => {
-      const inspect = () => Promise.resolve({ Spec: spec("a"), UpdateStatus: { State } });
+  test.each([
+    { name: "a rollback", State: "rollback_completed", isRolledBack: true },
+    { name: "a rollback that Swarm has completed twice", State: "completed", isRolledBack: true },
+    { name: "an update", State: "completed", PreviousSpec: {}, isRolledBack: false },
+    { name: "a new service", isRolledBack: false },
+  ])(
+    "after a refresh, only a service that Swarm rolled back needs an update: $name",
+    async ({ State, PreviousSpec, isRolledBack }) => {
+      const inspect = () =>
+        Promise.resolve({ Spec: spec("a"), PreviousSpec, UpdateStatus: State && { State } });
       mockDocker = { getService: () => ({ inspect }) };
       const refreshed = { ...inputs, ...(await swarmService.read!(inputs, context)) };
-      const isRolledBack = State.startsWith("rollback");
       expect(swarmService.diff!(refreshed, inputs)).toEqual(isRolledBack ? { login: "add" } : {});
     },
   );
