@@ -32,6 +32,7 @@ export const RELEASES = [
   "13d104ec",
   "9a77dd27",
   "ab44be5e",
+  "12d61bff",
 ];
 
 /** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
