@@ -7,9 +7,7 @@ import { OWN_FOLDER_HINT } from "../lib/engine/dockerCli";
 import { pathOfPage } from "../lib/text/pathOfPage";
 import { formatSet } from "../lib/settings/hints";
 import { listInstallationWarnings } from "../hosting/checks/installation";
-import { imageOf } from "../hosting/compose/model";
-import { completeVolumes } from "../hosting/compose/anonymousVolumes";
-import { findComposeFile, findFileName, hasCompose, readCompose } from "../hosting/compose/read";
+import { findComposeFile, findFileName, hasCompose } from "../hosting/compose/read";
 import { isLoopback } from "../lib/engine/address";
 import { DEFAULTS } from "../lib/settings/labConfig";
 import { listContexts, type Sources } from "../hosting/compose/buildContexts";
@@ -18,6 +16,7 @@ import { command, confirm, PROGRAM, type Values } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import { detectApp, isInOwnFolder } from "./init/detectApp";
 import { promptForWebService } from "./init/promptForWebService";
+import { readProject } from "./init/readProject";
 import { checkClone, takeOverClone } from "./init/takeOverClone";
 import { buildProjectFiles, wrapForTerminal, type Project } from "./init/files";
 import { ONE_NODE, type DerivedSettings } from "../hosting/migration/deriveSettings";
@@ -77,10 +76,7 @@ async function init({
     const file = findComposeFile(app.app);
     // `start` would install Docker Compose too, but it is needed now to derive the settings from the compose file.
     if (file && !hasCompose()) await setUp();
-    const model = file && readCompose(file).model;
-    for (const [key, service] of Object.entries(model?.services ?? {})) {
-      service.allVolumes = await completeVolumes(service, imageOf(model!, key, service));
-    }
+    const model = file && (await readProject(file, appFolder, appService));
     const site = model ? await promptForWebService(model, appService, yes) : DOCKERFILE_SITE;
     if (model) sources = { compose: { model } };
     const name = model?.name ?? basename(resolve(appFolder)).replace(/[^\w.-]+/g, "-");

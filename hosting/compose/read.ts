@@ -2,11 +2,17 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import { omit, parseModel } from "./model";
+import { omit, parseModel, type ComposeModel } from "./model";
 import { formatSet } from "../../lib/settings/hints";
 
 /** The file names that `docker compose` looks for, in order of precedence. */
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+const OVERRIDE_NAMES = [
+  "compose.override.yml",
+  "compose.override.yaml",
+  "docker-compose.override.yml",
+  "docker-compose.override.yaml",
+];
 
 /** The value of `COMPOSE_FILE` in the folder's `.env`, such as `compose.yaml:production.yaml`. */
 function readComposeFileVariable(folder: string): string | undefined {
@@ -43,6 +49,16 @@ export function findComposeFile(app: string): ComposeFile | undefined {
   const folder = dirname(path);
   const isDefault = [findFileName(folder), findDefault(folder)].includes(basename(path));
   return isDefault ? { folder } : { folder, file: basename(path) };
+}
+
+/** The paths of the files that Compose merges, without those that they include or extend. */
+export function listReadFiles({ file, folder }: ComposeFile): string[] {
+  if (file) return [join(folder, file)];
+  const override = OVERRIDE_NAMES.find((name) => existsSync(join(folder, name)));
+  const variables = readVariables({ folder }, ["COMPOSE_FILE", "COMPOSE_PATH_SEPARATOR"]);
+  const { COMPOSE_FILE: chosen, COMPOSE_PATH_SEPARATOR: separator } = variables;
+  const names = chosen ? chosen.split(separator || ":") : [findDefault(folder), override];
+  return names.filter((name) => name !== undefined).map((name) => resolve(folder, name));
 }
 
 /** Warns that a compose file next to a Dockerfile is ignored, and says how to use it. */
@@ -89,19 +105,28 @@ export function readVariables({ folder }: ComposeFile, names: string[]): Record<
   );
 }
 
-/** @param input standard input, for the file name `-` */
-function runComposeConfig({ folder, file }: ComposeFile, project: string, input?: string) {
-  const options = [
-    ...(file ? ["--file", file] : []),
-    ...(project ? ["--project-name", project] : []),
-  ];
-  const result = spawnSync("docker", ["compose", ...options, "config", "--format", "json"], {
+/** @returns undefined if Compose cannot read the project with these options */
+export function readWithOptions(options: string[], folder: string): ComposeModel | undefined {
+  const { status, stdout } = spawnComposeConfig(options, folder);
+  return status === 0 ? parseModel(stdout) : undefined;
+}
+
+const spawnComposeConfig = (options: string[], folder: string, input?: string) =>
+  spawnSync("docker", ["compose", ...options, "config", "--format", "json"], {
     cwd: folder,
     env: composeEnv(folder),
     input,
     encoding: "utf8",
     maxBuffer: 2 ** 28,
   });
+
+/** @param input standard input, for the file name `-` */
+function runComposeConfig({ folder, file }: ComposeFile, project: string, input?: string) {
+  const options = [
+    ...(file ? ["--file", file] : []),
+    ...(project ? ["--project-name", project] : []),
+  ];
+  const result = spawnComposeConfig(options, folder, input);
   if (result.status === 0) return result;
   if (!hasCompose())
     throw new Error(`Docker Compose is missing; install it with: ${SETUP_COMMAND}`);

@@ -1,13 +1,15 @@
 /** Finds the application for which `init` writes a project. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
+import { refuseUnreadProject } from "../../hosting/checks/originals";
 import { findFileName } from "../../hosting/compose/read";
+import { ignoreNoEngine } from "../../lib/engine/errors";
 import { isStray } from "../../lib/engine/strayFiles";
 import { decodeText } from "../../lib/text/decodeText";
 import { PROGRAM, promptUser } from "../cli/command";
 import { parseIntOption } from "../cli/parseIntOption";
 import { UsageError } from "../cli/usageError";
-import { listExposed } from "./files";
+import { listExposed, wrapForTerminal } from "./files";
 
 /** What the installation of a package leaves in an empty folder. */
 const INSTALLED_FILE =
@@ -32,16 +34,24 @@ export async function detectApp(
     const app = relative("", resolve(folder, compose));
     return givenPort ? { app, appPort: givenPort } : { app };
   }
+  await refuseUnreadProject(resolve(folder), []).catch(ignoreNoEngine);
+  const isCompose = (file: string) => /compose.*\.ya?ml$/.test(file) && !isStray(file);
+  const unread = readdirSync(folder).filter(isCompose);
+  const choice = `COMPOSE_FILE=${unread.length === 1 ? unread[0] : "FILE"} into ${join(folder, ".env")}`;
   const dockerfile = join(folder, "Dockerfile");
   if (!existsSync(dockerfile)) {
-    const isCompose = (file: string) => /compose.*\.ya?ml$/.test(file) && !isStray(file);
-    const other = readdirSync(folder).find(isCompose);
-    const hint = other
-      ? `Write COMPOSE_FILE=${other} into ${join(folder, ".env")}`
-      : "Add one of them";
+    const hint =
+      unread.length > 0
+        ? `It has ${unread.join(", ")}. To choose what is deployed, write ${choice}`
+        : "Add one of them";
     throw new UsageError(
       `${resolve(folder)} has no compose.yaml and no Dockerfile. ${hint}, then run: ${PROGRAM} init`,
     );
+  }
+  console.log(`Reading ${dockerfile}`);
+  if (unread.length > 0) {
+    const warning = `warning: only the Dockerfile is deployed, and not ${unread.join(", ")}. To deploy a compose file instead, set app to its path.`;
+    console.log(wrapForTerminal(warning));
   }
   const [exposed, ...others] = listExposed(decodeText(readFileSync(dockerfile)));
   const onlyExposed = others.length === 0 ? exposed : undefined;

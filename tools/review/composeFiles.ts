@@ -34,7 +34,7 @@ export interface CompletedCompose {
   unknown: Record<string, string>;
 }
 
-const MISSING_FILE = /(?:env file|Failed to load) .*(?:stat|open) (\/.+): no such file/i;
+const MISSING_FILE = /(?:stat|open) (\/.+): no such file/i;
 const MISSING_VARIABLE = /required variable (\w+) is missing/;
 const BLANK_VARIABLE = /"(\w+)" variable is not set/;
 

@@ -1,0 +1,69 @@
+/** What the first deployment would change in a service. The results name keys but no values, which can be secrets. */
+import { isDeepStrictEqual } from "node:util";
+import type Docker from "dockerode";
+import { toMountPath } from "../compose/anonymousVolumes";
+import { omit, type ComposeModel } from "../compose/model";
+import { toRealPath } from "./invocation";
+
+const nameVariable = (name: string) => `environment.${name}`;
+const nameMount = (target: string) => `the mount at ${toMountPath(target)}`;
+
+/** Compares a service in two models that the same Docker Compose has read. */
+export function compareModels(last: ComposeModel, next: ComposeModel, service: string): string[] {
+  const before = flattenService(last, service);
+  const after = flattenService(next, service);
+  return Object.keys({ ...before, ...after }).filter(
+    (key) => !key.startsWith("x-") && !isDeepStrictEqual(before[key], after[key]),
+  );
+}
+
+/** The keys that affect a service's containers, with the top-level definitions to which they refer. */
+function flattenService(model: ComposeModel, name: string): Record<string, unknown> {
+  const { environment = {}, networks = {}, volumes = [], ...service } = model.services[name];
+  const keys: Record<string, unknown> = omit(service, "develop", "profiles");
+  for (const [variable, value] of Object.entries(environment)) keys[nameVariable(variable)] = value;
+  for (const mount of volumes) {
+    keys[nameMount(mount.target)] = [mount, model.volumes?.[mount.source ?? ""]];
+  }
+  keys.networks = Object.entries(networks).map(([key, use]) => [use, model.networks?.[key]]);
+  for (const kind of ["configs", "secrets"] as const) {
+    keys[kind] = service[kind]?.map((use) => [use, model[kind]?.[use.source]]);
+  }
+  return keys;
+}
+
+/**
+ * Compares only what both a container and the model have. A container also has the variables and volumes of its image,
+ * and users add variables and volumes to prepare for the switch.
+ */
+export function compareContainer(
+  { Config, HostConfig, Mounts }: Docker.ContainerInspectInfo,
+  model: ComposeModel,
+  service: string,
+): string[] {
+  const { build, environment = {}, image, volumes = [] } = model.services[service];
+  const keys: string[] = [];
+  for (const [name, value] of Object.entries(environment)) {
+    const current = Config.Env?.find((entry) => entry.startsWith(`${name}=`));
+    if (current && current !== `${name}=${value ?? ""}`) keys.push(nameVariable(name));
+  }
+  // In a virtual machine, the engine mounts another path than the one that Compose has requested.
+  const requested = [
+    ...(HostConfig.Binds ?? []).map((bind) => bind.split(":", 2).join(":")),
+    ...(HostConfig.Mounts ?? []).map(({ Source, Target }) => `${Source}:${Target}`),
+  ];
+  for (const { source, target, type } of volumes) {
+    const mount = Mounts.find(({ Destination }) => Destination === toMountPath(target));
+    if (!mount || !source) continue;
+    const isSame =
+      type === "volume"
+        ? mount.Name === model.volumes![source].name
+        : requested.includes(`${source}:${target}`) ||
+          toRealPath(mount.Source) === toRealPath(source);
+    if (!isSame) keys.push(nameMount(target));
+  }
+  if (image && !build && toShortName(image) !== toShortName(Config.Image)) keys.push("image");
+  return keys;
+}
+
+const toShortName = (image: string) => image.replace(/^docker\.io\/(library\/)?|:latest$/g, "");
