@@ -6,7 +6,7 @@ import { readLocalImageId } from "../hosting/compose/outdated";
 import { readCompose } from "../hosting/compose/read";
 import { runCompose } from "../hosting/compose/run";
 import { listProjectVolumes, returnVolumes } from "../hosting/compose/anonymousVolumes";
-import { connectDocker } from "../lib/engine/connect";
+import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { removeUnlessInUse, stopAndRemoveMatching, type Removal } from "../lib/engine/remove";
 import { certificateVolume } from "../lib/settings/certificate";
 import {
@@ -18,11 +18,11 @@ import {
 } from "../lib/engine/labels";
 import { removeImage } from "../lib/engine/removeImage";
 import type { HostingState } from "../hosting/state";
-import { imageNames } from "../lib/plan/topology";
+import { imageNames, parseImageName } from "../lib/plan/topology";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
-import { listMarks } from "./site/imageMarks";
+import { listMarks } from "../rollout/imageMarks";
 import { createStepReporter } from "./stack/events";
 import { findComposeFileOf } from "./stack/kind";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
@@ -82,10 +82,7 @@ export async function clean(
   if (stack.readSetting("rollback")) writeStackConfig(stack.name, "rollback", undefined);
   const { base, ha } = imageNames({ namePrefix: "", stack: stack.name });
   // After a rollback, only the release resource records the application's images.
-  const versions = [
-    ...(await listVersionTags(stack.name, state)),
-    ...(await listRolledBackImages(state)),
-  ];
+  const versions = [...(await listVersionTags(state)), ...(await listRolledBackImages(state))];
   let isShared = false;
   for (const tag of [...versions, ...images]) {
     // The balancer of another checkout runs from these images. That checkout also needs the base image, which is last.
@@ -134,14 +131,16 @@ async function listCertificates(docker: Docker, stack: Stack, { labels, mounts }
     .filter(([name]) => isBalancer(name))
     .flatMap(([, containerMounts]) => containerMounts.flatMap(({ source }) => source ?? []))
     .filter((source) => source.endsWith(certificateVolume("")));
-  const namePrefix = stack.readSetting("namePrefix");
-  const { Volumes } = await docker.listVolumes({
-    filters: { label: [`${STACK_LABEL}=${stack.name}`] },
-  });
-  const labelled = Volumes.map(({ Name }) => Name).filter(
-    (name) => name === certificateVolume(namePrefix),
+  const name = certificateVolume(stack.readSetting("namePrefix"));
+  const volume = await docker.getVolume(name).inspect().catch(ignoreNotFound);
+  const creator = volume?.Labels?.[STACK_LABEL];
+  if (!creator || mounted.includes(name)) return mounted;
+  if (creator === stack.name) return [...mounted, name];
+  console.log(
+    `Kept the certificates in volume ${name}, because stack ${creator} has created it. ` +
+      `If that is an earlier name of this stack, remove them with: docker volume rm ${name}`,
   );
-  return [...new Set([...mounted, ...labelled])];
+  return mounted;
 }
 
 /** @throws if the user has added resources to the program that `pulumi destroy` would delete with the site */
@@ -157,12 +156,11 @@ async function refuseUserResources(stack: Stack): Promise<void> {
 }
 
 /** The tags of the application's versions, and the tags with which `update` marks images. */
-async function listVersionTags(stack: string, { release }: HostingState): Promise<string[]> {
+async function listVersionTags({ release }: HostingState): Promise<string[]> {
   if (!release?.__imageName) return [];
   const { __imageName: name } = release;
-  // Uses the deployed prefix, because an undeployed prefix in the settings may belong to another site.
-  const namePrefix = name.slice(0, -imageNames({ namePrefix: "", stack }).webapp.length);
-  return [name, ...listRecordedTags(release), ...(await listMarks({ namePrefix, stack }))];
+  // Uses the deployed name, because an undeployed prefix in the settings may belong to another site.
+  return [name, ...listRecordedTags(release), ...(await listMarks(parseImageName(name)))];
 }
 
 /** The names that Compose has given the images which the site has built, and which a rollback has taken out of the state. */

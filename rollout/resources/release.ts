@@ -1,6 +1,7 @@
 import { connectDocker } from "../../lib/engine/connect";
 import { hasImage } from "../../lib/engine/image";
-import { removeIfUntagged, removeImage } from "../../lib/engine/removeImage";
+import { forceRemoveTag, removeIfUntagged, removeImage } from "../../lib/engine/removeImage";
+import { imageNames, parseImageName } from "../../lib/plan/topology";
 import { diffParts } from "../../lib/provider/diff";
 import type { ResourceType } from "../../lib/provider/resourceType";
 import { imagesOf, type Version } from "../../lib/settings/version";
@@ -10,6 +11,7 @@ import {
   listVersions,
   type RecordedRelease,
 } from "../../lib/state/versions";
+import { listMarks } from "../imageMarks";
 
 /**
  * The version of the application that serves, recorded at the end of each successful update. The record also holds the
@@ -39,6 +41,7 @@ export const release: ResourceType<ReleaseInputs, History> = {
 
     const tags = listTags(news.__imageName, kept);
     await removeTags(listRecordedTags(last).filter((tag) => !tags.includes(tag)));
+    if (last?.__imageName) await followStackRename(last.__imageName, news.__imageName);
 
     const built = new Set([...(last?.__images ?? []), ...(news.__built ?? [])]);
     const needed = new Set([...kept.flatMap(listImages), ...(news.__built ?? [])]);
@@ -70,6 +73,20 @@ const listTags = (imageName: string, versions: Version[]): string[] =>
 export const listRecordedTags = (last?: RecordedRelease): string[] =>
   last?.__imageName ? listTags(last.__imageName, listVersions(last)) : [];
 
+/** After `pulumi stack rename`, moves the marks to the new name, and removes the tags that no command would find again. */
+async function followStackRename(lastName: string, name: string): Promise<void> {
+  const last = parseImageName(lastName);
+  if (lastName === name || last.namePrefix !== parseImageName(name).namePrefix) return;
+  const marks = await listMarks(last);
+  for (const mark of marks) await addTag(mark, mark.replace(lastName, name));
+  for (const tag of [...marks, ...Object.values(imageNames(last))]) await forceRemoveTag(tag);
+}
+
+async function addTag(image: string, name: string): Promise<void> {
+  const [repo, tag] = name.split(":");
+  await connectDocker().getImage(image).tag({ repo, tag });
+}
+
 async function removeTags(tags: string[]): Promise<void> {
   for (const tag of tags) await removeImage(tag);
 }
@@ -92,8 +109,7 @@ async function retainVersions(
     const exists = await Promise.all(images.map(([, image]) => hasImage(connectDocker(), image)));
     if (!exists.every(Boolean)) continue;
     for (const [service, image] of images) {
-      const [repo, tag] = tagOf(__imageName, kept.length, service).split(":");
-      await connectDocker().getImage(image).tag({ repo, tag });
+      await addTag(image, tagOf(__imageName, kept.length, service));
     }
     kept.push(version);
   }

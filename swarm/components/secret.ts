@@ -31,7 +31,8 @@ export function createSecret(
       data: pulumi.secret(content.apply((text) => Buffer.from(text).toString("base64"))),
       labels: identity.labels,
     },
-    { deleteBeforeReplace: false, ...opts },
+    // After `pulumi stack rename`, new labels would replace the secret with one of the same name.
+    { deleteBeforeReplace: false, ignoreChanges: ["labels"], ...opts },
   );
 }
 

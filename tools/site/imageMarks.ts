@@ -1,20 +1,8 @@
-/**
- * What `update` remembers about newer images of the nodes. A mark is an image tag, such as
- * `shop-lab-webapp:dev.refused.3f1c09a2b7d4`, so every checkout sees it. The tag also makes the engine keep the image,
- * which saves a download in each run. The tag ends with a digest of the image's name in the compose file.
- */
-import { createHash } from "node:crypto";
+/** The prebuilt images of the nodes, and those that `update` has marked as refused. */
 import { listPrebuiltImages, readLocalImageId } from "../../hosting/compose/outdated";
-import { connectDocker } from "../../lib/engine/connect";
 import type { HostingState } from "../../hosting/state";
-import { imageNames } from "../../lib/plan/topology";
-import type { LabConfig } from "../../lib/settings/labConfig";
 import { releasedImagesOf } from "../../lib/state/versions";
-
-/** `pending`: the image's deployment has not finished. `refused`: nodes have failed with the image. */
-export type Mark = "pending" | "refused";
-
-export type MarkOwner = Pick<LabConfig, "namePrefix" | "stack">;
+import { nameMark, type MarkOwner } from "../../rollout/imageMarks";
 
 export interface RefusedImage {
   /** The image's name in the compose file. */
@@ -30,20 +18,6 @@ export interface NodeImage {
   released?: string;
   /** Image id of the last update, even if that update failed. */
   deployed?: string;
-}
-
-export function nameMark(site: MarkOwner, mark: Mark, image: string): string {
-  const digest = createHash("sha256").update(image).digest("hex").slice(0, 12);
-  return `${imageNames(site).webapp}.${mark}.${digest}`;
-}
-
-/** The names of all marks that a site has on the engine. */
-export async function listMarks(site: MarkOwner): Promise<string[]> {
-  const { webapp } = imageNames(site);
-  const images = await connectDocker().listImages({ filters: { reference: [`${webapp}.*`] } });
-  const isMark = (name: string) =>
-    name.startsWith(webapp) && /^\.(pending|refused)\.[\da-f]{12}$/.test(name.slice(webapp.length));
-  return images.flatMap(({ RepoTags }) => RepoTags ?? []).filter(isMark);
 }
 
 export function listNodeImages({ deployed, release, services }: HostingState): NodeImage[] {

@@ -11,15 +11,9 @@ import type { HostingState } from "../../hosting/state";
 import { imagesOf } from "../../lib/settings/version";
 import { listEarlierVersions, releasedImagesOf } from "../../lib/state/versions";
 import { CANARY_CAVEAT } from "../../resources/outcome";
-import {
-  commandToRetry,
-  formatRefused,
-  listMarks,
-  listNodeImages,
-  listRefused,
-  nameMark,
-} from "../site/imageMarks";
-import type { Mark, MarkOwner, NodeImage } from "../site/imageMarks";
+import { commandToRetry, formatRefused, listNodeImages, listRefused } from "../site/imageMarks";
+import { listMarks, nameMark, type Mark, type MarkOwner } from "../../rollout/imageMarks";
+import type { NodeImage } from "../site/imageMarks";
 import { applyLimited, previewLimited, UndeployedChanges } from "../stack/limitedUpdate";
 import { isLocked, isLockError } from "../stack/lock";
 import type { Stack } from "../stack/stack";

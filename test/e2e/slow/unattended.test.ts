@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readLocalImageId } from "../../../hosting/compose/outdated";
-import { listMarks } from "../../../tools/site/imageMarks";
+import { listMarks } from "../../../rollout/imageMarks";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
 import { autoscaleTo } from "../../support/lab/autoscaler";
 import { engine, LabCheckout } from "../../support/lab/checkout";

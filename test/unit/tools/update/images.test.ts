@@ -5,7 +5,7 @@ import type { ForwardPhase, Stage } from "../../../../rollout/resources/machine"
 import { PHASES } from "../../../../rollout/resources/phases";
 import { CanaryFailure, type StageState } from "../../../../rollout/resources/stage";
 import { runStage } from "../../../../rollout/resources/run";
-import { nameMark } from "../../../../tools/site/imageMarks";
+import { nameMark } from "../../../../rollout/imageMarks";
 import type { LabContainer } from "../../../../tools/site/inventory";
 import { listHung } from "../../../../tools/update/hungNodes";
 import {
