@@ -13,6 +13,7 @@ import {
   startBalancer,
 } from "../rollout/resources/balancer";
 import { restartFailing, startStopped } from "../rollout/resources/health/restart";
+import { selectIfNew } from "../rollout/resources/health/visitorCheck";
 import type { WaitingStages } from "../rollout/resources/waitingStages";
 import { reportOutcome, type Serving } from "./outcome";
 
@@ -120,8 +121,12 @@ async function push(inputs: HaproxyConfigInputs, context: Context, last?: Haprox
   const names = { [container]: "ha", ...nameById(backends) };
   const ports = Object.fromEntries(declaration.nodes.map(({ name, port }) => [name, port]));
   const restarting = new Set<string>();
-  const findCheck = (node: string) => healthOf(declaration.settings, node);
-  const awaited = { names, appPort: declaration.handMade.port, ports, restarting, findCheck };
+  const findNewCheck = (node: string) =>
+    selectIfNew(
+      healthOf(declaration.settings, node),
+      last && healthOf(last.__declaration.settings, node),
+    );
+  const awaited = { names, appPort: declaration.handMade.port, ports, restarting, findNewCheck };
   const secrets = { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate };
   const request = { do: "push", declaration, ...secrets } as const;
   const finished = new AbortController();

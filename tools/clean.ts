@@ -25,6 +25,7 @@ import { repair } from "./repair";
 import { listMarks } from "../rollout/imageMarks";
 import { createStepReporter } from "./stack/events";
 import { findComposeFileOf } from "./stack/kind";
+import { refuseUnrecordedSite } from "./stack/lostState";
 import { formatResources, isForeign, isUserVolume } from "./stack/ownership";
 import type { Stack } from "./stack/stack";
 import { writeStackConfig } from "./stack/stackConfig";
@@ -117,7 +118,7 @@ async function warnAboutKeptData(stack: Stack): Promise<void> {
   const names = await listProjectVolumes(model.name, listExternalVolumes(model));
   if (names.length === 0) return;
   console.log(
-    `Kept the data of the project ${model.name}, because stack ${stack.name} does not run it. To remove the data permanently, run:\n` +
+    `Kept the data of the project ${model.name}, because stack ${stack.name} does not run it. To take the project down, whoever runs it, and remove the data permanently, run:\n` +
       `  docker compose --project-name ${model.name} down && docker volume rm ${names.join(" ")}`,
   );
 }
@@ -228,6 +229,7 @@ export default command({
   async run({ certificates, volumes, yes }, _operands, { chooser }) {
     const stack = await chooser.choose();
     await refuseUserResources(stack);
+    if (!(await stack.readState()).labId) await refuseUnrecordedSite(stack.name);
     await refuseProtected(stack);
     const flags = `${certificates ? " --certificates" : ""}${volumes ? " --volumes" : ""}`;
     const retryCommand = `${PROGRAM} clean --yes${flags} --stack ${stack.name}`;

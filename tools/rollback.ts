@@ -17,7 +17,11 @@ import type { Stack } from "./stack/stack";
 import { changeSettings, writeStackConfig } from "./stack/stackConfig";
 import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { reportedElsewhere } from "../lib/engine/errors";
+import { Interruption } from "../lib/engine/spawnAsync";
 import { formatTable } from "./cli/table";
+
+const DATA_NOTE =
+  "Database migrations and other changes to the data stay. If the earlier version\ncannot use the current data, it fails to start or returns errors.";
 
 /** On a Swarm, only the registry may have the image. */
 async function readBuildTime(id: string): Promise<Date | undefined> {
@@ -79,8 +83,12 @@ async function applyPin(stack: Stack, pin: string, { release }: HostingState): P
         `\nThe site stays on the earlier version, but the update is not complete. To finish it:\n\n  npx pulumi up --stack ${stack.name}\n`,
       );
     } else {
+      const advice =
+        error instanceof Interruption
+          ? "To finish it, repeat the command."
+          : "Fix the error above first. If the earlier version cannot use the current data, deploy a corrected version instead.";
       console.error(
-        `\nThe rollback is not complete, and no setting was changed. To finish it, repeat the command. To see what runs:\n\n  npx scaling-lab status --stack ${stack.name}\n`,
+        `\nThe rollback is not complete, and no setting was changed. ${advice} To see what runs:\n\n  npx scaling-lab status --stack ${stack.name}\n`,
       );
     }
     throw error;
@@ -121,6 +129,7 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   // The update makes the same checks as a preview before it changes anything.
   if (!isConfirmed) await runWithPin(stack, pin, "preview", "--diff");
   console.log(`\nThis rolls back:${await formatChanges(changes)}\n`);
+  if (stack.readSetting("app")) console.log(`${DATA_NOTE}\n`);
   if (!isConfirmed && !(await confirm("Roll back?"))) {
     console.log(
       "Nothing was changed. To roll back without confirmation: npx scaling-lab rollback --yes",

@@ -57,7 +57,7 @@ async function findContainer(lab: SiteInventory, service?: string): Promise<stri
   const running = others.find(({ state }) => state === "running");
   if (running) return running.id;
   throw new Error(
-    `${service} is not running; to use a new container, run: docker compose run --rm --no-deps ${service} COMMAND`,
+    `${service} is not running; if it has the image of the web service, leave out --service`,
   );
 }
 

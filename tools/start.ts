@@ -4,13 +4,12 @@ import { Interruption } from "../lib/engine/spawnAsync";
 import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { findWorkspaceFile } from "../lib/pulumi/internals/files";
-import { nameArguments } from "../lib/settings/siteArguments";
 import { CANARY_CAVEAT } from "../resources/outcome";
 import { listAccessHints, detectThisComputer } from "./site/access";
 import { receivesRequests } from "./site/nodeState";
 import { formatProblem, type LabModel } from "./site/siteModel";
 import { readModel } from "./site/observe";
-import { listRedirectedChecks } from "./site/redirectedChecks";
+import { warnAboutRedirectedChecks } from "./site/redirectedChecks";
 import { listUnconfirmedPaths } from "./site/visitorPaths";
 import { repair } from "./repair";
 import { readKind } from "./stack/kind";
@@ -35,6 +34,7 @@ import { CodedError } from "../lib/provider/failureCode";
  * @param access further addresses, and hints on how other computers reach the URL
  * @param option ` --stack NAME` if the stack is not the selected one
  * @param unconfirmed why it is not known that visitors reach the balancer through the proxies in front of it
+ * @param isExample whether the nodes run the lab's application. A second node can damage the data of any other.
  */
 export function formatStartSummary(
   { balancers, closedSince, nodes, problems }: LabModel,
@@ -42,6 +42,7 @@ export function formatStartSummary(
   access: string[],
   option = "",
   unconfirmed: string[] = [],
+  isExample = false,
 ): string {
   const versions = [...new Set(nodes.map(({ version }) => version))].join(", ");
   const serving = nodes.filter(receivesRequests).length;
@@ -65,8 +66,7 @@ export function formatStartSummary(
     `  ${PROGRAM} live${option}`,
     "Show the state of all nodes:",
     `  ${PROGRAM} status${option}`,
-    "Add a node:",
-    `  ${scale}${option} && npx pulumi up${option}`,
+    ...(isExample ? ["Add a node:", `  ${scale}${option} && npx pulumi up${option}`] : []),
   ].join("\n");
 }
 
@@ -101,17 +101,14 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
   if (httpsUrl) access.unshift(`With HTTPS: ${styleText("green", httpsUrl)}`);
   const option = isDefault ? "" : ` --stack ${stack.name}`;
   const unconfirmed = await listUnconfirmedPaths(stack);
-  console.log(`\n${formatStartSummary(await readModel(stack), url, access, option, unconfirmed)}`);
+  const isExample = kind !== "program" && stack.readSetting("app") === "";
+  const model = await readModel(stack);
+  console.log(`\n${formatStartSummary(model, url, access, option, unconfirmed, isExample)}`);
   if (stack.readSetting("rollback")) {
     const hint = commandToLeaveRollback(stack.name);
     console.log(`\nThe site is rolled back. To deploy the application's current files:\n  ${hint}`);
   }
-  const warnings = await listRedirectedChecks(stack).catch(({ message }: Error) => [
-    `could not examine the health checks: ${message}`,
-  ]);
-  for (const warning of warnings) {
-    console.log(`\nwarning: ${kind === "program" ? nameArguments(warning) : warning}`);
-  }
+  await warnAboutRedirectedChecks(stack);
   if (hasCanaryErrors) console.log(`\n${styleText("red", CANARY_CAVEAT + option)}`);
 }
 

@@ -8,6 +8,7 @@ import { EVERY_KIND } from "./cli/scope";
 import { receivesRequests } from "./site/nodeState";
 import { formatProblem, reportInterruption, type LabModel, type LabNode } from "./site/siteModel";
 import { followLab, readModel } from "./site/observe";
+import { warnAboutRedirectedChecks } from "./site/redirectedChecks";
 import { wasInterrupted } from "./stack/lock";
 import type { Stack } from "./stack/stack";
 import { formatTable } from "./cli/table";
@@ -100,6 +101,7 @@ export default command({
       throw error;
     });
     console.log(json ? JSON.stringify(model, undefined, 2) : format(stack, model, details));
+    if (!json && model.nodes.some(receivesRequests)) await warnAboutRedirectedChecks(stack);
     const isStarting = model.nodes.some(({ state }) => state === "starting");
     return model.problems.length > 0 || isStarting ? 1 : 0;
   },

@@ -61,7 +61,7 @@ export function planVolumes(
         );
       } else {
         plan.problems.push(
-          `${conflict}; to continue with the site's data in volume ${recordedName}, run: docker rm --force ${container}; ` +
+          `${conflict}; to stop that container and continue with the site's data in volume ${recordedName}, run: docker rm --force ${container}; ` +
             `to continue with the container's data, run: docker volume rm ${nameRecord(model.name, previousNode)}`,
         );
       }

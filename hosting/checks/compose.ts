@@ -87,7 +87,7 @@ function checkData({ config }: DeclaredLab, app: ComposeApp, { containers }: Hos
       if (writer === undefined) continue;
       const holder = formatWithStack(writer, config);
       problems.push(
-        `app: ${name} would write to ${source} while ${holder} does; first run: docker stop ${writer.name}`,
+        `app: ${name} would write to ${source} while ${holder} does; if no site needs that container, first run: docker stop ${writer.name}`,
       );
     }
   }

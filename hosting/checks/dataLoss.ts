@@ -22,7 +22,7 @@ export async function checkProjectName(
     return [];
   return [
     `app: the project is called ${name} now, but its data is in the volumes of ${project}; to keep the data, write this line ` +
-      `into the compose file: name: ${project}; to begin without it, first run: npx scaling-lab clean`,
+      `into the compose file: name: ${project}; to take the site down and begin without the data, first run: npx scaling-lab clean`,
   ];
 }
 
@@ -59,6 +59,6 @@ export async function listWritableLayerWarnings(container: string): Promise<stri
   if (path === undefined) return [];
   return [
     `app: ${container} has data outside of its volumes, which the nodes will not have: ${path}; to keep it, run ` +
-      `docker cp ${container}:${path} . and add this line to the volumes of the service: - ./${basename(path)}:${path}`,
+      `docker cp ${container}:${path} . in the folder of the compose file, just before the switch, and add this line to the volumes of the service: - ./${basename(path)}:${path}`,
   ];
 }

@@ -65,7 +65,9 @@ export async function listMountedFileWarnings(
     if (!node && !serviceOf(container, project)) continue;
     const name = nameOf(container);
     const add = (text: string) => messages.set(text, [...(messages.get(text) ?? []), name]);
-    const command = node ? commandToRestartNodes(suffixOf(node), stack) : `docker restart ${name}`;
+    const command = node
+      ? commandToRestartNodes(suffixOf(node), stack)
+      : `docker restart ${name} # interrupts this service`;
     // A container that has stopped meanwhile gets the current files when it starts.
     const { edited = [], replaced = [] } =
       (await findChanged(container, listUserFiles).catch(ignoreStopped)) ?? {};

@@ -25,7 +25,8 @@ export function listVolumeWarnings(
     .filter(({ name }) => !used.includes(name))
     .map(({ name }) => `volume ${name} keeps its data; to use it, name it in the compose file`);
   const changed = listChangedVolumes(olds, news).map((name) => {
-    const hint = `save its data, remove it with \`docker volume rm ${name}\`, and update again`;
+    const hint =
+      "declare a volume with another name, and copy the data there while its services are stopped";
     return `volume ${name} keeps its old settings; to use the new ones, ${hint}`;
   });
   return [...dropped, ...changed];

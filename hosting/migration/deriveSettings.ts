@@ -279,7 +279,7 @@ const STOP_FIRST_COST =
   "Updates are stop-first: requests wait up to 30 s for the new version, and a broken release can take the site down for a minute or more, or stay deployed if only some pages fail.";
 const START_FIRST_HINT = `If its volumes hold only uploads, and two versions may run at once, start-first checks a release while the old one still serves:
   npx pulumi config set updateOrder start-first`;
-const SECOND_NODE_HINT = `If two containers may always run, and need no shared memory:
+const SECOND_NODE_HINT = `Only if two containers may always write there, which rules out SQLite, and need no shared memory:
   npx pulumi config set nodeCount 2`;
 
 /** Keeps the number of containers that Docker Compose runs. A database always gets one node. */

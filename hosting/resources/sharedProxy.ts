@@ -81,7 +81,7 @@ export const sharedProxyResource: ResourceType<Inputs, { __effects?: Effects }> 
       log(
         "warning",
         `sharePorts: ${news.container} keeps its image, which is from a newer version of scaling-lab; ` +
-          `for security updates, run this in a site with that version: npx pulumi up --replace '**Image::*'`,
+          `for security updates, run this in a site with that version, which briefly interrupts all sites: npx pulumi up --replace '**Image::*'`,
       );
     }
   },

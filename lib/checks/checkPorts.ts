@@ -106,7 +106,7 @@ function explainSharing(
   }
   if (sharedProxyVersion) return `other sites share it; to use it too: ${enableSharing}`;
   return (
-    `to share it, run in the folder of that site: ${enableSharing} --stack ${stack} && ` +
+    `to share it, run in the folder of that site, which briefly interrupts it: ${enableSharing} --stack ${stack} && ` +
     `npx pulumi up --stack ${stack}; then here: ${enableSharing}`
   );
 }

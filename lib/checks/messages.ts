@@ -12,7 +12,7 @@ export function formatWithStack(
 }
 
 /** What is allowed for `namePrefix` if one of the site's names is taken. */
-export const FREE_PREFIX = "a prefix that nothing else uses, or remove what uses it";
+export const FREE_PREFIX = "a prefix that nothing else uses";
 
 /**
  * Refuses a key's value if the subnet, name or address that it selects is taken.

@@ -12,7 +12,6 @@ import { checkConflicts } from "./checkConflicts";
 import { checkDockerProvider } from "./checkDockerProvider";
 import { checkEngine } from "./checkEngine";
 import { checkManualNodes } from "./checkManualNodes";
-import { checkMissingState } from "./checkMissingState";
 import { checkTemplate } from "./checkTemplate";
 import { planImageGenerations } from "./generations";
 import {
@@ -25,13 +24,13 @@ import {
 import { checkRoutes, listHiddenRoutes } from "./hostRoutes";
 import { inspectHost } from "./inspectHost";
 import { lacksIpv6, listIpv6Warnings } from "./ipv6";
+import { refuseLostState } from "./lostState";
 import { checkNeighbours } from "./neighbours";
 import { listLostImages } from "./userImages";
 
 /** The common checks, in the order of their messages. */
 const CHECKS: Check[] = [
   checkEngine,
-  checkMissingState,
   checkConflicts,
   checkRoutes,
   checkManualNodes,
@@ -74,6 +73,7 @@ export async function preflight(
         ({ message }: Error) => [message],
       );
       const host = await inspectHost(site, recorded, planner.listRequirements?.(site.topology));
+      if (!recorded.labId) await refuseLostState(site.config, process.cwd());
       const [inspected, template, imageGenerations, cliWarnings] = await Promise.all([
         planner.inspect(site, host),
         checkTemplate(site, recorded, host),

@@ -12,8 +12,6 @@ const INSTALLS_PACKAGE = `The build may fail because package.json lists scaling-
 /** Hints by a fragment of the output. */
 const HINTS = {
   "buildx component is missing": "To install it: npx scaling-lab setup",
-  "load metadata for":
-    "If an image of the site was removed, build all of them again: npx pulumi up --replace '**Image::*'",
   DeadlineExceeded:
     "The engine did not respond in time, probably because the machine is busy. To continue with the steps that are done, run the same command again",
   "strconv.Atoi: parsing":

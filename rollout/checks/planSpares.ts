@@ -78,6 +78,6 @@ function findStopFirstReason(backend: Backend, host: Pick<Host, "containers">): 
   if (!rollout || others.length > 0) return undefined;
   const current = host.containers.find((container) => container.name === containerName);
   const written = rollout.writableMounts[0] ?? current?.writableSources?.[0];
-  const help = `if two containers may do this at once, run: ${formatSet(`updateOrder${suffixOf(name)}`, "start-first")}`;
+  const help = `if two containers may do this at once without damaging the data, run: ${formatSet(`updateOrder${suffixOf(name)}`, "start-first")}`;
   return written && `because ${name} writes to ${written}; ${help}`;
 }

@@ -16,6 +16,8 @@ export const CANNOT_START =
 const PREVIOUS_VERSION = "previous version";
 
 const TO_CONTINUE = "To continue: npx pulumi up";
+const COST_OF_STOPPING =
+  "The site is then down until the nodes serve. If they fail, the original containers do not return by themselves.";
 
 /** @param details lines on the recovery, which has ended */
 export async function reportFailure(
@@ -68,16 +70,16 @@ async function explainOutage(
 
 function explainWayForward(failure: Failure): string[] {
   const goal = "To deploy the new version after all";
-  if (failure.error instanceof CanaryFailure) {
-    return [
-      `${goal}: ${formatSet("compareSeconds", 0, { deploys: true })}`,
-      `Then turn the canary check on again: ${formatUnset("compareSeconds")}`,
-    ];
-  }
+  if (failure.error instanceof CanaryFailure) return explainSkippingCanary(goal);
   return [
     `${goal}${isFaultOfNodes(failure) ? ", fix its error above, and run" : ""}: npx pulumi up`,
   ];
 }
+
+const explainSkippingCanary = (goal: string) => [
+  `${goal}: ${formatSet("compareSeconds", 0, { deploys: true })}`,
+  `Then turn the canary check on again: ${formatUnset("compareSeconds")}`,
+];
 
 /** Whether a phase has failed because of the nodes with the new version. */
 export function isFaultOfNodes({ error, phase }: Failure): boolean {
@@ -140,12 +142,14 @@ function listHints(rollout: StageState, failure: Failure): string[] {
         nodesKept,
         `If the proxy forwards to another port than ${successors[0].port}: ${port}`,
         `To migrate without this check: ${command}`,
+        COST_OF_STOPPING,
       ];
     }
     if (phase !== "probe" || isInterruption) return [nodesKept];
     return [
       nodesKept,
       `If they only fail while the original containers run, as with a locked file: ${command}`,
+      COST_OF_STOPPING,
     ];
   }
   if (!isFirstStage(stage)) {
@@ -158,11 +162,19 @@ function listHints(rollout: StageState, failure: Failure): string[] {
     ? "No node of this service was replaced."
     : "No node was replaced.";
   if (error instanceof CanaryFailure) {
-    return [`${untouched} To update without a canary check: ${formatSet("compareSeconds", 0)}`];
+    return [
+      untouched,
+      ...explainSkippingCanary(
+        "Only if these errors are intended, deploy without the canary check",
+      ),
+    ];
   }
   if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
   if (phase === "canary" && !isFaultOfNodes(failure)) return [untouched];
   // A lock or a connection limit can break a program that would work if it ran alone.
   const command = formatSet(`updateOrder${suffixOf(successors[0].name)}`, "stop-first");
-  return [`${untouched} If the new version only fails while the current one runs: ${command}`];
+  return [
+    `${untouched} If the new version only fails while the current one runs: ${command}`,
+    "With that order, requests wait during each update, and a broken version takes the site down until it is rejected.",
+  ];
 }

@@ -115,13 +115,14 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 };
 
 function buildWatch(
-  { before, ids, leaving, stage }: StageState,
+  { before, ids, leaving, previousHealth, stage }: StageState,
   { containers }: RolloutTools,
 ): WatchOptions {
   const holdsRequests =
     stage === "stop-first" && before.serving.every((name) => leaving.includes(name));
   return {
     ids,
+    previousHealth,
     mayReject: isFirstStage(stage),
     isUrgent: async () => holdsRequests && !(await containers.isServicePending()),
   };
@@ -190,8 +191,8 @@ const succeeds = (work: Promise<unknown>, { logInfo }: RolloutTools) =>
 /** How to return to Docker Compose, which can run a service again only after the site has released its ports. */
 export function explainReturnToCompose(node: string): string {
   const suffix = suffixOf(node);
-  const commands = suffix
-    ? formatUnset(`routes${suffix}`, { deploys: true })
-    : "npx scaling-lab clean && docker compose up -d";
-  return `to return to Docker Compose: ${commands}`;
+  if (suffix)
+    return `to return to Docker Compose: ${formatUnset(`routes${suffix}`, { deploys: true })}`;
+  // Without the user's options and folder, `docker compose up` can start the project with its development files.
+  return "to return to Docker Compose, take the site down with `npx scaling-lab clean`, and then run your usual Compose command with all its options";
 }

@@ -55,6 +55,8 @@ export interface Failure {
 export interface WatchOptions extends Pick<WatchTargets, "isUrgent" | "mayReject"> {
   /** The containers to watch. If one of them exits, the wait fails. */
   ids?: ContainerIds;
+  /** The check that the previous version has passed. */
+  previousHealth?: HealthCheck;
 }
 
 export interface AdmitOptions extends WatchOptions {

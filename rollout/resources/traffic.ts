@@ -9,6 +9,7 @@ import type { Context } from "../../lib/provider/resourceType";
 import { suffixOf } from "../../lib/settings/nodeName";
 import type { StepProperties } from "../inputs";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";
+import { selectIfNew } from "./health/visitorCheck";
 import {
   CanaryFailure,
   namesOf,
@@ -56,10 +57,12 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
       stopAfter: step.__stopAfter,
       ...fields,
     };
+    const findNewCheck = () =>
+      selectIfNew(request.health, options.previousHealth ?? request.health);
     const timeout = seconds === undefined ? context.timeoutSeconds : seconds + drainTimeout;
     return retryUntilDone(
       { ...context, signal },
-      { names: nameById(ids), appPort, isUrgent, mayReject, findCheck: () => request.health },
+      { names: nameById(ids), appPort, isUrgent, mayReject, findNewCheck },
       async (deadlineMs, send) => {
         if (!(await startBalancer(balancer, context))) throw new Error(`${balancer} was removed`);
         const readyMs = deadlineMs - 1000 * request.drainTimeout;

@@ -70,4 +70,5 @@ const explainMissingState = (folder: string) =>
   `${STATE}. The next command moves it. From another machine:\n` +
   `  rm -r ${STATE} && scp -r MACHINE:${folder} ${STATE}\n` +
   `From another user, for example after sudo:\n` +
-  `  rm -r ${STATE} && sudo cp -r ${folder} ${STATE} && sudo chown -R ${userInfo().username} ${STATE}`;
+  `  rm -r ${STATE} && sudo cp -r ${folder} ${STATE} && sudo chown -R ${userInfo().username} ${STATE}\n` +
+  `If the folder is lost, restore it from a backup. Without one, rename ${STATE}, and run: npx scaling-lab status`;

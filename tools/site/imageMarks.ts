@@ -45,7 +45,8 @@ export async function listRefused(site: MarkOwner, state: HostingState): Promise
 
 export const formatRefused = ({ id, image }: RefusedImage): string =>
   `The newest ${image} (${id.replace("sha256:", "").slice(0, 12)}) is refused, because nodes failed with it; ` +
-  "they keep the previous image until the registry has another one, or until you try it again.";
+  "they keep the previous image until the registry has another one, or until you try it again. With stop-first, another failure takes the site down again.";
 
-export const commandToRetry = (stack: string): string =>
-  `docker compose pull && npx pulumi up --stack ${stack}`;
+/** `docker compose pull` would also fetch a new image for the database, which the update would then restart. */
+export const commandToRetry = ({ id, image }: RefusedImage, stack: string): string =>
+  `docker tag ${id} ${image} && npx pulumi up --stack ${stack}`;

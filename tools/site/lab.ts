@@ -3,6 +3,7 @@ import { formatStoppedHint } from "../../lib/engine/containerState";
 import { ProgramFailed, ignoreEngineError, ignoreErrors } from "../../lib/engine/errors";
 import { Interruption } from "../../lib/engine/spawnAsync";
 import { inspectLab, type SiteInventory, type LabContainer } from "./inventory";
+import { refuseUnrecordedSite } from "../stack/lostState";
 import type { Stack } from "../stack/stack";
 
 /** The stack has no site on this engine. */
@@ -22,8 +23,10 @@ export async function findLab(stack: Stack): Promise<SiteInventory> {
   }
   // Another update may have replaced the site's network.
   stack.discardState();
-  const lab = await inspectLab(name, await stack.readState());
+  const state = await stack.readState();
+  const lab = await inspectLab(name, state);
   if (lab) return lab;
+  if (!state.labId) await refuseUnrecordedSite(name);
   throw new SiteNotRunning(
     `the site of stack ${name} does not run; start it with: npx pulumi up --stack ${name}`,
   );

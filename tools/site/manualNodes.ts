@@ -33,6 +33,12 @@ export function checkNewNodeName(
   const declaredContainers = listDeclared(containers);
   const names = [...cluster.declared, ...declaredContainers].map((node) => node.name);
   const declared = [...new Set(names)].filter((nodeName) => !suffixOf(nodeName));
+  if ([...cluster.declared, ...(cluster.members ?? [])].some((node) => node.hasAgent === false)) {
+    throw new Error(
+      "the application's image has no Serf agent, so the balancer cannot find manually added nodes; " +
+        `if several containers may share its data, add a node with: ${commandToScale(declaredContainers.length + 1, stack)}`,
+    );
+  }
   if (declared.includes(name)) {
     throw new Error(
       `${name} is a declared node, like all of ${summarize(declared)}. Choose another name, or declare one more node ` +
@@ -41,12 +47,6 @@ export function checkNewNodeName(
   }
   if (name === BALANCER_NAME) throw new Error(`${name} is the name of the balancer`);
   if (name === COLLECTOR_NAME) throw new Error(`${name} is the name of the log collector`);
-  if ([...cluster.declared, ...(cluster.members ?? [])].some((node) => node.hasAgent === false)) {
-    throw new Error(
-      "the application's image has no Serf agent, so the balancer cannot find manually added nodes; " +
-        `for more nodes run: ${commandToScale(declaredContainers.length + 1, stack)}`,
-    );
-  }
   const existing = containers.find((container) => container.name === name);
   if (existing !== undefined) {
     const { containerName, state } = existing;

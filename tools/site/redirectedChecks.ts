@@ -8,6 +8,7 @@ import { isDefaultCheck } from "../../lib/plan/healthCheck";
 import { formatSet } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { HOST } from "../../lib/settings/routes";
+import { nameArguments } from "../../lib/settings/siteArguments";
 import type { HealthCheck } from "../../lib/settings/version";
 import { pathOfPage } from "../../lib/text/pathOfPage";
 import type { Stack } from "../stack/stack";
@@ -18,9 +19,16 @@ const PRINT_LOCATION = `require("http").get(JSON.parse(process.argv[1]), ({ head
   process.exit();
 }).setTimeout(5000, process.exit)`;
 
-/** One warning for each such service. */
-export async function listRedirectedChecks(stack: Stack): Promise<string[]> {
-  const { proxy } = await stack.readState();
+/** Prints one warning for each such service. */
+export async function warnAboutRedirectedChecks(stack: Stack): Promise<void> {
+  const warnings = await listRedirectedChecks(stack).catch(({ message }: Error) => [
+    `could not examine the health checks: ${message}`,
+  ]);
+  for (const warning of warnings) console.log(`\nwarning: ${warning}`);
+}
+
+async function listRedirectedChecks(stack: Stack): Promise<string[]> {
+  const { proxy, site: component } = await stack.readState();
   if (!proxy) return [];
   const balancer = requireBalancer(await findLab(stack));
   const { servers = [] } = await readCluster(balancer);
@@ -37,7 +45,7 @@ export async function listRedirectedChecks(stack: Stack): Promise<string[]> {
     const location = await readLocation(balancer.id, node, health);
     const site = { names: proxy.names, stack: stack.name };
     const warning = explainRedirect(node.name, health, location, site);
-    if (warning) warnings.push(warning);
+    if (warning) warnings.push(component ? nameArguments(warning) : warning);
   }
   return warnings;
 }

@@ -175,7 +175,7 @@ function listProblems(
     const text = `${lab.halfRelease} With a shared state, this is normal while an update runs. Otherwise, \`npx pulumi up\` deploys the current files, and a rollback restores a complete release.`;
     report(text, `npx scaling-lab rollback --stack ${stack}`);
   }
-  for (const image of lab.refused ?? []) report(formatRefused(image), commandToRetry(stack));
+  for (const image of lab.refused ?? []) report(formatRefused(image), commandToRetry(image, stack));
   return problems;
 }
 

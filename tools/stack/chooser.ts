@@ -4,6 +4,7 @@ import type { StackSummary } from "@pulumi/pulumi/automation";
 import { explainUnmovedState } from "../../lib/state/localStack";
 import { UsageError } from "../cli/usageError";
 import { FIRST_STACK, project, settingsOf } from "../setup/paths";
+import { refuseUnrecordedSite } from "./lostState";
 import { runPulumi } from "./runPulumi";
 import { Stack } from "./stack";
 
@@ -62,6 +63,7 @@ export class StackChooser {
     if (exists || (canCreate && hasFile)) return stack;
     const unmoved = explainUnmovedState(project, stack.name);
     if (unmoved) throw new Error(unmoved);
+    await refuseUnrecordedSite(stack.name);
     const names = existing.join(", ") || "none";
     throw new UsageError(
       `--stack: got ${stack.name}, expected one of the existing stacks: ${names}`,

@@ -252,7 +252,7 @@ export class ImageUpdate {
     if (updated.length > 0) console.log(`Updated to the new ${updated.join(", ")}`);
     if (removed > 0) console.log(`Removed ${removed} replaced image${removed > 1 ? "s" : ""}`);
     for (const image of refused) {
-      console.log(`${formatRefused(image)} Run:\n  ${commandToRetry(this.owner.stack)}`);
+      console.log(`${formatRefused(image)} Run:\n  ${commandToRetry(image, this.owner.stack)}`);
     }
     const isCurrent = updated.length + refused.length + this.problems.length === 0;
     if (isCurrent) console.log("No newer images");

@@ -42,7 +42,7 @@ export async function probeNodes(
     names: nameById(ids),
     appPort: first.port,
     waitingFor: Object.keys(ids),
-    findCheck: () => probe.health,
+    findNewCheck: () => probe.health,
   };
   await retryUntilDone(context, awaited, runProbe);
 }

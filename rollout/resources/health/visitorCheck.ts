@@ -3,6 +3,12 @@ import { formatSet } from "../../../lib/settings/hints";
 import { suffixOf } from "../../../lib/settings/nodeName";
 import type { HealthCheck } from "../../../lib/settings/version";
 
+/** @returns undefined if the site has passed the same request before, so that the application is to blame */
+export function selectIfNew(health: HealthCheck, passed?: HealthCheck): HealthCheck | undefined {
+  const keys = ["host", "path", "protocol"] as const;
+  return keys.every((key) => health[key] === passed?.[key]) ? undefined : health;
+}
+
 /**
  * Lines for a node that has failed the default check of a site with HTTPS. It can still pass a request for localhost.
  *
@@ -12,7 +18,8 @@ export function explainVisitorCheck(node: string, health: HealthCheck, reason: s
   const { host = "localhost", path, protocol } = health;
   if (!isDefaultCheck(health) || protocol !== "https" || !reason.includes(`GET ${path}`)) return [];
   return [
-    `The health check requests https://${host}/. If only the check is wrong, request http://localhost/ instead:`,
+    `The health check now requests https://${host}/, without a visitor's address. If that page works for visitors, set healthPath.`,
+    "Or request http://localhost/ instead. If the application redirects that request, broken releases then pass the check:",
     `  ${formatSet(`healthHost${suffixOf(node)}`, "localhost")}`,
     `  ${formatSet(`healthProtocol${suffixOf(node)}`, "http")}`,
   ];

@@ -51,8 +51,8 @@ export interface WatchTargets {
   mayReject?: boolean;
   /** Whether fewer crashes reject the version; see crashLimit.ts. */
   isUrgent?: () => Promise<boolean>;
-  /** The health check of a node, for the hints after a timeout. */
-  findCheck?: (node: string) => HealthCheck;
+  /** The health check of a node if the site has not passed it before, for the hints after a timeout. */
+  findNewCheck?: (node: string) => HealthCheck | undefined;
   /** Whether the containers run on a Swarm, which replaces them when they exit. */
   isOnSwarm?: boolean;
   /** Ids of the containers that the update is restarting. A busy engine shows them as exited for some seconds. */
@@ -121,15 +121,20 @@ export class StartupWatcher {
    * @param reason the results of the last health checks
    */
   async explainTimeout(reason: string): Promise<string[]> {
-    const { findCheck, names, waitingFor = [] } = this.targets;
+    const { findNewCheck, names, waitingFor = [] } = this.targets;
     if (waitingFor.length === 0) return [];
     const id = Object.keys(names).find((candidate) => waitingFor.includes(names[candidate]));
     const [node] = waitingFor;
     const seconds = Math.round((Date.now() - this.startedAt) / 1000);
+    const newCheck = findNewCheck?.(node);
+    // Such an application has started. With stop-first, a longer wait would only be a longer outage.
+    const ifSlow = reason.includes("returned 500")
+      ? ""
+      : ` If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`;
     return [
       ...(id ? formatLog(names[id], await readLastRun(connectDocker().getContainer(id))) : []),
-      `The update has waited ${seconds} s. If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`,
-      ...(findCheck ? explainVisitorCheck(node, findCheck(node), reason) : []),
+      `The update has waited ${seconds} s.${ifSlow}`,
+      ...(newCheck ? explainVisitorCheck(node, newCheck, reason) : []),
     ];
   }
 
