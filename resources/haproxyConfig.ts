@@ -121,11 +121,10 @@ async function push(inputs: HaproxyConfigInputs, context: Context, last?: Haprox
   const names = { [container]: "ha", ...nameById(backends) };
   const ports = Object.fromEntries(declaration.nodes.map(({ name, port }) => [name, port]));
   const restarting = new Set<string>();
+  const passed = last?.__declaration.settings;
+  // The oldest states have no `others`.
   const findNewCheck = (node: string) =>
-    selectIfNew(
-      healthOf(declaration.settings, node),
-      last && healthOf(last.__declaration.settings, node),
-    );
+    selectIfNew(healthOf(declaration.settings, node), passed?.others && healthOf(passed, node));
   const awaited = { names, appPort: declaration.handMade.port, ports, restarting, findNewCheck };
   const secrets = { alerts, sitePasswordHash, statsPasswordHash, tlsCertificate };
   const request = { do: "push", declaration, ...secrets } as const;

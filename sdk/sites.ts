@@ -20,7 +20,7 @@ import {
 import { validateLabConfig } from "../lib/settings/readConfig";
 import { refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
-import { nameArgument, nameArguments } from "../lib/settings/siteArguments";
+import { nameArgument, nameArguments, type SiteType } from "../lib/settings/siteArguments";
 import { LabResource, registerSite } from "../lib/site/labResource";
 import { readStackState } from "../lib/state/readStackState";
 import type { RefusalInputs } from "../resources/refusal";
@@ -49,7 +49,7 @@ abstract class SiteComponent extends pulumi.ComponentResource {
 
   /** @internal */
   constructor(
-    type: string,
+    type: SiteType,
     name: string,
     args: SiteArgs,
     define: (parent: pulumi.Resource) => SiteDefinition,
@@ -57,7 +57,7 @@ abstract class SiteComponent extends pulumi.ComponentResource {
   ) {
     super(`lab:index:${type}`, name, hideSecrets(args), opts);
     registerSite(this, name);
-    const declared = declareIn(this, name, args, define(this));
+    const declared = declareIn(this, type, name, args, define(this));
     // The commands find the outputs in the state. Pulumi also waits for them before it considers the program complete.
     this.registerOutputs(declared.then(({ outputs }) => outputs));
 
@@ -87,6 +87,7 @@ function hideSecrets(args: SiteArgs & Pick<LoadBalancedSiteArgs, "secrets">): pu
 /** Checks the arguments and the machine, and then declares the resources of a site. */
 async function declareIn(
   parent: pulumi.Resource,
+  siteType: SiteType,
   name: string,
   args: SiteArgs,
   { external, settings }: SiteDefinition,
@@ -95,7 +96,7 @@ async function declareIn(
   try {
     const fromArguments = { httpPort, subnet, ...normalizeSettings(settings) };
     const fromSettings = normalizeSettings(await readSettings(name, args.settings));
-    for (const warning of listOverrides(args, fromArguments, fromSettings)) {
+    for (const warning of listOverrides(siteType, args, fromArguments, fromSettings)) {
       void pulumi.log.warn(`${name}: ${warning}`);
     }
     const config = validateLabConfig({
@@ -108,6 +109,7 @@ async function declareIn(
       ...fromSettings,
       set: new Set(Object.keys(fromSettings)),
       site: name,
+      siteType,
       stack: pulumi.getStack(),
       namePrefix: `${name}-`,
     });
@@ -120,7 +122,7 @@ async function declareIn(
     return await main.declareLab(config, state, { parent });
   } catch (error) {
     // Other resources of the program may have changed, so the message speaks only of this site.
-    const message = nameArguments((error as Error).message);
+    const message = nameArguments((error as Error).message, siteType);
     (error as Error).message = message.replace(/^nothing was/, `the site ${name} was not`);
     if (isInline() && !isMocked()) await failUpdate(parent, (error as Error).message);
     throw error;
@@ -129,6 +131,7 @@ async function declareIn(
 
 /** One warning for each given argument that `settings` overrides. It has no values, because any setting can be a secret. */
 function listOverrides(
+  siteType: SiteType,
   args: SiteArgs,
   fromArguments: Partial<LabConfig>,
   fromSettings: Partial<LabConfig>,
@@ -136,9 +139,10 @@ function listOverrides(
   const isGiven = (argument: string) => args[argument as keyof SiteArgs] !== undefined;
   const differs = (key: Key) => key in fromSettings && fromSettings[key] !== fromArguments[key];
   return KEYS.filter(differs).flatMap((key) => {
-    // `Lab` has `nodeCount` where `LoadBalancedSite` has `replicas`.
-    const argument = [key, nameArgument(key)].find(isGiven);
-    return argument ? `settings.${key} overrides the argument ${argument}; remove one of them` : [];
+    const argument = nameArgument(key, siteType);
+    return isGiven(argument)
+      ? `settings.${key} overrides the argument ${argument}; remove one of them`
+      : [];
   });
 }
 

@@ -81,7 +81,7 @@ async function logSummary(
   }
   const effects = mergeEffects(parts);
 
-  const causes = last ? listChangedSources(last.settings, settings) : [];
+  const causes = last ? listChangedSources(last.settings, settings, config.siteType) : [];
   causes.push(...listDifferentKeys(lastProgram.templates, program.templates));
   // Reading all files takes time, and only a build can have them as its cause.
   if (last && (await isUnknown(pulumi.all(args.images.built)))) {
@@ -94,6 +94,6 @@ async function logSummary(
   const summary = formatSummary(effects, [...new Set(causes)], others);
   if (!summary) return;
   const log = summary.isWarning ? pulumi.log.warn : pulumi.log.info;
-  const text = config.site ? nameArguments(summary.text) : summary.text;
+  const text = config.site ? nameArguments(summary.text, config.siteType) : summary.text;
   await log(highlight({ ...summary, text }), resource);
 }

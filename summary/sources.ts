@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { asOriginal } from "../lib/pulumi/asOriginal";
 import { KEYS, type LabConfig } from "../lib/settings/labConfig";
 import { SETTINGS } from "../lib/settings/settings";
-import { nameArgument } from "../lib/settings/siteArguments";
+import { findSettingOf, nameArgument, type SiteType } from "../lib/settings/siteArguments";
 
 export interface SettingSources {
   /** The values that a preview may show, by name. */
@@ -63,17 +63,26 @@ export const mergeSources = (a: SettingSources, b?: SettingSources): SettingSour
 });
 
 /** Such as `nodeCount 2 → 3` and `appEnv.LANGUAGE`. */
-export function listChangedSources(last: SettingSources, next: SettingSources): string[] {
+export function listChangedSources(
+  last: SettingSources,
+  next: SettingSources,
+  siteType?: SiteType,
+): string[] {
+  // The states of both components have the names of `LoadBalancedSite`.
+  const toShown = (name: string) => {
+    const key = siteType && findSettingOf(name);
+    return key ? nameArgument(key, siteType) : name;
+  };
   const changes: string[] = [];
   for (const [name, value] of Object.entries(next.shown)) {
     // A setting that the last version did not have has not changed.
     const before = last.shown[name] ?? value;
-    if (before !== value) changes.push(`${name} ${before} → ${value}`);
+    if (before !== value) changes.push(`${toShown(name)} ${before} → ${value}`);
   }
   const isOlderDigest = (name: string) =>
     name in last.hidden && last.hidden[name] === next.older?.[name];
   const hidden = listDifferentKeys(last.hidden, next.hidden).filter((name) => !isOlderDigest(name));
-  return [...changes, ...hidden];
+  return [...changes, ...hidden.map(toShown)];
 }
 
 export const listDifferentKeys = (a: Record<string, string>, b: Record<string, string>): string[] =>

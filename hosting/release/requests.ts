@@ -1,5 +1,5 @@
 /** Tells queue workers from the workers that may get requests, such as a WebSocket server. In doubt, a worker gets them. */
-import { listServiceDependencies, type ComposeModel } from "../compose/model";
+import { listServiceDependencies, type ComposeModel, type ComposeProject } from "../compose/model";
 import { listNames } from "../compose/nodeModel";
 import { isFrontProxy } from "../compose/webService";
 import { readProxyConfig } from "../frontProxy/config";
@@ -11,6 +11,14 @@ export function listUnreached(model: ComposeModel, names: string[]): string[] {
   // A scheduler that depends on a worker brings no requests.
   return unreached.filter((name) =>
     listDependents(model, name).every((dependent) => unreached.includes(dependent)),
+  );
+}
+
+/** The services on which the nodes depend, or whose address is in the compose file. */
+export function listCalled({ model, nodeServices }: ComposeProject): string[] {
+  const needed = nodeServices.flatMap((name) => listServiceDependencies(model, name));
+  return Object.keys(model.services).filter(
+    (name) => needed.includes(name) || isAddressed(model, name),
   );
 }
 

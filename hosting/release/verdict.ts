@@ -60,12 +60,20 @@ function wasStarted({ Id, RestartCount, State }: Replica, before: Replica[]): bo
 }
 
 /**
- * Whether new nodes may crash only because of this container: it is a job that still runs, or a service with another
- * image than the application's, such as a database, that this update has started.
+ * Whether new nodes may crash only because of this container: it is a job that still runs, or a service that this
+ * update has started and that the nodes may call, such as a database or an API from the same Dockerfile.
+ *
+ * @param called the services that the compose file says the nodes call
  */
-export function mayDelayNodes(replica: Replica, before: Replica[], role?: Role): boolean {
+export function mayDelayNodes(
+  replica: Replica,
+  before: Replica[],
+  role?: Role,
+  called: string[] = [],
+): boolean {
   if (!replica.State.Running) return false;
   if (!role?.leader) return wasStarted(replica, before);
+  if (called.includes(replica.service) && wasStarted(replica, before)) return true;
   return mayBeJob(role, selectReplicas(before, replica.service));
 }
 

@@ -16,6 +16,7 @@ import {
   startsBeforeNodes,
   type ComposeServicesInputs,
 } from "./servicesInputs";
+import { listCalled } from "../release/requests";
 import { beginServiceStep } from "./serviceSteps";
 import { listComposeServices, removeServices, startServices } from "./startServices";
 import { WorkerUpdate } from "./workerUpdate";
@@ -72,7 +73,8 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
 
   async apply(news, context, last) {
     const { __change: change, __folder: folder, __isRetry: isRetry = false } = news;
-    const before = await beginServiceStep(news.__project, context, news.__roles);
+    const called = change && listCalled(change.next);
+    const before = await beginServiceStep(news.__project, context, news.__roles, called);
     const workers =
       change?.previous && new WorkerUpdate(change.previous, change.next, before, folder, isRetry);
     workers?.begin(context);

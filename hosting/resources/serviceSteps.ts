@@ -18,12 +18,19 @@ export interface Snapshot {
   stopped: Replica[];
   /** Empty in a rollback. */
   roles: Roles;
+  /** The services that the nodes may wait for; empty in a rollback. */
+  called: string[];
 }
 
 const snapshots = new Map<string, Snapshot>();
 
 /** Each step calls this before it changes a service, so that `ComposeOutcome` gives the verdict for the whole site. */
-export async function beginServiceStep(project: string, context: Context, roles: Roles = {}) {
+export async function beginServiceStep(
+  project: string,
+  context: Context,
+  roles: Roles = {},
+  called: string[] = [],
+) {
   if (!snapshots.has(project)) {
     const containers = await connectDocker().listContainers({ all: true });
     const replicas = await inspectReplicas(project, containers);
@@ -32,7 +39,7 @@ export async function beginServiceStep(project: string, context: Context, roles:
       if (roles[replica.service]?.kind !== "observed worker" || !replica.isCompleted) continue;
       if (await wasStopped(replica)) stopped.push(replica);
     }
-    snapshots.set(project, { containers, replicas, roles, stopped });
+    snapshots.set(project, { called, containers, replicas, roles, stopped });
     deferOutcome(context);
   }
   return snapshots.get(project)!;
@@ -45,7 +52,7 @@ export const findReplicasBefore = (project: string) => snapshots.get(project)?.r
 export async function isServicePending(nodesProject: string): Promise<boolean> {
   const project = [...snapshots.keys()].find((name) => nodesProjectOf(name) === nodesProject);
   if (!project) return false;
-  const { replicas: before, roles } = snapshots.get(project)!;
+  const { called, replicas: before, roles } = snapshots.get(project)!;
   const replicas = await inspectReplicas(project);
-  return replicas.some((replica) => mayDelayNodes(replica, before, roles[replica.service]));
+  return replicas.some((replica) => mayDelayNodes(replica, before, roles[replica.service], called));
 }

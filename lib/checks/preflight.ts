@@ -105,9 +105,9 @@ export async function preflight(
     problems.push((error as Error).message);
   }
   refuseIfAny(problems);
-  const { site: name } = site.config;
+  const { site: name, siteType } = site.config;
   for (const warning of warnings) {
-    void pulumi.log.warn(name ? `${name}: ${nameArguments(warning)}` : warning);
+    void pulumi.log.warn(name ? `${name}: ${nameArguments(warning, siteType)}` : warning);
   }
   return findings;
 }

@@ -1,7 +1,8 @@
 /** Makes a proxy in a container resolve the names of its upstreams again. */
 import { basename } from "node:path";
+import type Docker from "dockerode";
 import { connectDocker } from "./connect";
-import { ignoreStopped } from "./errors";
+import { ignoreRefusal, ignoreStopped } from "./errors";
 import { runInContainer } from "./exec";
 
 /** Reload commands for proxies that resolve host names only when they load their configuration. */
@@ -41,8 +42,18 @@ export async function reloadProxy(name: string, { warn }: { warn: (message: stri
 
 async function runReloads(name: string): Promise<void> {
   const container = connectDocker().getContainer(name);
-  for (const command of chooseReloads((await container.top()) as Top)) {
+  for (const command of chooseReloads(await listProcesses(container))) {
     const { exitCode, stderr } = await runInContainer(container, command);
     if (exitCode !== 0) throw new Error(stderr.trim() || `exit code ${exitCode}`);
   }
+}
+
+/** The engine needs `ps` to list the processes. Without it, each word of the container's command counts as a program. */
+async function listProcesses(container: Docker.Container): Promise<Top> {
+  const top = (await container.top().catch(ignoreRefusal)) as Top | undefined;
+  if (top) return top;
+  const { Args, Path } = await container.inspect();
+  const words = [Path, ...Args].join(" ").split(/\s+/);
+  // The official images of Apache start it with a script, such as `httpd-foreground`.
+  return { Processes: words.map((word) => [word.replace(/-foreground$/, "")]) };
 }

@@ -21,7 +21,7 @@ import { asOriginal } from "../pulumi/asOriginal";
 import { OFFICIAL_MARKS } from "../pulumi/internals/dockerOutputs";
 import { nameArguments } from "../settings/siteArguments";
 import { upgradeInputs } from "../state/upgradeState";
-import { isInSite } from "../state/userResources";
+import { findSiteType } from "../state/userResources";
 import { diffTriggers } from "./diff";
 import { CodedError, formatFailureCode } from "./failureCode";
 import { ACTION, pack, parseUrn, SEVERITIES, toDiffResponse, unpack } from "./protocol";
@@ -112,7 +112,8 @@ async function serve(
   ): Promise<Result> {
     // Each message waits for the one before it, or Pulumi would receive them in any order.
     let messages = Promise.resolve();
-    const formatMessage = isInSite(call.urn) ? nameArguments : (text: string) => text;
+    const siteType = findSiteType(call.urn);
+    const formatMessage = (text: string) => (siteType ? nameArguments(text, siteType) : text);
     const urnsWithStatus = new Set<string>();
     const logAt =
       (urn: string): Context["log"] =>

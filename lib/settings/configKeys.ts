@@ -1,7 +1,9 @@
 /** Which keys a stack sets. */
 import { resolve } from "node:path";
+import { pathOfPage } from "../text/pathOfPage";
 import { PER_SERVICE_KEYS } from "./serviceSettings";
 import { readStackFile } from "./pulumiFiles";
+import { findSettingOf } from "./siteArguments";
 
 /** In a clone, Pulumi.yaml has the defaults of all keys. */
 const isClone = () => process.cwd() === resolve(__dirname, "../..");
@@ -60,17 +62,19 @@ function formatUnknownKey(key: string, known: string[]): string {
   if (subpath.length === 0 || !NESTED_KEYS.includes(root)) {
     return (
       `${key}: unknown key, the closest one is ${findClosest(key, known)}; ` +
-      `to remove it: ${remove}. A key for your own code needs another namespace: ` +
-      `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}"). ` +
-      `The keys are ${known.join(", ")}`
+      `to remove it: ${remove}\nA key for your own code needs another namespace: ` +
+      `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}").\n` +
+      `All keys are listed in ${pathOfPage("reference")}`
     );
   }
   const set = `npx pulumi config set ${root === "appSecrets" ? "--secret " : ""}--path ${key} VALUE`;
   return `${key}: Pulumi sets a part of ${root} only with --path; to correct it: ${remove} && ${set}`;
 }
 
-/** The known key that shares the most bigrams with a misspelt one. */
+/** The key behind a component's argument, or else the known key that shares the most bigrams with a misspelt one. */
 function findClosest(key: string, known: string[]): string {
+  const setting = findSettingOf(key);
+  if (setting && known.includes(setting)) return setting;
   const bigramsOf = (text: string) =>
     new Set([...text.toLowerCase()].map((letter, i, letters) => letter + letters[i + 1]));
   const wanted = bigramsOf(key);

@@ -121,11 +121,9 @@ export const stringMapSetting = (
   read(text) {
     const value = readJson(text);
     if (!isObject(value)) return value;
-    // Pulumi reads a value such as 5 or true as a number or a boolean.
-    const entries = Object.entries(value).map(([name, part]) => [
-      name,
-      typeof part === "string" ? part : JSON.stringify(part),
-    ]);
+    // Pulumi reads a value such as 5 or true as a number or a boolean, and an empty one as null.
+    const toText = (part: unknown) => (typeof part === "string" ? part : JSON.stringify(part));
+    const entries = Object.entries(value).map(([name, part]) => [name, toText(part ?? "")]);
     return Object.fromEntries(entries) as Record<string, string>;
   },
   check(value) {

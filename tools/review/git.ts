@@ -66,6 +66,13 @@ export function resolveVersion(name: string | undefined, folder: string): GitVer
   }
 }
 
+/** Whether the base has changes that the head lacks. A comparison of their files shows these changes as undone. */
+export function isBehind(head: GitVersion, base: GitVersion): boolean {
+  const args = ["diff", "--quiet", `${head.commit ?? "HEAD"}...${base.commit}`];
+  // Git exits with 128 if a shallow clone lacks the common ancestor.
+  return spawnSync("git", args, { cwd: findRoot() }).status === 1;
+}
+
 export function listDifferentFiles(base: GitVersion, head: GitVersion): ChangedFile[] {
   const fields = git(["-C", findRoot(), "diff-tree", "-r", "-z", base.tree, head.tree]).split("\0");
   const files: ChangedFile[] = [];

@@ -17,12 +17,18 @@ const BLOCKS_PER_STACK = 3;
 const OPERATIONS = ["create", "update", "replace", "delete"];
 
 /** The affected stacks come first. Each begins with the effect and its cause, and ends with the folded preview. */
-export function formatReview({ base, head, stacks }: Review): string {
+export function formatReview({ base, head, isBehind, stacks }: Review): string {
   const affected = stacks.filter(isAffected);
   const maxBytes = Math.floor(MAX_BLOCK_BYTES / BLOCKS_PER_STACK / Math.max(1, affected.length));
   const sections = [...affected, ...stacks.filter((stack) => !isAffected(stack))].flatMap((stack) =>
     formatStack(stack, maxBytes),
   );
+  if (isBehind) {
+    sections.unshift(
+      `> [!NOTE]\n> This branch is behind ${formatVersion(base)}, whose newer changes appear below as if the branch undid them. ` +
+        "To review only the branch, merge or rebase first.",
+    );
+  }
   const footer =
     `<sub>${formatVersion(head)} against a healthy deployment of ${formatVersion(base)}. ` +
     "Not examined: the running site, files outside of git, and the content of images.</sub>";

@@ -10,6 +10,7 @@ import { readEvents, readPreviewFacts } from "./events";
 import {
   checkOut,
   findProjectPrefix,
+  isBehind,
   listDifferentFiles,
   listStackFiles,
   resolveVersion,
@@ -65,7 +66,7 @@ export async function previewOnBase(
     const stacks = planned.map(
       (stack) => reviews.get(stack.name) ?? { ...stack, notes: [], unexamined: [] },
     );
-    return { base, head, stacks };
+    return { base, head, isBehind: isBehind(head, base), stacks };
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

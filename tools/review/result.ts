@@ -6,6 +6,8 @@ import type { PlannedStack } from "./stacks";
 export interface Review {
   base: GitRevision;
   head: GitRevision;
+  /** Whether the base has changes that the head lacks. */
+  isBehind?: boolean;
   stacks: StackReview[];
 }
 

@@ -29,7 +29,8 @@ export async function warnAboutRedirectedChecks(stack: Stack): Promise<void> {
 
 async function listRedirectedChecks(stack: Stack): Promise<string[]> {
   const { proxy, site: component } = await stack.readState();
-  if (!proxy) return [];
+  // The oldest states have no `others`.
+  if (!proxy?.others) return [];
   const balancer = requireBalancer(await findLab(stack));
   const { servers = [] } = await readCluster(balancer);
   // HAProxy has no status before its first check of a node, and during each check.

@@ -201,7 +201,9 @@ test.each([
 });
 
 test("the hint for a replaced original container says how to return to Docker Compose", () => {
-  expect(explainReturnToCompose("s1")).toMatch(/ npx scaling-lab clean && docker compose up -d$/);
+  expect(explainReturnToCompose("s1")).toMatch(
+    /site down.*scaling-lab clean.*with all its options$/,
+  );
   expect(explainReturnToCompose("api.1")).toMatch(/ config rm --path routes.api && npx pulumi up$/);
 });
 

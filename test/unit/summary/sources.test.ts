@@ -94,3 +94,12 @@ describe("files", () => {
     expect(listChangedFiles(recorded, folders())).toEqual(["web/src/part3"]);
   });
 });
+
+test.each([
+  ["Lab", "nodeCount 2 → 3"],
+  ["LoadBalancedSite", "replicas 2 → 3"],
+] as const)("the preview of %s names its own argument", (siteType, expected) => {
+  const read = (nodeCount: number) =>
+    readSettingSources({ ...LAB, site: "x", siteType, nodeCount });
+  expect(listChangedSources(read(2), read(3), siteType)).toEqual([expected]);
+});

@@ -10,6 +10,8 @@ let used: string[] = [];
 const VERSIONS = ["dev.current", "dev.previous", "dev.previous.api"];
 /** Volume names by label filter. */
 let mockVolumes: Record<string, string[]>;
+/** The stack in the label of each volume. */
+let mockCreators: Record<string, string>;
 let mockPrefix: string;
 let mockResources: StoredResource[];
 let mockMounts: Map<string, { source: string }[]>;
@@ -35,7 +37,10 @@ jest.mock("../../../lib/engine/connect", () => ({
       Volumes: (mockVolumes[filters.label[0]] ?? []).map((Name) => ({ Name })),
     }),
     getImage: removable,
-    getVolume: removable,
+    getVolume: (name: string) => ({
+      ...removable(name),
+      inspect: async () => ({ Labels: { "dynamic-scaling-lab.stack": mockCreators[name] } }),
+    }),
   }),
 }));
 jest.mock("../../../tools/repair", () => ({ repair: async () => undefined }));
@@ -77,8 +82,8 @@ beforeEach(() => {
   mockMounts = new Map();
   mockVolumes = {
     "dynamic-scaling-lab.id=1f": ["logs"],
-    "dynamic-scaling-lab.stack=dev": ["shop-heig-certificates"],
   };
+  mockCreators = { "shop-heig-certificates": "dev", "blog-heig-certificates": "blog" };
   destroy.mockClear();
   mockIds.clear();
   for (const id of ["recorded", "handMade"]) mockIds.add(id);
@@ -175,4 +180,11 @@ test("what a first update has created but not recorded is removed before the res
   });
   await clean({});
   expect(removed.slice(0, 3)).toEqual(["s1", "unrecorded", "all others"]);
+});
+
+test("after a rename and destroy, clean names the certificates that it cannot attribute", async () => {
+  mockCreators["shop-heig-certificates"] = "earlier";
+  await clean({ certificates: true });
+  expect(removed).not.toContain("shop-heig-certificates");
+  expect(console.log).toHaveBeenCalledWith(expect.stringContaining("stack earlier has created it"));
 });

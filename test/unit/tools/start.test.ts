@@ -11,7 +11,14 @@ test("npm start ends with the URL, the state of the lab and the next commands", 
     { ...node, name: "api.1" },
   ];
   const model = { stack: "dev", balancers: [{ ...node, name: "ha" }], nodes, problems: [] };
-  const lines = formatStartSummary(model, "http://127.0.0.1:80", ["From other computers: …"])
+  const lines = formatStartSummary(
+    model,
+    "http://127.0.0.1:80",
+    ["From other computers: …"],
+    "",
+    [],
+    true,
+  )
     .split("\n")
     .map(stripVTControlCharacters);
   expect(lines).toEqual([
@@ -26,6 +33,7 @@ test("npm start ends with the URL, the state of the lab and the next commands", 
     "Add a node:",
     "  npx pulumi config set nodeCount 3 && npx pulumi up",
   ]);
+  expect(formatStartSummary(model, "", [])).not.toContain("nodeCount");
   expect(formatStartSummary(model, "", [], " --stack second")).toContain(
     "npx scaling-lab status --stack second\n",
   );

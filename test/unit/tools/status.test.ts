@@ -8,6 +8,7 @@ import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
 import { createContextFor } from "../../support/mocks/commandContext";
 
 jest.mock("../../../tools/site/observe", () => ({ readModel: jest.fn() }));
+jest.mock("../../../tools/site/redirectedChecks");
 
 /** Runs `status` for a site without gossip agents. @param checks how each node's server differs from a healthy one */
 async function runStatus(checks: Record<string, Partial<ServerStatus>>) {

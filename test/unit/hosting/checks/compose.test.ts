@@ -124,7 +124,7 @@ test.each([
 test.each<[string, string, Partial<Host>, string[]]>([
   [
     "another container writes to the data",
-    "app: db would write to shop_data while old-db-1 of stack other does; first run: docker stop old-db-1",
+    "app: db would write to shop_data while old-db-1 of stack other does; if no site needs that container, first run: docker stop old-db-1",
     { containers: [{ ...buildContainer("old-db-1", false), writableSources: ["shop_data"] }] },
     [],
   ],

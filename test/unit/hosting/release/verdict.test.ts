@@ -1,4 +1,5 @@
 import type { Replica } from "../../../../hosting/compose/replicas";
+import { listCalled } from "../../../../hosting/release/requests";
 import { assignRoles } from "../../../../hosting/release/roles";
 import {
   chooseSeverities,
@@ -112,4 +113,17 @@ test.each([
 ])("%s may delay new nodes: %s", (_, expected, before, now) => {
   const replica = toReplica(now);
   expect(mayDelayNodes(replica, [toReplica(before)], roles[replica.service])).toBe(expected);
+});
+
+test.each([
+  [{ depends_on: { worker: { condition: "service_started", required: true } } }, "2", true],
+  [{ environment: { API: "http://worker:8000" } }, "2", true],
+  [{ environment: { API: "http://worker:8000" } }, "1", false],
+  [{}, "2", false],
+])("nodes with %j may wait for container %s with their own image: %s", (web, number, expected) => {
+  const model = { name: "shop", services: { ...services, web } };
+  const called = listCalled({ model, nodeServices: ["web"] });
+  const before = [toReplica("worker 1 running")];
+  const replica = toReplica(`worker ${number} running`);
+  expect(mayDelayNodes(replica, before, roles.worker, called)).toBe(expected);
 });

@@ -189,7 +189,7 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
     {},
     { networks: [network("x-heig")], containers: [container("x-s2")] },
     [
-      'namePrefix: got "x-", expected a prefix that nothing else uses, or remove what uses it ' +
+      'namePrefix: got "x-", expected a prefix that nothing else uses ' +
         "(network x-heig, container x-s2)",
     ],
   ],
@@ -199,7 +199,7 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
     [
       'subnet: got "10.20.30.0/24", expected a subnet that no other Docker network overlaps ' +
         "(network x-heig of stack test has 10.20.30.0/24)",
-      'namePrefix: got "x-", expected a prefix that nothing else uses, or remove what uses it ' +
+      'namePrefix: got "x-", expected a prefix that nothing else uses ' +
         "(network x-heig of stack test, container x-ha of stack test, container x-s1 of stack test, 1 more)",
       "statsPort: got 8081, expected a free port " +
         "(container x-ha of stack test publishes 127.0.0.2:8081)" +
@@ -214,11 +214,9 @@ test.each<[Partial<LabConfig>, Partial<Host>, string[]]>([
     { httpPort: 8090, statsPort: 8091, nodePorts: 0 },
     ofOtherCheckout(deployed),
     [
-      "x-ha exists, but the state of stack test does not record it. If it is this project's site, remove nothing: " +
-        'its state is in another folder or backend, or needs to be restored; read "The state" in docs/pulumi.md',
       'subnet: got "10.20.30.0/24", expected a subnet that no other Docker network overlaps ' +
         "(network x-heig of another checkout's stack test has 10.20.30.0/24)",
-      'namePrefix: got "x-", expected a prefix that nothing else uses, or remove what uses it ' +
+      'namePrefix: got "x-", expected a prefix that nothing else uses ' +
         "(network x-heig of another checkout's stack test, " +
         "container x-ha of another checkout's stack test, " +
         "container x-s1 of another checkout's stack test, 1 more)",
@@ -454,9 +452,7 @@ describe("on a Swarm", () => {
     [
       "another stack's service",
       { services: [{ name: "x-ha", own: false }] },
-      [
-        'namePrefix: got "x-", expected a prefix that nothing else uses, or remove what uses it (service x-ha)',
-      ],
+      ['namePrefix: got "x-", expected a prefix that nothing else uses (service x-ha)'],
     ],
     [
       "a registry that refuses the images",

@@ -320,13 +320,15 @@ describe("keys that do not exist", () => {
     ["drainTimout", "drainTimeout"],
     ["Placement", "placement"],
     ["memory", "nodeMemory"],
+    ["replicas", "nodeCount"],
+    ["environment", "appEnv"],
   ])("%s is refused, and the message names %s", (key, closest) => {
     setKeys({ [key]: "3" });
     expect(readConfig).toThrow(
       `nothing was changed, because\n  ${key}: unknown key, the closest one is ${closest}; ` +
-        `to remove it: npx pulumi config rm ${key}. A key for your own code needs another namespace: ` +
-        `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}"). ` +
-        `The keys are ${Object.keys(DEFAULTS).join(", ")}`,
+        `to remove it: npx pulumi config rm ${key}\n  A key for your own code needs another namespace: ` +
+        `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}").\n  ` +
+        "All keys are listed in docs/reference.md",
     );
   });
 
@@ -394,4 +396,9 @@ test.each<Partial<LabConfig>>([
   const [key] = Object.keys(change);
   expect(() => validateLabConfig({ ...SWARM_LAB, ...change })).toThrow(`because\n  ${key}: got`);
   expect(validateLabConfig({ ...LAB, ...change })).toMatchObject(change);
+});
+
+test("a variable without a value is empty", () => {
+  setKeys({ appEnv: '{"TITLE":null,"TEXT":"null","DEBUG":false}' });
+  expect(readConfig().appEnv).toEqual({ TITLE: "", TEXT: "null", DEBUG: "false" });
 });

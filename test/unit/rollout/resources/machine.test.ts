@@ -294,8 +294,8 @@ test("a spare node of an interrupted update serves again if the next version fai
 });
 
 test.each([
-  [new CanaryFailure("the canary check failed"), "compareSeconds 0"],
-  [new NodeFailure("spare1 does not serve"), "updateOrder stop-first"],
+  [new CanaryFailure("the canary check failed"), "compareSeconds 0 .*\\n.*rm compareSeconds"],
+  [new NodeFailure("spare1 does not serve"), "updateOrder stop-first\\n.*takes the site down.*"],
 ])("after %s, the message names %s", async (error, command) => {
   const scenario = setUp(STARTS["start-first"]);
   inject(scenario, "canary", () => Promise.reject(error));

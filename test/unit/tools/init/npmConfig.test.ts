@@ -37,6 +37,9 @@ test.each([
     isPackage: true,
     programFolder: program,
   }));
+  jest.doMock("../../../../hosting/checks/originals", () => ({
+    refuseUnreadProject: () => Promise.resolve(),
+  }));
   jest.doMock("../../../../lib/engine/connect", () => ({ connectDocker: () => ({}) }));
   jest.doMock("../../../../lib/checks/freePorts", () => ({
     isFree: () => Promise.resolve(true),

@@ -93,12 +93,10 @@ test("a build gets the gossip key as a secret, and not as an argument that the i
   expect(steps[0]).not.toMatch(/build-arg|k3y/);
 });
 
-test("a failed build shows the failed step with its output, and what helps", async () => {
+test("a failed build shows the failed step with its output, and advises no rebuild", async () => {
   const end = "------\n > [internal] load metadata for lab:\n0.1 gone\n------\nERROR: failed";
   const { done } = build(`echo '#1 [internal] load metadata for lab\n${end}' >&2; exit 1`);
-  await expect(done).rejects.toThrow(
-    `build of lab failed:\n${end}\nIf an image of the site was removed, build all of them again: npx pulumi up`,
-  );
+  await expect(done).rejects.toHaveProperty("message", `build of lab failed:\n${end}`);
 });
 
 test("a cancelled build stops Docker and its plugins", async () => {
