@@ -6,6 +6,7 @@ import { ExampleSite, TEMPLATE } from "../support/projects/exampleSite";
 import { ROLLBACK, UP } from "../support/projects/releasingTeam";
 
 const START = "npx scaling-lab start";
+const STATUS = "npx scaling-lab status";
 const RESTORED = "Serving now: s1 (previous version).";
 
 const site = new ExampleSite("e2e-typical");
@@ -24,14 +25,19 @@ async function expectUploadToWork(name: string): Promise<void> {
 }
 
 scenario("the example site, with the settings from init", (test) => {
-  test.step("init explains stop-first, and start reports a check that is only redirected", async () => {
+  test.step("init explains stop-first, and start and status report a check that is only redirected", async () => {
     expect(await site.prepare()).toMatch(/broken\s+release[^]*only\s+uploads/);
-    expect(await site.type(START)).toMatch(/only redirected[^]*config set healthProtocol https/);
+    const warning = /only redirected[^]*config set healthProtocol https/;
+    const output = await site.type(START);
+    expect(output).toMatch(warning);
+    expect(output).not.toMatch(/Add a node|could not reload/);
+    expect(await site.type(STATUS)).toMatch(warning);
+    expect(JSON.parse(await site.type(`${STATUS} --json`))).toMatchObject({ problems: [] });
   });
 
   test.step("with domain, the site works over HTTPS", async () => {
     await site.setDomain();
-    expect(await site.type(START)).not.toContain("redirected");
+    expect(await site.type(START)).not.toMatch(/redirected|could not examine/);
     await expectUploadToWork("first.txt");
   });
 
@@ -39,7 +45,7 @@ scenario("the example site, with the settings from init", (test) => {
     site.setHeading("{% broken %}");
     const output = await site.fail(UP);
     expect(output).toMatch(/returned 500[^]*The log of s1 ends with:[^]*TemplateSyntaxError/);
-    expect(output).toMatch(/healthHost localhost[^]*healthProtocol http\b/);
+    expect(output).not.toMatch(/healthHost|healthProtocol|set readyTimeout/);
     expect(output).toContain(RESTORED);
     await expectVersion("Uploads");
   });
@@ -64,12 +70,13 @@ scenario("the example site, with the settings from init", (test) => {
   });
 
   test.step("a rollback loses no request and no upload", async () => {
-    const { lost } = await site.underLoad(() => site.type(ROLLBACK));
+    const { lost, output } = await site.underLoad(() => site.type(ROLLBACK));
+    expect(output).toMatch(/Database migrations .* stay[^]*Updating/);
     expect(lost).toEqual([]);
     await expectVersion("Uploads");
     await expectUploadToWork("second.txt");
     expect(await site.readPage()).toContain("first.txt");
     expect(await site.type("docker exec shop-s1 cat /uploads/first.txt")).toBe("content");
-    expect(await site.type("npx scaling-lab status")).toContain("No problems");
+    expect(await site.type(STATUS)).toContain("No problems");
   });
 });

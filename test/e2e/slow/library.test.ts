@@ -164,7 +164,7 @@ const withOutputs = async () => {
       status: 200,
       driver: "bridge",
       changeSummary: { same: expect.any(Number) as number },
-      error: expect.stringContaining("replicas: got 0") as string,
+      error: expect.stringContaining("nodeCount: got 0") as string,
       isServing: true,
     });
   } finally {

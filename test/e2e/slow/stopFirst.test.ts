@@ -1,6 +1,6 @@
 /** What broken releases and interruptions cost a site with one node and a volume, and what the commands say about them. */
 import { eventually } from "../../support/lab/observe";
-import { UP } from "../../support/projects/releasingTeam";
+import { ROLLBACK, UP } from "../../support/projects/releasingTeam";
 import { APP, IDLE, SmallServices, WEB } from "../../support/projects/smallServices";
 import { underFewVisitors } from "../../support/traffic/fewVisitors";
 
@@ -90,6 +90,22 @@ test.each([
   site.setServices({ ...SERVICES, other: { ...service, command: IDLE } });
   site.write({ "app/start.sh": "sleep 4; echo >>/data/log; [ $(wc -l </data/log) -gt 4 ]" });
   await site.type(UP);
+  expect(await site.readPage()).toBe("2");
+});
+
+test("a version may crash four times while it waits for a service from the same Dockerfile", async () => {
+  site.setServices({ ...SERVICES, web: { ...SERVICES.web, depends_on: ["worker"] } });
+  site.write({ "app/start.sh": "sleep 4; echo >>/data/log; [ $(wc -l </data/log) -gt 4 ]" });
+  await site.type(UP);
+  expect(await site.readPage()).toBe("2");
+});
+
+test("a rollback to a version that refuses the data does not advise repeating it", async () => {
+  site.write({ "app/start.sh": "touch /data/migrated" });
+  await site.type(UP);
+  const output = await site.fail(ROLLBACK);
+  expect(output).toMatch(/unknown schema[^]*deploy a corrected version/);
+  expect(output).not.toContain("repeat the command");
   expect(await site.readPage()).toBe("2");
 });
 

@@ -56,7 +56,9 @@ scenario("a site of 0.3.0 gets the health check of a visitor", (test) => {
 
   test.step("after a rejected release, the node returns with the check that it has passed", async () => {
     write("app/version", "4");
-    expect((await update()).output).toContain("Serving now: s1 (previous version).");
+    const { output } = await update();
+    expect(output).toContain("Serving now: s1 (previous version).");
+    expect(output).toContain("set healthHost localhost");
     expect(await readVersion()).toBe("3");
   });
 
