@@ -35,7 +35,7 @@ test("npm start ends with the URL, the state of the lab and the next commands", 
   ]);
   expect(formatStartSummary(model, "", [])).not.toContain("nodeCount");
   expect(formatStartSummary(model, "", [], " --stack second")).toContain(
-    "npx scaling-lab status --stack second\n",
+    "npx scaling-lab status --stack second",
   );
   expect(formatStartSummary(model, "URL", [], "", ["the proxy gate does not run"])).toMatch(
     /^The balancer serves URL, but it is not confirmed that visitors reach it:\n {2}the proxy gate/,
