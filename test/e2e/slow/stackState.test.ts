@@ -49,12 +49,14 @@ scenario("the example site", (test) => {
     const mark = "refused.0123456789ab";
     await site.type(`docker tag shop-web shop-lab-webapp:dev.${mark}`);
     await site.type("echo '<p>Back soon</p>' > ~/page.html", "npx scaling-lab close ~/page.html");
+    const logs = "npx scaling-lab logs --central --tail all";
+    const [firstLine] = /.* ha .*/.exec(await site.type(logs))!;
     const [rename] = commandsIn("docs/pulumi.md", "Rename a stack");
     expect(await site.type(rename, STATUS)).toMatch(/stack prod[^]*No problems/);
     await site.type(UP, "npx pulumi preview --expect-no-changes");
     expect(await site.readPage()).toContain("Back soon");
     expect(await readCertificate()).toBe(certificate);
-    expect(await site.type("npx scaling-lab logs --central")).toContain("POST");
+    expect(await site.type(logs)).toContain(firstLine);
     expect((await listTags()).filter((tag) => tag.includes(":dev"))).toEqual([]);
     expect(await listTags()).toContain(`${site.name}-lab-webapp:prod.${mark}`);
   });
