@@ -57,7 +57,7 @@ async function findContainer(lab: SiteInventory, service?: string): Promise<stri
   const running = others.find(({ state }) => state === "running");
   if (running) return running.id;
   throw new Error(
-    `${service} is not running; if it has the image of the web service, leave out --service`,
+    `${service} is not running; for a new container, use your usual Compose command in the folder of the compose file, with: run --rm --no-deps ${service} COMMAND`,
   );
 }
 

@@ -4,118 +4,92 @@
  */
 import { relative, resolve } from "node:path";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
-import { formatSet, formatUnset } from "../../lib/settings/hints";
+import { formatUnset } from "../../lib/settings/hints";
 import { formatList } from "../../lib/text/formatList";
-import { quoteForShell } from "../../lib/text/quoteForShell";
 import { countReplicas, type ComposeModel } from "../compose/model";
-import { listReadFiles, readWithOptions, type ComposeFile } from "../compose/read";
-import { isAuxiliary } from "../compose/webService";
+import { listReadFiles } from "../compose/read";
 import { compareContainer, compareModels } from "../migration/differences";
-import { formatInvocation, listOptions, type Invocation } from "../migration/invocation";
-import { listOriginals, type Original } from "../migration/originals";
-import { planRemedy, type Remedy } from "../migration/remedy";
+import { formatInvocation } from "../migration/invocation";
+import {
+  listOriginals,
+  readStartedModels,
+  type FirstDeployment,
+  type Original,
+} from "../migration/originals";
+import { explainRemedy } from "../migration/remedy";
 import { isWithin } from "./mountedFiles";
-
-export interface FirstDeployment {
-  file: ComposeFile;
-  /** Includes a proxy that the balancer replaces. */
-  model: ComposeModel;
-  /** The web service, or in `init` the candidates for it. */
-  webServices: string[];
-  /** Undefined in `init`, which has not written them yet. */
-  settings?: { app: string; appProject: string; nodeCount: number };
-}
-
-/** An original container, and the project as its options give it today; undefined if Compose cannot read that. */
-type Compared = Original & { started?: ComposeModel };
+import { checkOtherProjects } from "./otherProjects";
 
 /**
  * @returns warnings
  * @throws Error with the services that would change, and the remedy
  */
 export async function checkOriginals(deployment: FirstDeployment): Promise<string[]> {
-  const { file, model, settings, webServices } = deployment;
-  const { originals, projects } = await listOriginals(file.folder);
-  const own = originals.filter(({ invocation }) => invocation.project === model.name);
-  const others = originals.filter(
-    (original) =>
-      !settings?.appProject &&
-      !own.includes(original) &&
-      webServices.includes(original.service) &&
-      usesFolder(original, file.folder),
+  const { file, model, settings } = deployment;
+  const site = settings && { namePrefix: settings.namePrefix, project: model.name };
+  const { deployedProjects, originals } = await listOriginals(file.folder, site);
+  // A copy is meant to run beside the original project.
+  const warnings = settings?.appProject
+    ? []
+    : checkOtherProjects(originals, deployment, deployedProjects.includes(model.name));
+  const own = readStartedModels(
+    originals.filter(({ invocation }) => invocation.project === model.name),
+    file.folder,
   );
-  const runningOther = others.find(({ isRunning }) => isRunning);
-  if (others.length > 0 && !projects.includes(model.name)) {
-    throw new Error(explainOtherProject(runningOther ?? others[0], deployment));
-  }
-
-  const compared = readStartedModels(own, file.folder);
-  await refuseChanges(compared, deployment);
-  const warnings = [
-    ...listUnreadWarnings(compared, file.folder),
-    ...listCountWarnings(compared, deployment),
-  ];
-  if (runningOther) {
-    warnings.push(
-      `this deploys the project ${model.name} with its data; ` +
-        `the project ${runningOther.invocation.project} from the same folder stays as it is`,
-    );
-  }
+  await refuseChanges(own, deployment);
+  warnings.push(...listUnreadWarnings(own, file.folder), ...listCountWarnings(own, deployment));
   return [...new Set(warnings)].map((warning) => `app: ${warning}`);
 }
 
-const usesFolder = ({ invocation }: Original, folder: string) =>
-  invocation.files.some((file) => isWithin(file, folder));
-
-/** Compose keeps a container that has not changed, so the containers of one project can have different options. */
-function readStartedModels(originals: Original[], folder: string): Compared[] {
-  const models = new Map<string, ComposeModel | undefined>();
-  return originals.map((original) => {
-    const options = listOptions(original.invocation, folder);
-    const key = options.join("\0");
-    const hasFiles = original.invocation.files.length > 0;
-    if (hasFiles && !models.has(key)) models.set(key, readWithOptions(options, folder));
-    return { ...original, started: models.get(key) };
-  });
-}
-
-async function refuseChanges(originals: Compared[], deployment: FirstDeployment): Promise<void> {
+async function refuseChanges(all: Original[], deployment: FirstDeployment): Promise<void> {
   const { file, model } = deployment;
+  const originals = all.filter(
+    (original) => original.service in model.services || isLeftOut(original, all, model),
+  );
   const changes = new Map<string, string>();
-  /** The newest container that differs because of its options. */
-  let withOptions: Compared | undefined;
   for (const original of originals) {
-    const { id, service, started } = original;
-    if (!model.services[service]) {
-      if (!isLeftOut(original, originals, model)) continue;
-      changes.set(service, "the service is missing");
-      withOptions ??= original;
-      continue;
-    }
-    const keys = started?.services[service] ? compareModels(started, model, service) : [];
-    if (keys.length > 0) withOptions ??= original;
+    const { id, service } = original;
+    const keys = compareOptions(original, service, deployment);
     const container = await connectDocker().getContainer(id).inspect().catch(ignoreNotFound);
-    if (container) keys.push(...compareContainer(container, model, service));
+    if (container && service in model.services) {
+      keys.push(...compareContainer(container, model, service));
+    }
     if (keys.length > 0) changes.set(service, [...new Set(keys)].join(", "));
   }
   if (changes.size === 0) return;
 
-  const { invocation } = withOptions ?? originals.find(({ service }) => changes.has(service))!;
+  // Older containers can have the options of an earlier command.
+  const [latest] = originals;
   const files = listReadFiles(file).map((path) => relative(file.folder, path));
   const lines = [
     `app: the containers of the project ${model.name} differ from ${formatList(files)}:`,
     ...[...changes].map(([service, keys]) => `  ${service}: ${keys}`).sort(),
-    "They were started with:",
-    `  ${formatInvocation(invocation, file.folder)}`,
-    ...explainWayOut(withOptions?.invocation, deployment),
+    "The project was last started with:",
+    `  ${formatInvocation(latest.invocation, file.folder)}`,
+    ...explainWayOut(latest, [...changes.keys()].sort(), deployment),
   ];
   throw new Error(lines.join("\n"));
 }
 
+/** What differs in a service if the files are read with the options of this container. */
+function compareOptions(
+  { invocation, started }: Original,
+  service: string,
+  { file, model }: FirstDeployment,
+): string[] {
+  if (!started?.services[service]) return [];
+  if (!model.services[service]) return ["the service is missing"];
+  return compareModels(
+    { model: started, folder: invocation.folder },
+    { model, folder: file.folder },
+    service,
+  );
+}
+
 /** Whether a service that the model lacks is a part of the site, and neither a leftover nor from a separate file. */
 function isLeftOut(
-  { isRunning, service, started }: Compared,
-  all: Compared[],
+  { isRunning, service, started }: Original,
+  all: Original[],
   model: ComposeModel,
 ) {
   if (!started?.services[service]) return false;
@@ -125,10 +99,10 @@ function isLeftOut(
   return sharesServices || !all.some((other) => isDeclared(other.service));
 }
 
-/** @param invocation undefined if the options do not explain the difference */
-function explainWayOut(invocation: Invocation | undefined, deployment: FirstDeployment): string[] {
+function explainWayOut(latest: Original, changed: string[], deployment: FirstDeployment): string[] {
   const { file, model, settings } = deployment;
-  const envPath = resolve(file.folder, ".env");
+  const { folder } = file;
+  const envPath = resolve(folder, ".env");
   if (settings?.appProject) {
     return [
       "appProject creates a copy with its own data. For such a copy, choose an unused name.",
@@ -136,44 +110,24 @@ function explainWayOut(invocation: Invocation | undefined, deployment: FirstDepl
       `  ${formatUnset("appProject")}`,
     ];
   }
-  const remedy = invocation ? explainRemedy(invocation, deployment) : [];
-  if (remedy.length > 0) return remedy;
-  return [
-    `If you start them with variables in the shell, set these variables in ${envPath}.`,
-    "If you have edited the files since, undo the edit until the site has switched, or apply it with your usual Compose command.",
-  ];
-}
-
-function explainRemedy(invocation: Invocation, { file, model, settings }: FirstDeployment) {
-  const current = { folder: file.folder, files: listReadFiles(file), project: model.name };
-  return formatRemedy(planRemedy(invocation, current), settings?.app);
-}
-
-/** @param app the setting; undefined in `init` */
-function formatRemedy(remedy: Remedy | undefined, app?: string): string[] {
-  if (!remedy) return [];
-  if (app === undefined) return remedy.lines;
-  const lines = [...remedy.lines];
-  if (resolve(app) !== remedy.file) {
-    lines.push("Then run:", `  ${formatSet("app", quoteForShell(relative("", remedy.file)))}`);
+  if (!changed.some((service) => compareOptions(latest, service, deployment).length > 0)) {
+    return [
+      `If you start it with variables in the shell, set these variables in ${envPath}.`,
+      "If the files are right and the containers are outdated, recreate these, which interrupts them. Add this to your usual `up -d` command:",
+      `  --force-recreate --no-deps ${changed.join(" ")}`,
+    ];
   }
-  return [...lines, "Check that httpPort and publishAddress match the port that the site has now."];
+  if (!latest.invocation.files.some((path) => isWithin(path, folder))) {
+    return [
+      `If that is this site, run init in ${latest.invocation.folder}.`,
+      `If it is another site, set COMPOSE_PROJECT_NAME to an unused name in ${envPath}.`,
+    ];
+  }
+  const current = { folder, files: listReadFiles(file), project: model.name };
+  return explainRemedy(latest, current, settings?.app);
 }
 
-function explainOtherProject({ invocation, service }: Original, deployment: FirstDeployment) {
-  const { file, model } = deployment;
-  const option = file.file ? ` -f ${quoteForShell(file.file)}` : "";
-  return [
-    `app: ${service} belongs to the project ${invocation.project}, but would be deployed as the project ${model.name}, with other volumes.`,
-    "It was started with:",
-    `  ${formatInvocation(invocation, file.folder)}`,
-    ...explainRemedy(invocation, deployment),
-    `Only if ${invocation.project} is another site, create the containers of ${model.name} instead:`,
-    `  (cd ${quoteForShell(file.folder)} && docker compose${option} create)`,
-  ].join("\n");
-}
-
-const listUnreadWarnings = (originals: Compared[], folder: string): string[] =>
+const listUnreadWarnings = (originals: Original[], folder: string): string[] =>
   originals
     .filter(({ started }) => !started)
     .map(
@@ -183,7 +137,7 @@ const listUnreadWarnings = (originals: Compared[], folder: string): string[] =>
     );
 
 /** `--profile` and `--scale` leave no label. */
-function listCountWarnings(originals: Compared[], deployment: FirstDeployment): string[] {
+function listCountWarnings(originals: Original[], deployment: FirstDeployment): string[] {
   const { model, settings, webServices } = deployment;
   const running = originals.filter(({ isRunning }) => isRunning).map(({ service }) => service);
   const warnings: string[] = [];
@@ -214,28 +168,4 @@ function listCountWarnings(originals: Compared[], deployment: FirstDeployment): 
     }
   }
   return warnings;
-}
-
-/**
- * The check for a folder in which no compose file could be found or read.
- *
- * @param files the files that Compose reads there without options
- * @param app the setting; undefined in `init`
- * @throws Error with the remedy, if Compose runs an application from the folder in another way
- */
-export async function refuseUnreadProject(folder: string, files: string[], app?: string) {
-  const { originals } = await listOriginals(folder);
-  const candidates = originals.filter(
-    (original) =>
-      usesFolder(original, folder) && !isAuxiliary(original.service, { image: original.image }),
-  );
-  const original = candidates.find(({ isRunning }) => isRunning) ?? candidates[0];
-  const remedy = original && planRemedy(original.invocation, { folder, files });
-  if (!remedy) return;
-  const lines = [
-    `app: ${original.service} of the project ${original.invocation.project} uses files that would not be read. It was started with:`,
-    `  ${formatInvocation(original.invocation, folder)}`,
-    ...formatRemedy(remedy, app),
-  ];
-  throw new Error(lines.join("\n"));
 }

@@ -2,16 +2,28 @@
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { toMountPath } from "../compose/anonymousVolumes";
+import { toRelativeBuild } from "../compose/clones";
 import { omit, type ComposeModel } from "../compose/model";
 import { toRealPath } from "./invocation";
 
 const nameVariable = (name: string) => `environment.${name}`;
 const nameMount = (target: string) => `the mount at ${toMountPath(target)}`;
 
+interface Project {
+  model: ComposeModel;
+  folder: string;
+}
+
 /** Compares a service in two models that the same Docker Compose has read. */
-export function compareModels(last: ComposeModel, next: ComposeModel, service: string): string[] {
-  const before = flattenService(last, service);
-  const after = flattenService(next, service);
+export function compareModels(last: Project, next: Project, service: string): string[] {
+  const before = flattenService(last.model, service);
+  const after = flattenService(next.model, service);
+  // Another checkout of the project builds from its own folder.
+  const [lastBuild, nextBuild] = [last, next].map(({ folder, model }) => {
+    const { build } = model.services[service];
+    return build && toRelativeBuild(build, folder);
+  });
+  if (isDeepStrictEqual(lastBuild, nextBuild)) before.build = after.build;
   return Object.keys({ ...before, ...after }).filter(
     (key) => !key.startsWith("x-") && !isDeepStrictEqual(before[key], after[key]),
   );
@@ -20,7 +32,7 @@ export function compareModels(last: ComposeModel, next: ComposeModel, service: s
 /** The keys that affect a service's containers, with the top-level definitions to which they refer. */
 function flattenService(model: ComposeModel, name: string): Record<string, unknown> {
   const { environment = {}, networks = {}, volumes = [], ...service } = model.services[name];
-  const keys: Record<string, unknown> = omit(service, "develop", "profiles");
+  const keys: Record<string, unknown> = omit(service, "develop", "profiles", "pull_policy");
   for (const [variable, value] of Object.entries(environment)) keys[nameVariable(variable)] = value;
   for (const mount of volumes) {
     keys[nameMount(mount.target)] = [mount, model.volumes?.[mount.source ?? ""]];

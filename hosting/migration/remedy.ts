@@ -1,11 +1,12 @@
 /** Tells the user how to make Docker Compose read a project as it was started, without options. */
-import { existsSync, lstatSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { existsSync, lstatSync, readFileSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
 import { stringify } from "yaml";
+import { formatSet } from "../../lib/settings/hints";
 import { quoteForShell } from "../../lib/text/quoteForShell";
-import type { Invocation } from "./invocation";
+import type { Original } from "./originals";
 
-export interface Remedy {
+interface Remedy {
   lines: string[];
   /** The first file that Compose reads afterwards. */
   file: string;
@@ -13,16 +14,41 @@ export interface Remedy {
 
 const indent = (lines: string[]) => lines.map((line) => `  ${line}`);
 
+/** What is read now. The project's name is unknown if there is no readable compose file. */
+interface Current {
+  folder: string;
+  files: string[];
+  project?: string;
+}
+
 /**
- * @param current what is read now. The project's name is unknown if there is no readable compose file.
- * @returns undefined if the project is already read in this way
+ * @param app the setting; undefined in `init`
+ * @returns no lines if the project is already read with the options of this container
  */
-export function planRemedy(
-  started: Invocation,
-  current: { folder: string; files: string[]; project?: string },
+export function explainRemedy(original: Original, current: Current, app?: string): string[] {
+  const remedy = planRemedy(original, current);
+  if (!remedy) return [];
+  const { file, lines } = remedy;
+  if (app !== undefined && resolve(app) !== file) {
+    lines.push("Then run:", `  ${formatSet("app", quoteForShell(relative("", file)))}`);
+  }
+  if (existsSync(join(current.folder, ".env"))) {
+    lines.push(
+      "A service with `env_file: .env` gets a new line too, so the switch restarts it once.",
+    );
+  }
+  if (app !== undefined) {
+    lines.push("Check that httpPort and publishAddress match the port that the site has now.");
+  }
+  return lines;
+}
+
+function planRemedy(
+  { invocation, started: model }: Original,
+  current: Current,
 ): Remedy | undefined {
   const { folder, project = basename(folder) } = current;
-  const { envFiles, files } = started;
+  const { envFiles, files } = invocation;
   const toRelative = (path: string) => relative(folder, path) || ".";
   const envPath = join(folder, ".env");
   const hasEnv = lstatSync(envPath, { throwIfNoEntry: false }) !== undefined;
@@ -30,11 +56,11 @@ export function planRemedy(
   if (files.join() !== current.files.join()) {
     variables.push(`COMPOSE_FILE=${files.map(toRelative).join(":")}`);
   }
-  if (started.project !== project) variables.push(`COMPOSE_PROJECT_NAME=${started.project}`);
+  if (invocation.project !== project) variables.push(`COMPOSE_PROJECT_NAME=${invocation.project}`);
 
   // With COMPOSE_FILE, the folder of the first file becomes the project directory.
   const fitsVariable =
-    started.folder === folder &&
+    invocation.folder === folder &&
     dirname(files[0]) === folder &&
     files.every((file) => /^[\w./-]+$/.test(toRelative(file)));
   if (fitsVariable && envFiles.length === 0) {
@@ -50,17 +76,22 @@ export function planRemedy(
   // A linked env file is no place for COMPOSE_FILE: services read it too, and the new variable would restart them.
   const included = {
     path: files.map(toRelative),
-    project_directory: toRelative(started.folder),
+    project_directory: toRelative(invocation.folder),
     ...(envFiles.length > 0 && { env_file: envFiles.map(toRelative) }),
   };
-  const file = chooseNewFile(folder);
-  const text = stringify({ name: started.project, include: [included] }, { lineWidth: 0 });
+  const text = stringify({ name: invocation.project, include: [included] }, { lineWidth: 0 });
+  const file = chooseFile(folder, text);
   const lines = [
     `To deploy it as it runs, create ${file}:`,
     ...indent(text.trimEnd().split("\n")),
     `Then set this in ${envPath}:`,
     `  COMPOSE_FILE=${basename(file)}`,
   ];
+  // The env file of an `include` selects no profiles.
+  const profiles = Object.values(model?.services ?? {}).flatMap(
+    (service) => (service.profiles as string[] | undefined)?.[0] ?? [],
+  );
+  if (profiles.length > 0) lines.push(`  COMPOSE_PROFILES=${[...new Set(profiles)].join()}`);
   if (envFiles.length > 0 && hasEnv) {
     lines.push(
       `The other values in .env override those in ${envFiles.map(toRelative).join(", ")}, so make them agree.`,
@@ -69,8 +100,10 @@ export function planRemedy(
   return { lines, file };
 }
 
-function chooseNewFile(folder: string): string {
+/** Never names a file that has another content. */
+function chooseFile(folder: string, text: string): string {
   let file = join(folder, "site.yaml");
-  for (let i = 2; existsSync(file); i++) file = join(folder, `site${i}.yaml`);
+  for (let i = 2; existsSync(file) && readFileSync(file, "utf8") !== text; i++)
+    file = join(folder, `site${i}.yaml`);
   return file;
 }

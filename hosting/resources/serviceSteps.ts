@@ -1,9 +1,11 @@
 /** What the steps of one update share about the services of a project. */
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
+import { ignoreEngineError } from "../../lib/engine/errors";
 import { wasStopped } from "../../lib/engine/exitCode";
 import type { Context } from "../../lib/provider/resourceType";
 import { deferOutcome } from "../../resources/outcome";
+import { isReachable, readListeners } from "../../rollout/resources/health/listeners";
 import { nodesProjectOf } from "../compose/nodeModel";
 import { inspectReplicas, type Replica } from "../compose/replicas";
 import type { Roles } from "../release/roles";
@@ -29,7 +31,7 @@ export async function beginServiceStep(
   project: string,
   context: Context,
   roles: Roles = {},
-  called: string[] = [],
+  needed: string[] = [],
 ) {
   if (!snapshots.has(project)) {
     const containers = await connectDocker().listContainers({ all: true });
@@ -39,10 +41,26 @@ export async function beginServiceStep(
       if (roles[replica.service]?.kind !== "observed worker" || !replica.isCompleted) continue;
       if (await wasStopped(replica)) stopped.push(replica);
     }
+    const followers = needed.filter((name) => roles[name]?.leader);
+    const called = await selectServers(followers, replicas, context.signal);
     snapshots.set(project, { called, containers, replicas, roles, stopped });
     deferOutcome(context);
   }
   return snapshots.get(project)!;
+}
+
+/** Leaves out the services that run without a port. Web services also depend on queue workers, but never wait for them. */
+async function selectServers(names: string[], replicas: Replica[], signal: AbortSignal) {
+  const servers: string[] = [];
+  for (const name of names) {
+    const replica = replicas.find(({ service, State }) => service === name && State.Running);
+    const container = replica && connectDocker().getContainer(replica.Id);
+    const listeners =
+      container && (await readListeners(container, signal).catch(ignoreEngineError));
+    if (!listeners || listeners.some(({ port }) => isReachable(listeners, port)))
+      servers.push(name);
+  }
+  return servers;
 }
 
 /** @returns undefined if no step has worked on the services */

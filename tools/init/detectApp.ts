@@ -1,7 +1,7 @@
 /** Finds the application for which `init` writes a project. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { refuseUnreadProject } from "../../hosting/checks/originals";
+import { refuseUnreadProject } from "../../hosting/checks/otherProjects";
 import { findFileName } from "../../hosting/compose/read";
 import { ignoreNoEngine } from "../../lib/engine/errors";
 import { isStray } from "../../lib/engine/strayFiles";

@@ -1,7 +1,8 @@
 /** Reads the compose file for `init`, and makes sure that it describes what runs. */
 import { existsSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { checkOriginals, refuseUnreadProject } from "../../hosting/checks/originals";
+import { checkOriginals } from "../../hosting/checks/originals";
+import { refuseUnreadProject } from "../../hosting/checks/otherProjects";
 import { completeVolumes } from "../../hosting/compose/anonymousVolumes";
 import { imageOf, type ComposeModel } from "../../hosting/compose/model";
 import { listReadFiles, readCompose, type ComposeFile } from "../../hosting/compose/read";

@@ -135,7 +135,8 @@ export class ImageUpdate {
       // With a timer, only the exit code tells the owner that security updates do not arrive.
       this.problems.push(
         `${reason}\ncould not look for a newer ${image}. For an image that you build or import yourself, give its service ` +
-          "`pull_policy: never` in the compose file. For one from a registry, try: docker compose pull",
+          "`pull_policy: never` in the compose file. For one from a registry, try: " +
+          `docker pull ${image}`,
       );
       return;
     }

@@ -29,7 +29,8 @@ test("a good version loses no request", async () => {
   expect(lost).toEqual([]);
 });
 
-test("a version that exits after 4 s loses no request", async () => {
+test("a version that exits after 4 s loses no request, even if it depends on the worker", async () => {
+  site.setServices({ ...SERVICES, web: { ...SERVICES.web, depends_on: ["worker"] } });
   site.write({ "app/start.sh": "sleep 4; echo bad setting; exit 1" });
   const { lost, output } = await underLoad(() => site.fail(UP));
   expect(lost).toEqual([]);
@@ -94,10 +95,13 @@ test.each([
 });
 
 test("a version may crash four times while it waits for a service from the same Dockerfile", async () => {
-  site.setServices({ ...SERVICES, web: { ...SERVICES.web, depends_on: ["worker"] } });
-  site.write({ "app/start.sh": "sleep 4; echo >>/data/log; [ $(wc -l </data/log) -gt 4 ]" });
+  site.setServices({ ...SERVICES, api: APP, web: { ...SERVICES.web, depends_on: ["api"] } });
   await site.type(UP);
-  expect(await site.readPage()).toBe("2");
+  site.write({ "app/version": "3" });
+  site.write({ "app/start.sh": "sleep 4; echo >>/data/log; [ $(wc -l </data/log) -gt 4 ]" });
+  site.edit("app/start.sh", /^/, "[ -d /data ] || exit 0; ");
+  await site.type(UP);
+  expect(await site.readPage()).toBe("3");
 });
 
 test("a rollback to a version that refuses the data does not advise repeating it", async () => {

@@ -46,6 +46,12 @@ test.each([
     "ln -s",
   ],
   ["-p", up(`-p ${NAME}-live`), `COMPOSE_PROJECT_NAME=${NAME}-live`],
+  ["-p, beside leftovers", `docker compose create; ${up(`-p ${NAME}-live`)}`, "with other volumes"],
+  [
+    "profiles in the env file",
+    `sed -i 1iCOMPOSE_PROFILES=jobs .env.prod; ${up(`${PRODUCTION} --env-file .env.prod`)}`,
+    "COMPOSE_PROFILES=jobs",
+  ],
   ["-p, stopped", `docker compose -p ${NAME}-live create`, "with other volumes"],
   ["-f, stopped", `${up(PRODUCTION)}; docker compose stop`, "the mount at /data"],
   [
@@ -82,7 +88,7 @@ test.each([
   expect(refusal).not.toMatch(new RegExp(`${PASSWORD}|\\bdown\\b`));
   expect(existsSync(join(site.folder, "infra/Pulumi.yaml"))).toBe(false);
   await site.followRemedy(refusal);
-  expect(await site.type(INIT)).not.toContain("warning");
+  expect(await site.type(INIT)).not.toMatch(/warning: (?!app: this deploys)/);
   expect(await site.listContainerStates()).toEqual(before);
 });
 
@@ -92,6 +98,12 @@ test.each([
     `PASSWORD=${PASSWORD} ${up()}`,
     "db: environment.PASSWORD",
     "cp .env.prod .env; sed -i /TITLE/d .env",
+  ],
+  [
+    "a container from an earlier command",
+    `${up()}; ${up(PRODUCTION)} web; echo COMPOSE_FILE=compose.yaml:compose.prod.yaml >.env`,
+    "--force-recreate --no-deps db",
+    `${up(PRODUCTION)} --force-recreate --no-deps db`,
   ],
   ["an edited value", `${up()}; echo TITLE=new >.env`, "web: environment.TITLE", up()],
   [
@@ -104,8 +116,8 @@ test.each([
   [
     "another site from the folder",
     up(`-p ${NAME}-test`),
-    "docker compose create",
-    "docker compose create",
+    "with Docker Compose first",
+    `docker compose -p ${NAME}-test stop; ${up()}`,
   ],
   [
     "./ in COMPOSE_FILE",
@@ -170,6 +182,14 @@ test.each([
     "a linked folder",
     `${override({ db: { volumes: ["./deploy:/srv"] } })}; ln -sfn "$PWD" ../link; cd ../link; ${up(`-p ${NAME}`)}`,
   ],
+  [
+    "another checkout",
+    `${DOCKERFILE}; ${override({ side: { build: "." } })}; mkdir ../other; cp *.yaml Dockerfile ../other; cd ../other; ${up(`-p ${NAME}`)}`,
+  ],
+  [
+    "a Dockerfile, and an unrelated project below it",
+    `${IN_FOLDER}; rm *.yaml; ${DOCKERFILE}; cd deploy; ${up(`-p ${NAME}-tools`)}`,
+  ],
   ["a copied env file", `${up("--env-file .env.prod")}; cp .env.prod .env`],
   ["a one-off container", `docker compose ${PRODUCTION} run -d db`],
 ])("a site with %s passes without a warning", async (_, command) => {
@@ -179,6 +199,17 @@ test.each([
 
 test("init works without an engine", async () => {
   expect(await site.type(`DOCKER_HOST=unix://${site.home}/none.sock ${INIT}`)).toContain("Reading");
+});
+
+test("after a lost state, the stopped original container does not block the new deployment", async () => {
+  site.edit("compose.yaml", /.*\/anonymous\n/, "");
+  await site.run(up());
+  await site.init();
+  await site.type(START, "rm -r .pulumi-state");
+  site.write({ ".env": "TITLE=edited" });
+  const [commands] = /site=[^]*network rm/.exec(await site.fail("npx scaling-lab status"))!;
+  await site.type(commands, START);
+  expect(await site.readPage()).toBe("development edited ");
 });
 
 scenario("the check does not stand in the way", (test) => {

@@ -16,7 +16,7 @@ export class ProductionSite extends ManualReader {
   /** Writes the project's files, and removes any earlier ones and those of `init`. */
   async writeProject(): Promise<void> {
     await this.run(
-      "rm -rf .env* *.yaml deploy Dockerfile infra/Pulumi* infra/*.cjs infra/.scaling-lab",
+      "rm -rf .env* *.yaml deploy Dockerfile infra/Pulumi* infra/*.cjs infra/.scaling-lab infra/.pulumi-state",
     );
     const web = {
       ...IDLE,

@@ -37,7 +37,7 @@ test.each([
     isPackage: true,
     programFolder: program,
   }));
-  jest.doMock("../../../../hosting/checks/originals", () => ({
+  jest.doMock("../../../../hosting/checks/otherProjects", () => ({
     refuseUnreadProject: () => Promise.resolve(),
   }));
   jest.doMock("../../../../lib/engine/connect", () => ({ connectDocker: () => ({}) }));
