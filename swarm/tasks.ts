@@ -58,6 +58,7 @@ interface ServiceInfo extends LastUpdate {
 interface NodeInfo {
   ID: string;
   Description?: { Hostname?: string };
+  Spec?: { Availability: string };
   Status: { State: string };
 }
 
@@ -142,4 +143,14 @@ export async function findLocalTaskContainer(service: string): Promise<string | 
   const filters = { label: [`${SERVICE_NAME_LABEL}=${service}`] };
   const [container] = await connectDocker().listContainers({ filters });
   return container?.Id;
+}
+
+/** Host names of the engines that the Swarm cannot reach. A drained engine is down on purpose. */
+export async function listDownEngines(): Promise<string[]> {
+  const nodes = (await connectDocker().listNodes()) as NodeInfo[];
+  const nameOf = ({ Description, ID }: NodeInfo) => Description?.Hostname ?? ID;
+  // A machine that has joined again is listed twice.
+  const reachable = nodes.filter(({ Status }) => Status.State !== "down").map(nameOf);
+  const used = nodes.filter(({ Spec }) => Spec?.Availability !== "drain").map(nameOf);
+  return [...new Set(used)].filter((name) => !reachable.includes(name)).sort();
 }

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { styleText } from "node:util";
 import type Docker from "dockerode";
 import { isCheckLine } from "../lib/engine/checkLines";
-import { connectDocker, liftConnectionLimit } from "../lib/engine/connect";
+import { connectDocker, ignoreNotFound, liftConnectionLimit } from "../lib/engine/connect";
 import { formatStoppedHint } from "../lib/engine/containerState";
 import { ignoreAbort, ignoreCodes, ignoreEngineError } from "../lib/engine/errors";
 import { runInContainer } from "../lib/engine/exec";
@@ -98,9 +98,10 @@ function format({ time, name, text }: LogLine, width: number): string {
 
 type LogSource = Pick<LabContainer, "id" | "name" | "state" | "task">;
 
-/** The site's containers, and the containers of the other compose services. */
-const listSources = ({ containers, services = [] }: SiteInventory): LogSource[] => [
+/** The site's containers, a Swarm's exited tasks, and the containers of the other compose services. */
+const listSources = ({ containers, exited = [], services = [] }: SiteInventory): LogSource[] => [
   ...containers,
+  ...exited,
   ...services,
 ];
 
@@ -192,7 +193,7 @@ export function createSelection(wanted: string[], web?: string): Selection {
 
 /** @throws UsageError if the site has no container or service of this name */
 function requireKnown(lab: SiteInventory, wanted: string[]): void {
-  const names = listSources(lab).map(({ name }) => name);
+  const names = [...new Set(listSources(lab).map(({ name }) => name))];
   if (lab.web) names.unshift(lab.web);
   const unknown = wanted.find((word) => !names.some(createSelection([word])));
   if (unknown) {
@@ -220,8 +221,9 @@ async function follow(
     const { id, name } = source;
     followed.add(id);
     const from = lastTimes.get(id) ?? "1970-01-01T00:00:00Z";
+    lastTimes.set(id, from);
     const since = Math.floor(Date.parse(from) / 1000);
-    const options = { since, follow: true, abortSignal: signal };
+    const options = { since, follow: source.state === "running", abortSignal: signal };
     const handleLine = (text: string) => {
       const line = parseLine(name, text);
       // The engine also sends earlier lines of the same second.
@@ -235,7 +237,9 @@ async function follow(
   while (!signal.aborted) {
     const lab = await findLabIfRunning(stack);
     for (const source of lab ? listSources(lab) : []) {
-      const isNew = source.state === "running" && !followed.has(source.id);
+      // A task can crash between two rounds.
+      const isMissed = lab?.exited?.some(({ id }) => id === source.id) && !lastTimes.has(source.id);
+      const isNew = (source.state === "running" || isMissed) && !followed.has(source.id);
       if (isNew && isChosen(source.name)) void listen(source);
     }
     await delay(DISCOVER_EVERY_MS, undefined, { signal }).catch(ignoreAbort);
@@ -296,7 +300,8 @@ async function showLogs(
 
   const lastTimes = new Map<string, string>();
   const read = async (source: LogSource) => {
-    const lines = await readLines(source, range, isWanted);
+    // A Swarm keeps removing its oldest tasks.
+    const lines = (await readLines(source, range, isWanted).catch(ignoreNotFound)) ?? [];
     lastTimes.set(source.id, lines.at(-1)?.time ?? new Date().toISOString());
     return lines;
   };

@@ -36,15 +36,22 @@ async function findServing(lab: SiteInventory, service?: string): Promise<string
   const suffix = findSuffix(lab, service);
   const { servers = [] } = await readCluster(requireBalancer(lab));
   const serving = servers.filter(isServing).map(({ name }) => name);
-  const node = lab.containers.find(
+  const nodes = lab.containers.filter(
     (container) =>
       serving.includes(container.name) &&
       suffixOf(container.name) === suffix &&
       container.origin === "pulumi" &&
-      !container.isElsewhere &&
+      container.state === "running" &&
       !container.isSpare,
   );
-  if (node) return node.id;
+  const local = nodes.find(({ isElsewhere }) => !isElsewhere);
+  if (local) return local.id;
+  if (nodes.length > 0) {
+    const places = nodes.map(({ engine, name }) => `${name} on ${engine}`).join(", ");
+    throw new Error(
+      `the nodes run on other machines: ${places}; run this on ${nodes[0].engine}: docker exec -it ${nodes[0].id.slice(0, 12)} COMMAND`,
+    );
+  }
   throw new Error(
     `no node${service ? ` of ${service}` : ""} serves; see: npx scaling-lab status --stack ${lab.stack}`,
   );

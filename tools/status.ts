@@ -22,12 +22,12 @@ function colourOf({ command, state }: LabNode) {
 }
 
 /** One line for each reason why nodes do not serve, for the reasons that are not reported as problems. */
-function formatWaiting({ nodes, stack }: LabModel): string[] {
+function formatWaiting({ balancers, nodes, stack }: LabModel): string[] {
   const names = new Map<string, string[]>();
-  for (const { command, details, name, reason, state } of nodes) {
+  for (const { command, details, name, reason, state } of [...balancers, ...nodes]) {
     // The hint below would not help: no update starts a manually added node.
     const isStoppedManualNode = state === "stopped" && details.declared === "by hand";
-    if (command || state === "serving" || isStoppedManualNode) continue;
+    if (command || ["serving", "running"].includes(state) || isStoppedManualNode) continue;
     const text = reason ? `${state}, because ${reason}` : state;
     names.set(text, [...(names.get(text) ?? []), name]);
   }
@@ -38,7 +38,8 @@ function formatWaiting({ nodes, stack }: LabModel): string[] {
 function format(stack: Stack, model: LabModel, hasDetails: boolean): string {
   const { balancers, closedSince, nodes, services = [], problems } = model;
   const allNodes = [...balancers, ...nodes];
-  const parts = hasDetails ? Object.keys(nodes[0]?.details ?? {}) : [];
+  const known = new Set(nodes.flatMap(({ details }) => Object.keys(details)));
+  const parts = [...known].filter((part) => hasDetails || part === "engine");
   const [header, ...rows] = formatTable(
     ["node", "state", "version", "address", ...parts],
     allNodes.map(({ name, state, version, address, details }) => [
@@ -102,7 +103,9 @@ export default command({
     });
     console.log(json ? JSON.stringify(model, undefined, 2) : format(stack, model, details));
     if (!json && model.nodes.some(receivesRequests)) await warnAboutRedirectedChecks(stack);
-    const isStarting = model.nodes.some(({ state }) => state === "starting");
+    const isStarting = [...model.balancers, ...model.nodes].some(
+      ({ state }) => state === "starting",
+    );
     return model.problems.length > 0 || isStarting ? 1 : 0;
   },
 });

@@ -1,6 +1,8 @@
 /** Recognizes a site that exists on the engine although the stack's state is empty. */
+import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../engine/connect";
 import { nameOf } from "../engine/containerName";
+import { ignoreRefusal } from "../engine/errors";
 import { LAB_LABEL, STACK_LABEL } from "../engine/labels";
 import { BALANCER_NAME, NETWORK_NAME } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
@@ -20,7 +22,10 @@ export async function refuseLostState(
   const docker = connectDocker();
   const name = namePrefix + BALANCER_NAME;
   const balancer = await docker.getContainer(name).inspect().catch(ignoreNotFound);
-  const labels = balancer?.Config.Labels ?? {};
+  // An engine without a Swarm refuses this call.
+  const service = (await docker.getService(name).inspect().catch(ignoreRefusal)) as
+    Docker.Service | undefined;
+  const labels = balancer?.Config.Labels ?? service?.Spec?.Labels ?? {};
   if (labels[STACK_LABEL] !== stack || !labels[LAB_LABEL]) return;
   // A program with several sites can have a state that lacks only this one.
   const unmoved = !site && explainUnmovedState(project, stack);
@@ -30,16 +35,22 @@ export async function refuseLostState(
   const connected = await docker.listContainers({ filters: { network: [network] } });
   // The shared proxy, for example, serves other sites too.
   const guests = connected.filter(({ Labels }) => Labels[LAB_LABEL] !== labels[LAB_LABEL]);
+  const onEngine = [
+    "  docker ps -aq --filter $site | xargs docker stop | xargs docker rm",
+    ...guests.map((guest) => `  docker network disconnect ${network} ${nameOf(guest)}`),
+  ];
+  const onSwarm = ["service", "secret"].map(
+    (kind) => `  docker ${kind} ls -q --filter $site | xargs docker ${kind} rm`,
+  );
   const lines = [
-    `${name} ${balancer!.State.Running ? "is running" : "exists"}, but the state of stack ${stack} does not record it.`,
+    `${name} ${balancer?.State.Running ? "is running" : "exists"}, but the state of stack ${stack} does not record it.`,
     "To keep the site, remove nothing, and restore the state from a backup, or use the folder or backend that has it.",
     `Read "The state" in ${pathOfPage("pulumi")}`,
     `For a second site beside it, choose another ${site ? "name" : "namePrefix"}, subnet and ports.`,
     "Only if the site is yours and its state is lost, remove it with these commands, and deploy it again. " +
       "It is down in between, and loses its rollback versions. Its volumes and certificates stay.",
     `  site=label=${LAB_LABEL}=${labels[LAB_LABEL]}`,
-    "  docker ps -aq --filter $site | xargs docker stop | xargs docker rm",
-    ...guests.map((guest) => `  docker network disconnect ${network} ${nameOf(guest)}`),
+    ...(balancer ? onEngine : onSwarm),
     "  docker network ls -q --filter $site | xargs docker network rm",
   ];
   throw new Error(lines.join("\n"));

@@ -6,6 +6,9 @@ export interface OutputChunk {
   text: string;
 }
 
+/** The engine's own errors, such as that the container of an exited Swarm task is gone. */
+const ENGINE_STREAM = 3;
+
 /** Demultiplexes a response. Without a TTY, each frame has an 8-byte header with the stream and the length. */
 export async function* readOutputChunks(
   response: Iterable<Buffer> | NodeJS.ReadableStream,
@@ -18,13 +21,13 @@ export async function* readOutputChunks(
   let rest = Buffer.alloc(0);
   let hasTerminal: boolean | undefined;
   for await (const part of response as AsyncIterable<Buffer>) {
-    hasTerminal ??= part[0] > 2;
+    hasTerminal ??= part[0] > ENGINE_STREAM;
     if (hasTerminal) yield decode(0, part);
     else rest = Buffer.concat([rest, part]);
     while (rest.length >= 8) {
       const end = 8 + rest.readUInt32BE(4);
       if (rest.length < end) break;
-      yield decode(rest[0], rest.subarray(8, end));
+      if (rest[0] !== ENGINE_STREAM) yield decode(rest[0], rest.subarray(8, end));
       rest = rest.subarray(end);
     }
   }

@@ -195,6 +195,7 @@ export class Recorder {
       this.waitingSince.delete(name);
       return `${name} was removed.`;
     }
+    if (after.state === "running") return `${name} is running.`;
     if (after.state !== "serving") {
       if (!this.waitingSince.has(name)) this.waitingSince.set(name, now);
       // A manually added node that stops is not a problem, but it is an event.

@@ -8,7 +8,7 @@ import { findCheckTime, findHalfRelease } from "../../hosting/release/record";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
 import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
-import { readServices, type ServiceTasks } from "../../swarm/tasks";
+import { listDownEngines, readServices, type ServiceTasks } from "../../swarm/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
 import type { Origin } from "../../lib/plan/containerSettings";
 import { IMAGE_LABEL, LAB_LABEL, ROLE_LABEL, SPARE_LABEL } from "../../lib/engine/labels";
@@ -86,6 +86,10 @@ export interface SiteInventory {
   checkedAt?: number;
   /** The newer images that `update` does not deploy, because nodes have failed with them. */
   refused?: RefusedImage[];
+  /** On a Swarm: the tasks that have exited, but still have their logs. */
+  exited?: LabContainer[];
+  /** On a Swarm: host names of the engines that are down. */
+  downEngines?: string[];
   /** The log collector, if `centralLogs` is set. */
   collector?: LabContainer;
   /** The containers through which the other services call the nodes. */
@@ -141,9 +145,12 @@ export async function inspectLab(
     filters: { label: [`${LAB_LABEL}=${id}`], mode },
   });
   const tasks = await readServices(services.map(({ ID }) => ID));
-  const taskContainers = tasks.flatMap((service) => toTaskContainers(service, lab));
+  const taskContainers = tasks.flatMap((service) => toTaskContainers(service, lab, true));
+  const exited = tasks.flatMap((service) => toTaskContainers(service, lab, false));
   return {
     ...lab,
+    exited: exited.filter(({ id, role }) => id !== "" && role !== "logs"),
+    downEngines: await listDownEngines(),
     collector: taskContainers.find(({ role }) => role === "logs"),
     containers: sortNodes([
       ...taskContainers.filter(({ role }) => role !== "logs"),
@@ -251,25 +258,30 @@ function roleOfService(shortName: string, isGlobal: boolean): Role {
 function toTaskContainers(
   { name, isGlobal, tasks }: ServiceTasks,
   { namePrefix, network }: Pick<SiteInventory, "namePrefix" | "network">,
+  areWanted: boolean,
 ): LabContainer[] {
   const shortName = name.slice(namePrefix.length);
   const isFailing = tasks.some((task) => !task.isWanted && task.isCurrent && task.error !== "");
-  return tasks
-    .filter(({ isWanted }) => isWanted)
-    .map(({ id, container, image, state, addresses, engine, isHere }) => ({
-      id: container,
-      task: id,
-      name: isGlobal ? `${shortName}-${engine}` : shortName,
-      containerName: name,
-      role: roleOfService(shortName, isGlobal),
-      origin: "pulumi",
-      // Swarm keeps restarting a failing task, so the state of the task itself is not stable.
-      state: isFailing && !isGlobal && state !== "running" ? "failed" : state,
-      image: toShortId(image),
-      address: addresses[network.name] ?? "",
-      engine,
-      isElsewhere: !isHere,
-    }));
+  return (
+    tasks
+      .filter(({ isWanted }) => isWanted === areWanted)
+      // With start-first, a node has two tasks until the new one is healthy.
+      .sort((a, b) => Number(b.state === "running") - Number(a.state === "running"))
+      .map(({ id, container, image, state, addresses, engine, isHere }) => ({
+        id: container,
+        task: id,
+        name: isGlobal ? `${shortName}-${engine}` : shortName,
+        containerName: name,
+        role: roleOfService(shortName, isGlobal),
+        origin: "pulumi",
+        // Swarm keeps restarting a failing task, so the state of the task itself is not stable.
+        state: isFailing && !isGlobal && state !== "running" ? "failed" : state,
+        image: toShortId(image),
+        address: addresses[network.name] ?? "",
+        engine,
+        isElsewhere: !isHere,
+      }))
+  );
 }
 
 /** @param image an id, or a name that ends with one */

@@ -27,8 +27,11 @@ export async function findLab(stack: Stack): Promise<SiteInventory> {
   const lab = await inspectLab(name, state);
   if (lab) return lab;
   if (!state.labId) await refuseUnrecordedSite(name);
+  const elsewhere = state.network
+    ? " on this engine; if it is on another machine, set DOCKER_HOST; otherwise"
+    : ";";
   throw new SiteNotRunning(
-    `the site of stack ${name} does not run; start it with: npx pulumi up --stack ${name}`,
+    `the site of stack ${name} does not run${elsewhere} start it with: npx pulumi up --stack ${name}`,
   );
 }
 
@@ -39,13 +42,17 @@ export async function findLab(stack: Stack): Promise<SiteInventory> {
  */
 export function requireBalancer({ stack, containers }: SiteInventory): LabContainer {
   const balancers = containers.filter(({ role }) => role === "balancer");
-  const running = balancers.find(({ state, isElsewhere }) => state === "running" && !isElsewhere);
+  const local = balancers.filter(({ isElsewhere }) => !isElsewhere);
+  // A Swarm reports a task as starting until HAProxy listens, which needs a healthy node.
+  const running = local.find(
+    ({ id, state }) => id !== "" && ["running", "starting"].includes(state),
+  );
   if (running) return running;
   if (balancers.length === 0) {
     const hint = `npx pulumi up --refresh --stack ${stack}`;
     throw new Error(`the balancer of stack ${stack} is gone; recreate it with: ${hint}`);
   }
-  const [{ containerName, state }] = balancers;
+  const { containerName, state } = local[0] ?? balancers[0];
   throw new Error(
     `the balancer of stack ${stack} ${formatStoppedHint(containerName, state, stack)}`,
   );

@@ -13,6 +13,8 @@ import {
 export type NodeServingState =
   /** The node receives requests. */
   | "serving"
+  /** A balancer on another engine, of which only Swarm's report is known. */
+  | "running"
   /** The node started less than 10 s ago and has not passed a health check yet. */
   | "starting"
   /** The node's health check times out, but it receives requests, because no other node is healthy. */
@@ -74,7 +76,8 @@ export function assessBalancer(
   cluster?: ClusterView,
 ): Diagnosis {
   if (container.state !== "running") return judgeStopped(container, stack);
-  if (container.isElsewhere || cluster?.servers) return { state: "serving" };
+  if (container.isElsewhere) return { state: "running" };
+  if (cluster?.servers) return { state: "serving" };
   const reason = cluster ? "HAProxy does not run" : "it does not respond";
   return { state: "failing", reason, ...referToLog(container) };
 }

@@ -81,7 +81,10 @@ async function buildModelWithLogs(
   cluster?: ClusterView,
 ): Promise<LabModel> {
   const lab = await addRestartCounts(inventory, cluster);
-  const local = listUnexplained(lab, cluster).filter(({ container }) => !container.isElsewhere);
+  // A task has no container until it starts.
+  const local = listUnexplained(lab, cluster).filter(
+    ({ container }) => container.id !== "" && !container.isElsewhere,
+  );
   const logErrors = local.map(async ({ container, node }) => {
     // If a node with a gossip agent is not in haproxy.cfg, the agent is the reason.
     const process = node.details.cfg === "-" ? "serf" : "app";

@@ -59,9 +59,10 @@ export function buildSiteModel(
   const balancers = containers
     .filter(({ role }) => role === "balancer")
     .map((container) => {
-      const { name, address, image } = container;
+      const { name, address, engine, image } = container;
       const { state, reason, command } = assessBalancer(container, stack, cluster);
-      return { name, address, details: {}, version: image || "-", state, reason, command };
+      const details = { ...(engine && { engine }) };
+      return { name, address, details, version: image || "-", state, reason, command };
     });
   const nodes = listNames(containers, cluster).map((name) => {
     const { node } = buildNode(name, lab, cluster);
@@ -121,6 +122,12 @@ function listProblems(
     }
   } else {
     report("The balancer is missing.");
+  }
+  for (const engine of lab.downEngines ?? []) {
+    report(
+      `The machine ${engine} is down, so its address may not serve the site.`,
+      "docker node ls",
+    );
   }
   if (cluster) {
     problems.push(...listRejectedChecks(cluster, stack));

@@ -30,6 +30,7 @@ interface SwarmNode {
   Version: { Index: number };
   Spec: { Availability: "active" | "pause" | "drain"; Role: "manager" | "worker" };
   Description: { Hostname: string };
+  Status: { State: string };
   /** Set only for managers. */
   ManagerStatus?: { Reachability: string };
 }
@@ -147,9 +148,13 @@ export class SwarmLab {
       // This comes last, because it needs the most CPU time.
       const { code, output } = await this.command("status");
       const serving = [...output.matchAll(/^(s\d+) +serving /gm)];
+      const down = (await this.listNodes())
+        .filter(({ Status }) => Status.State === "down")
+        .map(({ Description }) => `The machine ${Description.Hostname} is down`);
+      const problems = [...output.matchAll(/^([^,\n]*).* Run:$/gm)].map(([, text]) => text);
       deepStrictEqual(
-        { code, serving: serving.map(([, name]) => name) },
-        { code: 0, serving: names(nodeCount) },
+        { code, problems, serving: serving.map(([, name]) => name) },
+        { code: down.length > 0 ? 1 : 0, problems: down, serving: names(nodeCount) },
         output,
       );
     });
