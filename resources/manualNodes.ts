@@ -41,7 +41,7 @@ export const defineManualNodes = (
    * Removes the nodes that have the lab's label or are on its network. A node that never started is not on the network.
    * `destroy` deletes this resource first.
    *
-   * @throws if another container would later prevent the removal of the network
+   * @throws if another container or service would later prevent the removal of the network
    */
   async delete({ labId, network: id }, { log, urn }) {
     const docker = connectDocker();
@@ -49,7 +49,8 @@ export const defineManualNodes = (
       docker.listContainers({ all: true }),
       docker.listNetworks(),
     ]);
-    const network = networks.find(({ Id }) => Id === id)?.Name;
+    const { Driver, Name: network } = networks.find(({ Id }) => Id === id) ?? {};
+    if (Driver === "overlay") await checkForeignServices(id!, parseUrn(urn).stack);
     const isOnNetwork = ({ NetworkSettings }: Docker.ContainerInfo) =>
       network !== undefined && network in NetworkSettings.Networks;
     const hasLabId = ({ Labels }: Docker.ContainerInfo) =>
@@ -117,5 +118,21 @@ async function checkForeignContainers(
   if (commands.length === 0) return;
   throw new Error(
     `nothing was removed, because other containers use the site's network; first run: ${commands.join(" && ")}`,
+  );
+}
+
+async function checkForeignServices(networkId: string, stack: string): Promise<void> {
+  const connected = (await connectDocker().listServices()).filter(
+    ({ Spec }) =>
+      !Spec?.Labels?.[LAB_LABEL] &&
+      Spec?.TaskTemplate?.Networks?.some(({ Target }) => Target === networkId),
+  );
+  if (connected.length === 0) return;
+  const recorded = await readRecordedIds(stack);
+  const names = connected.filter(({ ID }) => !recorded.includes(ID)).map(({ Spec }) => Spec!.Name);
+  if (names.length === 0) return;
+  throw new Error(
+    `nothing was removed, because other services use the site's network: ${names.sort().join(", ")}; ` +
+      "first remove them with `docker stack rm` or `docker service rm`, which keep their named volumes",
   );
 }

@@ -14,6 +14,14 @@ export interface ContainerChange {
   wasStopped?: boolean;
 }
 
+/** How a Swarm replaces the task of a node. */
+export interface SwarmOrder {
+  startsFirst: boolean;
+  /** Whether the Dockerfile has a `HEALTHCHECK`, for which Swarm waits before it stops the old task. */
+  hasHealthcheck: boolean;
+  hasAgent: boolean;
+}
+
 /** The nodes of one service. */
 export interface ServiceChange {
   /** Empty for the web service. */
@@ -26,6 +34,7 @@ export interface ServiceChange {
   groupCount: number;
   /** Undefined on a Swarm, which replaces each group in place. */
   spares?: Pick<SparePlan, "inPlace" | "warning"> & { names: string[] };
+  onSwarm?: SwarmOrder;
   /** The containers of `docker compose up` from which the nodes take over. */
   originalContainers: string[];
 }
@@ -120,7 +129,7 @@ function addMigration(effects: Effects, { originalContainers, service }: Service
 }
 
 function addRollout(effects: Effects, service: ServiceChange, isProgramEdited = false): void {
-  const { groupCount, nodes, spares } = service;
+  const { groupCount, nodes, onSwarm, spares } = service;
   const replaced = namesWith("replace", nodes);
   if (replaced.length === 0) return;
   const names = formatList(replaced);
@@ -137,7 +146,8 @@ function addRollout(effects: Effects, service: ServiceChange, isProgramEdited = 
   // Without spare nodes, only the other groups can serve meanwhile.
   const hasSpares = spares !== undefined && !spares.inPlace;
   const staying = nodes.filter(({ fate }) => fate === "keep" || fate === "replace");
-  if (hasSpares || (groupCount > 1 && staying.length > 1)) {
+  const keepsOldTask = onSwarm?.startsFirst && onSwarm.hasHealthcheck;
+  if (hasSpares || keepsOldTask || (groupCount > 1 && staying.length > 1)) {
     effects.actions.push(`Replaces ${names} in a rolling update.`);
     if (spares?.names.length) {
       const limit = isProgramEdited ? ", without any resource transforms" : "";
@@ -146,9 +156,19 @@ function addRollout(effects: Effects, service: ServiceChange, isProgramEdited = 
       );
     }
     if (spares?.warning) effects.notes.push(`Note: ${spares.warning}.`);
+  } else if (onSwarm?.startsFirst) {
+    effects.actions.push(`Replaces ${names}.`);
+    effects.interruptions.push(
+      "unless the image has a HEALTHCHECK, no node serves until the new version does",
+    );
   } else {
     effects.actions.push(`Stops ${names}, and then starts the ${successor}.`);
     effects.interruptions.push(spares?.warning ?? "no node serves until the new version does");
+  }
+  if (onSwarm && !onSwarm.hasAgent) {
+    effects.notes.push(
+      "A Swarm drains no node, so the application must finish its requests on SIGTERM.",
+    );
   }
   if (service.isImageUnknown) effects.notes.push(DEPENDS_ON_IMAGE);
 }

@@ -30,7 +30,7 @@ export interface SiteResources {
   updateOrder?: UpdateOrder;
 }
 
-type UpdateOrder = Pick<ServiceChange, "groupCount" | "spares">;
+type UpdateOrder = Pick<ServiceChange, "groupCount" | "onSwarm" | "spares">;
 
 /** Waits for the preview of all resources, and returns what it does to them as plain data. */
 export async function observeSite(args: SiteResources): Promise<SiteChange> {

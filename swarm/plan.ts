@@ -1,16 +1,39 @@
 /** The plan of a lab on a Docker Swarm. */
+import { join } from "node:path";
+import { parseDockerfile, readDockerfile } from "../lib/engine/dockerfile";
 import { PROXY_PORTS } from "../lib/haproxy/ports";
-import { readApp } from "../lib/plan/app";
+import { readApp, type App } from "../lib/plan/app";
 import { planContainers } from "../lib/plan/planTopology";
 import type { Topology } from "../lib/plan/topology";
 import type { LabConfig } from "../lib/settings/labConfig";
+import { refuse } from "../lib/settings/refuseIfAny";
+import { explainMoveToSwarm } from "../lib/settings/swarmSettings";
+import type { StackState } from "../lib/state/stackState";
+import type { SwarmOrder } from "../summary/containers";
 
 /** Placement constraints: which engines may run nodes. */
 export const listConstraints = ({ placement }: LabConfig) =>
   placement === "" ? [] : [placement.replaceAll(" ", "")];
 
+/** Nodes with Serf stop first, because two members cannot have the same name. */
+export function planOrder({ updateOrder }: LabConfig, { folder, hasAgent }: App): SwarmOrder {
+  const { stages } = parseDockerfile(folder ? readDockerfile(join(folder, "Dockerfile")) : "");
+  const check = stages.at(-1)?.instructions.findLast(({ name }) => name === "HEALTHCHECK");
+  return {
+    startsFirst: !hasAgent && updateOrder !== "stop-first",
+    hasHealthcheck: /^CMD\b/i.test(check?.args ?? ""),
+    hasAgent,
+  };
+}
+
 /** A Swarm task cannot have a fixed address, so containers are addressed by name. */
-export function planSwarm(config: LabConfig): Topology {
+export function planSwarm(config: LabConfig, recorded?: Pick<StackState, "resources">): Topology {
+  if (recorded?.resources.some(({ type }) => type === "lab:index:ComposeProject")) {
+    refuse(
+      `orchestrator: got "swarm", expected docker, because stack ${config.stack} runs a Compose project, ` +
+        `whose services and volumes a Swarm would not have; ${explainMoveToSwarm()}`,
+    );
+  }
   const topology = planContainers(config, readApp(config));
   const { httpPort, httpsPort, statsPort, registry, registryUser, registryPassword } = config;
   const { http, https, stats } = PROXY_PORTS;

@@ -49,14 +49,15 @@ export async function checkTemplate(
   const warnings: string[] = [];
   // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.
   if (isRenderedFrom(recorded.haproxyConfig ?? "", template, proxy)) return { problems, warnings };
-  const isRunning = host?.containers.some(
-    ({ name, own, state }) => name === containerName && own && state === "running",
+  const running = host?.containers.find(
+    ({ name, own, service = name, state }) =>
+      service === containerName && own && state === "running",
   );
-  const result = isRunning ? await runHaproxyCheck(containerName, text) : undefined;
+  const result = running && (await runHaproxyCheck(running.name, text));
   if (result?.exitCode === 1) {
     problems.push(formatHaproxyErrors(result.stderr, config.haproxyLines, locateLines(render)));
   } else if (result?.exitCode !== 0) {
-    const reason = explainSkippedCheck(config, recorded, host);
+    const reason = explainSkippedCheck(recorded, host);
     for (const file of listEditedFiles(template, config, proxy, recorded)) {
       warnings.push(
         `${file}: not validated, because \`haproxy -c\` ${reason}; an invalid line fails the update later`,
@@ -75,13 +76,11 @@ const runHaproxyCheck = (balancer: string, text: string) =>
     stdin: `${text.replace(NOT_YET_IN_BALANCER, "")}\n${renderUsers()}`,
   }).catch(ignoreStopped);
 
-function explainSkippedCheck(config: LabConfig, recorded: StackState, host?: Host): string {
+function explainSkippedCheck(recorded: StackState, host?: Host): string {
   // A review hides the warnings of its base, which is a first deployment. So this reason must differ from the others.
   if (!recorded.proxy) return "cannot run before the first deployment";
   if (!host) return "cannot run in a review";
-  return config.orchestrator === "swarm"
-    ? "cannot run in advance on a Swarm"
-    : "needs a running balancer";
+  return "needs a running balancer";
 }
 
 /** The files with lines that HAProxy has never seen. Settings alone do not make the built-in lines invalid. */

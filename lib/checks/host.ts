@@ -51,6 +51,8 @@ export interface Host {
 /** A container on the engine, of this lab or not. */
 export interface HostContainer {
   name: string;
+  /** For a task of a Swarm: the name of its service. */
+  service?: string;
   /** The stack in the container's label. The stack can belong to another checkout. */
   stack?: string;
   /** Whether the container belongs to this lab. */

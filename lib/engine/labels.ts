@@ -26,6 +26,8 @@ export const HOOKS_LABEL = "dynamic-scaling-lab.hooks";
 /** Keys of the labels on a record of anonymous volumes: their owner, and their names as JSON; see volumeRecord.ts. */
 export const RECORD_LABEL = "dynamic-scaling-lab.record";
 export const VOLUMES_LABEL = "dynamic-scaling-lab.volumes";
+/** Key of the label that identifies what a Swarm service runs; see swarm/resources/service.ts. */
+export const RUN_LABEL = "dynamic-scaling-lab.run";
 /** Keys of Docker's labels on the container of a Swarm task, with the id and the name of its service. */
 export const SERVICE_LABEL = "com.docker.swarm.service.id";
 export const SERVICE_NAME_LABEL = "com.docker.swarm.service.name";

@@ -78,7 +78,7 @@ const isRequestLine = (line: string) => isCheckLine(line, () => true) || line.in
 export async function readLastLines(
   container: Docker.Container,
   process: Process = "app",
-  period: Pick<LogOptions, "since" | "until"> = {},
+  period: Pick<LogOptions, "since" | "until" | "abortSignal"> = {},
 ): Promise<string[]> {
   const log =
     (await readLogs(container, { tail: READ_LINES, ...period }).catch(ignoreEngineError)) ?? "";

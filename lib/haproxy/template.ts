@@ -38,7 +38,7 @@ export const digestTemplate = (template: string) =>
   createHash("sha256").update(template).digest("hex").slice(0, 12);
 
 /** Identifies the template that the tests have run in HAProxy. It needs no warning where `haproxy -c` cannot run. */
-export const TESTED_TEMPLATE_DIGEST = "5cb3da9c6c8e";
+export const TESTED_TEMPLATE_DIGEST = "b9a967011d1d";
 
 /** Prefixes a Handlebars error with the file and line. Handlebars only knows the line in the inlined template. */
 export function locateError(message: string): string {

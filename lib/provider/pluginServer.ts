@@ -345,7 +345,7 @@ async function createOrUpdate(
   last?: object,
 ): Promise<{ id?: string }> {
   const news = asOriginal(unpack(properties) ?? {});
-  const known = type.begin?.(news, context, last);
+  const known = await type.begin?.(news, context, last);
   if (context.preview) return { ...news, ...known };
   if (isReviewDryRun) return { ...news, ...DRY_RUN_OUTPUTS, ...known };
   return { ...news, ...known, ...(await type.apply?.(news, context, last)) };

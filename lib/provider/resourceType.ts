@@ -104,7 +104,11 @@ export interface ResourceType<Inputs extends object, Outputs extends object = ob
    * @param last as for `apply`
    * @returns the outputs that are known already
    */
-  begin?(news: Inputs, context: Context, last?: Inputs & Outputs): Partial<Outputs> | void;
+  begin?(
+    news: Inputs,
+    context: Context,
+    last?: Inputs & Outputs,
+  ): Partial<Outputs> | void | Promise<Partial<Outputs>>;
   /**
    * Creates or updates the resource. A preview does not call it.
    *

@@ -1,4 +1,6 @@
 /** The config keys that only a Docker Swarm has; see settings.ts. */
+import { existsSync, readdirSync, statSync } from "node:fs";
+import { pathOfPage } from "../text/pathOfPage";
 import { stringSetting, enumSetting } from "./settingKinds";
 
 export const SWARM_SETTINGS = {
@@ -45,4 +47,14 @@ function expectRegistry(registry: string): string | undefined {
     return "a registry that every engine of the Swarm reaches, such as 10.0.0.5:5000 or ghcr.io/OWNER";
   }
   return registry === "docker.io" ? "your account on Docker Hub: docker.io/ACCOUNT" : undefined;
+}
+
+export const explainMoveToSwarm = (): string =>
+  `to move a site there, use a new stack: read "From one machine to several" in ${pathOfPage("swarm")}`;
+
+/** Whether the setting `app` names a compose file, or a folder that has one but no Dockerfile. */
+export function namesComposeFile(app: string): boolean {
+  if (!existsSync(app) || !statSync(app).isDirectory()) return /\.ya?ml$/.test(app);
+  const names = readdirSync(app);
+  return !names.includes("Dockerfile") && names.some((name) => /compose.*\.ya?ml$/.test(name));
 }

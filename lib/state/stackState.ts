@@ -74,6 +74,7 @@ export interface RecordedResource {
     labId?: string;
     text?: string;
     backends?: Record<string, string>;
+    runs?: Record<string, string>;
     __declaration?: Pick<Declaration, "settings" | "template">;
     imageName?: string;
     repoDigest?: string;
@@ -138,7 +139,7 @@ export function parseStackState(
     network: resources.find(
       ({ type, urn }) => type === "docker:index/network:Network" && !isUserResource(urn),
     )?.id,
-    haproxyConfig: config?.text,
+    haproxyConfig: (config ?? onSwarm)?.text,
     proxy: (config?.__declaration ?? onSwarm?.__proxy)?.settings,
     template: (config?.__declaration ?? onSwarm?.__proxy)?.template,
     nodeIds: config?.backends,

@@ -14,7 +14,7 @@ export interface Swarm {
   managers: string[];
   /** Whether tasks may run on this engine: active, pause or drain. */
   availability?: string;
-  /** `own`: the service belongs to this lab and is in the state. */
+  /** `own`: the service belongs to this lab, even if an interrupted update has not recorded it. */
   services: { name: string; own: boolean }[];
   /** Error message, if the registry refuses the credentials. */
   registryError?: string;
@@ -47,7 +47,7 @@ export async function inspectSwarm({ topology }: DeclaredLab, { recorded }: Host
   if (typeof services === "string") return { ...common, error: services, services: [] };
   const existing = services.map(({ Spec: { Name = "", Labels } = {} }) => ({
     name: Name,
-    own: isOwn(Name, Labels) && recorded.labels.has(Name),
+    own: isOwn(Name, Labels),
   }));
   return { ...common, services: existing };
 }

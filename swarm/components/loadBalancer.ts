@@ -1,7 +1,6 @@
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import { hashForHaproxy } from "../../components/haproxyConfig";
-import { revisionOf } from "../../lib/haproxy/protocol/declaration";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import { buildDeclaration } from "../../lib/plan/declaration";
 import { serversOf, type Topology } from "../../lib/plan/topology";
@@ -9,7 +8,7 @@ import { LabResource, LabComponent, type Args } from "../../lib/site/labResource
 import type { Findings } from "../../lib/site/planSite";
 import type { ServingInputs } from "../resources/serving";
 import { createSecret, fileAt, secretFile } from "./secret";
-import { createService, type SwarmContext } from "./service";
+import { createService, type SwarmContext, type SwarmService } from "./service";
 import type { SwarmWebApp } from "./webapp";
 
 /** The files in which images/ha finds its configuration on a Swarm; see images/ha/src/paths.ts. */
@@ -27,8 +26,7 @@ export interface SwarmLoadBalancerArgs {
 
 /** A balancer on each engine of a Swarm, and their common configuration. */
 export class SwarmLoadBalancer extends LabComponent {
-  /** Changes when the balancers are replaced. */
-  readonly run: pulumi.Output<string>;
+  readonly service: SwarmService;
   /** The text of haproxy.cfg. It resolves when the site serves. */
   readonly text: pulumi.Output<string>;
 
@@ -37,7 +35,7 @@ export class SwarmLoadBalancer extends LabComponent {
     const { topology, image, nodes, findings, swarm } = args;
     const { readyTimeout, statsPassword, tlsCertificate } = topology.config;
     const { balancer } = topology;
-    const { identity, network } = swarm;
+    const { identity } = swarm;
     const child = { parent: this };
 
     // A change of the declaration restarts all balancers. The nodes are left out, so that scaling restarts none.
@@ -46,17 +44,16 @@ export class SwarmLoadBalancer extends LabComponent {
     const file = new docker.ServiceConfig(
       "declaration",
       {
-        name: `${topology.network.name}-declaration-${revisionOf(declaration)}`,
         // As a secret, the text stays out of previews, which show the diff of haproxy.cfg instead.
         data: pulumi.secret(Buffer.from(data).toString("base64")),
       },
       { ...child, deleteBeforeReplace: false },
     );
     const hash = hashForHaproxy(statsPassword, identity);
-    const password = createSecret("stats", { content: hash, network, identity }, child);
+    const password = createSecret("stats", { content: hash, identity }, child);
     const certificate =
       tlsCertificate &&
-      createSecret("tls", { content: pulumi.secret(tlsCertificate), network, identity }, child);
+      createSecret("tls", { content: pulumi.secret(tlsCertificate), identity }, child);
 
     const service = createService(
       {
@@ -82,7 +79,7 @@ export class SwarmLoadBalancer extends LabComponent {
     if (Object.keys(findings.toRestore).length > 0) inputs.waiting = findings.toRestore;
     const options = { ...child, timeoutSeconds: readyTimeout };
     const config = new SwarmHaproxyConfig("SwarmHaproxyConfig", "haproxy.cfg", inputs, options);
-    this.run = service.run;
+    this.service = service;
     this.text = config.text;
     this.registerOutputs({});
   }

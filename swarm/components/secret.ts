@@ -2,36 +2,26 @@ import { createHash } from "node:crypto";
 import * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
-import type { LabNetwork } from "../../components/network";
 
-export interface SecretArgs {
-  content: pulumi.Output<string>;
-  /** The text whose digest goes into the name. Set it if the content could be guessed from its digest. */
-  version?: pulumi.Output<string>;
-  network: LabNetwork;
-  identity: SiteIdentity;
-}
+/** What Docker allows in the name of a secret, with room for Pulumi's suffix. */
+const SECRET_NAME = /^[a-z\d][\w.-]{0,55}$/i;
 
-/** Creates a Swarm secret. Its name changes with its content, because Docker can neither change a secret nor remove one in use. */
+/**
+ * Creates a Swarm secret. Docker can neither change a secret nor remove one in use, so Pulumi gives each a random name.
+ * A name derived from the content would still be taken when a failed change is reverted.
+ */
 export function createSecret(
   name: string,
-  { content, version = content, network, identity }: SecretArgs,
+  { content, identity }: { content: pulumi.Output<string>; identity: SiteIdentity },
   opts: pulumi.CustomResourceOptions,
 ): docker.Secret {
-  const digest = version.apply((text) =>
-    createHash("sha256").update(text).digest("hex").slice(0, 12),
-  );
   return new docker.Secret(
-    name,
+    SECRET_NAME.test(name) ? name : createHash("sha256").update(name).digest("hex").slice(0, 12),
     {
-      // Docker allows 64 characters.
-      name: pulumi.unsecret(
-        pulumi.interpolate`${network.plannedName}-${name.slice(0, 12)}-${digest}`,
-      ),
       data: pulumi.secret(content.apply((text) => Buffer.from(text).toString("base64"))),
       labels: identity.labels,
     },
-    // After `pulumi stack rename`, new labels would replace the secret with one of the same name.
+    // After `pulumi stack rename`, new labels would replace the secret, and with it the tasks.
     { deleteBeforeReplace: false, ignoreChanges: ["labels"], ...opts },
   );
 }

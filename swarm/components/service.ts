@@ -6,6 +6,7 @@ import { buildLogMount } from "../../components/logCollector";
 import type { LabNetwork } from "../../components/network";
 import type { ContainerPlan, Role } from "../../lib/engine/containerPlan";
 import { MEBIBYTE } from "../../lib/engine/units";
+import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import type { App } from "../../lib/plan/app";
 import { aliasesOf, buildContainerSettings, KEY_FILE } from "../../lib/plan/containerSettings";
 import type { LabConfig } from "../../lib/settings/labConfig";
@@ -22,6 +23,8 @@ export interface SwarmContext {
   identity: SiteIdentity;
   /** Placement constraints of the nodes. */
   constraints: string[];
+  /** Whether the new task of a node starts before the old one stops. */
+  startsFirst: boolean;
   /** How the balancer publishes its ports: `host` or `ingress`. */
   publishMode: LabConfig["publishMode"];
   /** Secret login to the registry. */
@@ -48,6 +51,20 @@ export class SwarmService extends LabResource<SwarmServiceInputs> {
 /** Docker's API has durations in ns. */
 const SECOND = 1e9;
 
+/** The line of /proc/net/tcp for a socket that listens for visitors. */
+const LISTENER = `:${PROXY_PORTS.http.toString(16).toUpperCase().padStart(4, "0")} 0*:0000 0A`;
+
+/**
+ * s6 keeps a balancer's container running without HAProxy, so only this check stops a bad update. Swarm kills a task
+ * that fails it. So it sends no request, which would also fail on a busy machine or while the nodes are down.
+ */
+const HAPROXY_LISTENS = {
+  Test: ["CMD", "grep", "-qs", LISTENER, "/proc/net/tcp", "/proc/net/tcp6"],
+  Interval: 2 * SECOND,
+  Timeout: 300 * SECOND,
+  Retries: 15,
+};
+
 /** Creates a service with the settings that the container has on one engine. Only the balancer has a task on every engine. */
 export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOptions): SwarmService {
   const { container, image, secrets = [], configs, swarm } = args;
@@ -63,6 +80,7 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
   };
   const env = [...settings.envs, ...(isBalancer ? ["ORCHESTRATOR=swarm"] : [])].sort();
   const isEnvSecret = container.role === "backend" && app.isEnvSecret;
+  const startsFirst = container.role === "backend" && swarm.startsFirst;
   const spec: DeepInput<ServiceSpec> = {
     Mode: isBalancer ? { Global: {} } : { Replicated: { Replicas: 1 } },
     EndpointSpec: {
@@ -76,15 +94,17 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
           }))
         : undefined,
     },
-    // The old task stops before the new one starts, because both have the same name and, on one engine, the same ports.
+    // Two balancers cannot have the same ports.
     UpdateConfig: {
-      Order: "stop-first",
+      Order: startsFirst ? "start-first" : "stop-first",
       Parallelism: 1,
       Monitor: 5 * SECOND,
+      // Swarm does not see the health check of a node, so resources/serving.ts decides on its rollback.
       ...(isBalancer
         ? { Delay: 5 * SECOND, FailureAction: "rollback" }
         : { FailureAction: "pause" }),
     },
+    ...(startsFirst && { RollbackConfig: { Order: "start-first", Parallelism: 1 } }),
     TaskTemplate: {
       ContainerSpec: {
         Image: image,
@@ -94,6 +114,7 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
         CapabilityDrop: settings.capabilities?.drops,
         Secrets: [...(hasAgent ? [secretFile(swarm.gossipSecret, KEY_FILE.path)] : []), ...secrets],
         Configs: configs,
+        ...(isBalancer && { Healthcheck: HAPROXY_LISTENS }),
         Mounts: container.role === "logs" ? [toLogMount(swarm)] : undefined,
         StopGracePeriod: container.stopSeconds * SECOND,
         Isolation: "default",

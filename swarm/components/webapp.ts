@@ -14,6 +14,10 @@ export interface SwarmWebAppArgs {
   running: ReadonlySet<string>;
   /** Name of the balancer's service. */
   balancer: string;
+  /** Set if HAProxy does not run. Nothing can check a node until this service is updated. */
+  repairedBalancer?: pulumi.Input<pulumi.Resource>;
+  /** The `run` of each node after the last successful update. */
+  released: Record<string, string>;
   rollingSteps: number;
   readyTimeout: number;
   swarm: SwarmContext;
@@ -29,18 +33,19 @@ export class SwarmWebApp extends LabComponent {
   constructor(name: string, args: SwarmWebAppArgs, opts: pulumi.ComponentResourceOptions) {
     super("SwarmWebApp", name, opts);
     const { nodes, image, running, balancer, rollingSteps, readyTimeout, swarm } = args;
-    const { app, identity, network } = swarm;
+    const { released, repairedBalancer } = args;
+    const { app, identity } = swarm;
 
     const secrets = Object.entries(app.secrets).map(([file, text]) => {
       const content = pulumi.secret(text);
-      const version = pulumi.interpolate`${identity.gossipKey} ${file} ${content}`;
-      const secret = createSecret(file, { content, version, network, identity }, { parent: this });
+      const secret = createSecret(file, { content, identity }, { parent: this });
       return secretFile(secret, `${SECRETS.folder}/${file}`, parseInt(SECRETS.permissions, 8));
     });
 
-    // A new task starts only after the old one has stopped.
+    // With stop-first, a new task starts only after the old one has stopped.
     const timeoutSeconds = nodes[0].stopSeconds + readyTimeout;
     let previousGroup: pulumi.Resource[] = [];
+    const undone: Record<string, string>[] = [];
     for (const [i, group] of splitIntoGroups(nodes, rollingSteps || 4).entries()) {
       for (const node of group) {
         const dependsOn = running.has(node.name) ? previousGroup : [];
@@ -51,17 +56,22 @@ export class SwarmWebApp extends LabComponent {
         this.runs[node.name] = service.run;
       }
       const runs = Object.fromEntries(group.map((node) => [node.name, this.runs[node.name]]));
-      const options = { parent: this, dependsOn: previousGroup, timeoutSeconds };
+      const existing = group.filter((node) => node.name in released);
+      undone.unshift(Object.fromEntries(existing.map((node) => [node.name, released[node.name]])));
+      // A run has a digest of the environment.
+      const inputs = {
+        balancer,
+        runs,
+        __readyTimeout: readyTimeout,
+        __undo: pulumi.secret([...undone]),
+      };
+      const dependsOn = repairedBalancer ? [...previousGroup, repairedBalancer] : previousGroup;
+      const options = { parent: this, dependsOn, timeoutSeconds };
       previousGroup = [
-        new LabResource<ServingInputs>(
-          "SwarmNodesReady",
-          `group${i + 1}`,
-          { balancer, runs },
-          options,
-        ),
+        new LabResource<ServingInputs>("SwarmNodesReady", `group${i + 1}`, inputs, options),
       ];
     }
-    this.rolloutDone = running.size > 0 ? previousGroup : [];
+    this.rolloutDone = running.size > 0 && !repairedBalancer ? previousGroup : [];
     this.registerOutputs({});
   }
 }

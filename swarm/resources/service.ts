@@ -1,11 +1,12 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
-import { connectDocker } from "../../lib/engine/connect";
-import { toLabelMap, type Label } from "../../lib/engine/labels";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import { RUN_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
+import { isReviewDryRun } from "../../lib/engine/pretend";
 import { compareInputs, LABELS } from "../../lib/provider/containers/inputs";
 import { diffParts } from "../../lib/provider/diff";
-import { UNKNOWN, type ResourceType } from "../../lib/provider/resourceType";
+import { type ResourceType } from "../../lib/provider/resourceType";
 import { findRollback, type LastUpdate } from "../tasks";
 import { removeService } from "./removal";
 
@@ -26,6 +27,7 @@ export interface SwarmServiceInputs {
 interface ServiceInfo extends LastUpdate {
   Version: { Index: number };
   Spec: ServiceSpec;
+  PreviousSpec?: ServiceSpec;
 }
 
 const compared = compareInputs<SwarmServiceInputs>(
@@ -39,42 +41,44 @@ const compared = compareInputs<SwarmServiceInputs>(
   },
 );
 
-/** A service of a Swarm. Nothing here waits until its tasks run; the balancers report that. */
+/**
+ * A service of a Swarm. Nothing here waits until its tasks run; the balancers report that.
+ *
+ * The output `run` changes whenever the tasks are replaced: `ID DIGEST-ATTEMPT`. After a rollback, the state still has
+ * the settings that failed. So the part after the id is also a label of the service, which a rollback restores.
+ */
 export const swarmService: ResourceType<SwarmServiceInputs, { run?: string }> = {
   ...compared,
 
-  diff(olds, news) {
+  async diff(olds, news, id) {
     const { spec, ...others } = compared.diff(olds, news);
-    if (spec === undefined) return others;
+    if (spec === undefined) {
+      const info = await inspectService(id);
+      return info && findRollback(info) ? { ...others, spec: "update" } : others;
+    }
     // With only the property's name, a preview would print the whole `spec`.
     const parts = spec === "update" ? diffParts(["spec"], olds, news) : {};
     return { ...others, ...(Object.keys(parts).length > 0 ? parts : { spec }) };
   },
 
-  // A new login or label replaces no task, which a preview can show only if it knows the output.
-  begin: (inputs, { id }, last) =>
-    last && !JSON.stringify(inputs.spec).includes(UNKNOWN)
-      ? { run: fingerprintOf(id, inputs) }
-      : {},
-
-  async apply(inputs, context, last) {
-    const id = last ? context.id : await create(inputs);
-    if (last) await updateService(connectDocker().getService(id), inputs);
-    return { id, run: fingerprintOf(id, inputs) };
+  // The summary of a preview reports a replacement unless this output is known.
+  async begin(inputs, { id, preview }, last) {
+    if (!preview || !last) return {};
+    const run = findKeptRun(inputs, await inspectService(id), last);
+    return run ? { run: `${id} ${run}` } : {};
   },
+
+  apply: (inputs, { id }, last) => (last ? update(id, inputs, last) : create(inputs)),
 
   /** Swarm restores the old image and configs if the new tasks fail. */
   async read({ spec }, { id }) {
-    const { Spec, ...update } = (await connectDocker().getService(id).inspect()) as ServiceInfo;
+    const { Spec } = (await connectDocker().getService(id).inspect()) as ServiceInfo;
     // The Docker provider created this service, so the state has no `spec`.
     if (spec === undefined) return {};
     const { Image, Configs } = Spec.TaskTemplate.ContainerSpec;
     const ContainerSpec = { ...spec.TaskTemplate.ContainerSpec, Image, Configs };
     const TaskTemplate = { ...spec.TaskTemplate, ContainerSpec };
-    const actual = { spec: { ...spec, Mode: Spec.Mode, TaskTemplate } };
-    // Swarm reports a service as rolled back until its next update, even if the restored settings are declared again.
-    // Dropping the recorded login forces that update.
-    return findRollback(update) ? { ...actual, login: undefined } : actual;
+    return { spec: { ...spec, Mode: Spec.Mode, TaskTemplate } };
   },
 
   delete({ spec }, { id, signal }) {
@@ -83,10 +87,12 @@ export const swarmService: ResourceType<SwarmServiceInputs, { run?: string }> = 
   },
 };
 
-async function create(inputs: SwarmServiceInputs): Promise<string> {
+async function create(inputs: SwarmServiceInputs) {
   const docker = connectDocker();
   try {
-    return (await docker.createService(inputs.login, toServiceSpec(inputs))).id;
+    const run = digestTasks(inputs);
+    const { id } = await docker.createService(inputs.login, toServiceSpec(inputs, run));
+    return { id, run: `${id} ${run}` };
   } catch (error) {
     // The service can already exist, after an interrupted update or with an older state.
     const labels = inputs.labels.map(({ label, value }) => `${label}=${value}`);
@@ -95,32 +101,76 @@ async function create(inputs: SwarmServiceInputs): Promise<string> {
     });
     const existing = candidates.find(({ Spec }) => Spec?.Name === inputs.name);
     if (existing === undefined) throw error;
-    await updateService(docker.getService(existing.ID), inputs);
-    return existing.ID;
+    return update(existing.ID, inputs);
   }
 }
 
-function toServiceSpec({ name, labels, spec }: SwarmServiceInputs) {
-  return { ...spec, Name: name, Labels: toLabelMap(labels) };
+function toServiceSpec({ name, labels, spec }: SwarmServiceInputs, run: string) {
+  return { ...spec, Name: name, Labels: { ...toLabelMap(labels), [RUN_LABEL]: run } };
 }
 
-/** The service's id, and a digest that changes whenever Swarm has to replace the tasks. */
-function fingerprintOf(id: string, { spec }: SwarmServiceInputs): string {
-  const text = JSON.stringify(spec.TaskTemplate);
-  return `${id} ${createHash("sha256").update(text).digest("hex").slice(0, 12)}`;
+/** @returns undefined if the service is gone, and in a review */
+async function inspectService(id?: string): Promise<ServiceInfo | undefined> {
+  if (!id || isReviewDryRun) return undefined;
+  return connectDocker().getService(id).inspect().catch(ignoreNotFound) as Promise<ServiceInfo>;
 }
 
-async function updateService(service: Docker.Service, inputs: SwarmServiceInputs): Promise<void> {
-  const { Version, Spec } = (await service.inspect()) as ServiceInfo;
-  const body = toServiceSpec(inputs);
-  // Keep the counter, because any change of it would restart the tasks.
-  const { ForceUpdate } = Spec.TaskTemplate;
-  const _body = { ...body, TaskTemplate: { ...body.TaskTemplate, ForceUpdate } };
+/** A state that the Docker provider has written has no `spec`. */
+const digestTasks = ({ spec }: Partial<SwarmServiceInputs>) =>
+  createHash("sha256")
+    .update(JSON.stringify(spec?.TaskTemplate ?? ""))
+    .digest("hex")
+    .slice(0, 12);
+
+const digestOf = (run?: string) => run?.split("-")[0];
+
+/** The current run without the id; undefined if these inputs replace the tasks. */
+function findKeptRun(inputs: SwarmServiceInputs, info?: ServiceInfo, last?: SwarmServiceInputs) {
+  // The services of older versions have no label.
+  const recorded = last && !(info && findRollback(info)) ? digestTasks(last) : undefined;
+  const current = info?.Spec.Labels?.[RUN_LABEL] ?? recorded;
+  return digestOf(current) === digestTasks(inputs) ? current : undefined;
+}
+
+const update = (id: string, inputs: SwarmServiceInputs, last?: SwarmServiceInputs) =>
+  changeService(id, async (service, info) => {
+    const version = info.Version.Index;
+    const run = findKeptRun(inputs, info, last) ?? `${digestTasks(inputs)}-${version}`;
+    const body = toServiceSpec(inputs, run);
+    // Keep the counter, because any change of it would restart the tasks.
+    const { ForceUpdate } = info.Spec.TaskTemplate;
+    const _body = { ...body, TaskTemplate: { ...body.TaskTemplate, ForceUpdate } };
+    await service.update({ authconfig: inputs.login, _query: { version }, _body });
+    return { id, run: `${id} ${run}` };
+  });
+
+/**
+ * Makes Swarm restore the previous settings of a service, unless it already has the released ones.
+ *
+ * @param released the service's run after the last successful update
+ * @returns whether a rollback has begun
+ */
+export function rollBackService(released: string): Promise<boolean | undefined> {
+  const [id, run] = released.split(" ");
+  return changeService(id, async (service, { PreviousSpec, Spec, Version }) => {
+    const current = digestOf(Spec.Labels?.[RUN_LABEL]);
+    const previous = digestOf(PreviousSpec?.Labels?.[RUN_LABEL]);
+    if (!PreviousSpec || current === digestOf(run) || current === previous) return false;
+    await service.update({ _query: { version: Version.Index, rollback: "previous" }, _body: Spec });
+    return true;
+  }).catch(ignoreNotFound);
+}
+
+async function changeService<T>(
+  id: string,
+  change: (service: Docker.Service, info: ServiceInfo) => Promise<T>,
+): Promise<T> {
+  const service = connectDocker().getService(id);
   try {
-    await service.update({ authconfig: inputs.login, _query: { version: Version.Index }, _body });
+    return await change(service, (await service.inspect()) as ServiceInfo);
   } catch (error) {
     // Swarm itself has changed the service since `inspect`, for example the status of its last update.
     if (!(error as Error).message.includes("out of sequence")) throw error;
-    await updateService(service, inputs);
+    return changeService(id, change);
   }
 }

@@ -35,8 +35,10 @@ export function listWaiting(
     const task = service?.tasks.find(isUp);
     if (task === undefined) continue;
     const server = cluster.servers?.find((server) => server.name === name);
-    if (server === undefined) lines.push(`${name} (out of rotation)`);
-    else if (!Object.values(task.addresses).includes(server.address)) {
+    // A node without Serf enters haproxy.cfg only after a health check. Its old server stays in maintenance until then.
+    if (server === undefined || !cluster.file.some((node) => node.name === name)) {
+      lines.push(`${name} (has not passed the health check GET ${cluster.healthPath ?? "/"})`);
+    } else if (!Object.values(task.addresses).includes(server.address)) {
       lines.push(`${name} (still at ${server.address})`);
     } else if (!isServing(server)) {
       lines.push(`${name} (${formatCheckResult(server, cluster.healthPath ?? "/")})`);
@@ -57,6 +59,7 @@ function listTaskProblems(name: string, service: ServiceTasks | undefined): stri
   const lines = wanted
     .filter((task) => !isUp(task))
     .map((task) => {
+      if (task.state === "running") return `${name} on ${task.engine} has not been replaced yet`;
       // The error of the previous attempt explains why there is a new one.
       const failed = retired.find(
         ({ isCurrent, error, engine }) =>
@@ -64,13 +67,13 @@ function listTaskProblems(name: string, service: ServiceTasks | undefined): stri
       );
       return formatTask(name, task.error || !failed ? task : failed);
     });
-  if (rollback) {
+  if (rollback && isGlobal) {
     const failed = retired.find(
       (task) => !task.isCurrent && /^(failed|rejected)$/.test(task.state),
     );
     const reason = failed
       ? `, as ${formatTask("the new one", failed)}`
-      : "; try again with: npx pulumi up --refresh";
+      : ", because the new one did not start";
     lines.unshift(`${name} was rolled back${reason}`);
   }
   return wanted.length > 0 ? lines : [...lines, `${name} has no task`];

@@ -53,7 +53,7 @@ export interface WatchTargets {
   isUrgent?: () => Promise<boolean>;
   /** The health check of a node if the site has not passed it before, for the hints after a timeout. */
   findNewCheck?: (node: string) => HealthCheck | undefined;
-  /** Whether the containers run on a Swarm, which replaces them when they exit. */
+  /** Whether the containers run on a Swarm, which replaces them when they exit. The caller then adds their logs. */
   isOnSwarm?: boolean;
   /** Ids of the containers that the update is restarting. A busy engine shows them as exited for some seconds. */
   restarting?: Set<string>;
@@ -132,7 +132,9 @@ export class StartupWatcher {
       ? ""
       : ` If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`;
     return [
-      ...(id ? formatLog(names[id], await readLastRun(connectDocker().getContainer(id))) : []),
+      ...(id && !this.targets.isOnSwarm
+        ? formatLog(names[id], await readLastRun(connectDocker().getContainer(id)))
+        : []),
       `The update has waited ${seconds} s.${ifSlow}`,
       ...(newCheck ? explainVisitorCheck(node, newCheck, reason) : []),
     ];
@@ -239,7 +241,8 @@ export class StartupWatcher {
     // The rollout removes a successor, and its logs with it.
     const logHint = this.targets.mayReject ? "" : `; see: docker logs ${nameOf(info)}`;
     const reason = await explainCrash(container, name, exit);
-    const text = [`${subject} ${reason}${logHint}`, ...lines].join("\n  ");
+    const details = this.targets.isOnSwarm ? "" : [logHint, ...lines].join("\n  ");
+    const text = `${subject} ${reason}${details}`;
     this.crashes.set(name, { text, at: Date.now() });
   }
 }

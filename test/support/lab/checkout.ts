@@ -193,6 +193,7 @@ export class LabCheckout {
     const args = ["up", "--yes", "--skip-preview", "--non-interactive", "--stack", this.stack];
     return spawn(join(this.folder, "tools/pulumi/pulumi"), [...args, ...flags], {
       cwd: this.folder,
+      env: this.buildEnv(),
       detached: true,
       stdio: ["ignore", output, output],
     });

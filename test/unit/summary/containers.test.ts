@@ -46,6 +46,19 @@ test.each<[string, Partial<SiteChange>, string[]]>([
     withWeb({ nodes: nodes("keep", ...Array<Fate>(20).fill("add")) }),
     ["Adds s2, s3, s4, s5, s6 and 15 more. No interruption."],
   ],
+  [
+    "the only node of a Swarm, with a HEALTHCHECK but stop-first",
+    withWeb({
+      nodes: nodes("replace"),
+      spares: undefined,
+      onSwarm: { startsFirst: false, hasHealthcheck: true, hasAgent: false },
+    }),
+    [
+      "Stops s1, and then starts the new version.",
+      "Interruption: no node serves until the new version does.",
+      "A Swarm drains no node, so the application must finish its requests on SIGTERM.",
+    ],
+  ],
   ["fewer nodes", { removed: ["s3", "s4"] }, ["Removes s3 and s4. No interruption."]],
   [
     "a removed container",

@@ -54,13 +54,20 @@ interface Scenario {
   balancers?: ServiceTasks;
   s1?: ServiceTasks | undefined;
   servers?: ServerStatus[];
+  file?: ServerStatus[];
   live?: string;
   views?: BalancerView[];
 }
 
 function snapshotOf(scenario: Scenario = {}): SwarmSnapshot {
   const servers = scenario.servers ?? [server("s1", "10.0.0.1"), server("s2", "10.0.0.2")];
-  const cluster: ClusterView = { declared: [], nodes: [], members: [], file: [], servers };
+  const cluster: ClusterView = {
+    declared: [],
+    nodes: [],
+    members: [],
+    file: scenario.file ?? servers,
+    servers,
+  };
   return {
     balancers: scenario.balancers ?? service("ha", task("m1"), task("m2")),
     nodes: {
@@ -116,7 +123,12 @@ test.each<[string, Scenario, string[]]>([
   [
     "a node that still runs the previous version",
     { s1: service("s1", task("m1", { isCurrent: false })) },
-    ["s1 on m1 is running"],
+    ["s1 on m1 has not been replaced yet"],
+  ],
+  [
+    "a new task that has never been healthy",
+    { file: [server("s2", "10.0.0.2")] },
+    ["s1 (has not passed the health check GET /)"],
   ],
   [
     "a server at the address of the previous task",
@@ -133,12 +145,16 @@ test.each<[string, Scenario, string[]]>([
     },
     ["s1 (no connection to 10.0.0.1:3000 in time [L4TOUT])"],
   ],
-  ["a node out of rotation", { servers: [server("s2", "10.0.0.2")] }, ["s1 (out of rotation)"]],
+  [
+    "a node out of rotation",
+    { servers: [server("s2", "10.0.0.2")] },
+    ["s1 (has not passed the health check GET /)"],
+  ],
   ["another haproxy.cfg", { live: "other" }, ["haproxy.cfg is not as declared on this engine"]],
   [
     "balancers that were rolled back",
     { balancers: { ...service("ha", task("m1"), task("m2")), rollback: "ended" } },
-    ["the balancer was rolled back; try again with: npx pulumi up --refresh"],
+    ["the balancer was rolled back, because the new one did not start"],
   ],
   [
     "balancers that were rolled back after a failed task",
@@ -173,7 +189,9 @@ test("an update waits for a balancer that does not respond", () => {
 test("between two groups of nodes, an update does not wait for new balancers", () => {
   const changing = { balancers: service("ha", task("m1", { isCurrent: false }), task("m2")) };
   expect(listWaiting(snapshotOf({ ...changing, live: "other" }), false)).toEqual([]);
-  expect(listWaiting(snapshotOf(changing), true)).toEqual(["the balancer on m1 is running"]);
+  expect(listWaiting(snapshotOf(changing), true)).toEqual([
+    "the balancer on m1 has not been replaced yet",
+  ]);
 });
 
 test("the newest tasks of a service come first, and tasks that have exited keep their errors", async () => {
@@ -372,12 +390,13 @@ describe("after a change of the registry's password", () => {
       }),
     };
     const olds = { ...inputs, login: { ...login, password: "old" } };
-    expect(swarmService.diff!(olds, inputs)).toEqual({ login: "update" });
+    expect(await swarmService.diff!(olds, inputs)).toEqual({ login: "update" });
     const before = await swarmService.apply!(olds, context, olds);
     updates.length = 0;
     const after = await swarmService.apply!(inputs, context, olds);
+    const Labels = { "dynamic-scaling-lab.run": before!.run!.split(" ")[1] };
     expect(updates).toEqual([
-      { authconfig: login, _query: { version: 3 }, _body: { ...Spec, TaskTemplate } },
+      { authconfig: login, _query: { version: 3 }, _body: { ...Spec, Labels, TaskTemplate } },
     ]);
     // Nothing waits for new tasks.
     expect(after).toEqual(before);
@@ -389,18 +408,19 @@ describe("after a change of the registry's password", () => {
     { name: "an update", State: "completed", PreviousSpec: {}, isRolledBack: false },
     { name: "a new service", isRolledBack: false },
   ])(
-    "after a refresh, only a service that Swarm rolled back needs an update: $name",
+    "only a service that Swarm rolled back needs an update: $name",
     async ({ State, PreviousSpec, isRolledBack }) => {
       const inspect = () =>
         Promise.resolve({ Spec: spec("a"), PreviousSpec, UpdateStatus: State && { State } });
       mockDocker = { getService: () => ({ inspect }) };
-      const refreshed = { ...inputs, ...(await swarmService.read!(inputs, context)) };
-      expect(swarmService.diff!(refreshed, inputs)).toEqual(isRolledBack ? { login: "add" } : {});
+      expect(await swarmService.diff!(inputs, inputs, "id")).toEqual(
+        isRolledBack ? { spec: "update" } : {},
+      );
     },
   );
 
-  test("the preview of another version shows only the image", () => {
-    expect(swarmService.diff!(inputs, { ...inputs, spec: spec("b") })).toEqual({
+  test("the preview of another version shows only the image", async () => {
+    expect(await swarmService.diff!(inputs, { ...inputs, spec: spec("b") })).toEqual({
       "spec.TaskTemplate.ContainerSpec.Image": "update",
     });
   });
@@ -413,8 +433,8 @@ describe("after a change of the registry's password", () => {
       {},
       "add",
     ],
-  ])("the change that a service needs: %s", (_what, olds, change, kind) => {
+  ])("the change that a service needs: %s", async (_what, olds, change, kind) => {
     const news = { ...inputs, ...change };
-    expect(swarmService.diff!(olds as never, news as never)).toMatchObject({ spec: kind });
+    expect(await swarmService.diff!(olds as never, news as never)).toMatchObject({ spec: kind });
   });
 });

@@ -1,10 +1,8 @@
 /** Networks, volumes, and the secrets and configs of a Swarm. Docker cannot change any of these after creation. */
-import { isDeepStrictEqual } from "node:util";
 import type { NetworkArgs, SecretArgs, ServiceConfigArgs, VolumeArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker, isNotFound } from "../../../lib/engine/connect";
-import { ignoreRefusal } from "../../../lib/engine/errors";
 import type { Label } from "../../../lib/engine/labels";
 import { poll } from "../../../lib/engine/poll";
 import type { ResourceType } from "../../../lib/provider/resourceType";
@@ -21,9 +19,7 @@ import {
 type Kind = "Network" | "Volume" | "Secret" | "Config";
 
 /** What the engine reports about any of these objects. */
-type InspectInfo = Partial<
-  Docker.NetworkInspectInfo & Docker.VolumeInspectInfo & { ID: string; Spec: { Labels: object } }
->;
+type InspectInfo = Partial<Docker.NetworkInspectInfo & Docker.VolumeInspectInfo & { ID: string }>;
 
 function define<Inputs extends { name?: string; labels?: Label[] }>(
   kind: Kind,
@@ -43,11 +39,7 @@ function define<Inputs extends { name?: string; labels?: Label[] }>(
       >;
       // Older engines accept a second network with the same name.
       const options = Object.assign(toApi(inputs, table) as InspectInfo, { CheckDuplicate: true });
-      await docker[`create${kind}`](options).catch(async (error: Error) => {
-        // An interrupted update can have created this Swarm secret or config. Its name has a digest of its content.
-        const info = await inspect(inputs.name!).catch(ignoreRefusal);
-        if (!options.Labels || !isDeepStrictEqual(info?.Spec?.Labels, options.Labels)) throw error;
-      });
+      await docker[`create${kind}`](options);
       const info = await inspect(inputs.name!);
       return { ...toOutputs(info as never), id: info.ID ?? info.Id ?? info.Name };
     },

@@ -39,7 +39,7 @@ async function preview(olds: Inputs | undefined, declared: Inputs) {
   const news = await sharedProxyResource.check!(declared, olds);
   const warnings: string[] = [];
   const context = { log: (_, message) => void warnings.push(message) } as Context;
-  sharedProxyResource.begin!(news, context);
+  void sharedProxyResource.begin!(news, context);
   const changes = olds && (await sharedProxyResource.diff!(olds, news));
   return { news, warnings, changes: { ...changes, ...diffTriggers(sharedProxyResource, news) } };
 }

@@ -87,7 +87,7 @@ describe("without a running balancer", () => {
     [/rules.cfg: not validated, .* first deployment/, { rules: RULES }],
     [/rules.cfg: not validated, .* review/, { rules: RULES, recorded }],
     [/running balancer/, { text: edited, recorded, host: STOPPED }],
-    [/Swarm/, { config: SWARM_LAB, text: edited, recorded, host: STOPPED }],
+    [/needs a running balancer/, { config: SWARM_LAB, text: edited, recorded, host: STOPPED }],
   ])("an edit gets the warning %s", async (warning, options) => {
     expect(await check(options)).toEqual({
       problems: [],

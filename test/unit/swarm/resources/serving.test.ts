@@ -51,7 +51,9 @@ const lastStep = { ...group, text: "global", balancerRun: "3 a" };
 beforeEach(() => {
   jest.clearAllMocks();
   mockWaiting = [];
-  mockBalancers = [{ tasks: [{ isWanted: true }, { isWanted: true }, {}] }];
+  mockBalancers = [
+    { tasks: [{ isCurrent: true, isWanted: true }, { isCurrent: true, isWanted: true }, {}] },
+  ];
 });
 
 test.each<[string, Record<string, string>, string[] | undefined]>([
@@ -67,7 +69,7 @@ test.each<[string, Record<string, string>, string[] | undefined]>([
 test.each<[string, string | undefined, number]>([
   ["a new site", undefined, 10],
   ["the same balancers", "3 a", 10],
-  ["new balancers, which Swarm replaces one after the other", "3 old", 90],
+  ["new balancers, which Swarm replaces one after the other", "3 old", 130],
 ])("the last step waits for all nodes: %s", async (_what, balancerRun, seconds) => {
   const last = balancerRun && { ...lastStep, balancerRun };
   await swarmServing.apply!(lastStep, context, last || undefined);
