@@ -100,6 +100,34 @@ test("a new version replaces all nodes, and no request is lost", async () => {
   for (const name of names(2)) expect(after[name]).not.toBe(before[name]);
 });
 
+test("a typo in haproxy.cfg is refused before any change, with its file and line", async () => {
+  const { lab, manager } = swarm;
+  const configs = await manager.listConfigs();
+  const undo = lab.edit("lib/haproxy/haproxy.cfg.hbs", "  balance ", "  balanse ");
+  const { code, output } = await lab.pulumi("up", "--yes", "--skip-preview").finally(undo);
+  expect(output).toMatch(/nothing was changed[^]*haproxy\.cfg\.hbs\D+\d+.*balanse/);
+  expect(code).not.toBe(0);
+  expect(await manager.listConfigs()).toEqual(configs);
+});
+
+test("a crashing release is undone, shows its log once, and loses no request", async () => {
+  const { lab } = swarm;
+  const readVersions = async () =>
+    (await swarm.command("status")).output.match(/^s\d +serving +\w+/gm);
+  const before = await readVersions();
+  const crash = 'ENTRYPOINT ["sh", "-c", "echo bad setting; exit 1"]\n';
+  const undo = lab.edit("images/webapp/Dockerfile", /$/, crash);
+  await withoutLoss(async () => {
+    const { code, output } = await lab.pulumi("up", "--yes", "--skip-preview").finally(undo);
+    expect(output).toMatch(
+      /s1 keeps crashing.*\n.*ends with:\n +bad setting\n.*serves again on s1/,
+    );
+    expect(code).not.toBe(0);
+  });
+  await swarm.awaitAgreement();
+  expect(await readVersions()).toEqual(before);
+});
+
 test("destroy leaves nothing on any engine", async () => {
   const { lab, machines, manager } = swarm;
   await lab.succeed("destroy", "--yes", "--skip-preview", "--stack", lab.stack);

@@ -125,15 +125,13 @@ export function testSwarmApp(): void {
     await changeWithoutLoss("a scale-down", () => swarm.scale(2));
   });
 
-  test("a version that does not start stops the update, the other nodes still serve, and its repair loses no request", async () => {
+  test("a version that does not start is undone, and its repair loses no request", async () => {
     await swarm.lab.configure("readyTimeout", 20);
     writeFileSync(join(folder, "Dockerfile"), `${DOCKERFILE}CMD ["false"]\n`);
     await withoutLoss("a broken version", async () => {
-      expect((await up()).output).toMatch(/s1 on machine\d is failed: task: non-zero exit \(1\)/);
+      expect((await up()).output).toContain("s1 keeps crashing: task: non-zero exit (1)");
     });
-    const { output } = await swarm.command("status");
-    expect(output).toMatch(/^s1 +failing /m);
-    expect(output).toContain("1 of 2 nodes serve");
+    expect((await swarm.command("status")).output).toContain("No problems. 2 of 2 nodes serve");
 
     await swarm.lab.configure("readyTimeout", 60);
     writeFileSync(join(folder, "Dockerfile"), DOCKERFILE);

@@ -123,8 +123,10 @@ test("after all balancers were killed at once, they use the same nodes again", a
   await swarm.startWith(4);
   const before = await swarm.readTasks();
   const balancers = swarm.machines.map((machine) => findTask(machine, swarm.service("ha")));
-  await Promise.all((await Promise.all(balancers)).map((balancer) => balancer!.kill()));
-  await swarm.awaitAgreement();
+  await reportLoad(async () => {
+    await Promise.all((await Promise.all(balancers)).map((balancer) => balancer!.kill()));
+    await swarm.awaitAgreement();
+  });
   expect(await swarm.readTasks()).toEqual(before);
 });
 
@@ -254,6 +256,20 @@ test("after a change of the registry password, nodes avoid only an engine that c
   }
 });
 
+test("a release that crashes under s6 is undone, and its log is shown once", async () => {
+  await swarm.startWith(3);
+  await swarm.lab.configure("readyTimeout", 30);
+  const crash = "RUN printf '#!/bin/sh\\necho bad setting; exit 1' >/etc/s6/app/run\n";
+  const undo = swarm.lab.edit("images/webapp/Dockerfile", /$/, crash);
+  await withoutLoss(async () => {
+    const [, error] = (await up().finally(undo)).output.split("Diagnostics:");
+    expect(error.match(/bad setting/g)).toHaveLength(1);
+    expect(error).toContain("serves again on s1");
+  });
+  await swarm.lab.configure("readyTimeout", 60);
+  await swarm.lab.up();
+});
+
 test("a balancer image that does not start is rolled back, and the other engines still serve", async () => {
   await swarm.startWith(3);
   const undo = swarm.lab.edit("images/ha/Dockerfile", /$/, 'ENTRYPOINT ["false"]\n');
@@ -268,7 +284,7 @@ test("a balancer image that does not start is rolled back, and the other engines
   expect((await up()).output).toContain("error: the balancer was rolled back");
   // That rollback must not fail the update that repairs the image.
   undo();
-  expect(await up("--refresh")).toMatchObject({ code: 0 });
+  expect(await up()).toMatchObject({ code: 0 });
   await swarm.awaitAgreement();
 });
 
