@@ -15,14 +15,16 @@ export function createSecret(
   { content, identity }: { content: pulumi.Output<string>; identity: SiteIdentity },
   opts: pulumi.CustomResourceOptions,
 ): docker.Secret {
+  const isAllowed = SECRET_NAME.test(name);
+  const aliases = isAllowed ? undefined : [{ name }];
   return new docker.Secret(
-    SECRET_NAME.test(name) ? name : createHash("sha256").update(name).digest("hex").slice(0, 12),
+    isAllowed ? name : createHash("sha256").update(name).digest("hex").slice(0, 12),
     {
       data: pulumi.secret(content.apply((text) => Buffer.from(text).toString("base64"))),
       labels: identity.labels,
     },
     // After `pulumi stack rename`, new labels would replace the secret, and with it the tasks.
-    { deleteBeforeReplace: false, ignoreChanges: ["labels"], ...opts },
+    { aliases, deleteBeforeReplace: false, ignoreChanges: ["labels"], ...opts },
   );
 }
 

@@ -6,9 +6,13 @@ import { formatLog, readLastLines, readLogs } from "../../lib/engine/logs";
 import type { Task } from "../tasks";
 import { isUp, type SwarmSnapshot } from "./waiting";
 
-const MAX_CRASHES = 3;
+/** As on one engine: many applications need several attempts, for example until their database has started. */
+const MAX_CRASHES = 6;
 /** A manager waits for the log of an engine that does not respond. */
 const LOG_TIMEOUT_MS = 10_000;
+
+const NEEDS_NODE =
+  "HAProxy has logged no error. It starts only once a node is healthy; if none was, run the update again.";
 
 /** A task that Swarm has stopped for an update is `shutdown` instead. */
 const hasCrashed = ({ state }: Task) => state === "failed" || state === "complete";
@@ -62,6 +66,8 @@ export async function explainFailure({ balancers, nodes }: SwarmSnapshot, waitin
     );
     const alerts = new Set(log?.replace(/ +\(\d+\) : /g, " ").match(/\[ALERT\].*/g));
     if (alerts.size > 0) return formatLog(`ha-${balancer.engine}`, [...alerts]);
+    // s6 exits with 0 when Swarm stops a task for its health check.
+    if (rollback && balancer.state === "complete") return [NEEDS_NODE];
   }
   for (const [name, service] of Object.entries(nodes)) {
     const task = chooseTask(service?.tasks ?? []);

@@ -123,7 +123,8 @@ async function awaitNodes(
     if (isLastStep && snapshot.balancers?.rollback === "ended" && waiting.length === 1) {
       return { refused: waiting[0] };
     }
-    const refused = watcher.findFailure(snapshot, waiting);
+    // The last step has nothing to undo, so a new node gets the whole time.
+    const refused = !isLastStep && watcher.findFailure(snapshot, waiting);
     if (refused) return { refused };
     // One check is not enough, because it can show the health status of a task that has just exited.
     if (waiting.length === 0 && hasServed) return undefined;
@@ -154,6 +155,7 @@ async function undoRelease(inputs: ServingInputs, context: Context): Promise<str
   const lines: string[] = [];
   try {
     for (const runs of inputs.__undo ?? []) {
+      if (Object.keys(runs).length === 0) continue;
       const names: string[] = [];
       for (const [name, run] of Object.entries(runs)) {
         if (await rollBackService(run)) names.push(name);

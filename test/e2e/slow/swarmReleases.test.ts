@@ -46,6 +46,8 @@ beforeAll(async () => {
   const config = { app: folder, appPort: 8000, haproxyLines: rules };
   swarm = await SwarmLab.create("e2e-swarmreleases", config, async (lab) => {
     await setSecret(lab, "right");
+    // Docker refuses a secret whose name begins with this key.
+    await lab.configureSecret("--path", "appSecrets._other", "unused");
     await asReleased(lab, "12d61bff").up();
   });
 });
@@ -152,7 +154,7 @@ describe("with two nodes,", () => {
     expect(output).toContain("access denied");
     await update(0);
     await expectVersion("1");
-    expect(await swarm.manager.listSecrets()).toHaveLength(3);
+    expect(await swarm.manager.listSecrets()).toHaveLength(4);
   });
 
   test("a rule with which HAProxy does not start reaches one machine, and can be reverted", async () => {

@@ -47,9 +47,9 @@ function snapshotOf(crashed: string, hasHaproxy = true): SwarmSnapshot {
   return { nodes: { s1: { tasks } }, response: { cluster } } as unknown as SwarmSnapshot;
 }
 
-test("the third crash of this attempt fails a node, even if Swarm has dropped the first", () => {
+test("the sixth crash of this attempt fails a node, even if Swarm has dropped the first", () => {
   const watcher = new NodeWatcher(Infinity);
-  const results = ["abc", "d", "de", "f"].map((ids) => watcher.findFailure(snapshotOf(ids), []));
+  const results = ["abc", "de", "efgh", "i"].map((ids) => watcher.findFailure(snapshotOf(ids), []));
   expect(results).toEqual([undefined, undefined, undefined, "s1 keeps crashing: exit 1"]);
 });
 
