@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { omit } from "../../hosting/compose/model";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
+import { renderHaproxyConfig } from "../../lib/haproxy/render";
 import { formatUnattended, type Unattended } from "../../lib/pulumi/unattended";
 import { ACTION } from "../../lib/provider/protocol";
 import { settingsOf } from "../setup/paths";
@@ -66,14 +67,20 @@ export function changesOnly({ op, paths }: PreviewStep, ...inputs: string[]): bo
 }
 
 const withoutNodes = (declaration: Declaration) => ({
-  ...omit(declaration, "nodes"),
+  ...omit(declaration, "nodes", "template"),
   settings: omit(declaration.settings, "withOneNode"),
 });
 
 /** Whether the balancer's declaration is unchanged, apart from its nodes and what follows from their number. */
-export const keepsDeclaration = ({ declarations }: PreviewStep): boolean =>
-  declarations !== undefined &&
-  isDeepStrictEqual(withoutNodes(declarations[0]), withoutNodes(declarations[1]));
+export function keepsDeclaration({ declarations }: PreviewStep): boolean {
+  if (!declarations) return false;
+  const [last, next] = declarations;
+  if (!isDeepStrictEqual(withoutNodes(last), withoutNodes(next))) return false;
+  // An upgrade can change parts of the template that this site does not use.
+  const render = ({ template }: Declaration) =>
+    renderHaproxyConfig(template, next.settings, next.nodes);
+  return last.template === next.template || render(last) === render(next);
+}
 
 /** Every update adds missing records of the site's volumes and checks the services, which deploys nothing. */
 const isBookkeeping = (step: PreviewStep) =>

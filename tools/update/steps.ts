@@ -1,6 +1,6 @@
 /** Decides which steps of an update result from newer images. */
 import { isDeepStrictEqual } from "node:util";
-import { changesOnly, type PreviewStep } from "../stack/limitedUpdate";
+import { changesOnly, keepsDeclaration, type PreviewStep } from "../stack/limitedUpdate";
 
 export function isImageStep(step: PreviewStep): boolean {
   switch (step.type) {
@@ -22,7 +22,11 @@ export function isImageStep(step: PreviewStep): boolean {
       // After a refresh, the state holds the balancer's file and runtime differences from that time.
       return (
         changesOnly(step, "backends", "text", "runtime") &&
-        isDeepStrictEqual(step.declarations?.[0], step.declarations?.[1])
+        keepsDeclaration(step) &&
+        isDeepStrictEqual(
+          { ...step.declarations?.[0], template: "" },
+          { ...step.declarations?.[1], template: "" },
+        )
       );
     case "Release":
       return changesOnly(step, "image");

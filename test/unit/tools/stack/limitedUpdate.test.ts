@@ -4,7 +4,13 @@ import { isScalingStep } from "../../../../tools/autoscale/steps";
 import { parseStep } from "../../../../tools/stack/limitedUpdate";
 import { isImageStep } from "../../../../tools/update/steps";
 
-const DECLARATION = { template: "", settings: { timeout: 1 }, nodes: ["s1"], drainTimeout: 60 };
+const SETTINGS = { timeout: 1, health: {}, others: [], routes: [] };
+const DECLARATION = {
+  template: "",
+  settings: SETTINGS,
+  nodes: [{ name: "s1" }],
+  drainTimeout: 60,
+};
 const NODE = "lab:index:WebApp$docker:index/container:Container";
 const COMPOSE_NODE = "lab:index:WebApp$lab:index:ComposeNode";
 const SWARM_NODE = "lab:index:SwarmWebApp$lab:index:SwarmService";
@@ -50,11 +56,13 @@ test.each<[Owner, ...Parameters<typeof toStep>]>([
   ["both", "update", "lab:index:SpareNodes::spare", [], {}],
   ["nobody", "update", "lab:index:SpareNodes::spare", ["former"], {}],
   ["autoscale", "update", CONFIG, FILE, { nodes: ["s1", "s2"] }],
-  ["autoscale", "update", CONFIG, FILE, { settings: { timeout: 1, withOneNode: [""] } }],
+  ["autoscale", "update", CONFIG, FILE, { settings: { ...SETTINGS, withOneNode: [""] } }],
   ["both", "update", CONFIG, ['backends["api.1"]'], {}],
-  ["nobody", "update", CONFIG, FILE, { settings: { timeout: 2 } }],
+  ["nobody", "update", CONFIG, FILE, { settings: { ...SETTINGS, timeout: 2 } }],
   ["nobody", "update", CONFIG, [], { drainTimeout: 7 }],
   ["nobody", "update", CONFIG, [...FILE, "sitePasswordHash"], { nodes: [] }],
+  ["both", "update", CONFIG, [], { template: "{{#if settings.byName}}resolvers docker{{/if}}" }],
+  ["nobody", "update", CONFIG, FILE, { template: "global" }],
   ["nobody", "update", CONFIG, ["alerts"], {}],
   ["autoscale", "update", "lab:index:SwarmHaproxyConfig::haproxy.cfg", ["text"], {}],
   ["nobody", "update", "lab:index:SwarmHaproxyConfig::haproxy.cfg", ["text", "balancerRun"], {}],
