@@ -22,7 +22,7 @@ import { buildProjectFiles, wrapForTerminal, type Project } from "./init/files";
 import { ONE_NODE, type DerivedSettings } from "../hosting/migration/deriveSettings";
 import { completeIgnored, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
-import { runsPackageProgram } from "./stack/kind";
+import { runsPackageProgram } from "./stack/program";
 import { replaceUserFile } from "./stack/replaceUserFile";
 import { setUp } from "./setup";
 import { isPackage, programFolder } from "./setup/paths";

@@ -64,7 +64,7 @@ function formatUnknownKey(key: string, known: string[]): string {
       `${key}: unknown key, the closest one is ${findClosest(key, known)}; ` +
       `to remove it: ${remove}\nA key for your own code needs another namespace: ` +
       `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}").\n` +
-      `All keys are listed in ${pathOfPage("reference")}`
+      `For all keys, read "Settings" in ${pathOfPage("reference")}`
     );
   }
   const set = `npx pulumi config set ${root === "appSecrets" ? "--secret " : ""}--path ${key} VALUE`;

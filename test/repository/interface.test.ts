@@ -74,6 +74,8 @@ test("commands keep their options, exit codes and npm scripts", () => {
 test("the installed package contains every command that its files mention", () => {
   const { files } = JSON.parse(readFileSync("package.json", "utf8")) as { files: string[] };
   const folders = files.filter((file) => !file.startsWith("!"));
+  // This page says that its first section, with `machines`, needs a clone.
+  folders.push(":!docs/swarm.md");
   const options = ["-hoE", "npx scaling-lab [a-z]+|npm run [a-z]+", "--", ...folders];
   const named = execFileSync("git", ["grep", ...options], { encoding: "utf8" })
     .trim()

@@ -10,7 +10,7 @@ const TOPICS: Record<string, string[]> = {
   reference: ["Settings", "Commands"],
   review: ["A comment on each pull request"],
   security: ["A public site"],
-  swarm: ["Several machines"],
+  swarm: ["Several machines", "From one machine to several"],
   upgrading: ["Move to a separate folder"],
   "your-app": ["Your application", "Behind the balancer", "PHP-FPM and uWSGI"],
 };

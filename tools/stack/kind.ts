@@ -1,30 +1,13 @@
 /** Which kind of project a command is about to work on. */
-import { existsSync, readFileSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { findComposeFile, type ComposeFile } from "../../hosting/compose/read";
 import { isSite } from "../../lib/state/stackState";
-import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import type { Kind } from "../cli/scope";
 import { findCli } from "../launcher/findCli";
-import { FIRST_STACK, isPackage, project } from "../setup/paths";
+import { FIRST_STACK, project } from "../setup/paths";
 import type { StackChooser } from "./chooser";
+import { isUserProgram } from "./program";
 import { readSetting } from "./stackConfig";
-
-/** `require("dynamic-scaling-lab").program`, or `program` among the names that a line imports from the package. */
-const USES_PACKAGE_PROGRAM = /scaling-lab["']\)\.program\b|\bprogram\b.*\}.*scaling-lab["']/;
-
-/** Whether a project with the installed package runs the package's program, as after `init`, rather than the user's. */
-export function runsPackageProgram(folder: string): boolean {
-  const { main } = readProjectFile(folder);
-  if (main?.includes("scaling-lab")) return true;
-  const files = (main ? [main] : ["index.ts", "index.js"]).map((file) => join(folder, file));
-  return files.some(
-    (file) =>
-      existsSync(file) &&
-      statSync(file).isFile() &&
-      USES_PACKAGE_PROGRAM.test(readFileSync(file, "utf8")),
-  );
-}
 
 /**
  * The kind that a stack has deployed; undefined if it has no site.
@@ -37,8 +20,6 @@ export function decideDeployedKind(types: string[]): Kind | undefined {
   if (types.includes("lab:index:ComposeProject")) return "compose";
   return types.some((type) => type.startsWith("lab:")) ? "lab" : undefined;
 }
-
-const isUserProgram = () => isPackage && !runsPackageProgram(project);
 
 /** The compose file that a stack's setting `app` names; undefined if it names none. */
 export function findComposeFileOf(stack: string): ComposeFile | undefined {

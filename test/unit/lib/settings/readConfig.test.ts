@@ -328,7 +328,7 @@ describe("keys that do not exist", () => {
       `nothing was changed, because\n  ${key}: unknown key, the closest one is ${closest}; ` +
         `to remove it: npx pulumi config rm ${key}\n  A key for your own code needs another namespace: ` +
         `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}").\n  ` +
-        "All keys are listed in docs/reference.md",
+        'For all keys, read "Settings" in docs/reference.md',
     );
   });
 

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { formatCommandUsage } from "../../../../tools/cli/command";
 import { COMMANDS, loadCommand } from "../../../../tools/cli/commands";
 import { ALL_KINDS, listUnsupported, requireSupport } from "../../../../tools/cli/scope";
-import { decideDeployedKind, runsPackageProgram } from "../../../../tools/stack/kind";
+import { decideDeployedKind } from "../../../../tools/stack/kind";
+import { runsPackageProgram } from "../../../../tools/stack/program";
 import { isForeign, isUserVolume, listOutsideSite } from "../../../../tools/stack/ownership";
 import { COMMAND_TABLE, listCells } from "../../../support/projects/commandTable";
 
