@@ -234,6 +234,7 @@ test("a renamed stack can be updated and destroyed", async () => {
 test("without a state, status prints commands that remove the site's services", async () => {
   const { lab, manager } = swarm;
   const stack = (await lab.succeed("stack", "--show-name")).trim();
+  writeVersion("1");
   await lab.succeed("up", "--yes", "--skip-preview");
   await lab.succeed("stack", "rm", "--force", "--preserve-config", "--yes");
   const { output } = await lab.shell(`tools/pulumi/bin/scaling-lab status --stack ${stack}`);
