@@ -19,14 +19,17 @@ export function compareModels(last: Project, next: Project, service: string): st
   const before = flattenService(last.model, service);
   const after = flattenService(next.model, service);
   // Another checkout of the project builds from its own folder.
-  const [lastBuild, nextBuild] = [last, next].map(({ folder, model }) => {
-    const { build } = model.services[service];
-    return build && toRelativeBuild(build, folder);
-  });
+  const lastBuild = relativeBuildOf(last, service);
+  const nextBuild = relativeBuildOf(next, service);
   if (isDeepStrictEqual(lastBuild, nextBuild)) before.build = after.build;
   return Object.keys({ ...before, ...after }).filter(
     (key) => !key.startsWith("x-") && !isDeepStrictEqual(before[key], after[key]),
   );
+}
+
+function relativeBuildOf({ folder, model }: Project, service: string) {
+  const { build } = model.services[service];
+  return build && toRelativeBuild(build, folder);
 }
 
 /** The keys that affect a service's containers, with the top-level definitions to which they refer. */

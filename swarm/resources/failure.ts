@@ -3,11 +3,10 @@ import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { ignoreEngineError } from "../../lib/engine/errors";
 import { formatLog, readLastLines, readLogs } from "../../lib/engine/logs";
+import { MAX_CRASHES } from "../../rollout/resources/health/crashLimit";
 import type { Task } from "../tasks";
 import { isUp, type SwarmSnapshot } from "./waiting";
 
-/** As on one engine: many applications need several attempts, for example until their database has started. */
-const MAX_CRASHES = 6;
 /** A manager waits for the log of an engine that does not respond. */
 const LOG_TIMEOUT_MS = 10_000;
 

@@ -2,7 +2,7 @@
 import { NodeFailure } from "../../../lib/haproxy/protocol/control";
 
 /** Many applications need several attempts, for example until their database has started. */
-const MAX_CRASHES = 6;
+export const MAX_CRASHES = 6;
 /** With stop-first, the previous version has to be back within the 30 s for which the balancer holds requests. */
 const URGENT_LIMIT = { count: 2, afterMs: 10_000 };
 
