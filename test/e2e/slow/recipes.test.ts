@@ -245,7 +245,7 @@ test("When the site breaks: the webhook gets an alert, and visitors the owner's 
 });
 
 test("Central logs: the collector has the balancer's lines", async () => {
-  const commands = commandsIn("docs/lab-images.md", "Images with a gossip agent").slice(-3);
+  const commands = commandsIn("docs/lab-images.md", "Images with a Serf agent").slice(-3);
   await site.type(...commands);
   await eventually(async () => expect(await site.type(commands[2])).toMatch(/^\S+ ha /m));
   await expectData();
