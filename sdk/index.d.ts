@@ -101,7 +101,7 @@ declare const SETTINGS: {
 	nodePorts: Setting<number>;
 	/** Host address on which the site is published. `127.0.0.1` allows only this machine. `0.0.0.0` allows all IPv4 clients, and is the default with `domain`. Also accepts an IPv6 address (docs/your-app.md), or one address of each family: `0.0.0.0,::`. */
 	publishAddress: Setting<string>;
-	/** Host port for HTTP. With `domain`, the port is 80 unless you also set `httpsPort`. */
+	/** Host port for HTTP. A site with `domain` ignores this key and uses port 80. To give such a site other ports, set both `httpPort` and `httpsPort`. */
 	httpPort: Setting<number>;
 	/** Subnet of the site's network, from a /20 (up to 1000 nodes) to a /26. A /24 holds 212 nodes. */
 	subnet: Setting<string>;
@@ -133,9 +133,9 @@ declare const SETTINGS: {
 	readyTimeout: Setting<number>;
 	/** Maximum duration of the canary check (docs/updates.md), in seconds. 0 disables the check. */
 	compareSeconds: Setting<number>;
-	/** Seconds that a node gets to finish its open requests before an update removes or replaces it. Unless you set this key, a longer `stop_grace_period` in the compose file raises it. See Draining (docs/updates.md). */
+	/** Seconds that a node gets to finish its open requests before an update removes or replaces it. Unless you set this key, a longer `stop_grace_period` in the compose file raises it. See Draining (docs/rollouts.md). */
 	drainTimeout: Setting<number>;
-	/** Minimum number of seconds that the WebSockets and event streams of a draining node may stay open, capped at `drainTimeout`. Ordinary requests always get the full `drainTimeout`. */
+	/** Seconds that an update waits for a node's WebSockets and event streams before it stops the node, at most `drainTimeout`. With 0, it waits only for ordinary requests, which always get the full `drainTimeout`. */
 	stopAfter: Setting<number>;
 	/** The earlier version that runs instead of `app`. Set by `npx scaling-lab rollback`. */
 	rollback: Setting<Version | undefined>;
@@ -219,7 +219,11 @@ declare abstract class SiteComponent extends pulumi.ComponentResource {
 	/** Name of the site's Docker network, in which containers reach the site as `ha`. It resolves when the network exists. */
 	readonly networkName: pulumi.Output<string>;
 }
-/** Nodes with your application behind HAProxy. A new version replaces the old one without a lost request. */
+/**
+ * Nodes with your application behind HAProxy. With start-first, a new version is checked on spare nodes, which then
+ * serve while the nodes are replaced. With stop-first (`settings.updateOrder`), the old version stops first: requests
+ * wait for the new one, and can fail if it is slow to start or broken. See docs/updates.md.
+ */
 export declare class LoadBalancedSite extends SiteComponent {
 	constructor(name: string, args: LoadBalancedSiteArgs, opts?: pulumi.ComponentResourceOptions);
 }
