@@ -13,6 +13,7 @@ import { parseUrn } from "../lib/provider/protocol";
 import { isUnknown, toWarnOptions, type ResourceType } from "../lib/provider/resourceType";
 import { certificateVolume } from "../lib/settings/certificate";
 import { parseStackExport } from "../lib/state/stackExport";
+import { formatKept } from "./keptVolumes";
 
 /** The inputs, which are also the state. */
 export interface ManualNodesInputs {
@@ -85,7 +86,7 @@ export const defineManualNodes = (
       const isLog = labId && (Labels as typeof Labels | null)?.[LAB_LABEL] === labId;
       const contents = isLog ? "collected logs" : "certificates and their private keys";
       if (!isLog && Name !== certificates) continue;
-      log("info", `kept the ${contents}; to remove them: docker volume rm ${Name}`);
+      log("info", formatKept(`the ${contents}; to remove them: docker volume rm ${Name}`));
     }
   },
 });

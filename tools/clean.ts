@@ -19,6 +19,7 @@ import {
 import { removeImage } from "../lib/engine/removeImage";
 import type { HostingState } from "../hosting/state";
 import { imageNames, parseImageName } from "../lib/plan/topology";
+import { isKeptLine } from "../resources/keptVolumes";
 import { command, confirm, PROGRAM, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
@@ -67,7 +68,7 @@ export async function clean(
   // Hides the hints on how to remove kept volumes if this command removes them anyway.
   const removedLater = [...logs, ...certificates, ...knownData];
   const printStep = (line: string) => {
-    if (!removedLater.some((name) => line.startsWith("kept ") && line.includes(name))) print(line);
+    if (!removedLater.some((name) => isKeptLine(line) && line.includes(name))) print(line);
   };
   await stack.destroy({ onEvent: createStepReporter(printStep) }).catch((error: Error) => {
     const advice = "The site is not removed completely. To continue, run";

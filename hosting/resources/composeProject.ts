@@ -1,5 +1,6 @@
 import { diffParts } from "../../lib/provider/diff";
 import type { ResourceType } from "../../lib/provider/resourceType";
+import { formatKept } from "../../resources/keptVolumes";
 import { listProjectVolumes, listAnonymousVolumes } from "../compose/anonymousVolumes";
 import { listContainers, serviceOf } from "../compose/containers";
 import { runCompose } from "../compose/run";
@@ -53,6 +54,8 @@ export const composeProject: ResourceType<ComposeProjectInputs> = {
     await runCompose({ project: name, folder: "/", signal }, hasAnonymousVolumes ? "stop" : "down");
     const names = await listProjectVolumes(name, externalVolumes);
     const suffix = hasAnonymousVolumes ? ", and the stopped containers" : "";
-    if (names.length > 0) log("info", `kept the data in the volumes ${names.join(", ")}${suffix}`);
+    if (names.length > 0) {
+      log("info", formatKept(`the data in the volumes ${names.join(", ")}${suffix}`));
+    }
   },
 };

@@ -82,6 +82,7 @@ export async function runHooks(
   }
 }
 
+/** `CANNOT_START` in rollout/resources/failure.ts looks for the phase in this text, to blame the new image. */
 export const formatHookFailure = (phase: keyof Hooks, container: string, reason: string) =>
   `the ${phase} hook of ${container} failed: ${reason}`;
 

@@ -6,6 +6,7 @@ import { callConfigurator, type ControlOutcome } from "../../lib/haproxy/client"
 import { NodeFailure, pathOf, type ControlRequest } from "../../lib/haproxy/protocol/control";
 import { formatCheckResult, isServing } from "../../lib/haproxy/serverStatus";
 import type { Context } from "../../lib/provider/resourceType";
+import { formatStarted } from "./health/restartLines";
 import { StartupWatcher, type WatchTargets } from "./health/watch";
 
 const RETRY_MS = 100;
@@ -119,7 +120,7 @@ export async function startBalancer(
   if (!info || !mayStart) return false;
   try {
     await container.start();
-    log("info", `started ha, which was ${info.State.Status}`);
+    log("info", formatStarted("ha", info.State.Status));
   } catch (error) {
     ignoreRefusal(error);
     throw new BalancerCannotStart((error as Error).message, { cause: error });

@@ -21,6 +21,11 @@ const PAST_TENSE: Record<string, string> = {
   delete: "removed",
 };
 
+const WARNING_PREFIX = "warning: ";
+
+/** Whether a line of {@link createStepReporter} is a warning. */
+export const isWarningLine = (line: string) => line.startsWith(WARNING_PREFIX);
+
 /** Turns the events of an update into lines, such as `✓ s1 created (0.9 s)`. */
 export function createStepReporter(print: (line: string) => void): (event: EngineEvent) => void {
   const started = new Map<string, number>();
@@ -28,7 +33,7 @@ export function createStepReporter(print: (line: string) => void): (event: Engin
     // After Ctrl-C, Pulumi explains what it is doing, and what a second Ctrl-C would do.
     if (stdoutEvent) print(toPlainText(stdoutEvent.message));
     const { ephemeral, message = "", severity, urn: source } = diagnosticEvent ?? {};
-    if (severity === "warning") print(`warning: ${toPlainText(message)}`);
+    if (severity === "warning") print(WARNING_PREFIX + toPlainText(message));
     // Shows progress such as the names of the spare nodes, but not the build output of Docker's plugin.
     if (severity === "info" && !ephemeral && source?.includes("lab:index:")) {
       print(toPlainText(message));

@@ -13,15 +13,19 @@ import { listEarlierVersions, releasedImagesOf } from "../../lib/state/versions"
 import { CANARY_CAVEAT } from "../../resources/outcome";
 import { commandToRetry, formatRefused, listNodeImages, listRefused } from "../site/imageMarks";
 import { listMarks, nameMark, type Mark, type MarkOwner } from "../../rollout/imageMarks";
+import { isRestartLine } from "../../rollout/resources/health/restartLines";
 import type { NodeImage } from "../site/imageMarks";
 import { applyLimited, previewLimited, UndeployedChanges } from "../stack/limitedUpdate";
 import { isLocked, isLockError } from "../stack/lock";
 import type { Stack } from "../stack/stack";
-import { createStepReporter } from "../stack/events";
+import { createStepReporter, isWarningLine } from "../stack/events";
 import { removeOldRefusal, removeUntagged, tagImage } from "./engineImages";
 import { chooseWatched, planImageUpdate, selectServices, type ImageUpdatePlan } from "./plan";
 import { isImageStep } from "./steps";
 import { findFailedService } from "./verdict";
+
+/** A timer runs this command, so its log leaves out the ordinary steps of an update. */
+export const isWorthLogging = (line: string) => isRestartLine(line) || isWarningLine(line);
 
 /** Another Pulumi command is working on the stack. */
 export class StackBusy extends Error {}
@@ -214,7 +218,7 @@ export class ImageUpdate {
     let failed: string | undefined;
     const show = createStepReporter((line) => {
       this.hasCanaryErrors ||= line.endsWith(CANARY_CAVEAT);
-      if (/^(restarts|started|warning:) /.test(line)) console.log(line);
+      if (isWorthLogging(line)) console.log(line);
     });
     const onEvent = (event: EngineEvent) => {
       show(event);

@@ -6,6 +6,7 @@ import { restartContainer, startAgain } from "../../../lib/engine/lifecycle";
 import { callConfigurator } from "../../../lib/haproxy/client";
 import { isManuallyDisabled, isUp, mayBeBusy } from "../../../lib/haproxy/serverStatus";
 import { toWarnOptions, type Context } from "../../../lib/provider/resourceType";
+import { formatRestart, formatStarted } from "./restartLines";
 
 const POLL_INTERVAL_MS = 1000;
 /** Many applications need a moment to reconnect to their database. */
@@ -27,7 +28,7 @@ export async function startStopped(containers: Record<string, string>, { log }: 
     if (State.Running && !State.Paused) return;
     if (State.Paused) await container.unpause();
     else await startAgain(container, toWarnOptions({ log }));
-    log("info", `started ${name}, which was ${State.Status}`);
+    log("info", formatStarted(name, State.Status));
   };
   await Promise.all(Object.entries(containers).map(start));
 }
@@ -71,7 +72,7 @@ export async function restartFailing(
       // with each crash.
       if (!State.Restarting && age < unchangedFor + 1) continue;
       candidates.delete(name);
-      log("info", `restarts ${name}, because it fails its health check`);
+      log("info", formatRestart(name));
       restarting.add(container.id);
       await restartContainer(container, toWarnOptions({ log })).finally(() =>
         restarting.delete(container.id),

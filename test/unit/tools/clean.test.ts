@@ -1,4 +1,5 @@
 import type { StoredResource } from "../../../lib/state/stackExport";
+import { formatKept } from "../../../resources/keptVolumes";
 import cleanCommand from "../../../tools/clean";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
 import { Stack } from "../../../tools/stack/stack";
@@ -116,9 +117,7 @@ test("clean unpins a rollback, because its images are removed", async () => {
 });
 
 test("clean does not say that it keeps what it removes", async () => {
-  const kept = ["logs", "shop-heig-certificates"].map(
-    (name) => `kept name: docker volume rm ${name}`,
-  );
+  const kept = ["logs", "shop-heig-certificates"].map((name) => formatKept(`the volume ${name}`));
   destroy.mockImplementationOnce(async (options) => {
     for (const message of kept) {
       const diagnosticEvent = { severity: "info", urn: "lab:index:HandMadeNodes::x", message };
@@ -127,7 +126,7 @@ test("clean does not say that it keeps what it removes", async () => {
   });
   await clean({});
   const printed = jest.mocked(console.log).mock.calls.map(([line]) => line as string);
-  expect(printed.filter((line) => line.startsWith("kept"))).toEqual([kept[1]]);
+  expect(printed.filter((line) => kept.includes(line))).toEqual([kept[1]]);
 });
 
 test("certificates are removed only with --certificates", async () => {

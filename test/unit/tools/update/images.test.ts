@@ -24,6 +24,10 @@ import {
   type FailureCode,
 } from "../../../../lib/provider/failureCode";
 import { NodeFailure } from "../../../../lib/haproxy/protocol/control";
+import { formatHookFailure } from "../../../../lib/engine/lifecycle";
+import { formatRestart, formatStarted } from "../../../../rollout/resources/health/restartLines";
+import { createStepReporter } from "../../../../tools/stack/events";
+import { isWorthLogging } from "../../../../tools/update/images";
 
 jest.mock("../../../../lib/engine/poll", () => ({ poll: (read: () => unknown) => read() }));
 afterEach(() => jest.restoreAllMocks());
@@ -188,7 +192,12 @@ describe("an image is refused", () => {
 
   test.each<[Stage, ForwardPhase, Error, boolean]>([
     ["start-first", "surge", new Error('exec: "perl": executable file not found in $PATH'), true],
-    ["start-first", "surge", new Error("the post_start hook of spare1 failed: exit code 1"), true],
+    [
+      "start-first",
+      "surge",
+      new Error(formatHookFailure("post_start", "spare1", "exit code 1")),
+      true,
+    ],
     ["start-first", "surge", new Error("no space left on device"), false],
     ["start-first", "surge", new Error("context deadline exceeded"), false],
     ["start-first", "canary", new CanaryFailure("the canary check failed: 50 % failed"), true],
@@ -259,3 +268,15 @@ test.each([
     expect(hung.length > 0).toBe(hangs);
   },
 );
+
+test.each([
+  { severity: "info", message: formatStarted("ha", "exited"), isLogged: true },
+  { severity: "info", message: formatRestart("s1"), isLogged: true },
+  { severity: "warning", message: "the drain has cut 2 requests", isLogged: true },
+  { severity: "info", message: "s1 serves", isLogged: false },
+])("the $severity '$message' is in the log: $isLogged", ({ isLogged, ...diagnostic }) => {
+  const lines: string[] = [];
+  const diagnosticEvent = { ...diagnostic, urn: "lab:index:RollingStep::group1" };
+  createStepReporter((line) => lines.push(line))({ diagnosticEvent } as EngineEvent);
+  expect(lines.map(isWorthLogging)).toEqual([isLogged]);
+});
