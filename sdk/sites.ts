@@ -18,7 +18,7 @@ import {
   type LabConfig,
 } from "../lib/settings/labConfig";
 import { validateLabConfig } from "../lib/settings/readConfig";
-import { refuseIfAny } from "../lib/settings/refuseIfAny";
+import { NOTHING_CHANGED, refuseIfAny } from "../lib/settings/refuseIfAny";
 import { SETTINGS } from "../lib/settings/settings";
 import { nameArgument, nameArguments, type SiteType } from "../lib/settings/siteArguments";
 import { LabResource, registerSite } from "../lib/site/labResource";
@@ -121,12 +121,21 @@ async function declareIn(
     }
     return await main.declareLab(config, state, { parent });
   } catch (error) {
-    // Other resources of the program may have changed, so the message speaks only of this site.
     const message = nameArguments((error as Error).message, siteType);
-    (error as Error).message = message.replace(/^nothing was/, `the site ${name} was not`);
+    (error as Error).message = limitToSite(message, name);
     if (isInline() && !isMocked()) await failUpdate(parent, (error as Error).message);
     throw error;
   }
+}
+
+/**
+ * Other resources of the program may have changed, so a refusal must speak only of this site.
+ *
+ * @internal
+ */
+export function limitToSite(message: string, name: string): string {
+  if (!message.startsWith(NOTHING_CHANGED)) return message;
+  return `the site ${name} was not changed${message.slice(NOTHING_CHANGED.length)}`;
 }
 
 /** One warning for each given argument that `settings` overrides. It has no values, because any setting can be a secret. */
@@ -253,7 +262,11 @@ class SiteImage extends LabResource<SiteImageInputs> {
   }
 }
 
-/** Nodes with your application behind HAProxy. A new version replaces the old one without a lost request. */
+/**
+ * Nodes with your application behind HAProxy. With start-first, a new version is checked on spare nodes, which then
+ * serve while the nodes are replaced. With stop-first (`settings.updateOrder`), the old version stops first: requests
+ * wait for the new one, and can fail if it is slow to start or broken. See docs/updates.md.
+ */
 export class LoadBalancedSite extends SiteComponent {
   constructor(name: string, args: LoadBalancedSiteArgs, opts?: pulumi.ComponentResourceOptions) {
     super("LoadBalancedSite", name, args, (site) => defineApplication(args, site), opts);

@@ -1,8 +1,15 @@
 /** What the components for the user's own program declare, with a mocked Pulumi engine. */
 import * as pulumi from "@pulumi/pulumi";
 import type { LabConfig } from "../../../lib/settings/labConfig";
+import { refuse } from "../../../lib/settings/refuseIfAny";
 import { nameArguments } from "../../../lib/settings/siteArguments";
-import { Lab, LoadBalancedSite, refuseTaken, type LoadBalancedSiteArgs } from "../../../sdk/sites";
+import {
+  Lab,
+  limitToSite,
+  LoadBalancedSite,
+  refuseTaken,
+  type LoadBalancedSiteArgs,
+} from "../../../sdk/sites";
 import { createTestCertificate } from "../../support/data/certificate";
 import { LAB } from "../../support/data/labConfig";
 
@@ -212,3 +219,16 @@ test.each([
     expect(declared.get("lab:index:HaproxyConfig::shop-haproxy.cfg")!.text).toContain(headers);
   },
 );
+
+test("a refusal claims only that this site was not changed", () => {
+  let refusal = "";
+  try {
+    refuse("port 80 is in use");
+  } catch (error) {
+    refusal = (error as Error).message;
+  }
+  expect(limitToSite(refusal, "shop")).toBe(
+    "the site shop was not changed, because\n  port 80 is in use",
+  );
+  expect(limitToSite("Docker does not respond", "shop")).toBe("Docker does not respond");
+});
