@@ -18,7 +18,8 @@ export interface SwarmWebAppArgs {
   repairedBalancer?: pulumi.Input<pulumi.Resource>;
   /** The `run` of each node after the last successful update. */
   released: Record<string, string>;
-  rollingSteps: number;
+  /** The number of groups in which an update replaces the nodes. */
+  groupCount: number;
   readyTimeout: number;
   swarm: SwarmContext;
 }
@@ -32,7 +33,7 @@ export class SwarmWebApp extends LabComponent {
 
   constructor(name: string, args: SwarmWebAppArgs, opts: pulumi.ComponentResourceOptions) {
     super("SwarmWebApp", name, opts);
-    const { nodes, image, running, balancer, rollingSteps, readyTimeout, swarm } = args;
+    const { nodes, image, running, balancer, groupCount, readyTimeout, swarm } = args;
     const { released, repairedBalancer } = args;
     const { app, identity } = swarm;
 
@@ -46,7 +47,7 @@ export class SwarmWebApp extends LabComponent {
     const timeoutSeconds = nodes[0].stopSeconds + readyTimeout;
     let previousGroup: pulumi.Resource[] = [];
     const undone: Record<string, string>[] = [];
-    for (const [i, group] of splitIntoGroups(nodes, rollingSteps || 4).entries()) {
+    for (const [i, group] of splitIntoGroups(nodes, groupCount).entries()) {
       for (const node of group) {
         const dependsOn = running.has(node.name) ? previousGroup : [];
         const service = createService(
