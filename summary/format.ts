@@ -23,7 +23,7 @@ export function formatSummary(
 
   const lines = [formatHeadline(effects, others.length > 0)];
   for (const text of interruptions) lines.push(`Interruption: ${text}.`);
-  for (const text of risks) lines.push(`Data at risk: ${text}.`);
+  lines.push(...risks.map(formatRisk));
   if (causes.length > 0) lines.push(`Changed: ${formatList(causes)}.`);
   lines.push(...notes);
   if (others.length > 0) lines.push(`This summary does not cover ${formatList(others)}.`);
@@ -32,6 +32,12 @@ export function formatSummary(
     isWarning: interruptions.length > 0 || risks.length > 0,
   };
 }
+
+export const formatRisk = (text: string) => `Data at risk: ${text}.`;
+
+/** The warning of an update, which has no summary. */
+export const formatRisks = ({ risks, notes }: Effects) =>
+  [...risks.map(formatRisk), ...notes].map(withoutControls).join("\n");
 
 function formatHeadline({ actions, interruptions }: Effects, hasOthers: boolean): string {
   const sentences = [...actions];

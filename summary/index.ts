@@ -7,7 +7,7 @@ import { isUserResource } from "../lib/state/userResources";
 import { listContainerEffects } from "./containers";
 import { mergeEffects, type Effects } from "./effects";
 import { listChangedFiles, readFileSources, type SourceFolder } from "./files";
-import { formatSummary, highlight } from "./format";
+import { formatRisks, formatSummary, highlight } from "./format";
 import { observeSite, type SiteResources } from "./observe";
 import { readProgramSources, type ProgramSources } from "./program";
 import { listChangedSources, listDifferentKeys, mergeSources, readSettingSources } from "./sources";
@@ -52,10 +52,26 @@ export class Summary extends LabComponent {
     // The files are read just after the builds, but count as deployed only once the site serves.
     const files = pulumi.all(args.images.built).apply(() => readFileSources(folders));
     const { skipsLab } = args;
-    const sources = args.haproxyConfig.text.apply(() => ({ settings, program, files, skipsLab }));
+    const sources = args.haproxyConfig.text.apply(async () => {
+      await warnAboutDropped(args, this);
+      return { settings, program, files, skipsLab };
+    });
     // A short secret could be guessed from its digest.
     this.registerOutputs({ __sources: pulumi.secret(sources) });
   }
+}
+
+/** Whether this update is the first that skips `declareLab`, to which the user may have added resources. */
+function mayDropResources({ skipsLab, plan: { config, recorded } }: SummaryArgs): boolean {
+  if (!skipsLab || config.site) return false;
+  return !findRecordedSources(recorded)?.skipsLab && recorded.userResources.length > 0;
+}
+
+/** `start` and `up --skip-preview` show no summary, so the update itself has to name the resources that it deletes. */
+async function warnAboutDropped(args: SummaryArgs, resource: pulumi.Resource): Promise<void> {
+  if (!mayDropResources(args)) return;
+  const dropped = listDroppedEffects(args.plan.recorded.userResources, await listDeclaredUrns());
+  if (dropped.risks.length > 0) await pulumi.log.warn(formatRisks(dropped), resource);
 }
 
 async function logSummary(
@@ -76,7 +92,7 @@ async function logSummary(
   }
   // Your Pulumi program adds nothing to `declareLab`, and its other resources must not hold up the summary.
   const declared = config.site ? [] : await listDeclaredUrns();
-  if (args.skipsLab && !last?.skipsLab && !config.site) {
+  if (mayDropResources(args)) {
     parts.push(listDroppedEffects(state.userResources, declared));
   }
   const effects = mergeEffects(parts);

@@ -15,7 +15,7 @@ export async function listDeclaredUrns(): Promise<string[]> {
   return awaitOutputs(listDeclaredResources().map(({ urn }) => urn));
 }
 
-/** The warning of the first preview that runs another function instead of `declareLab`. */
+/** The warning of the first preview or update that runs another function instead of `declareLab`. */
 export function listDroppedEffects(recorded: string[], declared: string[]): Effects {
   const effects = noEffects();
   const dropped = listNames(recorded.filter((urn) => !declared.includes(urn)));

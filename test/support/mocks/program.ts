@@ -6,12 +6,15 @@ import { MockMonitor } from "@pulumi/pulumi/runtime/mocks";
 import type { BackendFindings, DeclaredLab, EngineFindings } from "../../../lib/checks/host";
 import { backendsOf, type Backend } from "../../../lib/plan/topology";
 import type { LabConfig } from "../../../lib/settings/labConfig";
+import type { StackState } from "../../../lib/state/stackState";
 import declareLab from "../../../index";
 
 /** What the checks find on the machine: for each service, and for the whole site. */
 export interface Found {
   nodes: (backend: Backend) => BackendFindings;
   site?: Partial<EngineFindings>;
+  /** What the last update has recorded. */
+  state?: Partial<StackState>;
 }
 
 export const RUNNING: Found = {
@@ -48,6 +51,8 @@ jest.mock("../../../lib/state/readStackState", () => ({
       buildArgs: new Map(),
       mounts: new Map(),
       resources: mockFound.site?.leavesSharedProxy ? [mockSharedProxy] : [],
+      userResources: [],
+      ...mockFound.state,
     }),
 }));
 
