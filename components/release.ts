@@ -34,7 +34,8 @@ export function recordRelease(
   const { image, ...settings } = version;
   const release = { image, __settings: settings, __imageName: imageName, __built: built };
 
-  // `Release` remembers the versions that have served, for `rollback`. Your Pulumi program has its versions in git.
+  // `Release` remembers the versions that have served, for `rollback`. A site inside a user's Pulumi program gets no
+  // `Release`, because that user rolls back by reverting the program in git.
   const last = siteNameOf(opts.parent)
     ? serving
     : new LabResource<ReleaseInputs>("Release", "release", release, {

@@ -45,7 +45,8 @@ export function buildImages(
   const undeclared = new Map<string, string>();
   for (const [key, service] of Object.entries(model.services)) {
     const imageName = imageOf(model, key, service);
-    // An image that left the state would be built again after the rollback, which could replace a database.
+    // A rollback keeps declaring each image that the state records. Otherwise Pulumi would forget the image, the next
+    // deployment would build it again, and a new image id would recreate the container, even that of a database.
     const isNeeded = !isFrozen(key) || findings.buildArgs.has(imageName);
     if (service.build && isNeeded) undeclared.set(imageName, key);
   }

@@ -12,9 +12,11 @@ export interface ComposeWebAppArgs extends ComposeNodesArgs, Pick<RelayArgs, "re
 /**
  * The nodes of one service, started by Docker Compose, and the relay through which other containers call them.
  *
- * - In a running site, the relay comes before the nodes.
- * - If relayOrder.ts lets that relay wait for the balancer, it comes after the nodes of all services.
- * - In a new site, it comes after its own nodes. In a migration, the original containers hold its names and ports until then.
+ * - In a running site, the relay is updated before the nodes, because a new version may need a new name or port of it.
+ * - If the update replaces the balancer too, and the relay keeps its names and ports (../relayOrder.ts), both are
+ *   replaced after the nodes of all services, so that the site is interrupted only once.
+ * - In a new site, the relay is created after its own nodes. In a switch from Docker Compose, the original containers
+ *   hold its names and ports until then.
  */
 export class ComposeWebApp extends LabComponent implements DeclaredNodes {
   readonly containerIds: DeclaredNodes["containerIds"];

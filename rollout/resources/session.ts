@@ -110,7 +110,8 @@ export class Session {
     const { context, step } = this;
     const { containers, traffic } = this.connect(context.signal);
     const names = namesOf(step.__arrived);
-    // A node is still parked if Pulumi has found no reason to replace it, as after a return to the previous version.
+    // An interrupted stop-first update can leave an old container parked: stopped and renamed. If the user then reverts
+    // the edit, Pulumi sees no change and does not replace that node, so its container has to be restored here.
     await containers.unpark(names);
     const containerNames = names.map((name) => [name, containerNameOf(step, name)] as const);
     await startStopped(Object.fromEntries(containerNames), context);

@@ -92,7 +92,8 @@ export function listRunningSwarmNodes(
   { recorded }: Host,
   { services }: Swarm,
 ) {
-  // If no update has succeeded yet, the balancers may need this update before they can use a node.
+  // Running nodes are replaced before the balancers, which check them. Until one deployment has succeeded, the balancers
+  // may not work, so no node counts as running, and the balancers do not wait for the nodes.
   const ownServices = recorded.release
     ? services.filter((service) => service.own).map(({ name }) => name)
     : [];

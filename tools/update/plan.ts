@@ -90,7 +90,8 @@ export function planImageUpdate(site: RecordedServices, facts: ImageUpdateFacts)
   const jobs = listJobs(site);
   const newer = watched.filter((name) => {
     const serviceContainers = listReplicas(containers, project, name);
-    // As in a rollback, an older migration must not run on data that a newer one has changed.
+    // A job that ran with a refused image does not run again with the restored one. It may be a database migration, whose
+    // older version must not run on data that the newer one has changed.
     if (jobs.includes(name) && serviceContainers.some(({ ImageID }) => refused.includes(ImageID)))
       return false;
     // A failed update leaves containers that it has never started.

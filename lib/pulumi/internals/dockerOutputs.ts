@@ -1,6 +1,9 @@
 /** Outputs that the official Docker provider records for itself. docs/architecture.md gives the reasons for reading them. */
 
-/** The official provider records one of these outputs with each resource. The fallback records neither. */
+/**
+ * The official provider records one of these outputs with each resource. Its substitute in tools/offline/docker-provider
+ * records neither, so they tell which of the two wrote a state.
+ */
 export const OFFICIAL_MARKS = ["__meta", "__pulumi_raw_state_delta"];
 
 /** The build arguments of an image, from the copy of its inputs among its outputs. */
