@@ -95,7 +95,10 @@ export function listServiceChanges(before: Replica[], now: Replica[], workers: s
     if (!now.some((replica) => replica.service === service)) add("removed the service", service);
   }
   const clauses = [...changes].map(([action, names]) => {
-    return `${action}${names.size > 1 ? "s" : ""} ${formatList([...names].sort(compareNames))}`;
+    const list = formatList([...names].sort(compareNames));
+    // Many services are named after their role, and "replaced the worker worker" looks like a typo.
+    if (action.endsWith(` the ${list}`)) return action;
+    return `${action}${names.size > 1 ? "s" : ""} ${list}`;
   });
   return clauses.sort();
 }

@@ -141,7 +141,7 @@ function listHints(rollout: StageState, failure: Failure): string[] {
       return [
         nodesKept,
         `If the proxy forwards to another port than ${successors[0].port}: ${port}`,
-        `To migrate without this check: ${command}`,
+        `To switch without this check: ${command}`,
         COST_OF_STOPPING,
       ];
     }

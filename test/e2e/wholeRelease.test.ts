@@ -46,7 +46,7 @@ test("a release with a new task loses no request and no job", async () => {
   await site.merge(() => site.addVersion("v2"));
   const { lost, result } = await site.underLoad(() => site.type(UP));
   expect(lost).toMatchObject(NO_LOSS);
-  expect(result).toContain("Done: replaced s1; ran the job migrate; replaced the worker worker.");
+  expect(result).toContain("Done: replaced s1; ran the job migrate; replaced the worker.");
   expect(result).not.toContain("watching");
   await expectServing("v2");
   expect(await site.type("npx pulumi preview --expect-no-changes")).not.toContain("warning");

@@ -86,7 +86,7 @@ test("a service counts as healthy if one of its containers is, and a check witho
 
 test.each([
   [["db 1 running", "job 1 completed"], ["db 1 restarted", "job 1 completed"], []],
-  [["job 1 completed"], ["job 2 completed"], ["ran the job job"]],
+  [["job 1 completed"], ["job 2 completed"], ["ran the job"]],
   [["db 1 failed"], ["db 1 started"], ["started the service db"]],
   [
     ["b 1 running", "a 1 running"],
@@ -98,6 +98,13 @@ test.each([
   expect(listServiceChanges(before.map(toReplica), now.map(toReplica), ["a", "b"])).toEqual(
     expected,
   );
+});
+
+test("a service that is named after its role is not named twice", () => {
+  const before = [toReplica("worker 1 running")];
+  const now = [toReplica("worker 2 running")];
+  expect(listServiceChanges(before, now, ["worker"])).toEqual(["replaced the worker"]);
+  expect(listServiceChanges(before, now, [])).toEqual(["replaced the service worker"]);
 });
 
 test.each([

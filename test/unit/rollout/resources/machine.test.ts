@@ -327,7 +327,7 @@ test.each(["an error at its start", "Ctrl-C"])(
     inject(scenario, "confirm", FAILURES[failure]);
     const message = await messageOf(runToEnd(scenario));
     expect(scenario.site.isOriginalRunning).toBe(true);
-    expect(message.includes("To migrate without this check")).toBe(failure !== "Ctrl-C");
+    expect(message.includes("To switch without this check")).toBe(failure !== "Ctrl-C");
   },
 );
 
