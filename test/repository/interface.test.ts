@@ -74,8 +74,9 @@ test("commands keep their options, exit codes and npm scripts", () => {
 test("the installed package contains every command that its files mention", () => {
   const { files } = JSON.parse(readFileSync("package.json", "utf8")) as { files: string[] };
   const folders = files.filter((file) => !file.startsWith("!"));
-  // This page says that its first section, with `machines`, needs a clone.
-  folders.push(":!docs/swarm.md");
+  // These pages have commands for a clone: the course, the benchmarks, the simulated Swarm and the tests.
+  const pages = ["comparison", "lab", "swarm", "teacher"].map((page) => `docs/${page}.md`);
+  folders.push(...[...pages, "CONTRIBUTING.md", "test/promises.md"].map((path) => `:!${path}`));
   const options = ["-hoE", "npx scaling-lab [a-z]+|npm run [a-z]+", "--", ...folders];
   const named = execFileSync("git", ["grep", ...options], { encoding: "utf8" })
     .trim()

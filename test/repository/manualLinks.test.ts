@@ -31,16 +31,21 @@ test.each(Object.entries(TOPICS))("docs/%s.md keeps its released topics", (page,
   expect(listHeadings(page)).toEqual(expect.arrayContaining(headings));
 });
 
-test("each heading that a message quotes is in TOPICS, and its page is in the package", () => {
-  const { files } = JSON.parse(readFileSync("package.json", "utf8")) as { files: string[] };
+test("each heading that a message quotes is in TOPICS", () => {
   const source = readSourcesWith("pathOfPage(");
   const links = [...source.matchAll(/"([^"]+)" in:?\s+\$\{pathOfPage\("(.+?)"\)/g)];
   // A link in another form would go unchecked.
   expect(links).toHaveLength(source.match(/pathOfPage\(/g)!.length);
-  for (const [, heading, page] of links) {
-    expect(TOPICS[page]).toContain(heading);
-    expect(files).toContain(`docs/${page}.md`);
-  }
+  for (const [, heading, page] of links) expect(TOPICS[page]).toContain(heading);
+});
+
+test("the package has every page of the manual, with its images", () => {
+  const report = execFileSync("npm", ["pack", "--dry-run", "--json"], { encoding: "utf8" });
+  const manual = execFileSync("git", ["ls-files", "docs/*.md", "docs/images"], {
+    encoding: "utf8",
+  });
+  const paths = [...manual.trim().split("\n"), "README.md", "CONTRIBUTING.md", "test/promises.md"];
+  expect(paths.filter((path) => !report.includes(`"${path}"`))).toEqual([]);
 });
 
 test("each page that the source names exists", () => {
