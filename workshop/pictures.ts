@@ -10,7 +10,7 @@ import { completeSetupStep } from "../tools/setup/step";
 import type { Stack } from "../tools/stack/stack";
 
 const FOLDER = join(programFolder, "docs", "images");
-const VIEWPORT = { width: 1280, height: 760 };
+const VIEWPORT = { width: 1280, height: 784 };
 /** The page shows the last ten minutes. */
 const SECONDS = 600;
 

@@ -22,8 +22,14 @@ export interface TimelineEvent {
   text: string;
   /** Changed lines of haproxy.cfg. */
   diff?: string[];
-  /** Whether an update has changed haproxy.cfg. */
-  isUpdate?: boolean;
+  /** The label in the charts, if an update has changed haproxy.cfg. */
+  label?: string;
+}
+
+/** A step of an update, which the charts show as a vertical line. */
+interface UpdateMark {
+  at: number;
+  label: string;
 }
 
 /** What the live page shows. */
@@ -33,7 +39,7 @@ export interface LiveSnapshot extends LabModel {
   /** The nodes with problems come first. `hue` is the colour of the node's own page. */
   nodes: (LabNode & TrafficStats & { hue: number; journey: PropagationStop[] })[];
   /** The last ten minutes, with clock times. There are no steps for times when HAProxy did not run. */
-  history: { until: number; steps: (TrafficStats & { at: number })[]; updates: number[] };
+  history: { until: number; steps: (TrafficStats & { at: number })[]; updates: UpdateMark[] };
   /** The newest first. */
   events: TimelineEvent[];
 }
@@ -45,16 +51,27 @@ function isUpdate({ cause, reason }: ApplyEvent): boolean {
   return !reason.startsWith('"') && reason !== "a regular check";
 }
 
+/** The names of the added or the removed servers in a change such as `+s3 -s1`. */
+const formatServers = (change: string, sign: "+" | "-") =>
+  change
+    .split(" ")
+    .filter((word) => word.startsWith(sign))
+    .map((word) => word.slice(1))
+    .join(", ");
+
+/** A few words about a step of an update, such as "adds s3". */
+function formatLabel({ cause, change }: ApplyEvent): string {
+  if (cause === "roll") return "rollout";
+  const added = formatServers(change, "+");
+  const removed = formatServers(change, "-");
+  const parts = [added && `adds ${added}`, removed && `removes ${removed}`].filter(Boolean);
+  return parts.join(" and ") || "new settings";
+}
+
 /** One sentence about a change of haproxy.cfg. */
 function formatApply({ change, way: method, ms }: ApplyEvent): string {
-  const list = (sign: string) =>
-    change
-      .split(" ")
-      .filter((word) => word.startsWith(sign))
-      .map((word) => word.slice(1))
-      .join(", ");
-  const added = list("+");
-  const removed = list("-");
+  const added = formatServers(change, "+");
+  const removed = formatServers(change, "-");
   const parts = [added && `added ${added}`, removed && `removed ${removed}`].filter(Boolean);
   return `The balancer ${parts.join(" and ") || "changed its settings"} (${method}, ${ms} ms).`;
 }
@@ -94,7 +111,8 @@ export class Recorder {
       if (event.what === "note") this.events.set(id, { at, text: event.text });
       if (event.what === "apply") {
         const text = formatApply(event);
-        this.events.set(id, { at, text, diff: event.diff, isUpdate: isUpdate(event) });
+        const label = isUpdate(event) ? formatLabel(event) : undefined;
+        this.events.set(id, { at, text, diff: event.diff, label });
       }
     }
   }
@@ -181,9 +199,11 @@ export class Recorder {
     const sorted = [...this.events].sort(([, a], [, b]) => b.at - a.at);
     this.events = new Map(sorted.filter(([, event], i) => i < MAX_EVENTS || isRecent(event)));
     const events = [...this.events.values()];
-    const updates = events.filter((event) => event.isUpdate && isRecent(event));
+    const updates = events
+      .filter(isRecent)
+      .flatMap(({ at, label }) => (label ? { at, label } : []));
     return {
-      history: { until, steps, updates: updates.map(({ at }) => at) },
+      history: { until, steps, updates },
       events: events.slice(0, MAX_EVENTS),
     };
   }

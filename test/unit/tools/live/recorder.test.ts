@@ -118,7 +118,7 @@ test("events are listed once, the newest first, even if the balancer repeats the
       at: NOON - 5,
       text: "The balancer added s2 (reload, 5 ms).",
       diff: ["+ server s2"],
-      isUpdate: true,
+      label: "adds s2",
     },
   ]);
 });
@@ -212,7 +212,10 @@ test("the history marks a change of haproxy.cfg by its cause, whatever the log s
   for (const [i, cause] of (["push", "members", "roll"] as const).entries()) {
     recorder.recordReply({ event: { id: String(i), at: NOON + i, cause, diff: [], ...apply } });
   }
-  expect(recorder.buildSnapshot(model()).history.updates).toEqual([NOON + 2, NOON]);
+  expect(recorder.buildSnapshot(model()).history.updates).toEqual([
+    { at: NOON + 2, label: "rollout" },
+    { at: NOON, label: "adds s2" },
+  ]);
 });
 
 test("with an older balancer, the history marks each update once, and no other change of haproxy.cfg", () => {
@@ -229,7 +232,8 @@ test("with an older balancer, the history marks each update once, and no other c
     const apply = { what: "apply", way: "reload", ms: 5, change: "+s2" } as const;
     recorder.recordReply({ event: { id: String(id), at: NOON + id, reason, diff: [], ...apply } });
   }
-  expect(recorder.buildSnapshot(model()).history.updates).toEqual([NOON + 2, NOON + 1, NOON]);
+  const { updates } = recorder.buildSnapshot(model()).history;
+  expect(updates.map(({ at }) => at)).toEqual([NOON + 2, NOON + 1, NOON]);
 });
 
 test.each<[before: Sample["times"], after: Sample["times"], ms: number | undefined]>([
