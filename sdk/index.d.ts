@@ -85,13 +85,13 @@ declare const SETTINGS: {
 	appSecrets: Setting<Record<string, string>>;
 	/** Path of the health check, which must return a 2xx status. If empty, the check requests `/`, and any status below 500 counts as healthy. */
 	healthPath: Setting<string>;
-	/** `Host` header of the health check. If empty, it is `localhost` or a name of the site (docs/updates.md). */
+	/** `Host` header of the health check. If empty, it is `localhost` or a name of the site (docs/rollouts.md). */
 	healthHost: Setting<string>;
 	/** `X-Forwarded-Proto` header of the health check. With `domain` and without `healthPath`, the default is `https`. */
 	healthProtocol: Setting<"http" | "https">;
-	/** Seconds between two health checks of a healthy node. With 0, the interval depends on what is checked (docs/updates.md). */
+	/** Seconds between two health checks of a healthy node. With 0, the interval depends on what is checked (docs/rollouts.md). */
 	healthInterval: Setting<number>;
-	/** Seconds that a health check waits for the response. With 0, the timeout depends on what is checked (docs/updates.md). */
+	/** Seconds that a health check waits for the response. With 0, the timeout depends on what is checked (docs/rollouts.md). */
 	healthTimeout: Setting<number>;
 	/** Number of nodes, named s1 to sN. Default kernel settings allow at most 31; `up` prints the command that raises the limit. */
 	nodeCount: Setting<number>;

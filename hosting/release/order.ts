@@ -1,5 +1,5 @@
 /**
- * Assigns each service of a compose file to a step of the update; "The order of an update" in docs/updates.md has the
+ * Assigns each service of a compose file to a step of the update; "The order of an update" in docs/rollouts.md has the
  * steps as a table. The update and its summary both follow these functions.
  *
  * | Step                   | Decided by                | Resource                       |

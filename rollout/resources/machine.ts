@@ -1,5 +1,5 @@
 /**
- * A rollout as a state machine. docs/updates.md explains the same process for users.
+ * A rollout as a state machine. docs/rollouts.md explains the same process for users.
  *
  * The nodes of a service are replaced in groups, and each group is one stage. The first group also tries the new
  * version, either on spare nodes (`start-first`) or in place (`stop-first`). The last stage removes the spare nodes. If

@@ -5,10 +5,13 @@ ALLOWED_HOSTS = [os.environ["DOMAIN"], "localhost", "127.0.0.1"]
 
 # The balancer terminates TLS, and passes the visitor's scheme in this header.
 SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
-SECURE_SSL_REDIRECT = True
-SECURE_HSTS_SECONDS = 3600
-CSRF_COOKIE_SECURE = True
-SESSION_COOKIE_SECURE = True
+
+# A trial on a laptop has no certificate, so it uses plain HTTP.
+if os.environ["DOMAIN"] != "localhost":
+    SECURE_SSL_REDIRECT = True
+    SECURE_HSTS_SECONDS = 3600
+    CSRF_COOKIE_SECURE = True
+    SESSION_COOKIE_SECURE = True
 
 INSTALLED_APPS = ["shop"]
 ROOT_URLCONF = "shop.urls"

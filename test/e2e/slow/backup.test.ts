@@ -41,7 +41,7 @@ beforeAll(async () => {
     "npx scaling-lab passphrase",
     "npx pulumi config set --secret --path appSecrets.token t0ken",
   );
-  await site.follow("server", "The first deployment");
+  await site.follow("server", "A new server");
 
   for (let i = 0; i < 3; i++) await site.order();
   await query("update shop_order set note = 'Zoë''s order' where id = 2");

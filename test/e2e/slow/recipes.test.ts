@@ -221,7 +221,7 @@ test("Secrets and custom certificates: the application's user reads the secret, 
   expect(await site.type(`curl -skv ${url}`)).toMatch(/own-certificate[^]*orders=2/);
 });
 
-test("When the site breaks: the webhook gets an alert, and visitors the owner's page", async () => {
+test("Alerts: the webhook gets an alert, and visitors the owner's page", async () => {
   const webhook = `require("http").createServer((request, response) => request.on("data", (text) => console.log(String(text))).on("end", () => response.end())).listen(80)`;
   site.write({ "infra/PAGE.html": "<h1>Sorry</h1>" });
   await site.type(

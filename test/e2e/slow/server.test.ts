@@ -108,7 +108,7 @@ beforeAll(async () => {
   await site.prepareDeployment();
 });
 beforeAll(async () => {
-  await runSection("The first deployment");
+  await runSection("A new server");
   await site.order();
   await runCommand("git push origin main:more-nodes");
   await runSection("Deploy after each merge");
