@@ -96,7 +96,7 @@ describe("with the default health check", () => {
     const { code, output, visits } = await whileVisiting(loadPage, 50, () => site.update());
     expect({ code, output }).toMatchObject({ code: 0 });
     expect(output).toMatch(/canary check: 0\.0 % of \d+ requests/);
-    // docs/updates.md gives a page one second to load its assets.
+    // A rollout gives a page one second to load its assets.
     const inTime = visits.filter(({ ms }) => ms < 1000);
     expect(inTime.length).toBeGreaterThan(20);
     expect(inTime.filter(({ status }) => status !== 200)).toEqual([]);

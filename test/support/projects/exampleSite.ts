@@ -18,11 +18,15 @@ export class ExampleSite extends ManualReader {
     return this.ports.nodePorts + 19;
   }
 
-  /** @returns the output of `init` */
-  async prepare(): Promise<string> {
+  /**
+   * @param heading of the README's section that writes `.env`
+   * @returns the output of `init`
+   */
+  async prepare(heading = "Deploy"): Promise<string> {
     cpSync(join(__dirname, "../../../docs/example"), this.folder, { recursive: true });
     await this.create();
-    await this.follow("example/README", "Deploy");
+    this.placeholders["127.0.0.1:8000"] = `127.0.0.1:${this.ports.httpPort}`;
+    await this.follow("example/README", heading);
     this.edit("compose.yaml", "postgres:17", "e2e-fixture/postgres");
     this.edit(".env", "WEB_PORT=", "WEB_PORT=127.0.0.1:");
     await Promise.all([buildDataStores(), this.install(), this.run("docker compose build web")]);
