@@ -33,10 +33,10 @@ export function formatSummary(
   };
 }
 
-export const formatRisk = (text: string) => `Data at risk: ${text}.`;
+const formatRisk = (text: string) => `Data at risk: ${text}.`;
 
 /** The warning of an update, which has no summary. */
-export const formatRisks = ({ risks, notes }: Effects) =>
+export const formatUpdateWarning = ({ risks, notes }: Effects) =>
   [...risks.map(formatRisk), ...notes].map(withoutControls).join("\n");
 
 function formatHeadline({ actions, interruptions }: Effects, hasOthers: boolean): string {

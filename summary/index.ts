@@ -7,7 +7,7 @@ import { isUserResource } from "../lib/state/userResources";
 import { listContainerEffects } from "./containers";
 import { mergeEffects, type Effects } from "./effects";
 import { listChangedFiles, readFileSources, type SourceFolder } from "./files";
-import { formatRisks, formatSummary, highlight } from "./format";
+import { formatSummary, formatUpdateWarning, highlight } from "./format";
 import { observeSite, type SiteResources } from "./observe";
 import { readProgramSources, type ProgramSources } from "./program";
 import { listChangedSources, listDifferentKeys, mergeSources, readSettingSources } from "./sources";
@@ -71,7 +71,7 @@ function mayDropResources({ skipsLab, plan: { config, recorded } }: SummaryArgs)
 async function warnAboutDropped(args: SummaryArgs, resource: pulumi.Resource): Promise<void> {
   if (!mayDropResources(args)) return;
   const dropped = listDroppedEffects(args.plan.recorded.userResources, await listDeclaredUrns());
-  if (dropped.risks.length > 0) await pulumi.log.warn(formatRisks(dropped), resource);
+  if (dropped.risks.length > 0) await pulumi.log.warn(formatUpdateWarning(dropped), resource);
 }
 
 async function logSummary(

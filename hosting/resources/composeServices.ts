@@ -3,7 +3,6 @@ import { connectDocker } from "../../lib/engine/connect";
 import { diffParts } from "../../lib/provider/diff";
 import type { Changes, Context, ResourceType } from "../../lib/provider/resourceType";
 import type { Effects } from "../../summary/effects";
-import { formatRisk } from "../../summary/format";
 import { countRestarts, listVolumeWarnings } from "../compose/changes";
 import { listServiceEffects } from "../compose/effects";
 import { imageOf, mapValues, omit } from "../compose/model";
@@ -68,12 +67,7 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
     const networkWarnings = last ? listNetworkWarnings(last, news) : [];
     for (const message of networkWarnings) log("warning", message);
     const known = listKnownImages(news);
-    if (preview) {
-      known.__effects = predictEffects(news, last);
-    } else if (!news.__selected) {
-      // `start` and `deploy` show no summary. An unattended update does not warn, because newer images are its purpose.
-      for (const risk of predictEffects(news, last).risks) log("warning", formatRisk(risk));
-    }
+    if (preview) known.__effects = predictEffects(news, last);
     return known;
   },
 
