@@ -61,11 +61,13 @@ const formatServers = (change: string, sign: "+" | "-") =>
 
 /** A few words about a step of an update, such as "adds s3". */
 function formatLabel({ cause, change }: ApplyEvent): string {
-  if (cause === "roll") return "rollout";
+  if (cause === "certificate") return "certificate";
+  // Scaling down has the cause `roll` too, but no spare nodes.
+  if (cause === "roll" && /spare\d/.test(change)) return "rollout";
   const added = formatServers(change, "+");
   const removed = formatServers(change, "-");
   const parts = [added && `adds ${added}`, removed && `removes ${removed}`].filter(Boolean);
-  return parts.join(" and ") || "new settings";
+  return parts.join(" and ") || (cause === "roll" ? "rollout" : "new settings");
 }
 
 /** One sentence about a change of haproxy.cfg. */

@@ -213,9 +213,20 @@ test("the history marks a change of haproxy.cfg by its cause, whatever the log s
     recorder.recordReply({ event: { id: String(i), at: NOON + i, cause, diff: [], ...apply } });
   }
   expect(recorder.buildSnapshot(model()).history.updates).toEqual([
-    { at: NOON + 2, label: "rollout" },
+    { at: NOON + 2, label: "adds s2" },
     { at: NOON, label: "adds s2" },
   ]);
+});
+
+test.each([
+  ["roll", "+spare1 +spare2", "rollout"],
+  ["roll", "-s2 -s3", "removes s2, s3"],
+  ["push", "", "new settings"],
+] as const)("the cause %s with the change %j has the label %j", (cause, change, label) => {
+  const recorder = new Recorder();
+  const apply = { what: "apply", way: "reload", ms: 5, reason: "" } as const;
+  recorder.recordReply({ event: { id: "1", at: NOON, cause, change, diff: [], ...apply } });
+  expect(recorder.buildSnapshot(model()).history.updates).toEqual([{ at: NOON, label }]);
 });
 
 test("with an older balancer, the history marks each update once, and no other change of haproxy.cfg", () => {
