@@ -120,6 +120,7 @@ describe("with one node, which keeps each edit", () => {
     expect(started).toMatchObject({ code: 0 });
     expect(started.output).toMatch(/^warning: Data at risk: .*, probably cache\.\nTo keep /m);
     expect(await readIds(STACK)).toEqual(kept);
+    lab.edit("index.ts", declareContainer("cache", "network"), "");
     commitAll(lab.folder);
 
     lab.edit("index.ts", '"infinity"', '"9000"');
