@@ -84,12 +84,9 @@ test("run reaches every service, or names the command that does", async () => {
   expect(await site.fail("npx scaling-lab run worker sh")).toContain(
     "run --service worker COMMAND",
   );
-  const [hint] = /docker compose run .*/.exec(
-    await site.fail("npx scaling-lab run --service migrate sh"),
-  )!;
-  expect(await site.type(hint.replace("COMMAND", "python3 -m django showmigrations"))).toContain(
-    "[X]",
-  );
+  const [hint] = /run --rm .*/.exec(await site.fail("npx scaling-lab run --service migrate sh"))!;
+  const command = hint.replace("COMMAND", "python3 -m django showmigrations");
+  expect(await site.type(`(cd .. && docker compose ${command})`)).toContain("[X]");
 });
 
 test("review names a changed file, and the services that it replaces", async () => {
