@@ -48,7 +48,8 @@ async function update({ change, recordedImage = "sha256:old", status = "running"
       return { urn: name, type, outputs };
     });
   Object.assign(jest.requireMock<object>("../../../lib/state/readStackState"), {
-    readStackState: () => Promise.resolve({ buildArgs: new Map(), mounts: new Map(), resources }),
+    readStackState: () =>
+      Promise.resolve({ buildArgs: new Map(), mounts: new Map(), resources, userResources: [] }),
   });
   const inspect = () => Promise.resolve({ State: { Status: status }, Config: {} });
   Object.assign(jest.requireMock<object>("../../../lib/engine/connect"), {

@@ -51,6 +51,11 @@ jest.mock("../../../lib/pulumi/internals/runtime", () => ({
   ...jest.requireActual<object>("../../../lib/pulumi/internals/runtime"),
   isMocked: () => false,
 }));
+// The URNs of the model lack their parents, by which the program recognizes its own resources.
+jest.mock("../../../lib/state/userResources", () => ({
+  ...jest.requireActual<object>("../../../lib/state/userResources"),
+  isUserResource: () => false,
+}));
 jest.mock("../../../lib/pulumi/prepareProcess", () => ({ prepareProcess: () => undefined }));
 jest.mock("../../../lib/engine/poll", () => ({
   poll: (look: (leftMs: number) => unknown) => look(60_000),
