@@ -51,31 +51,33 @@ function isUpdate({ cause, reason }: ApplyEvent): boolean {
   return !reason.startsWith('"') && reason !== "a regular check";
 }
 
-/** The names of the added or the removed servers in a change such as `+s3 -s1`. */
-const formatServers = (change: string, sign: "+" | "-") =>
-  change
-    .split(" ")
-    .filter((word) => word.startsWith(sign))
-    .map((word) => word.slice(1))
-    .join(", ");
+/** Puts a change such as `+s3 -s1` into words. Empty if no server has changed. */
+function formatChange(change: string, addVerb: string, removeVerb: string): string {
+  const list = (sign: string) =>
+    change
+      .split(" ")
+      .filter((word) => word.startsWith(sign))
+      .map((word) => word.slice(1))
+      .join(", ");
+  const added = list("+");
+  const removed = list("-");
+  const parts = [added && `${addVerb} ${added}`, removed && `${removeVerb} ${removed}`];
+  return parts.filter(Boolean).join(" and ");
+}
 
 /** A few words about a step of an update, such as "adds s3". */
 function formatLabel({ cause, change }: ApplyEvent): string {
   if (cause === "certificate") return "certificate";
   // Scaling down has the cause `roll` too, but no spare nodes.
   if (cause === "roll" && /spare\d/.test(change)) return "rollout";
-  const added = formatServers(change, "+");
-  const removed = formatServers(change, "-");
-  const parts = [added && `adds ${added}`, removed && `removes ${removed}`].filter(Boolean);
-  return parts.join(" and ") || (cause === "roll" ? "rollout" : "new settings");
+  const servers = formatChange(change, "adds", "removes");
+  return servers || (cause === "roll" ? "rollout" : "new settings");
 }
 
 /** One sentence about a change of haproxy.cfg. */
 function formatApply({ change, way: method, ms }: ApplyEvent): string {
-  const added = formatServers(change, "+");
-  const removed = formatServers(change, "-");
-  const parts = [added && `added ${added}`, removed && `removed ${removed}`].filter(Boolean);
-  return `The balancer ${parts.join(" and ") || "changed its settings"} (${method}, ${ms} ms).`;
+  const servers = formatChange(change, "added", "removed");
+  return `The balancer ${servers || "changed its settings"} (${method}, ${ms} ms).`;
 }
 
 const startOfStep = (at: number) => at - (at % STEP_MS);

@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runProgram, type Registered } from "../../support/mocks/program";
+import { RUNNING, runProgram, type Registered } from "../../support/mocks/program";
 import type { RelayVersion } from "../../../hosting/relayOrder";
 import { LAB } from "../../support/data/labConfig";
 
@@ -39,7 +39,7 @@ beforeAll(async () => {
 
 /** Runs the program against a state. @returns whether one resource waits for another, directly or not */
 async function update({ change, recordedImage = "sha256:old", status = "running" }: Situation) {
-  const resources = deployed
+  const resources: { urn: string; type: string; outputs: object }[] = deployed
     .filter(({ name }) => RELAYS.includes(name))
     .map(({ type, name, inputs }) => {
       const outputs = JSON.parse(JSON.stringify(inputs)) as RelayVersion;
@@ -47,10 +47,6 @@ async function update({ change, recordedImage = "sha256:old", status = "running"
       if (name === "ha-relay.api") change?.(outputs);
       return { urn: name, type, outputs };
     });
-  Object.assign(jest.requireMock<object>("../../../lib/state/readStackState"), {
-    readStackState: () =>
-      Promise.resolve({ buildArgs: new Map(), mounts: new Map(), resources, userResources: [] }),
-  });
   const inspect = () => Promise.resolve({ State: { Status: status }, Config: {} });
   Object.assign(jest.requireMock<object>("../../../lib/engine/connect"), {
     connectDocker: () => ({
@@ -59,7 +55,7 @@ async function update({ change, recordedImage = "sha256:old", status = "running"
       getImage: () => ({ inspect }),
     }),
   });
-  const { registered } = await runProgram(CONFIG);
+  const { registered } = await runProgram(CONFIG, { ...RUNNING, state: { resources } });
   const byName = new Map(
     registered.filter(({ type }) => !type.endsWith("Image")).map((one) => [one.name, one]),
   );
