@@ -197,11 +197,15 @@ export class StartupWatcher {
     const { Id } = info;
     const name = this.targets.names[Id];
     const container = connectDocker().getContainer(Id);
+    const { appPort, ports, restarting } = this.targets;
+    const wasRestarting = restarting?.has(Id);
     // Only images built on the lab's base image have s6. With other images, the output is an error message.
     const command = ["sh", "-c", LIST_EXITS];
     const result = await runInContainer(container, command, { user: "root", signal }).catch(
       ignoreEngineError,
     );
+    // s6 also records the exits of a shutdown, and clears them only at the next start.
+    if (wasRestarting || restarting?.has(Id)) return;
     const latest = result?.stdout.match(/^.* (exitcode|signal) .*$/gm)?.at(-1) ?? "";
     const records = this.exitRecords.get(Id) ?? [latest];
     this.exitRecords.set(Id, records);
@@ -216,7 +220,6 @@ export class StartupWatcher {
     if (Date.now() - (this.crashes.get(name)?.at ?? 0) > RECOVERED_AFTER_MS)
       this.crashes.delete(name);
     const listeners = (await readListeners(container, signal).catch(ignoreEngineError)) ?? [];
-    const { appPort, ports } = this.targets;
     const problem = explainPort(listeners, ports?.[name] ?? appPort, name);
     const ifSlow = `If it is still starting: ${formatSet("readyTimeout", "SECONDS")}`;
     this.portProblems.set(name, problem && `${name}'s application ${problem}\n${ifSlow}`);

@@ -11,9 +11,13 @@ const mockFiles: Record<string, string> = {};
 let mockCommand = ["sh"];
 let mockState: string;
 let mockExits = 0;
+const mockListExits = jest.fn<string, []>();
+beforeEach(() => {
+  mockListExits.mockImplementation(() => `@40 exitcode 0 app\n@5${mockExits++} exitcode 1 serf\n`);
+});
 jest.mock("../../../../../lib/engine/exec", () => ({
-  runInContainer: async () => ({
-    stdout: `@40 exitcode 0 app\n@5${mockExits++} exitcode 1 serf\n`,
+  runInContainer: async (_: unknown, command: string[]) => ({
+    stdout: command.join().includes("s6-svdt") ? mockListExits() : "",
   }),
 }));
 jest.mock("../../../../../lib/engine/connect", () => ({
@@ -74,6 +78,33 @@ test("a node that the update restarts counts as stopped only after the restart",
   restarting.clear();
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow("s1 has stopped");
 });
+
+test.each(["begins", "ends"])(
+  "an exit is no crash if the update's restart of the node %s during a poll",
+  async (moment) => {
+    mockState = "running";
+    const restarting = new Set<string>();
+    const awaited = { names: { 1: "s1" }, appPort: 80, waitingFor: ["s1"], restarting };
+    const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
+    const follow = () => expect(watch.follow(AbortSignal.timeout(2000))).rejects.toThrow("aborted");
+    mockListExits.mockReturnValue("");
+    await follow();
+
+    if (moment === "ends") restarting.add("1");
+    mockListExits.mockImplementationOnce(() => {
+      if (moment === "begins") restarting.add("1");
+      else restarting.clear();
+      return "@41 exitcode 0 serf\n";
+    });
+    await follow();
+    expect(watch.explain()).toBeUndefined();
+
+    restarting.clear();
+    mockListExits.mockReturnValue("@42 exitcode 1 app\n");
+    await follow();
+    expect(watch.explain()).toMatch(/^s1's application keeps crashing: exitcode 1/);
+  },
+);
 
 const dns = { address: "127.0.0.11", port: 40000 };
 const gossip = { address: "0.0.0.0", port: 7946 };
