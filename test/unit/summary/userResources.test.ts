@@ -31,8 +31,8 @@ test.each([
   ["a hosting setting", HOSTING],
   ["a Swarm", SWARM_LAB],
 ])("the first update with %s names what Pulumi deletes", async (_, config) => {
-  expect(await listRisks(config, ["db", "redis"])).toEqual([
-    "Data at risk: these settings skip declareLab, so Pulumi deletes what you have added there, probably redis.\n" +
+  expect(await listRisks(config, ["cache", "db", "redis"])).toEqual([
+    "Data at risk: these settings skip declareLab, so Pulumi deletes what you have added there, probably cache and redis.\n" +
       "To keep a resource, move it to the marked place in index.ts.",
   ]);
 });
