@@ -104,7 +104,8 @@ export function createService(args: ServiceArgs, opts: pulumi.CustomResourceOpti
         ? { Delay: 5 * SECOND, FailureAction: "rollback" }
         : { FailureAction: "pause" }),
     },
-    ...(startsFirst && { RollbackConfig: { Order: "start-first", Parallelism: 1 } }),
+    // While DNS lists a failed task beside the restored one, HAProxy can resolve the node's name to either.
+    ...(startsFirst && { RollbackConfig: { Order: "stop-first", Parallelism: 1 } }),
     TaskTemplate: {
       ContainerSpec: {
         Image: image,
