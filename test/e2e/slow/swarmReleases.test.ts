@@ -151,7 +151,7 @@ describe("with two nodes,", () => {
   test("a wrong secret is undone, and can be reverted", async () => {
     await setSecret(swarm.lab, "wrong");
     const output = await update(1).finally(() => setSecret(swarm.lab, "right"));
-    expect(output).toContain("access denied");
+    expect(output).toMatch(/access denied\n.*serves again on s1/);
     await update(0);
     await expectVersion("1");
     expect(await swarm.manager.listSecrets()).toHaveLength(4);
@@ -197,8 +197,12 @@ describe("with two nodes,", () => {
   });
 
   test("a typo that 0.4.0 has deployed is fixed together with a new version, with one worker", async () => {
+    // With the secret `_other`, a downgrade needs a new site; see docs/upgrading.md.
+    await swarm.lab.succeed("destroy", "--yes", "--skip-preview");
+    const released = asReleased(swarm.lab, "12d61bff");
+    await released.up();
     setRule("http-response set-haeder x-rule 1");
-    await interrupt(asReleased(swarm.lab, "12d61bff"), "SIGINT", async () => {
+    await interrupt(released, "SIGINT", async () => {
       for (const { url } of swarm.machines) await expect(fetch(url)).rejects.toThrow();
     });
     expect((await swarm.command("status")).output).not.toMatch(/^ha-\S+ +serving/m);
