@@ -118,6 +118,7 @@ describe("with one node, which keeps each edit", () => {
       headline: "Your resources: 1 to replace.",
     });
     expect(replaced.review).toContain("To replace: db (Container).");
+    expect(replaced.review + replaced.update).not.toContain("Data at risk");
   });
 
   test("beside another network and a protected container, status is right and clean changes nothing", async () => {
