@@ -4,7 +4,6 @@ import { command, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { sendControlRequest } from "./close";
 import { findLab, requireBalancer } from "./site/lab";
-import type { Stack } from "./stack/stack";
 
 const RELOAD_TIMEOUT_MS = 10_000;
 
@@ -12,15 +11,14 @@ const RELOAD_TIMEOUT_MS = 10_000;
  * A new maintenance page causes a reload, which may already have read the map file and accepts no command. So the first
  * request corrects the file for later reloads, and the second one reaches the worker that this reload starts.
  */
-export async function openSite(stack: Stack): Promise<void> {
-  await sendControlRequest(stack, { do: "open" });
-  const balancer = requireBalancer(await findLab(stack));
+export async function openSite(balancer: string): Promise<void> {
+  await sendControlRequest(balancer, { do: "open" });
   await poll(
-    () => callConfigurator(balancer.id, { do: "cluster" }),
+    () => callConfigurator(balancer, { do: "cluster" }),
     (outcome) => "done" in outcome && outcome.cluster?.servers !== undefined,
     { everyMs: 200, withinMs: RELOAD_TIMEOUT_MS },
   );
-  await sendControlRequest(stack, { do: "open" });
+  await sendControlRequest(balancer, { do: "open" });
 }
 
 export default command({
@@ -34,7 +32,8 @@ export default command({
   touches: ["balancer"],
   options: { stack: STACK },
   async run(_values, _operands, { chooser }) {
-    await openSite(await chooser.choose());
+    const balancer = requireBalancer(await findLab(await chooser.choose()));
+    await openSite(balancer.id);
     console.log("The site is open.");
   },
 });

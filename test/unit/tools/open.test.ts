@@ -1,16 +1,11 @@
 import type { ControlRequest } from "../../../lib/haproxy/protocol/control";
 import { openSite } from "../../../tools/open";
-import type { Stack } from "../../../tools/stack/stack";
 import { useFakeClock } from "../../support/mocks/fakeClock";
 
 useFakeClock();
 
 /** HAProxy has read the closed site's map, and accepts no command until its reload ends. */
 const mockHaproxy = { isClosed: true, respondsAt: 0 };
-jest.mock("../../../tools/site/lab", () => ({
-  findLab: async () => ({}),
-  requireBalancer: () => ({ id: "ha" }),
-}));
 jest.mock("../../../lib/haproxy/client", () => ({
   callConfigurator: async (_: string, request: ControlRequest) => {
     const responds = Date.now() >= mockHaproxy.respondsAt;
@@ -21,11 +16,11 @@ jest.mock("../../../lib/haproxy/client", () => ({
 
 test.each([0, 3000])("the site opens if a reload takes another %i ms", async (ms) => {
   Object.assign(mockHaproxy, { isClosed: true, respondsAt: Date.now() + ms });
-  await openSite({} as Stack);
+  await openSite("ha");
   expect(mockHaproxy.isClosed).toBe(false);
 });
 
 test("the command ends if HAProxy does not run", async () => {
   mockHaproxy.respondsAt = Infinity;
-  await expect(openSite({} as Stack)).resolves.toBeUndefined();
+  await expect(openSite("ha")).resolves.toBeUndefined();
 });
