@@ -33,6 +33,7 @@ export const RELEASES = [
   "9a77dd27",
   "ab44be5e",
   "12d61bff",
+  "41b39924",
 ];
 
 /** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
