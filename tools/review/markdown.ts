@@ -42,12 +42,16 @@ function formatVersion({ name, commit }: GitRevision): string {
 }
 
 function formatStack(stack: StackReview, maxBytes: number): string[] {
-  const { error, name, preview } = stack;
+  const { error, name, preview, repair } = stack;
   const parts = [`### Stack ${formatCode(name)}: ${formatText(findHeadline(stack))}`];
   const facts = listFacts(stack).map((fact) => `- ${formatText(fact)}`);
   if (preview?.isRisky) parts.push(["[!WARNING]", ...facts].map((line) => `> ${line}`).join("\n"));
   else if (facts.length > 0) parts.push(facts.join("\n"));
   if (error) parts.push(formatBlock(error, "text", maxBytes));
+  if (repair) parts.push(formatBlock(repair.baseError, "text", maxBytes));
+  if (repair?.warnings.length) {
+    parts.push("Warnings of the head:", formatBlock(repair.warnings.join("\n"), "text", maxBytes));
+  }
   if (!preview) return parts;
 
   const { config, steps, text, warnings } = preview;
@@ -69,8 +73,10 @@ function formatStack(stack: StackReview, maxBytes: number): string[] {
   return parts;
 }
 
-function findHeadline({ error, kind, notes, preview, unexamined }: StackReview): string {
+function findHeadline({ error, kind, notes, preview, repair, unexamined }: StackReview): string {
   if (error) return "Not examined, because of an error.";
+  if (repair)
+    return "The head passes its preview. Its effect is unknown, because the base has an error.";
   if (kind === "removed") return "Not examined, because its file is deleted.";
   if (unexamined.some(({ hasChanged }) => hasChanged)) return "Only partly examined.";
   if (preview && preview.steps.length > 0) return formatEffect(preview);

@@ -17,9 +17,9 @@ import {
 } from "./git";
 import type { ChangedFile, GitVersion } from "./git";
 import { listMountNotes } from "./mounts";
-import type { Review, StackReview } from "./result";
+import { withoutEffects, type Review, type StackReview } from "./result";
 import { takeSettings } from "./settings";
-import { simulateDeployment, type PulumiRunner } from "./simulate";
+import { ForeignResourceError, simulateDeployment, type PulumiRunner } from "./simulate";
 import { planStacks, type PlannedStack } from "./stacks";
 
 export interface ReviewRequest {
@@ -74,6 +74,9 @@ export async function previewOnBase(
 
 /** The temporary folder of a review, with the state and with one version at a time. */
 class Workspace {
+  /** Names of the stacks that the state has. */
+  private readonly created = new Set<string>();
+
   constructor(
     private readonly folder: string,
     private readonly changed: ChangedFile[],
@@ -81,38 +84,51 @@ class Workspace {
   ) {}
 
   async previewStacks(stacks: PlannedStack[], base: GitVersion, head: GitVersion) {
-    const reviews = new Map<string, StackReview>();
-    const attempt = async (stack: PlannedStack, version: GitVersion, work: () => Promise<void>) => {
-      this.log(`reading stack ${stack.name} of ${version.name}`);
-      try {
-        await work();
-      } catch (error) {
-        if (error instanceof Interruption) throw error;
-        const message = `stack ${stack.name} of ${version.name}: ${(error as Error).message}`;
-        reviews.set(stack.name, { ...stack, notes: [], unexamined: [], error: message });
-      }
-    };
-
-    const bases = new Map<string, DeployedBase>();
     const existing = stacks.filter(({ kind }) => kind === "existing");
-    if (existing.length > 0) {
-      const copy = await this.open(base);
-      for (const stack of existing) {
-        await attempt(stack, base, async () => {
-          bases.set(stack.name, await this.deploy(stack.name, copy));
-        });
-      }
-    }
-    const remaining = stacks.filter(({ name }) => !reviews.has(name));
-    if (remaining.length > 0) {
-      const copy = await this.open(head);
-      for (const stack of remaining) {
-        await attempt(stack, head, async () => {
-          reviews.set(stack.name, await this.preview(stack, copy, bases.get(stack.name)));
-        });
-      }
+    const bases = await this.attemptEach(existing, base, ({ name }, copy) =>
+      this.deploy(name, copy),
+    );
+    // The head can be the repair of a broken base, so it gets its preview even then.
+    const remaining = stacks.filter(
+      ({ name }) => !(bases.errors.get(name)?.cause instanceof ForeignResourceError),
+    );
+    const heads = await this.attemptEach(remaining, head, (stack, copy) =>
+      this.preview(stack, copy, bases.results.get(stack.name)),
+    );
+
+    const reviews = new Map<string, StackReview>();
+    for (const stack of stacks) {
+      const { name } = stack;
+      const review = heads.results.get(name);
+      const baseError = bases.errors.get(name)?.message;
+      const error = heads.errors.get(name)?.message ?? baseError;
+      if (!review) reviews.set(name, { ...stack, notes: [], unexamined: [], error });
+      else reviews.set(name, baseError ? withoutEffects(review, baseError) : review);
     }
     return reviews;
+  }
+
+  /** Does the work for each stack in a copy of the version. @returns the results and the errors, by stack name */
+  private async attemptEach<T>(
+    stacks: PlannedStack[],
+    version: GitVersion,
+    work: (stack: PlannedStack, copy: Copy) => Promise<T>,
+  ) {
+    const results = new Map<string, T>();
+    const errors = new Map<string, Error>();
+    let copy: Promise<Copy> | undefined;
+    for (const stack of stacks) {
+      const subject = `stack ${stack.name} of ${version.name}`;
+      this.log(`reading ${subject}`);
+      try {
+        copy ??= this.open(version);
+        results.set(stack.name, await work(stack, await copy));
+      } catch (cause) {
+        if (cause instanceof Interruption) throw cause;
+        errors.set(stack.name, new Error(`${subject}: ${(cause as Error).message}`, { cause }));
+      }
+    }
+    return { results, errors };
   }
 
   private async open(version: GitVersion): Promise<Copy> {
@@ -128,12 +144,13 @@ class Workspace {
   }
 
   /** Gives a stack the settings of the version in the copy. */
-  private async configure(stack: string, copy: Copy, isNew: boolean) {
+  private async configure(stack: string, copy: Copy) {
     const { app, unknown, values } = takeSettings(stack, copy);
     const changed = this.changed.map(({ path }) => path);
     const compose = completeCompose(app, copy, changed);
     const pulumi = this.connect(stack, copy);
-    if (isNew) await pulumi("stack", "init", "--no-select");
+    if (!this.created.has(stack)) await pulumi("stack", "init", "--no-select");
+    this.created.add(stack);
     await pulumi("config", "set-all", "--json", JSON.stringify(values));
     return { model: compose.model, pulumi, unknown: { ...unknown, ...compose.unknown } };
   }
@@ -153,13 +170,13 @@ class Workspace {
   }
 
   private async deploy(stack: string, copy: Copy): Promise<DeployedBase> {
-    const { pulumi, unknown } = await this.configure(stack, copy, true);
+    const { pulumi, unknown } = await this.configure(stack, copy);
     const events = await simulateDeployment(pulumi, join(this.folder, `${stack}.base`));
     return { unknown, warnings: readPreviewFacts(events).warnings };
   }
 
   private async preview(stack: PlannedStack, copy: Copy, base?: DeployedBase) {
-    const { model, pulumi, unknown } = await this.configure(stack.name, copy, !base);
+    const { model, pulumi, unknown } = await this.configure(stack.name, copy);
     const file = join(this.folder, `${stack.name}.head`);
     const text = await pulumi("preview", "--diff", "--suppress-progress", "--event-log", file);
     const events = readEvents(file);

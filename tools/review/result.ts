@@ -20,10 +20,31 @@ export interface StackReview extends PlannedStack {
   unexamined: { name: string; hasChanged: boolean }[];
   /** Why the stack has no preview. */
   error?: string;
+  /** Set if only the head has passed its preview: the error of the base, and the warnings of the head. */
+  repair?: { baseError: string; warnings: string[] };
 }
 
+/** Without a base, the preview of the head shows a new site, which says nothing about the deployed one. */
+export const withoutEffects = (
+  { preview, unexamined, ...review }: StackReview,
+  baseError: string,
+): StackReview => ({
+  ...review,
+  notes: [],
+  unexamined: unexamined.map(({ name }) => ({ name, hasChanged: false })),
+  repair: { baseError, warnings: preview?.warnings ?? [] },
+});
+
 /** Whether a change affects a stack, or might. */
-export const isAffected = ({ error, kind, notes, preview, unexamined }: StackReview): boolean =>
+export const isAffected = ({
+  error,
+  kind,
+  notes,
+  preview,
+  repair,
+  unexamined,
+}: StackReview): boolean =>
+  repair !== undefined ||
   error !== undefined ||
   kind === "removed" ||
   (preview?.steps.length ?? 0) > 0 ||

@@ -37,10 +37,13 @@ export async function simulateDeployment(pulumi: PulumiRunner, log: string) {
 const listDeclared = (events: EngineEvent[]) =>
   events.flatMap(({ resourcePreEvent }) => resourcePreEvent?.metadata.new ?? []);
 
+/** A program that no review can simulate, as opposed to a broken one. */
+export class ForeignResourceError extends Error {}
+
 function refuseForeign(events: EngineEvent[]): void {
   const foreign = listDeclared(events).filter(isForeign);
   if (foreign.length === 0) return;
-  throw new Error(
+  throw new ForeignResourceError(
     `the program declares ${formatResources(foreign)}, and review can only simulate a deployment of the ` +
       "package's own program, so nothing was created. To see what a commit changes, check it out, then run: npx pulumi preview --diff",
   );

@@ -209,3 +209,25 @@ test.each([
   expect(markdown).not.toContain("No change");
   expect(code).toBe(2);
 });
+
+test.each([
+  ["a setting", "Pulumi.yaml", "nodeCount: 2", "nodeCount: 0"],
+  ["the template", "lib/haproxy/haproxy.cfg.hbs", "{{port}}", "{{prot}}"],
+  ["Pulumi.yaml", "Pulumi.yaml", "runtime:", "runtime: ["],
+])("the commit that repairs %s of the base is examined", async (_, file, from, to) => {
+  git("checkout", "--quiet", "-B", "broken", "lab");
+  edit(file, from, to);
+  git("commit", "--quiet", "--all", "--message=broken");
+  git("revert", "--no-edit", "HEAD");
+  const { code, markdown } = await review("HEAD~");
+  expect(readHeadlines(markdown)).toEqual({
+    dev: "The head passes its preview. Its effect is unknown, because the base has an error.",
+  });
+  expect(markdown).toContain("stack dev of HEAD~: ");
+  expect(code).toBe(1);
+
+  edit("Pulumi.yaml", "nodeCount: 2", "nodeCount: -1");
+  const failedRepair = await review("HEAD~");
+  expect(failedRepair.stderr).toContain("nodeCount: got -1");
+  expect(failedRepair.code).toBe(2);
+});

@@ -2,7 +2,7 @@ import type { EngineEvent } from "@pulumi/pulumi/automation";
 import type * as Marked from "marked" with { "resolution-mode": "import" };
 import { readPreviewFacts } from "../../../../tools/review/events";
 import { formatReview } from "../../../../tools/review/markdown";
-import type { StackReview } from "../../../../tools/review/result";
+import { isAffected, withoutEffects, type StackReview } from "../../../../tools/review/result";
 import { fc } from "../../../support/data/random";
 
 // Jest cannot load the package's ES module.
@@ -166,4 +166,12 @@ test("users' text adds no markup, link or mention", () => {
     expect(outsideOfCode).not.toMatch(/@team|#1|www\./);
   });
   fc.assert(property, { numRuns: 300 });
+});
+
+test("the repair of a broken base counts as a change, and claims no effect", () => {
+  const preview = { ...PREVIEW, warnings: ["not validated"] };
+  const review = withoutEffects({ ...SERVER, preview }, "nodeCount: got 0");
+  expect(isAffected(review)).toBe(true);
+  expect(format(review)).toMatch(/effect is unknown[^]*nodeCount: got 0[^]*not validated/);
+  expect(format(review)).not.toMatch(/s3|No interruption/);
 });
