@@ -1,6 +1,8 @@
-import type Docker from "dockerode";
-
-type Attachment = Docker.ContainerInfo["NetworkSettings"]["Networks"][string];
+/** The type check of the balancer's program reads this file, and `npm start` does not install dockerode's types. */
+interface Attachment {
+  IPAMConfig?: unknown;
+  IPAddress: string;
+}
 
 /** A container's address on a network. A static address is known even while the container is stopped. */
 export function addressOn({ IPAMConfig, IPAddress }: Attachment): string {

@@ -1,6 +1,7 @@
 /** Files that file managers and editors leave in the folders that they open. Such files are not part of a project. */
 import { readdirSync, readFileSync, rmSync, type Dirent } from "node:fs";
 import { join, sep } from "node:path";
+import type { Ignored } from "./dockerignore";
 import { ignoreInaccessible } from "./errors";
 
 /** From Finder, archives created on a Mac, Windows Explorer, and downloads that Windows copies into WSL. */
@@ -26,6 +27,9 @@ export const isDesktopFile = (name: string): boolean => DESKTOP_NAME.test(name);
 /** @param path relative to the folder being checked, because its parent folders can have any name */
 export const isStray = (path: string): boolean =>
   path.split(sep).some((name) => STRAY_NAME.test(name));
+
+/** Stray files as the ignore rules of a build context. */
+export const STRAY: Ignored = { has: isStray, hasExceptions: () => false };
 
 /** The first bytes of the files `._NAME` that macOS writes. */
 const APPLE_DOUBLE = "00051607";

@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
+  appendFileSync,
   cpSync,
   mkdirSync,
   mkdtempSync,
@@ -111,6 +112,47 @@ test("files of desktops and editors change no build context", () => {
   // A changed source makes the next run rewrite the contexts.
   writeFileSync(join(clone, "lib/unused.ts"), "");
   expect(prepareAgain()).toEqual(before);
+});
+
+test("after `npm start`, the programs can import subfolders, JavaScript and JSON, and their types are checked", () => {
+  prepare("edited", "022");
+  const clone = join(folder, "edited");
+  // Of the packages with types, `npm start` installs only that of Node.js.
+  rmSync(join(clone, "node_modules"));
+  mkdirSync(join(clone, "node_modules/@types"), { recursive: true });
+  for (const name of readdirSync(join(original, "node_modules"))) {
+    const path = join("node_modules", name === "@types" ? "@types/node" : name);
+    symlinkSync(join(original, path), join(clone, path));
+  }
+  const prepareWith = (additions: Record<string, string>) => {
+    for (const [name, text] of Object.entries(additions)) {
+      mkdirSync(dirname(join(clone, "images", name)), { recursive: true });
+      appendFileSync(join(clone, "images", name), text);
+    }
+    const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
+    execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
+  };
+  prepareWith({
+    "ha/src/main.ts": "// A newer version.",
+    "webapp/public/src/main.js": "",
+    "webapp/src/NOTES.md": "notes",
+    "webapp/src/globals.d.ts": "type Greeting = string;",
+    "webapp/src/a.json": '{ "a": "from JSON" }',
+    "webapp/src/b.js": 'exports.b = "from CommonJS";',
+    "webapp/src/c.mjs": 'export const c = "from a module";',
+    "webapp/src/routes/hello.ts": `import data from "../a.json"; import { b } from "../b"; import { c } from "../c.mjs";
+      const all: Greeting[] = [data.a, b, c]; console.log(all);`,
+    "webapp/src/app.ts": 'import "./routes/hello";',
+  });
+  const bundled = readFileSync(join(clone, "images/dist/webapp/server.js"), "utf8");
+  expect(bundled.replaceAll("\\\n", "").match(/"from (JSON|CommonJS|a module)"/g)).toHaveLength(3);
+  expect(Object.keys(digestContexts(clone))).toContain("webapp/public/src/main.js");
+
+  const mistakes = {
+    "webapp/src/routes/hello.ts": "all.push(1);",
+    "webapp/src/app.ts": "export interface Identity { zone: string }",
+  };
+  expect(() => prepareWith(mistakes)).toThrow(/routes\/hello\.ts\(2,[^]*server\.ts\(\d+,/);
 });
 
 /** Bundles a program without writing it. */
