@@ -22,6 +22,7 @@ import {
   type SitePlanner,
 } from "./host";
 import { checkRoutes, listHiddenRoutes } from "./hostRoutes";
+import { listIgnoredExports } from "./ignoredExports";
 import { inspectHost } from "./inspectHost";
 import { lacksIpv6, listIpv6Warnings } from "./ipv6";
 import { refuseLostState } from "./lostState";
@@ -53,6 +54,7 @@ export async function preflight(
 ): Promise<Omit<EngineFindings, "problems">> {
   const problems: string[] = [];
   const warnings = listConfigWarnings(site.config);
+  if (!site.config.site) warnings.push(...listIgnoredExports());
   let findings = NO_FINDINGS;
   try {
     const { proxy } = site.topology.balancer;
