@@ -1,4 +1,5 @@
 /** The verdict at the end of an update. */
+import { matchNodes, needsReload } from "../lib/haproxy/needsReload";
 import { listReplaced } from "../lib/provider/diff";
 import type { Context } from "../lib/provider/resourceType";
 import { compareNames } from "../lib/text/compareNames";
@@ -10,8 +11,10 @@ export interface Serving {
   /** By node name. */
   nodes: Record<string, string>;
   balancer?: string;
-  /** Changes when HAProxy has to reload. */
-  rules?: string;
+  /** haproxy.cfg. */
+  text?: string;
+  /** Changes with the other files that HAProxy reads only at a reload. */
+  secrets?: string;
   /** The results of the rollout's steps. A step in an older state can lack one. */
   steps?: (string | null)[];
 }
@@ -56,9 +59,15 @@ function formatChanges(last: Serving | undefined, next: Serving, others: string[
     .filter(([, changed]) => changed.length > 0)
     .map(([verb, changed]) => `${verb} ${formatList(changed)}`);
   clauses.push(...others);
-  if (last.balancer === next.balancer && last.rules !== next.rules)
-    clauses.push("reloaded HAProxy");
+  if (last.balancer === next.balancer && hasReloaded(last, next)) clauses.push("reloaded HAProxy");
   return `Done: ${clauses.join("; ") || "replaced no node"}. ${health}`;
+}
+
+function hasReloaded(last: Serving, next: Serving): boolean {
+  if (last.secrets !== next.secrets) return true;
+  const isNode = matchNodes(Object.keys({ ...last.nodes, ...next.nodes }));
+  const replaced = listReplaced(last.nodes, next.nodes);
+  return needsReload(last.text ?? "", next.text ?? "", isNode, replaced);
 }
 
 /** The sites whose update has steps after haproxy.cfg, each with its change of the nodes once these serve. */

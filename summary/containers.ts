@@ -49,8 +49,8 @@ export interface SiteChange {
   /** Names of the containers that are no longer declared. */
   removed: string[];
   isNetworkReplaced: boolean;
-  /** Whether haproxy.cfg changes in more than its list of servers. */
-  hasNewRules: boolean;
+  /** Whether the Runtime API cannot apply the change of haproxy.cfg. */
+  needsReload: boolean;
   /** An edit can change the nodes in a way that does not reach the spare nodes. */
   isProgramEdited?: boolean;
 }
@@ -58,7 +58,7 @@ export interface SiteChange {
 /** How long it takes until another container serves a port. */
 export const BRIEFLY = "for a few seconds, or 10 s and more on a busy machine";
 
-const namesWith = (wanted: Fate, containers: ContainerChange[]) =>
+export const namesWith = (wanted: Fate, containers: ContainerChange[]) =>
   containers.filter(({ fate }) => fate === wanted).map(({ name }) => name);
 
 export function listContainerEffects(site: SiteChange): Effects {
@@ -102,7 +102,7 @@ export function listContainerEffects(site: SiteChange): Effects {
   if (services.some(({ relay }) => relay?.fate === "replace")) {
     effects.interruptions.push("other containers cannot call the nodes for a few seconds");
   }
-  if (site.hasNewRules) effects.actions.push("Reloads HAProxy with a changed haproxy.cfg.");
+  if (site.needsReload) effects.actions.push("Reloads HAProxy with a changed haproxy.cfg.");
   return effects;
 }
 

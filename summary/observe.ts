@@ -2,12 +2,12 @@
 import type * as pulumi from "@pulumi/pulumi";
 import { isRecreated } from "../lib/checks/generations";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
-import { withoutServers } from "../lib/haproxy/configLines";
+import { matchNodes, needsReload } from "../lib/haproxy/needsReload";
 import { containersOf } from "../lib/plan/topology";
 import { isUnknown, peek } from "../lib/pulumi/outputs";
 import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import { splitIntoGroups } from "../rollout/groups";
-import { BRIEFLY, type Fate, type ServiceChange, type SiteChange } from "./containers";
+import { BRIEFLY, namesWith, type Fate, type ServiceChange, type SiteChange } from "./containers";
 import { isRecordedAsStopped, listRecordedContainers, readRecordedConfig } from "./state";
 
 export interface SiteResources {
@@ -67,14 +67,16 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
   const declared = containersOf(topology).map(({ name }) => name);
   const text = (await peek(args.haproxyConfig.text)) ?? "";
   const lastText = readRecordedConfig(state) ?? text;
+  const services = await Promise.all(plan.backends.map(observeService));
+  const replaced = services.flatMap(({ nodes }) => namesWith("replace", nodes));
   return {
-    services: await Promise.all(plan.backends.map(observeService)),
+    services,
     balancer: (await observe(topology.balancer)).fate,
     isBalancerImageUnknown: await isUnknown(images.ha),
     balancerOutage: args.balancerOutage ?? `nobody can open the site ${BRIEFLY}`,
     collector: topology.collector && (await observe(topology.collector)),
     removed: recorded.filter((name) => !declared.includes(name)),
     isNetworkReplaced: recorded.length > 0 && (await isUnknown(args.network.id)),
-    hasNewRules: withoutServers(text) !== withoutServers(lastText),
+    needsReload: needsReload(lastText, text, matchNodes([...recorded, ...declared]), replaced),
   };
 }

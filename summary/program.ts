@@ -5,7 +5,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { isPackage, packageRoot } from "../images/buildContexts";
 import { listTemplateFiles } from "../lib/haproxy/template";
 import type { LabConfig } from "../lib/settings/labConfig";
-import { digestValue } from "./sources";
+import { digestValue } from "../lib/state/digests";
 
 type Digests = Record<string, string>;
 

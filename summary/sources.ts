@@ -2,11 +2,10 @@
  * The causes of an update. Each successful update records its settings and files in Pulumi's state, so that the next
  * preview can name what has changed.
  */
-import { createHash } from "node:crypto";
-import { asOriginal } from "../lib/pulumi/asOriginal";
 import { KEYS, type LabConfig } from "../lib/settings/labConfig";
 import { SETTINGS } from "../lib/settings/settings";
 import { findSettingOf, nameArgument, type SiteType } from "../lib/settings/siteArguments";
+import { digestValue, listDifferentKeys } from "../lib/state/digests";
 
 export interface SettingSources {
   /** The values that a preview may show, by name. */
@@ -22,13 +21,6 @@ export const EMPTY_VALUE = '""';
 
 /** A longer value would not fit into a summary. */
 const MAX_SHOWN_LENGTH = 60;
-
-/** Short, because the state has one for each file. A collision only leaves a name out of a summary. */
-export const digestValue = (value: unknown): string =>
-  createHash("sha256")
-    .update(JSON.stringify(asOriginal([value])))
-    .digest("hex")
-    .slice(0, 8);
 
 /** The settings of a site, with the names under which the user sets them. */
 export function readSettingSources(config: LabConfig): SettingSources {
@@ -84,8 +76,3 @@ export function listChangedSources(
   const hidden = listDifferentKeys(last.hidden, next.hidden).filter((name) => !isOlderDigest(name));
   return [...changes, ...hidden.map(toShown)];
 }
-
-export const listDifferentKeys = (a: Record<string, string>, b: Record<string, string>): string[] =>
-  Object.keys({ ...a, ...b })
-    .filter((name) => a[name] !== b[name])
-    .sort();

@@ -1,8 +1,8 @@
 /** What Pulumi's state records of the last update, for comparing a preview with it. */
 import { parseUrn } from "../lib/provider/protocol";
+import type { FileSources } from "../lib/state/fileSources";
 import type { StackState } from "../lib/state/stackState";
 import { compareNames } from "../lib/text/compareNames";
-import type { FileSources } from "./files";
 import type { ProgramSources } from "./program";
 import type { SettingSources } from "./sources";
 

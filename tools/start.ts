@@ -5,6 +5,7 @@ import { findServer } from "../lib/engine/server";
 import { formatClosedNotice } from "../lib/haproxy/protocol/control";
 import { findWorkspaceFile } from "../lib/pulumi/internals/files";
 import { CANARY_CAVEAT } from "../resources/outcome";
+import { WITHOUT_REDIRECT_WARNING } from "../resources/redirectedChecks";
 import { listAccessHints, detectThisComputer } from "./site/access";
 import { receivesRequests } from "./site/nodeState";
 import { formatProblem, type LabModel } from "./site/siteModel";
@@ -93,8 +94,10 @@ async function start(chooser: StackChooser, isVerbose: boolean): Promise<void> {
     hasCanaryErrors ||= message.endsWith(CANARY_CAVEAT);
     console.log(message);
   });
-  if (isVerbose) await stack.up({ inTerminal: true });
-  else await stack.up({ onEvent }).catch(explainFailure(stack));
+  // The warning follows the summary instead, where it also appears after an update without changes.
+  const variables = WITHOUT_REDIRECT_WARNING;
+  if (isVerbose) await stack.up({ inTerminal: true, variables });
+  else await stack.up({ onEvent, variables }).catch(explainFailure(stack));
   const { httpsUrl, url } = await stack.readAddresses();
   const server = findServer() ?? detectThisComputer();
   const access = listAccessHints(url, stack.readSetting("publishAddress"), server);

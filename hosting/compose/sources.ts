@@ -1,6 +1,7 @@
 /** A compose file as a cause of updates; see summary/sources.ts. */
 import { relative, resolve } from "node:path";
-import { digestValue, type SettingSources } from "../../summary/sources";
+import { digestValue } from "../../lib/state/digests";
+import type { SettingSources } from "../../summary/sources";
 import type { ComposeApp } from "./app";
 import { mapBuildPaths, toRelativeBuild } from "./clones";
 import { omit } from "./model";

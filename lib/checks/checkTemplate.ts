@@ -1,28 +1,26 @@
 /** Checks a new haproxy.cfg before an update. */
 import { isDeepStrictEqual } from "node:util";
-import { connectDocker } from "../engine/connect";
-import { ignoreStopped } from "../engine/errors";
-import { runInContainer } from "../engine/exec";
 import type { ProxySettings } from "../haproxy/proxySettings";
-import { renderHaproxyConfig, renderUsers } from "../haproxy/render";
+import { renderHaproxyConfig } from "../haproxy/render";
+import { parseNodes } from "../haproxy/serverLines";
 import {
   digestTemplate,
   locateError,
   locateLines,
   readTemplate,
-  TEMPLATE,
   TESTED_TEMPLATE_DIGEST,
 } from "../haproxy/template";
+import { TEMPLATE } from "../haproxy/templateLines";
 import { findPortProblem, listPortsToBind } from "../haproxy/visitorPorts";
 import { serversOf } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
+import { suffixOf } from "../settings/nodeName";
 import type { StackState } from "../state/stackState";
+import { matchPath, readBalancerFiles, ROOTFS } from "./balancerFiles";
 import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
-
-const CHECK_COMMAND = ["haproxy", "-c", "-f", "/dev/stdin"];
-const NOT_YET_IN_BALANCER =
-  / (ssl crt|file \/var\/lib\/configurator|lua-load \/opt\/configurator|http-request lua\.await_node).*/g;
+import { runHaproxyCheck } from "./runHaproxyCheck";
+import { listTemplateWarnings } from "./templateWarnings";
 
 /**
  * Checks that a new haproxy.cfg renders, that it serves the visitors' ports, and that HAProxy accepts it.
@@ -46,19 +44,23 @@ export async function checkTemplate(
     return { problems: [locateError((error as Error).message)], warnings: [] };
   }
   const problems = listPortsToBind(proxy).flatMap((port) => findPortProblem(text, port) ?? []);
-  const warnings: string[] = [];
+  const warnings = listTemplateWarnings(text);
+  const files = readBalancerFiles(recorded);
   // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.
-  if (isRenderedFrom(recorded.haproxyConfig ?? "", template, proxy)) return { problems, warnings };
+  const isAccepted = isRenderedFrom(recorded.haproxyConfig ?? "", template, proxy);
+  if (isAccepted && files.changed.length === 0) return { problems, warnings };
   const running = host?.containers.find(
     ({ name, own, service = name, state }) =>
       service === containerName && own && state === "running",
   );
-  const result = running && (await runHaproxyCheck(running.name, text));
+  const result = running && (await runHaproxyCheck(running.name, text, files));
   if (result?.exitCode === 1) {
     problems.push(formatHaproxyErrors(result.stderr, config.haproxyLines, locateLines(render)));
   } else if (result?.exitCode !== 0) {
     const reason = explainSkippedCheck(recorded, host);
-    for (const file of listEditedFiles(template, config, proxy, recorded)) {
+    const named = files.changed.filter((path) => matchPath(path).test(text));
+    const edited = listEditedFiles(template, config, proxy, recorded);
+    for (const file of [...edited, ...named.map((path) => ROOTFS + path)]) {
       warnings.push(
         `${file}: not validated, because \`haproxy -c\` ${reason}; an invalid line fails the update later`,
       );
@@ -66,15 +68,6 @@ export async function checkTemplate(
   }
   return { problems, warnings };
 }
-
-/** @returns undefined if the balancer has stopped in the meantime */
-const runHaproxyCheck = (balancer: string, text: string) =>
-  runInContainer(connectDocker().getContainer(balancer), CHECK_COMMAND, {
-    user: "haproxy",
-    // The balancer receives the certificate and the maintenance page only during the update, and an older balancer
-    // lacks the Lua script, so the check omits them. The user list comes last, which keeps the line numbers correct.
-    stdin: `${text.replace(NOT_YET_IN_BALANCER, "")}\n${renderUsers()}`,
-  }).catch(ignoreStopped);
 
 function explainSkippedCheck(recorded: StackState, host?: Host): string {
   // A review hides the warnings of its base, which is a first deployment. So this reason must differ from the others.
@@ -100,14 +93,16 @@ function listEditedFiles(
   return files;
 }
 
+/** Declared nodes have names such as `s1` and `api.1`. */
+const isDeclaredNode = (backend: string, name: string) =>
+  backend === `nodes${suffixOf(name)}` && /^(s|.+\.)\d+$/.test(name);
+
 /**
  * Whether a haproxy.cfg is the result of this template and these settings, for the nodes that it lists. The whole text
  * is compared, so an edit of a custom `server` line or of the template's counts as a difference.
  */
 export function isRenderedFrom(text: string, template: string, settings: ProxySettings): boolean {
-  const nodes = [...text.matchAll(/^ +server (\S+) (\S+):(\d+) guid /gm)].map(
-    ([, name, address, port]) => ({ name, address, port: Number(port) }),
-  );
+  const nodes = parseNodes(text, isDeclaredNode);
   return renderHaproxyConfig(template, settings, nodes) === text;
 }
 

@@ -11,7 +11,7 @@ export interface ExecOptions {
   /** By default, the container's working directory. */
   folder?: string;
   privileged?: boolean;
-  stdin?: string;
+  stdin?: string | Buffer;
   /** Leaves stdin open. The engine closes it with the connection, so the command notices that the caller is gone. */
   keepsStdinOpen?: boolean;
   /** Called with each line of stdout. The result then has no stdout. */

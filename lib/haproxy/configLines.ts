@@ -51,24 +51,24 @@ export interface ConfigSection {
   statements: string[][];
 }
 
+export function parseHeader({ words }: ConfigLine): Omit<ConfigSection, "statements"> {
+  const hasFrom = words.at(-2) === "from";
+  const [kind, name = ""] = hasFrom ? words.slice(0, -2) : words;
+  return { kind, name, from: hasFrom ? words.at(-1) : undefined };
+}
+
 export function parseSections(text: string): ConfigSection[] {
   const sections: ConfigSection[] = [];
   for (const line of parseConfigLines(text)) {
     const { words } = line;
     if (isSectionHeader(line)) {
-      const hasFrom = words.at(-2) === "from";
-      const [kind, name = ""] = hasFrom ? words.slice(0, -2) : words;
-      sections.push({ kind, name, from: hasFrom ? words.at(-1) : undefined, statements: [] });
+      sections.push({ ...parseHeader(line), statements: [] });
     } else if (words.length > 0) {
       sections.at(-1)?.statements.push(words);
     }
   }
   return sections;
 }
-
-/** A rendered haproxy.cfg without the lines of its nodes, which can change without a reload. */
-export const withoutServers = (text: string): string =>
-  text.replace(/^ +server \S+ \S+ guid .*\n/gm, "");
 
 const SEPARATORS = " \t\v\f";
 /** Before any other character, a backslash stands for itself. */

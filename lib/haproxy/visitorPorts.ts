@@ -2,7 +2,7 @@
 import { parseSections, type ConfigSection } from "./configLines";
 import { PROXY_PORTS } from "./ports";
 import type { ProxySettings } from "./proxySettings";
-import { TEMPLATE } from "./template";
+import { TEMPLATE } from "./templateLines";
 
 /** A port in the balancer's container at which visitors arrive. */
 export interface VisitorPort {

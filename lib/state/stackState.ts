@@ -4,6 +4,7 @@ import type { Declaration } from "../haproxy/protocol/declaration";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import { readBuildArgs } from "../pulumi/internals/dockerOutputs";
 import { findStateWriter, type DockerProvider } from "./dockerProvider";
+import type { FileSources } from "./fileSources";
 import { FORMAT_VERSION, PROVIDER_TYPE, refuseFormat } from "./format";
 import { upgradeSite } from "./upgradeState";
 import { isInSite, isUserResource } from "./userResources";
@@ -28,6 +29,8 @@ export interface StackState {
   nodeIds?: Record<string, string>;
   /** The template of haproxy.cfg. */
   template?: string;
+  /** The files from which the last update built its images. Available only inside the Pulumi program. */
+  fileSources?: FileSources;
   /** Name of the site's component; undefined for the lab's program. */
   site?: string;
   /** The version of the application that served after the last successful update. */
@@ -76,6 +79,7 @@ export interface RecordedResource {
     backends?: Record<string, string>;
     runs?: Record<string, string>;
     __declaration?: Pick<Declaration, "settings" | "template">;
+    __sources?: { files?: FileSources };
     imageName?: string;
     repoDigest?: string;
     __proxy?: Pick<Declaration, "settings" | "template">;
@@ -133,6 +137,7 @@ export function parseStackState(
   const [config] = ofType("lab:index:HaproxyConfig");
   const [onSwarm] = ofType("lab:index:SwarmHaproxyConfig");
   const [release] = ofType("lab:index:Release");
+  const [summary] = ofType("lab:index:Summary");
   return {
     labId: identity?.labId,
     ids: new Set(resources.flatMap(({ id }) => id ?? [])),
@@ -143,6 +148,7 @@ export function parseStackState(
     proxy: (config?.__declaration ?? onSwarm?.__proxy)?.settings,
     template: (config?.__declaration ?? onSwarm?.__proxy)?.template,
     nodeIds: config?.backends,
+    fileSources: summary?.__sources?.files,
     site,
     release: release as RecordedRelease | undefined,
     images: resources.flatMap(({ outputs }) => outputs?.imageName ?? []).toReversed(),

@@ -7,6 +7,7 @@ import { isServing } from "../../lib/haproxy/serverStatus";
 import { diffParts, diffReplacedNodes, listReplaced } from "../../lib/provider/diff";
 import type { Context, ResourceType } from "../../lib/provider/resourceType";
 import { formatOutcome } from "../../resources/outcome";
+import { reportRedirectedChecks } from "../../resources/redirectedChecks";
 import { retryUntilDone, SLOW_POLL_INTERVAL_MS } from "../../rollout/resources/balancer";
 import type { WatchTargets } from "../../rollout/resources/health/watch";
 import { findLocalTaskContainer, readServices } from "../tasks";
@@ -54,7 +55,7 @@ export const swarmServing: ResourceType<ServingInputs> = {
   bookkeeping: { inputs: ["runs", "balancerRun"], action: "wait until the nodes are healthy" },
 
   async apply(news, context, last) {
-    const { balancerRun, runs, text } = news;
+    const { __proxy, balancerRun, runs, text } = news;
     if (text === undefined) {
       const replaced = listReplaced(last?.runs ?? {}, runs);
       await awaitNodes(replaced, news, context).catch(async (error: Error) => {
@@ -64,8 +65,10 @@ export const swarmServing: ResourceType<ServingInputs> = {
       return;
     }
     await awaitNodes(Object.keys(runs), news, context, last && last.balancerRun !== balancerRun);
-    const before = last && { nodes: last.runs, balancer: last.balancerRun };
-    context.log("info", formatOutcome(before, { nodes: runs, balancer: balancerRun }));
+    const container = await findLocalTaskContainer(news.balancer).catch(ignoreEngineError);
+    if (container && __proxy) await reportRedirectedChecks(container, __proxy.settings, context);
+    const before = last && { nodes: last.runs, balancer: last.balancerRun, text: last.text };
+    context.log("info", formatOutcome(before, { nodes: runs, balancer: balancerRun, text }));
   },
 
   /**

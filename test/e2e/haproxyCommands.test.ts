@@ -6,14 +6,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runCanary } from "../../images/ha/src/canary";
 import { sendCommands } from "../../images/ha/src/haproxyCli";
-import { readSessions, readWorker, reload } from "../../images/ha/src/haproxyProcess";
+import { parseTable, readSessions, readWorker, reload } from "../../images/ha/src/haproxyProcess";
 import { countIdle, listWorkers } from "../../images/ha/src/oldWorkers";
 import { paths } from "../../images/ha/src/paths";
 import { closeSessions } from "../../images/ha/src/removals";
+import { changeServers } from "../../images/ha/src/servers";
 import { Successors } from "../../images/ha/src/successors";
 import { archiveOf } from "../../lib/engine/archive";
 import { buildImage } from "../../lib/engine/build";
 import { removeContainer } from "../../lib/engine/remove";
+import { RUNTIME_OPTIONS } from "../../lib/haproxy/needsReload";
 import { PROXY_PORTS } from "../../lib/haproxy/ports";
 import { renderUsers } from "../../lib/haproxy/render";
 import { engine } from "../support/lab/checkout";
@@ -167,8 +169,36 @@ test("a canary check that cannot route requests does not pass", async () => {
   const check = { canaries: ["s1"], current: [], replaced: [], before: new Map(), seconds: 1 };
   const wait = { onProgress: () => undefined, signal: new AbortController().signal };
   await expect(runCanary(check, new Successors(), wait)).rejects.toThrow(
-    /could not run: .*virt@successors[^]*compareSeconds 0/,
+    /could not run: .*virt@successors[^]*compareSeconds 0; afterwards: .* rm compareSeconds/,
   );
+});
+
+test("an added server has the settings that a reload gives it, with every option that needs no reload", async () => {
+  const inherited =
+    "maxconn 7 minconn 7 maxqueue 3 weight 9 slowstart 1ms addr 127.0.0.2 port 3001 source 127.0.0.1 " +
+    "pool-low-conn 2 pool-max-conn 5 on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions";
+  const own =
+    "rise 2 fall 5 weight 4 backup id 9 cookie mine proto h1 check-proto h1 ws h1 tfo send-proxy send-proxy-v2 check-send-proxy";
+  const before = CONFIG.replace(/^defaults\n/m, `$&  default-server ${inherited}\n`);
+  const after = before.replace(/server s1 .*/, `$&\n  server s2 127.0.0.1:3000 ${own}`);
+  expect(after.split(/\s/)).toEqual(expect.arrayContaining([...RUNTIME_OPTIONS.keys()]));
+  const readSettings = async () => {
+    const [stat, state] = await sendCommands(["show stat nodes 4 -1", "show servers state nodes"]);
+    const statColumns =
+      "svname sid addr slim qlimit uweight bck cookie check_rise check_fall src_ilim";
+    return [
+      ...statColumns.split(" ").map(parseTable(stat, ",")[1]),
+      ...["srv_iweight", "srv_check_addr", "srv_check_port"].map(parseTable(state, " ")[1]),
+    ].join(" ");
+  };
+  await copy("haproxy.cfg", before);
+  await reload();
+  await changeServers((await readWorker())!.servers, before, after);
+  const added = await readSettings();
+  await copy("haproxy.cfg", after);
+  await reload();
+  expect(added).toBe(await readSettings());
+  expect(added).toBe("s2 9 127.0.0.1:3000 7 3 4 1 mine 2 5 5 4 127.0.0.2 3001");
 });
 
 test("a reload with an invalid file is an error", async () => {

@@ -30,6 +30,7 @@ scenario("the example site, with the settings from init", (test) => {
     const warning = /only redirected[^]*config set healthProtocol https/;
     const output = await site.type(START);
     expect(output).toMatch(warning);
+    expect(output.match(/only redirected/g)).toHaveLength(1);
     expect(output).not.toMatch(/Add a node|could not reload/);
     expect(await site.type(STATUS)).toMatch(warning);
     expect(JSON.parse(await site.type(`${STATUS} --json`))).toMatchObject({ problems: [] });

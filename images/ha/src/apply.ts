@@ -1,10 +1,12 @@
 /** Applies a haproxy.cfg to the running HAProxy. */
 import { rename } from "node:fs/promises";
+import { needsReload } from "../../../lib/haproxy/needsReload";
+import { isNodeServer } from "./extraServers";
 import { readFileIfExists, writeFileAtomically, writeCandidate } from "./files";
 import { checkWithHaproxy, readWorker, reload, type Worker } from "./haproxyProcess";
 import { paths } from "./paths";
 import type { ApplyMethod } from "../../../lib/haproxy/protocol/watch";
-import { changeServers, differInServersOnly, hasServers, listServers } from "./servers";
+import { canChangeServers, changeServers, hasServers } from "./servers";
 
 /** Everything on which {@link decideApply} depends. */
 export interface ApplyState {
@@ -27,9 +29,10 @@ export function decideApply({ text, isRepair, live, worker, running }: ApplyStat
   if (worker === undefined) return live === text ? "none" : "file";
   // The Runtime API only works from a known configuration.
   if (running === undefined) return "file";
-  const isRunning = running === text && hasServers(worker.servers, listServers(text));
+  if (!canChangeServers(worker.servers, text)) return "file";
+  const isRunning = running === text && hasServers(worker.servers, text);
   if (isRunning && (live === text || !isRepair)) return "none";
-  return differInServersOnly(running, text) ? "servers" : "file";
+  return needsReload(running, text, isNodeServer) ? "file" : "servers";
 }
 
 /** A change that was applied. */

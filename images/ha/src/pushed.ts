@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { readFileIfExists, writeFileAtomically } from "./files";
 import { paths } from "./paths";
 import type { PushRequest } from "../../../lib/haproxy/protocol/control";
@@ -24,6 +25,8 @@ export type Pushed = Declaration &
 /** Only HAProxy's user may read the password hash and the key. */
 export const writePushed = (pushed: Pushed) =>
   writeFileAtomically(paths.declaration, JSON.stringify(pushed), 0o600);
+
+export const discardPushed = () => rm(paths.declaration, { force: true });
 
 /** The last declaration; undefined before the first push. */
 export async function readPushed(): Promise<Pushed | undefined> {

@@ -72,20 +72,20 @@ async function writeMaps(suffix: string, { marksNew, moves, sample }: Routing): 
   });
   const [stat] = await sendCommands([SHOW_SERVERS]);
   const cookieOf = new Map(parseTable(stat, ",").map((cell) => [cell("svname"), cell("cookie")]));
-  // Without sticky sessions, no server has a cookie.
   const sticky = moves.filter(({ from, to }) => cookieOf.get(from) && cookieOf.get(to));
   const targets = new Set(sticky.map(({ to }) => to));
   // Without sticky sessions, this map does not exist.
   await sendCommands([marksNew ? `add map ${marks} on yes` : `clear map ${marks}`]).catch(
     tolerate("undeclared"),
   );
+  await sendCommands([`clear map ${successors}`]);
+  // With a cookie of the user's own, the map of the cookies does not exist. Its clients then count as new ones.
   await sendCommands([
-    `clear map ${successors}`,
     ...(targets.size > 0 ? [`clear map ${cookies}`] : []),
     ...[...targets].map((to) => `add map ${cookies} ${to} ${cookieOf.get(to)}`),
     ...sticky.flatMap(({ from, to, groups = CLIENT_GROUPS }) =>
       groups.map((group) => `add map ${successors} ${cookieOf.get(from)}/${group} ${to}`),
     ),
-    ...slots,
-  ]);
+  ]).catch(tolerate("undeclared"));
+  await sendCommands(slots);
 }

@@ -20,6 +20,8 @@ export interface FakeServer extends ProxyNode {
   /** Open requests; 0 if absent. */
   sessions?: number;
   successes?: number;
+  /** Time since the status changed, s; 0 if absent. */
+  unchangedFor?: number;
   /** Value of the server's sticky cookie; empty if absent. */
   cookie?: string;
 }
@@ -157,11 +159,21 @@ export class FakeHaproxy {
 
   private showStat(): string {
     const rows = [...this.servers!.values()].map(
-      ({ name, address, port, status, check, sessions = 0, successes = 0, cookie = "" }) =>
-        `nodes,${name},${status},${address}:${port},${sessions},${check},503,,${cookie},${successes}`,
+      ({
+        name,
+        address,
+        port,
+        status,
+        check,
+        sessions = 0,
+        successes = 0,
+        cookie = "",
+        unchangedFor = 0,
+      }) =>
+        `nodes,${name},${status},${address}:${port},${sessions},${check},503,,${cookie},${successes},${unchangedFor}`,
     );
     const header =
-      "# pxname,svname,status,addr,scur,check_status,check_code,last_chk,cookie,hrsp_2xx";
+      "# pxname,svname,status,addr,scur,check_status,check_code,last_chk,cookie,hrsp_2xx,lastchg";
     return [header, ...rows].join("\n");
   }
 

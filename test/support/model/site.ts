@@ -1,5 +1,6 @@
 /** A Docker engine and a balancer in memory. They record each violation of the rule for nodes as it happens. */
 import type Docker from "dockerode";
+import { formatDeadline } from "../../../images/ha/src/readiness";
 import type { ControlOutcome } from "../../../lib/haproxy/client";
 import type { ControlRequest, RollRequest } from "../../../lib/haproxy/protocol/control";
 import type { ServerStatus } from "../../../lib/haproxy/serverStatus";
@@ -233,6 +234,8 @@ export class ModelSite {
 
   private refuseUnhealthy(nodes: DeclaredNode[]): ControlOutcome | undefined {
     const unhealthy = nodes.map(({ name }) => name).filter((name) => !isHealthy(this.find(name)));
-    return unhealthy.length > 0 ? { refused: `not serving: ${unhealthy.join(", ")}` } : undefined;
+    if (unhealthy.length === 0) return undefined;
+    const waiting = unhealthy.map((name) => ({ name, reason: "not checked yet" }));
+    return { refused: formatDeadline(waiting), code: "node-failed" };
   }
 }

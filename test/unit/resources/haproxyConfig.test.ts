@@ -128,6 +128,7 @@ describe("in a migration", () => {
     onExit,
     signal,
     timeoutSeconds: 120,
+    urn: "",
   } as unknown as Context;
 
   beforeEach(async () => {

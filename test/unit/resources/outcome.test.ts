@@ -5,7 +5,7 @@ const BEFORE: Serving = { nodes: { s1: "a", s2: "b" }, balancer: "h" };
 
 test.each<[Partial<Serving>, string]>([
   [{}, "Done: replaced no node. All nodes are healthy."],
-  [{ rules: "new" }, "Done: reloaded HAProxy. All nodes are healthy."],
+  [{ secrets: "new" }, "Done: reloaded HAProxy. All nodes are healthy."],
   [{ nodes: { s1: "a" } }, "Done: removed s2. The node is healthy."],
   [
     { nodes: { s10: "e", s1: "c", s2: "b", s3: "d" }, balancer: "i" },
@@ -19,4 +19,18 @@ test("errors in the canary check are in the last line, and only in the verdict o
   const next = { ...BEFORE, steps: [`a${WITH_ERRORS}`, null] };
   expect(formatOutcome(BEFORE, next, [], ["A caveat."])).toMatch(/caveat\.\nBut .* rollback$/);
   expect(formatOutcome(next, next)).not.toContain("rollback");
+});
+
+test("the verdict names the reload for a new option of the servers, and none for a node with that option", () => {
+  const serving = (names: string[], options: string): Serving => ({
+    nodes: Object.fromEntries(names.map((name) => [name, name])),
+    text: `backend nodes\n${names.map((name) => `  server ${name} 10.0.0.1:80 ${options}\n`).join("")}`,
+  });
+  const tuned = "maxconn 10 guid a check";
+  expect(formatOutcome(serving(["s1"], "guid a"), serving(["s1"], "guid a maxconn 10"))).toContain(
+    "Done: reloaded HAProxy.",
+  );
+  expect(formatOutcome(serving(["s1"], tuned), serving(["s1", "s2"], tuned))).toContain(
+    "Done: added s2.",
+  );
 });

@@ -24,7 +24,7 @@ const SITE: SiteChange = {
   balancerOutage: "the site is down",
   removed: [],
   isNetworkReplaced: false,
-  hasNewRules: false,
+  needsReload: false,
 };
 const REPLACED = { nodes: nodes("replace", "replace") };
 const STOP_FIRST = { names: [], inPlace: true, warning: "some are missing" } as const;
@@ -99,12 +99,12 @@ test.each<[string, Partial<SiteChange>, string[]]>([
   ],
   [
     "the template",
-    { hasNewRules: true },
+    { needsReload: true },
     ["Reloads HAProxy with a changed haproxy.cfg. No interruption."],
   ],
   [
     "the balancer",
-    { balancer: "replace", hasNewRules: true },
+    { balancer: "replace", needsReload: true },
     ["Replaces the balancer.", "Interruption: the site is down."],
   ],
   [

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { LabConfig } from "../../../lib/settings/labConfig";
-import { listChangedFiles, readFileSources } from "../../../summary/files";
+import { listChangedFiles, readFileSources } from "../../../lib/state/fileSources";
 import { listChangedSources, readSettingSources } from "../../../summary/sources";
 import { LAB } from "../../support/data/labConfig";
 import { findMarkers, markSetting, SECRET_KEYS } from "../../support/data/secrets";

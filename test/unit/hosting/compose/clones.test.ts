@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { checkMovedData } from "../../../../hosting/checks/mounts";
 import { isNamedAfterClone } from "../../../../hosting/compose/clones";
 import { readComposeSources } from "../../../../hosting/compose/sources";
-import { digestValue, listChangedSources } from "../../../../summary/sources";
+import { digestValue } from "../../../../lib/state/digests";
+import { listChangedSources } from "../../../../summary/sources";
 
 afterEach(() => jest.restoreAllMocks());
 

@@ -51,6 +51,7 @@ describe("how a change is applied", () => {
     running: two,
     worker: workerOn(two),
   };
+  const runningOn = (text: string) => ({ text, live: text, running: text });
   const wanting = (text: string) => ({ text });
 
   test.each<[string, Partial<ApplyState>, ReturnType<typeof decideApply>]>([
@@ -67,6 +68,9 @@ describe("how a change is applied", () => {
     ["an interrupted apply", { running: undefined }, "file"],
     ["a worker with wrong servers", { worker: workerOn(three) }, "servers"],
     ["one more server with a host name", wanting(three.replace("10.20.30.13:", "s3:")), "file"],
+    ["a port from the admin CLI", { worker: workerOn(two.replace(":8000", ":8001")) }, "file"],
+    ["a port that only HAProxy can evaluate", runningOn(two.replace(":8000", ":+1")), "none"],
+    ["a deleted server that cannot be added", runningOn(otherTemplate), "file"],
     ["no worker, right file", { worker: undefined }, "none"],
     ["no worker, manual change", { worker: undefined, live: "by hand" }, "file"],
     ["no worker, one more server", { ...wanting(three), worker: undefined }, "file"],
@@ -150,7 +154,8 @@ describe("applying a haproxy.cfg", () => {
     };
     expect(await apply(three)).toBe("Runtime API");
     const settings = [...three.matchAll(/default-server (.*)/g)].map(([, line]) => line);
-    const s3 = [/server s3 (.*)/.exec(three)![1], ...settings].join(" ");
+    const [, endpoint, own] = /server s3 (\S+) (.*)/.exec(three)!;
+    const s3 = [endpoint, ...settings, own].join(" ");
     expect(haproxy.commands.filter((command) => !isQuery(command))).toEqual([
       `add server nodes/s3 ${s3}`,
       "enable health nodes/s3",
@@ -176,7 +181,7 @@ describe("applying a haproxy.cfg", () => {
     await apply(customize(two));
     expect(await apply(customize(three))).toBe("Runtime API");
     expect(haproxy.commands).toContainEqual(
-      expect.stringMatching(/^add server nodes\/s3 .* guid s3 weight 5 check /),
+      expect.stringMatching(/^add server nodes\/s3 \S+ weight 5 check /),
     );
   });
 

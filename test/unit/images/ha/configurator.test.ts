@@ -7,13 +7,14 @@ import { renderHaproxyConfig } from "../../../../lib/haproxy/render";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import { serversOf } from "../../../../lib/plan/topology";
 import { NodeFailure, type RollRequest } from "../../../../lib/haproxy/protocol/control";
+import { closeSite, reopenSite } from "../../../../images/ha/src/closed";
 import { Configurator } from "../../../../images/ha/src/configurator";
 import { writeNodes } from "../../../../images/ha/src/nodesFolder";
 import { paths } from "../../../../images/ha/src/paths";
 import { readPushed, writePushed } from "../../../../images/ha/src/pushed";
-import type { Reconciler } from "../../../../images/ha/src/reconciler";
+import { listRedirects } from "../../../../images/ha/src/redirects";
 import { sendCheck } from "../../../../images/ha/src/sendCheck";
-import { FakeHaproxy } from "../../../support/mocks/fakeHaproxy";
+import { FakeHaproxy, NOT_PARSED, NOT_STARTED } from "../../../support/mocks/fakeHaproxy";
 import { LAB } from "../../../support/data/labConfig";
 import { useFakeClock } from "../../../support/mocks/fakeClock";
 
@@ -108,7 +109,7 @@ test("a new drainTimeout applies from the first step, which reports the connecti
     return undefined;
   };
   let isDone = false;
-  const { reconciler } = configurator as unknown as { reconciler: Reconciler };
+  const { reconciler } = configurator;
   const follow = async () => {
     while (!isDone) await reconciler.reconcile("the test");
   };
@@ -161,7 +162,7 @@ describe("when the last nodes leave", () => {
     await roll([], ["s1", "s2"]);
     haproxy.refused = 12;
     expect((await roll([spare], [])).warnings).toEqual([
-      expect.stringContaining("the balancer refused 7 requests"),
+      expect.stringMatching(/^the balancer refused 7 requests(?!.*start-first)/),
     ]);
     expect((await roll([spare], [])).warnings).toEqual([]);
   });
@@ -237,6 +238,15 @@ describe("the canary check", () => {
     expect(await canary(["s1"])).toHaveProperty("worse");
   });
 
+  test("it also runs with a cookie of the user's own, for which there is no map", async () => {
+    visit(15);
+    const { onCommand } = haproxy;
+    haproxy.onCommand = (command) =>
+      /virt@(cookies|mark-new)/.test(command) ? "Unknown map identifier." : onCommand(command);
+    expect((await canary(["s1"])).worse).toContain("15 of 20 requests returned 5xx");
+    expect(haproxy.commands).toContain("add map virt@successors 0 spare1");
+  });
+
   test("an idle site gets no check", async () => {
     expect(await canary(["s1"])).toEqual({ notes: [], warnings: [] });
   });
@@ -272,18 +282,92 @@ test("new nodes have readyMs to become healthy, whatever the deadline is", async
   expect(Date.now() - began).toBeLessThan(5000);
 });
 
-test("a reload waits for the added nodes, but one that is late still gets its server", async () => {
-  const scaled = {
-    ...declaration,
-    settings: { ...settings, serverTimeoutMs: 1 },
-    nodes: [...nodes, { ...spare, name: "s3" }],
+test.each([
+  ["setting", { settings: { ...settings, serverTimeoutMs: 1 } }],
+  ["template", { template: `${template}# edited\n` }],
+])(
+  "a reload for a new %s waits for the added nodes, but a late one still gets its server",
+  async (_, change) => {
+    const scaled = {
+      ...declaration,
+      ...change,
+      nodes: [...nodes, { ...spare, name: "s3" }],
+    };
+    respondWith(503);
+    const listServers = () => [...haproxy.servers!.keys()];
+    const whileWaiting: string[] = [];
+    const request = { do: "push", declaration: scaled, deadlineMs: 0 } as const;
+    const pushed = configurator.push(request, () => whileWaiting.push(...listServers()));
+    await expect(pushed).rejects.toThrow("not serving at the deadline: s3");
+    expect(whileWaiting).toEqual(["s1", "s2"]);
+    expect(listServers()).toEqual(["s1", "s2", "s3"]);
+  },
+);
+
+describe("the first push", () => {
+  const push = (line = "") => {
+    const edited = { ...declaration, template: template + line };
+    return configurator.push({ do: "push", declaration: edited, deadlineMs: 0 }, () => undefined);
   };
-  respondWith(503);
-  const listServers = () => [...haproxy.servers!.keys()];
-  const whileWaiting: string[] = [];
-  const request = { do: "push", declaration: scaled, deadlineMs: 0 } as const;
-  const pushed = configurator.push(request, () => whileWaiting.push(...listServers()));
-  await expect(pushed).rejects.toThrow("not serving at the deadline: s3");
-  expect(whileWaiting).toEqual(["s1", "s2"]);
-  expect(listServers()).toEqual(["s1", "s2", "s3"]);
+  beforeEach(() => {
+    rmSync(paths.config);
+    rmSync(paths.declaration);
+    haproxy.servers = undefined;
+  });
+
+  test.each([NOT_PARSED, NOT_STARTED])(
+    "with the line `%s` blocks no later update",
+    async (line) => {
+      await expect(push(line)).rejects.toThrow(/haproxy -c refused|HAProxy does not run/);
+      // A rollout waits for HAProxy only if the balancer has declared nodes.
+      expect((await configurator.cluster()).declared).toEqual([]);
+      await roll([spare], []);
+      await push();
+      expect([...haproxy.servers!.keys()]).toEqual(["s1", "s2"]);
+    },
+  );
+
+  test("stays if only a node is late", async () => {
+    haproxy.onCommand = () => void haproxy.servers?.delete("s2");
+    await expect(push()).rejects.toThrow("not serving at the deadline: s2");
+    expect(await readPushed()).toMatchObject({ nodes });
+  });
+});
+
+describe("maintenance", () => {
+  const close = () => closeSite({ do: "close", page: "", isPlain: true });
+  const change = (work: () => Promise<unknown>) => configurator.reconciler.changeMaintenance(work);
+
+  test.each([
+    ["close", close],
+    ["open", reopenSite],
+  ])("%s during a reload reaches the new worker", async (_, work) => {
+    await Promise.all([configurator.reconciler.reconcile("the test"), change(work)]);
+    const clear = `clear map ${paths.closed}`;
+    const order = haproxy.commands.filter((command) => ["reload", clear].includes(command));
+    expect(order).toEqual(["reload", clear]);
+  });
+
+  test("a second close sends the same key again, and never opens the site", async () => {
+    const key = await close();
+    haproxy.commands.length = 0;
+    await close();
+    expect(haproxy.commands.filter((command) => command.includes(" map "))).toEqual([
+      `add map ${paths.closed} key ${key}`,
+    ]);
+  });
+
+  test("the reload for a new outage page is over when the request ends", async () => {
+    await configurator.reconciler.reconcile("the test");
+    const { pid } = haproxy;
+    await change(() => closeSite({ do: "page", page: "Back soon" }));
+    expect(haproxy.pid).toBe(pid + 1);
+  });
+});
+
+test("a redirected health check is reported once for its service", async () => {
+  expect(await listRedirects()).toEqual([]);
+  const location = "https://localhost/";
+  jest.mocked(sendCheck).mockResolvedValue({ check: "L7STS", checkStatus: "301", location });
+  expect(await listRedirects()).toEqual([{ node: "s2", location }]);
 });

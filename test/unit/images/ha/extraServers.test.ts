@@ -1,6 +1,7 @@
 import { isNodeServer, recordExtraServers } from "../../../../images/ha/src/extraServers";
 import { parseServers } from "../../../../images/ha/src/haproxyProcess";
-import { differInServersOnly, listServers } from "../../../../images/ha/src/servers";
+import { listServers } from "../../../../images/ha/src/servers";
+import { needsReload } from "../../../../lib/haproxy/needsReload";
 import { LAB } from "../../../support/data/labConfig";
 import { renderFor } from "../../../support/data/render";
 
@@ -27,14 +28,14 @@ test.each([
   const rows = ["s1", "s2", "s3", ...names].map((name) => `nodes,${name}`);
   const running = parseServers(["# pxname,svname", ...rows].join("\n"));
   expect(namesOf(running)).toEqual(["s1", "s2", "s3"]);
-  expect(differInServersOnly(two, three)).toBe(true);
-  expect(differInServersOnly(without, two)).toBe(false);
-  expect(differInServersOnly(two, without)).toBe(false);
+  expect(needsReload(two, three, isNodeServer)).toBe(false);
+  expect(needsReload(without, two, isNodeServer)).toBe(true);
+  expect(needsReload(two, without, isNodeServer)).toBe(true);
 });
 
 test("a node with the name of an extra server needs `haproxy -c`, and can take over the name", () => {
   const line = "server s3 192.0.2.7:80";
-  expect(differInServersOnly(record(2, line), record(3, line))).toBe(false);
+  expect(needsReload(record(2, line), record(3, line), isNodeServer)).toBe(true);
   expect(namesOf(listServers(record(3)))).toEqual(["s1", "s2", "s3"]);
 });
 

@@ -60,6 +60,8 @@ const set = (name: string, change: Partial<FakeServer>) =>
 
 const serving = { status: "UP", check: "L7OK" };
 
+const checkServers = async () => checkReturned((await readWorker())!.servers, settings);
+
 /** Waits at most `withinMs`. Returns the progress messages and the result. */
 async function wait(withinMs: number, during: (line: string) => void = () => undefined) {
   const progress: [line: string, waitingFor: string[]][] = [];
@@ -129,7 +131,6 @@ test("an old result of HAProxy does not count, and the new checks are paced", as
 
 test("a server that returns from maintenance serves without waiting for HAProxy's next check", async () => {
   set("s2", { status: "DOWN", check: "L7OK" });
-  const checkServers = async () => checkReturned((await readWorker())!.servers, settings);
   respondWith(500);
   await checkServers();
   expect((await wait(100)).result).toContain("s2 (GET /health returned 500");
@@ -140,9 +141,48 @@ test("a server that returns from maintenance serves without waiting for HAProxy'
   expect(haproxy.servers!.get("s2")!.status).toBe("UP");
 });
 
+test.each([
+  ["an added server", { status: "DOWN", check: "INI" }],
+  ["a server that failed before its maintenance", { status: "MAINT", check: "L7STS" }],
+])("%s serves although HAProxy has postponed its check", async (_, before) => {
+  set("s2", before);
+  await checkServers();
+  expect(sendCheck).not.toHaveBeenCalled();
+  set("s2", { status: "DOWN", unchangedFor: 2 });
+  await checkServers();
+  expect((await wait(9000)).result).toBe("all serve");
+  expect(haproxy.servers!.get("s2")!.status).toBe("UP");
+
+  // HAProxy's own check, which can be stricter, then has the last word.
+  set("s2", { status: "DOWN", check: "L7STS" });
+  await checkServers();
+  expect((await wait(500)).result).toContain("s2 (GET /health returned 503");
+});
+
+test.each([
+  [200, "all serve"],
+  [500, "not serving at the deadline: s2 (GET /health returned 500 [L7STS])"],
+])(
+  "a node that HAProxy has not checked by the deadline, and that returns %i",
+  async (status, result) => {
+    set("s2", { status: "UP 1/2", check: "INI" });
+    expect(await wait(300, () => respondWith(status))).toEqual({
+      progress: [["waiting for s2 (not checked yet)", ["s2"]]],
+      result,
+    });
+  },
+);
+
+test("after a 404, the hint does not assume that the path is wrong", async () => {
+  respondWith(404);
+  expect((await wait(100)).result).toContain("if the page has moved or needs a login");
+});
+
 test("after a timeout, the error message names the settings that help", async () => {
   set("s2", { status: "DOWN", check: "L7TOUT" });
-  expect((await wait(100)).result).toMatch(/timed out.*set healthTimeout SECONDS.*healthPath/);
+  expect((await wait(100)).result).toMatch(
+    /timed out.*set healthTimeout SECONDS.*healthPath.*cuts its open requests/,
+  );
 });
 
 test("for a node in maintenance, the error message shows the command that enables it", async () => {

@@ -1,4 +1,6 @@
-import { differInServersOnly, listServers } from "../../../../images/ha/src/servers";
+import { isNodeServer } from "../../../../images/ha/src/extraServers";
+import { listServers } from "../../../../images/ha/src/servers";
+import { needsReload } from "../../../../lib/haproxy/needsReload";
 import { renderFor } from "../../../support/data/render";
 import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
 
@@ -30,5 +32,5 @@ test.each<[string, string, string, boolean]>([
   ["a new server with a host name", onSwarm[0], onSwarm[1], false],
   ["a removed server with a host name", onSwarm[1], onSwarm[0], true],
 ])("the Runtime API can apply a difference in %s: %s", (_what, before, after, isServersOnly) => {
-  expect(differInServersOnly(before, after)).toBe(isServersOnly);
+  expect(needsReload(before, after, isNodeServer)).toBe(!isServersOnly);
 });

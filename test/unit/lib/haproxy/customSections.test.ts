@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { differInServersOnly, listServers } from "../../../../images/ha/src/servers";
+import { listServers } from "../../../../images/ha/src/servers";
+import { isNodeServer } from "../../../../images/ha/src/extraServers";
+import { needsReload } from "../../../../lib/haproxy/needsReload";
 import {
   classifyRules,
   listIneffective,
@@ -136,7 +138,7 @@ test("the configurator finds exactly the nodes, whatever the indentation of the 
   const config = configWith(`backend\n${DENY}\n  backend files\n  server files 192.0.2.7:80`);
   const text = renderFor({ ...config, nodeCount: 2 });
   expect(listServers(text).map(({ name }) => name)).toEqual(["s1", "s2"]);
-  expect(differInServersOnly(text, renderFor({ ...config, nodeCount: 3 }))).toBe(true);
+  expect(needsReload(text, renderFor({ ...config, nodeCount: 3 }), isNodeServer)).toBe(false);
 });
 
 describe("reformatting a file", () => {

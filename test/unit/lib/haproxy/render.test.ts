@@ -13,7 +13,8 @@ import {
   sortNodes,
 } from "../../../../lib/haproxy/render";
 import { splitCustomSections } from "../../../../lib/haproxy/customSections";
-import { locateError, locateLines, readTemplate, TEMPLATE } from "../../../../lib/haproxy/template";
+import { locateError, locateLines, readTemplate } from "../../../../lib/haproxy/template";
+import { TEMPLATE } from "../../../../lib/haproxy/templateLines";
 import { renderFor } from "../../../support/data/render";
 import { LAB, SWARM_LAB } from "../../../support/data/labConfig";
 

@@ -1,5 +1,5 @@
 import { DEFAULT_APP_HEALTH } from "../../../../lib/plan/app";
-import { explainRedirect } from "../../../../tools/site/redirectedChecks";
+import { explainRedirect } from "../../../../lib/checks/redirectedChecks";
 
 const PLAIN = { host: "localhost", protocol: "http", names: [] };
 const PUBLIC = { host: "a.test", protocol: "https", names: ["a.test", "www.a.test"] };

@@ -1,9 +1,9 @@
 /** Digests of the files from which a site's images are built. A Docker provider records only one for a whole build. */
 import { existsSync, readlinkSync } from "node:fs";
 import { join, relative, sep } from "node:path";
-import { digestFile, listEntries, type Entry } from "../lib/engine/buildFiles";
-import type { BuildFiles, Ignored } from "../lib/engine/dockerignore";
-import { digestValue, listDifferentKeys } from "./sources";
+import { digestFile, listEntries, type Entry } from "../engine/buildFiles";
+import type { BuildFiles, Ignored } from "../engine/dockerignore";
+import { digestValue, listDifferentKeys } from "./digests";
 
 export interface SourceFolder extends BuildFiles {
   /** How a summary names the folder; by default `folder`. */
