@@ -51,6 +51,8 @@ export interface SiteChange {
   isNetworkReplaced: boolean;
   /** Whether the Runtime API cannot apply the change of haproxy.cfg. */
   needsReload: boolean;
+  /** Whether the balancer has the haproxy.cfg of a failed update. */
+  hasUnfinishedPush?: boolean;
   /** An edit can change the nodes in a way that does not reach the spare nodes. */
   isProgramEdited?: boolean;
 }
@@ -103,6 +105,11 @@ export function listContainerEffects(site: SiteChange): Effects {
     effects.interruptions.push("other containers cannot call the nodes for a few seconds");
   }
   if (site.needsReload) effects.actions.push("Reloads HAProxy with a changed haproxy.cfg.");
+  else if (site.hasUnfinishedPush) {
+    effects.actions.push(
+      "Applies haproxy.cfg again, because a failed update has changed the balancer.",
+    );
+  }
   return effects;
 }
 

@@ -77,6 +77,7 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
     collector: topology.collector && (await observe(topology.collector)),
     removed: recorded.filter((name) => !declared.includes(name)),
     isNetworkReplaced: recorded.length > 0 && (await isUnknown(args.network.id)),
+    hasUnfinishedPush: findings.hasUnfinishedPush,
     needsReload: needsReload(lastText, text, matchNodes([...recorded, ...declared]), replaced),
   };
 }

@@ -34,7 +34,10 @@ export interface PublicBalancerArgs {
   nodes: DeclaredNodes;
   network: LabNetwork;
   identity: SiteIdentity;
-  findings: Pick<Findings, "generations" | "leavesSharedProxy" | "mounts" | "toRestore">;
+  findings: Pick<
+    Findings,
+    "generations" | "hasUnfinishedPush" | "leavesSharedProxy" | "mounts" | "toRestore"
+  >;
 }
 
 interface DeclaredBalancer {

@@ -20,7 +20,7 @@ import { matchPath, readBalancerFiles, ROOTFS } from "./balancerFiles";
 import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
 import { runHaproxyCheck } from "./runHaproxyCheck";
-import { listTemplateWarnings } from "./templateWarnings";
+import { findServerProblem, listTemplateWarnings } from "./templateEdits";
 
 /**
  * Checks that a new haproxy.cfg renders, that it serves the visitors' ports, and that HAProxy accepts it.
@@ -44,6 +44,9 @@ export async function checkTemplate(
     return { problems: [locateError((error as Error).message)], warnings: [] };
   }
   const problems = listPortsToBind(proxy).flatMap((port) => findPortProblem(text, port) ?? []);
+  const nodes = serversOf(topology).map(({ name }) => name);
+  const serverProblem = findServerProblem(text, nodes);
+  if (serverProblem) problems.push(serverProblem);
   const warnings = listTemplateWarnings(text);
   const files = readBalancerFiles(recorded);
   // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.
@@ -119,7 +122,7 @@ export function formatHaproxyErrors(
     )
     .map((line) => line.replace(/^\[ALERT\]\s+\(\d+\) : (config : )?/, "  "))
     .map((line) =>
-      line.replace(/\/dev\/stdin(?::(\d+))?/, (_, number?: string) => {
+      line.replace(/\/dev\/stdin(?::(\d+))?/g, (_, number?: string) => {
         const location = locations[Number(number) - 1];
         return `haproxy.cfg${number ? `:${number}` : ""}${location ? `, from ${location}` : ""}`;
       }),

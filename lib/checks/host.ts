@@ -159,6 +159,8 @@ export interface EngineFindings {
   backends: BackendFindings[];
   /** Containers that the update has to restore, because they are not running or their node does not serve. */
   toRestore: ContainerNames;
+  /** Whether the balancer has the haproxy.cfg of a failed update. After a revert, no input would differ. */
+  hasUnfinishedPush?: boolean;
   /** Nodes that are running, but no longer declared. */
   surplus: ContainerNames;
   /** Names of the declared nodes that serve, but are missing from a stale state. */

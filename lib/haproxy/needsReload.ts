@@ -102,7 +102,8 @@ export function needsReload(
   return [...next.servers].some(([name, server]) => {
     const previous = old.servers.get(name);
     if (!previous) return !canAddAtRuntime(server);
-    const hasMoved = previous.endpoint !== server.endpoint && !replaced.includes(name);
+    const mayMove = replaced.includes(name) && [previous, server].every(canAddAtRuntime);
+    const hasMoved = previous.endpoint !== server.endpoint && !mayMove;
     return hasMoved || !isDeepStrictEqual(previous.options, server.options);
   });
 }

@@ -34,7 +34,8 @@ export const isDown = ({ status }: HasStatus): boolean => status.startsWith("DOW
  * new server as up before its first check.
  */
 export function isServing(server: ServerStatus | undefined): boolean {
-  return server?.check === "L7OK" && server.status === "UP";
+  // An edited template can check only that the port is open.
+  return server?.status === "UP" && ["L4OK", "L7OK"].includes(server.check);
 }
 
 /**

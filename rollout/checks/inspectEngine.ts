@@ -31,6 +31,7 @@ export async function inspectEngine(
     ...findRepairs(lab, host, await host.cluster),
     // The owner may have stopped these containers on purpose.
     ...(readUnattended() && { toRestore: {} }),
+    hasUnfinishedPush: !readUnattended() && (await host.cluster)?.hasUnfinishedPush,
     generations: planContainerGenerations(lab.topology, host),
     backends: backendsOf(lab.topology).map((backend) => ({
       running: listRunningNodes(backend, host),

@@ -20,6 +20,8 @@ export type Pushed = Declaration &
   Pick<PushRequest, "alerts" | "sitePasswordHash" | "statsPasswordHash" | "tlsCertificate"> & {
     /** The last release of each backend. */
     versions?: Record<string, Release>;
+    /** See ClusterView. */
+    hasUnfinishedPush?: boolean;
   };
 
 /** Only HAProxy's user may read the password hash and the key. */

@@ -3,6 +3,7 @@ import Runner from "jest-runner";
 
 /** These files start many nodes at once, need the only Swarm, or check promises that hold only if containers start in time. */
 const NEED_WHOLE_CPU = [
+  "balancerUpgrade",
   "largeLab",
   "releaseLosses",
   "scaling",

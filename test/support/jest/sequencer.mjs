@@ -19,6 +19,7 @@ const FIRST = [
   "unfinishedReleases",
   "recipes",
   "courseCommands",
+  "ordinaryEdits",
   "editedProgram",
   "changeTheLab",
   "reviewTruth",

@@ -15,7 +15,12 @@ import type { Readable } from "node:stream";
 import { STACK_LABEL } from "../../../lib/engine/labels";
 import { cache } from "../../../lib/engine/cache";
 import type { LabCheckout } from "../lab/checkout";
-import { listLostApartFromOutage, underLoad, type LoadOptions } from "../traffic/load";
+import {
+  formatLoadResult,
+  listLostApartFromOutage,
+  underLoad,
+  type LoadOptions,
+} from "../traffic/load";
 import { listContainers } from "../lab/observe";
 import { previewUpdate } from "../shop/preview";
 
@@ -72,7 +77,7 @@ export function asReleased(lab: LabCheckout, version: string): LabCheckout {
 }
 
 /** Writes the files of a release into a folder, without its empty state folder. */
-function extractRelease(version: string, folder: string): void {
+export function extractRelease(version: string, folder: string): void {
   const archive = join(folder, "files.tar");
   try {
     execFileSync("git", ["archive", "--output", archive, version], {
@@ -146,6 +151,7 @@ export async function expectNoLossUnlessBalancerReplaced(
     await update();
   };
   const { result, stoppedAt } = await watchBalancer(lab, () => underLoad(lab, work, options));
+  console.log(`${expect.getState().currentTestName}\n${formatLoadResult(result)}`);
   expect(listLostApartFromOutage(result, stoppedAt)).toEqual([]);
 }
 

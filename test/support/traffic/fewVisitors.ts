@@ -1,4 +1,4 @@
-import { formatLoadResult, underLoads, type LoadOptions } from "./load";
+import { formatLoadResult, underLoads, type LoadOptions, type LoadResult } from "./load";
 
 /** Six GETs per second, from clients that outlast the 30 s for which a stop-first update holds a request. */
 const FEW_VISITORS: LoadOptions = {
@@ -13,12 +13,12 @@ export async function underFewVisitors(
   port: number,
   command: () => Promise<string>,
   options?: LoadOptions,
-): Promise<{ lost: string[]; output: string }> {
+): Promise<{ load: LoadResult; lost: string[]; output: string }> {
   let output = "";
   const work = async () => {
     output = await command();
   };
   const [load] = await underLoads([port], work, { ...FEW_VISITORS, ...options });
   console.log(`${expect.getState().currentTestName}\n${formatLoadResult(load)}`);
-  return { lost: load.lost, output };
+  return { load, lost: load.lost, output };
 }

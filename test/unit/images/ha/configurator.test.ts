@@ -304,6 +304,24 @@ test.each([
   },
 );
 
+test("the edit of a failed push is reported until a push succeeds", async () => {
+  const push = async (text: string) => {
+    const request = {
+      do: "push",
+      declaration: { ...declaration, template: text },
+      deadlineMs: 0,
+    } as const;
+    const [{ status }] = await Promise.allSettled([configurator.push(request, () => undefined)]);
+    return [status, Boolean((await configurator.cluster()).hasUnfinishedPush)];
+  };
+  const { onCommand } = haproxy;
+  haproxy.onCommand = () => void (haproxy.servers!.get("s2")!.check = "L4CON");
+  expect(await push(`${template}# edited`)).toEqual(["rejected", true]);
+  expect(await push(`${template}# edited`)).toEqual(["rejected", true]);
+  haproxy.onCommand = onCommand;
+  expect(await push(template)).toEqual(["fulfilled", false]);
+});
+
 describe("the first push", () => {
   const push = (line = "") => {
     const edited = { ...declaration, template: template + line };
