@@ -8,7 +8,7 @@ import {
   readIds,
   removeEditedLab,
 } from "../../support/lab/editedLab";
-import { inContainer, portOf } from "../../support/lab/observe";
+import { countResponsesByNode, inContainer, portOf } from "../../support/lab/observe";
 import { parseCommands } from "../../support/manual/commandsIn";
 
 const SECTIONS = readFileSync("docs/change-the-lab.md", "utf8").split(/^## /m);
@@ -18,15 +18,15 @@ const CHECKED =
 
 let lab: LabCheckout;
 beforeAll(async () => {
-  lab = await createEditedLab("e2e-five-edits", 2);
+  lab = await createEditedLab("e2e-manual-edits", 2);
 });
 afterAll(() => removeEditedLab(lab));
 
-/** Applies the diffs of a section to the first file that it names, runs its commands, and deploys the result. */
+/** Applies each diff of a section to the last file that is named above it, runs its commands, and deploys the result. */
 async function follow(heading: string) {
   const section = SECTIONS.find((text) => text.startsWith(`${heading}\n`))!;
-  const [, file] = /`([\w./]+\.(?:ts|hbs))`/.exec(section)!;
-  for (const [, diff] of section.matchAll(/^```diff\n([^]*?)^```/gm)) {
+  for (const { 1: diff, index } of section.matchAll(/^```diff\n([^]*?)^```/gm)) {
+    const [, file] = [...section.slice(0, index).matchAll(/`([\w./]+\.(?:ts|hbs))`/g)].at(-1)!;
     const without = (lines: RegExp) => diff.replace(lines, "").replace(/^./gm, "");
     lab.edit(file, without(/^\+.*\n/gm), without(/^-.*\n/gm));
   }
@@ -40,7 +40,7 @@ const getPage = () =>
   fetch(`http://127.0.0.1:${portOf(lab, "httpPort")}/`, { headers: { connection: "close" } });
 const readGreeting = async () => ((await (await getPage()).json()) as { hello: string }).hello;
 
-test("preview, review and update agree on the five edits, and a broken variable replaces no node", async () => {
+test("preview, review and update agree on each edit, and a broken variable replaces no node", async () => {
   const response = await follow("The response");
   expect(response.headline).toBe(`${ROLLOUT} No interruption.`);
   expect(response.summary).toContain("Changed: images/webapp/src/app.ts.");
@@ -53,6 +53,14 @@ test("preview, review and update agree on the five edits, and a broken variable 
   ]);
   expect(template.update).toContain("Done: reloaded HAProxy.");
   expect((await getPage()).headers.get("x-course")).toBe("scaling");
+
+  await follow("A value in the template");
+  expect((await getPage()).headers.get("x-course")).toBe(`scaling-${lab.stack}`);
+
+  const weight = await follow("A weight");
+  expect(weight.headline).toBe(template.headline);
+  const { s1, s2 } = await countResponsesByNode(lab, 200);
+  expect(s1 / s2).toBeCloseTo(3, 0);
 
   const variable = await follow("A node's variable");
   expect(variable.summary).toEqual([
