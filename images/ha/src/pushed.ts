@@ -20,6 +20,8 @@ export type Pushed = Declaration &
   Pick<PushRequest, "alerts" | "sitePasswordHash" | "statsPasswordHash" | "tlsCertificate"> & {
     /** The last release of each backend. */
     versions?: Record<string, Release>;
+    /** The nodes that a rollout has admitted with a new health check, which only the next push gives HAProxy. */
+    unchecked?: string[];
     /** See ClusterView. */
     hasUnfinishedPush?: boolean;
   };

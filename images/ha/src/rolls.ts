@@ -115,6 +115,8 @@ export class Rolls {
   private async admit({ kind, nodes }: Admit | Canary, roll: Roll): Promise<Report> {
     const { health, node, pushed, wait } = roll;
     const isCheckOutdated = isOutdated(healthOf(pushed.settings, node), health);
+    const others = pushed.unchecked?.filter((name) => !namesOf(nodes).includes(name)) ?? [];
+    pushed.unchecked = isCheckOutdated ? [...others, ...namesOf(nodes)] : others;
     if (kind === "canary" || isCheckOutdated) {
       // HAProxy learns of a new version only once it is ready, because an unhealthy server can get requests too.
       await waitUntilHealthy(nodes, () => health, wait);

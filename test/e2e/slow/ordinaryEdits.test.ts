@@ -190,6 +190,15 @@ test("a release with a cookie of the user's own, a subfolder, JavaScript, JSON a
   }
 });
 
+test("with a second backend, which reloads HAProxy in each step, a release can move the health page", async () => {
+  const servers = "{{#each nodes}}\n  server {{name}} {{address}}:{{port}}\n{{/each}}\n";
+  lab.edit(TEMPLATE, /$/, `backend second\n${servers}`);
+  await lab.up();
+  lab.edit(APP, '"/health"', '"/healthz"');
+  await lab.configure("healthPath", "/healthz");
+  await deploy({ reloads: true });
+});
+
 test("close and open take effect while HAProxy keeps reloading", async () => {
   await lab.scale(1);
   const balancer = balancerName(lab);

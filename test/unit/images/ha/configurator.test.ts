@@ -304,6 +304,17 @@ test.each([
   },
 );
 
+test("a node with a new health check is spared the old one after a reload too, until it returns with the old one", async () => {
+  await writePushed({ ...declaration, template: `${template}# {{nodes.length}} nodes` });
+  const listAfterReload = () => haproxy.commands.slice(haproxy.commands.lastIndexOf("reload"));
+  await roll([spare], [], { health: { ...settings.health, path: "/new" } });
+  await roll([], ["s1"]);
+  expect(listAfterReload()).toContain("disable health nodes/spare1");
+  await roll([], ["spare1"]);
+  await roll([spare], []);
+  expect(listAfterReload()).not.toContain("disable health nodes/spare1");
+});
+
 test("the edit of a failed push is reported until a push succeeds", async () => {
   const push = async (text: string) => {
     const request = {
