@@ -15,6 +15,8 @@ export interface Serving {
   text?: string;
   /** Changes with the other files that HAProxy reads only at a reload. */
   secrets?: string;
+  /** Whether the update has replaced the haproxy.cfg of a failed one. */
+  isReapplied?: boolean;
   /** The results of the rollout's steps. A step in an older state can lack one. */
   steps?: (string | null)[];
 }
@@ -60,6 +62,7 @@ function formatChanges(last: Serving | undefined, next: Serving, others: string[
     .map(([verb, changed]) => `${verb} ${formatList(changed)}`);
   clauses.push(...others);
   if (last.balancer === next.balancer && hasReloaded(last, next)) clauses.push("reloaded HAProxy");
+  else if (next.isReapplied) clauses.push("applied haproxy.cfg again");
   return `Done: ${clauses.join("; ") || "replaced no node"}. ${health}`;
 }
 

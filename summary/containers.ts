@@ -30,6 +30,8 @@ export interface ServiceChange {
   relay?: ContainerChange;
   /** Whether only the update will know the nodes' image. */
   isImageUnknown: boolean;
+  /** Whether the Runtime API cannot add these nodes. */
+  reloadsToAddNodes?: boolean;
   /** Number of groups in which an update replaces the nodes. */
   groupCount: number;
   /** Undefined on a Swarm, which replaces each group in place. */
@@ -171,6 +173,11 @@ function addRollout(effects: Effects, service: ServiceChange, isProgramEdited = 
   } else {
     effects.actions.push(`Stops ${names}, and then starts the ${successor}.`);
     effects.interruptions.push(spares?.warning ?? "no node serves until the new version does");
+    if (service.reloadsToAddNodes) {
+      effects.interruptions.push(
+        "the waiting requests fail, because your haproxy.cfg needs a reload to add a node",
+      );
+    }
   }
   if (onSwarm && !onSwarm.hasAgent) {
     effects.notes.push(

@@ -37,6 +37,10 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
   const { plan, images } = args;
   const { config, findings, recorded: state, topology } = plan;
   const recorded = listRecordedContainers(state);
+  const declared = containersOf(topology).map(({ name }) => name);
+  const text = (await peek(args.haproxyConfig.text)) ?? "";
+  const lastText = readRecordedConfig(state) ?? text;
+  const isNode = matchNodes([...recorded, ...declared]);
 
   const observe = async ({ containerName, name }: ContainerPlan) => {
     const id = args.containers[name];
@@ -54,19 +58,19 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
       groupCount: splitIntoGroups(nodes, config.rollingSteps).length,
       spares: { ...spares, names: spares.nodes.map(({ name }) => name) },
     };
+    const names = nodes.map(({ name }) => name);
     return {
       service,
       nodes: await Promise.all(nodes.map(observe)),
       relay: relay && (await observe(relay)),
       isImageUnknown: await isUnknown(args.routedImages?.[service] ?? images.webapp),
+      // A rollout runs before the balancer gets the new file.
+      reloadsToAddNodes: needsReload(lastText, lastText, isNode, names),
       ...updateOrder,
       originalContainers,
     };
   };
 
-  const declared = containersOf(topology).map(({ name }) => name);
-  const text = (await peek(args.haproxyConfig.text)) ?? "";
-  const lastText = readRecordedConfig(state) ?? text;
   const services = await Promise.all(plan.backends.map(observeService));
   const replaced = services.flatMap(({ nodes }) => namesWith("replace", nodes));
   return {
@@ -78,6 +82,6 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
     removed: recorded.filter((name) => !declared.includes(name)),
     isNetworkReplaced: recorded.length > 0 && (await isUnknown(args.network.id)),
     hasUnfinishedPush: findings.hasUnfinishedPush,
-    needsReload: needsReload(lastText, text, matchNodes([...recorded, ...declared]), replaced),
+    needsReload: needsReload(lastText, text, isNode, replaced),
   };
 }

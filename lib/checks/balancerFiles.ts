@@ -1,4 +1,5 @@
 /** The files of the balancer's image that haproxy.cfg can name, such as an error page or a Lua script. */
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { listEntries, type Entry } from "../engine/buildFiles";
 import { STRAY } from "../engine/strayFiles";
@@ -16,8 +17,8 @@ export interface BalancerFiles {
   current: Entry[];
   /** The paths that were added, edited or removed since the last update. */
   changed: string[];
-  /** The paths that the running balancer has, and the next one lacks. */
-  removed: string[];
+  /** Whether a build may complete or provide one of the files, so that `rootfs` does not show the result. */
+  dependOnBuild: boolean;
 }
 
 export function readBalancerFiles({ fileSources = {} }: StackState): BalancerFiles {
@@ -26,16 +27,16 @@ export function readBalancerFiles({ fileSources = {} }: StackState): BalancerFil
   const changed = sources
     .filter((file) => file.startsWith(ROOTFS))
     .map((file) => file.slice(ROOTFS.length));
-  const exists = (path: string) => entries.some((entry) => `${entry.path}/`.startsWith(`${path}/`));
-  // An edited Dockerfile may create a file that was in `rootfs` before.
-  const removed = sources.includes(`${IMAGE}/Dockerfile`)
-    ? []
-    : changed.filter((path) => !exists(path));
-  return { current: entries.filter(({ stats }) => stats.isFile()), changed, removed };
+  const dockerfile = readFileSync(SOURCES.dockerfile, "utf8");
+  const isBuilt = (path: string) =>
+    matchPath(path).test(`${dockerfile}\n`) || existsSync(join(folder, "../base/rootfs", path));
+  const paths = [...changed, ...entries.map(({ path }) => path)];
+  const dependOnBuild = sources.includes(`${IMAGE}/Dockerfile`) || paths.some(isBuilt);
+  return { current: entries.filter(({ stats }) => stats.isFile()), changed, dependOnBuild };
 }
 
-/** Matches a path in haproxy.cfg: as a word, or as an argument such as in `map(/etc/hosts.map)`. */
+/** Matches a whole path: as a word, or as an argument such as in `map(/etc/hosts.map)`. */
 export function matchPath(path: string): RegExp {
   const pattern = path.replace(/[^\w /]/g, "\\$&").replaceAll(" ", "\\\\? ");
-  return new RegExp(`(?<=[\\s(,@"'])${pattern}(?=[\\s),#"'])`, "g");
+  return new RegExp(`(?<=[\\s(,@"'])${pattern}(?=[\\s),:#"'])`, "g");
 }

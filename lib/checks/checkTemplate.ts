@@ -22,6 +22,8 @@ import { guardHostPorts } from "./localNetwork";
 import { runHaproxyCheck } from "./runHaproxyCheck";
 import { findServerProblem, listTemplateWarnings } from "./templateEdits";
 
+const UNCERTAIN = `The check had only copies of the files in ${ROOTFS}. If the built image has this error too, the update takes the site down.`;
+
 /**
  * Checks that a new haproxy.cfg renders, that it serves the visitors' ports, and that HAProxy accepts it.
  *
@@ -58,7 +60,9 @@ export async function checkTemplate(
   );
   const result = running && (await runHaproxyCheck(running.name, text, files));
   if (result?.exitCode === 1) {
-    problems.push(formatHaproxyErrors(result.stderr, config.haproxyLines, locateLines(render)));
+    const errors = formatHaproxyErrors(result.stderr, config.haproxyLines, locateLines(render));
+    if (result.isUncertain) warnings.push(`${errors}\n${UNCERTAIN}`);
+    else problems.push(errors);
   } else if (result?.exitCode !== 0) {
     const reason = explainSkippedCheck(recorded, host);
     const named = files.changed.filter((path) => matchPath(path).test(text));

@@ -5,7 +5,7 @@ import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
 import { connectDocker } from "../engine/connect";
 import { ignoreStopped } from "../engine/errors";
-import { runInContainer } from "../engine/exec";
+import { runInContainer, type ExecResult } from "../engine/exec";
 import { renderUsers } from "../haproxy/render";
 import { matchPath, type BalancerFiles } from "./balancerFiles";
 
@@ -15,10 +15,13 @@ trap 'rm -r "$1"' EXIT
 tar --extract --touch --directory "$1" || exit 2
 haproxy -c -f /dev/stdin <"$1/haproxy.cfg"`;
 
+type Files = Pick<BalancerFiles, "changed" | "current">;
+
 /** Makes a haproxy.cfg name the copies of its files, which are in this folder. The line numbers stay. */
-function adaptConfig(text: string, { current, removed }: BalancerFiles, copies: string): string {
-  let adapted = text;
-  for (const path of [...current.map((file) => file.path), ...removed]) {
+function adaptConfig(text: string, { changed, current }: Files, copies: string): string {
+  let adapted = text.replace(/(?<=lua-prepend-path\s+["']?)\/[^\s"']+/g, `${copies}$&;$&`);
+  // A removed file has no copy, so HAProxy misses it.
+  for (const path of [...current.map((file) => file.path), ...changed]) {
     adapted = adapted.replace(matchPath(path), `${copies}$&`);
   }
   // The balancer receives the certificate and the outage page only during the update.
@@ -26,8 +29,7 @@ function adaptConfig(text: string, { current, removed }: BalancerFiles, copies: 
   return `${adapted.replace(notYetThere, "")}\n${renderUsers()}`;
 }
 
-/** @returns undefined if the balancer has stopped in the meantime */
-export async function runHaproxyCheck(balancer: string, text: string, files: BalancerFiles) {
+async function checkWithCopies(balancer: string, text: string, files: Files) {
   // The name is short, because Lua truncates a long path in its messages.
   const folder = `/tmp/${randomBytes(4).toString("hex")}`;
   const copies = `${folder}/rootfs`;
@@ -42,5 +44,26 @@ export async function runHaproxyCheck(balancer: string, text: string, files: Bal
   const command = ["sh", "-c", SCRIPT, "sh", folder];
   const options = { user: "haproxy", stdin: await buffer(archive) };
   const result = await runInContainer(container, command, options).catch(ignoreStopped);
-  return result && { ...result, stderr: result.stderr.replaceAll(copies, "") };
+  if (!result) return undefined;
+  // A script can open another file by its real path.
+  const missesCopy = files.changed.some((path) => matchPath(path).test(result.stderr));
+  return { ...result, stderr: result.stderr.replaceAll(copies, ""), missesCopy };
+}
+
+/**
+ * @returns undefined if the balancer has stopped in the meantime. `isUncertain` marks an error that only the copies
+ *   cause, and that the new image may not have.
+ */
+export async function runHaproxyCheck(
+  balancer: string,
+  text: string,
+  files: BalancerFiles,
+): Promise<(ExecResult & { isUncertain?: boolean }) | undefined> {
+  const result = await checkWithCopies(balancer, text, files);
+  if (result?.exitCode !== 1) return result;
+  const areDeployed = files.changed.length === 0;
+  if (!(areDeployed || files.dependOnBuild || result.missesCopy)) return result;
+  const asDeployed = await checkWithCopies(balancer, text, { changed: [], current: [] });
+  if (asDeployed?.exitCode !== 0) return result;
+  return areDeployed ? asDeployed : { ...result, isUncertain: true };
 }

@@ -20,35 +20,46 @@ export const RUNTIME_OPTIONS = new Map(
     fall: 1,
     fastinter: 1,
     guid: 1,
+    "hash-key": 1,
     id: 1,
     inter: 1,
     maxconn: 1,
     maxqueue: 1,
     minconn: 1,
+    "no-backup": 0,
+    "no-send-proxy": 0,
+    "no-send-proxy-v2": 0,
+    "no-tfo": 0,
     observe: 1,
     "on-error": 1,
     "on-marked-down": 1,
     "on-marked-up": 1,
+    "pool-conn-name": 1,
     "pool-low-conn": 1,
     "pool-max-conn": 1,
     "pool-purge-delay": 1,
     port: 1,
     proto: 1,
+    "proxy-v2-options": 1,
     rise: 1,
     "send-proxy": 0,
     "send-proxy-v2": 0,
     slowstart: 1,
     source: 1,
     tfo: 0,
+    verify: 1,
     weight: 1,
     ws: 1,
   }),
 );
 
+/** The Runtime API refuses these options, each with one argument. They have no effect on a server with an IP address. */
+const DNS_OPTIONS = ["init-addr", "resolve-net", "resolve-opts", "resolve-prefer", "resolvers"];
+
 /** The Runtime API reads 64 words of a command, and `add server` has four before the options. */
 const MAX_OPTION_WORDS = 60;
 /** The Runtime API knows neither quotes nor variables. */
-const PLAIN_WORD = /^[\w.:-]+$/;
+const PLAIN_WORD = /^[\w.,:()-]+$/;
 
 /** Whether a server has an IPv4 address and a port that HAProxy takes as written, unlike a host name or a variable. */
 export const hasLiteralEndpoint = ({ endpoint }: ServerLine) => /^[\d.]+:[1-9]\d*$/.test(endpoint);
@@ -64,9 +75,14 @@ function areRuntimeOptions([option, ...words]: string[]): boolean {
   return argumentCount !== undefined && areRuntimeOptions(words.slice(argumentCount));
 }
 
+/** The options for `add server`. They include the inherited ones, because HAProxy applies no `default-server` line. */
+export const listOptionsToAdd = ({ options }: ServerLine): string[] =>
+  options.filter((word, i) => !DNS_OPTIONS.includes(word) && !DNS_OPTIONS.includes(options[i - 1]));
+
 /** Whether `add server` is certain to create the same server as a reload. */
 export function canAddAtRuntime(server: ServerLine): boolean {
-  const { backend, isConditional, options } = server;
+  const { backend, isConditional } = server;
+  const options = listOptionsToAdd(server);
   return (
     !isConditional &&
     hasLiteralEndpoint(server) &&
@@ -102,8 +118,9 @@ export function needsReload(
   return [...next.servers].some(([name, server]) => {
     const previous = old.servers.get(name);
     if (!previous) return !canAddAtRuntime(server);
-    const mayMove = replaced.includes(name) && [previous, server].every(canAddAtRuntime);
-    const hasMoved = previous.endpoint !== server.endpoint && !mayMove;
-    return hasMoved || !isDeepStrictEqual(previous.options, server.options);
+    if (!isDeepStrictEqual(previous.options, server.options)) return true;
+    // With a host name, as on a Swarm, a server can stay while its node is replaced.
+    const isAddedAgain = replaced.includes(name) && [previous, server].every(hasLiteralEndpoint);
+    return isAddedAgain ? !canAddAtRuntime(server) : previous.endpoint !== server.endpoint;
   });
 }

@@ -18,8 +18,11 @@ const NAME = String.raw`(?<name>"[^"]+"|'[^']+'|\[[^\]]+\]|[^\s}~]+)`;
 const PARTIAL = new RegExp(String.raw`(?<!\\)\{\{~?#?>\s*${NAME}`, "g");
 /** A line that has only a partial without arguments. */
 const PLAIN_PARTIAL = new RegExp(String.raw`^(?<indent>\s*)\{\{>\s*${NAME}\s*\}\}\s*$`);
-/** A partial in a comment of HAProxy. Handlebars would include it, and only its first line would be a comment. */
-const COMMENTED_PARTIAL = /(?<=^\s*#.*)(?<!\\)\{\{~?>/g;
+/** A comment of Handlebars, or a line that is a comment of HAProxy. */
+const COMMENT = /\{\{~?!--[^]*?--~?\}\}|^[ \t]*#.*/gm;
+
+/** After a `#`, Handlebars would still include a partial, and only its first line would be a comment. */
+const escapePartials = (comment: string) => comment.replace(/(?<!\\)\{\{~?>/g, "\\$&");
 
 const unquote = (name: string) => name.replace(/^["'[](.*).$/, "$1");
 
@@ -30,7 +33,7 @@ export const fileOfPartial = (name: string) =>
 export const listPartials = (text: string) =>
   [...text.matchAll(PARTIAL)].map(({ groups }) => unquote(groups!.name));
 
-/** @returns undefined without such a file. The template may define the partial itself, or name it in a comment. */
+/** @returns undefined without such a file. The template may define the partial itself. */
 function findPartial(root: string, name: string): string | undefined {
   const file = fileOfPartial(name);
   return ifAccessible(() => statSync(join(root, file))) && file;
@@ -44,14 +47,13 @@ function findPartial(root: string, name: string): string | undefined {
 function readFile(root: string, file: string, parents: string[] = []): Line[] {
   if (parents.includes(file)) throw new Error(`${file} includes itself`);
   const lines = decodeText(readFileSync(join(root, file)))
+    .replace(COMMENT, escapePartials)
     .replace(/\r?\n$/, "")
     .split(/\r?\n/);
   return lines.flatMap((text, index) => {
     const { indent, name } = PLAIN_PARTIAL.exec(text)?.groups ?? {};
     const partial = name && findPartial(root, unquote(name));
-    if (!partial) {
-      return { text: text.replace(COMMENTED_PARTIAL, "\\$&"), location: `${file}:${index + 1}` };
-    }
+    if (!partial) return { text, location: `${file}:${index + 1}` };
     const included = readFile(root, partial, [...parents, file]);
     return included.map((line) => ({ ...line, text: line.text && indent + line.text }));
   });

@@ -173,33 +173,45 @@ test("a canary check that cannot route requests does not pass", async () => {
   );
 });
 
-test("an added server has the settings that a reload gives it, with every option that needs no reload", async () => {
-  const inherited =
-    "maxconn 7 minconn 7 maxqueue 3 weight 9 slowstart 1ms addr 127.0.0.2 port 3001 source 127.0.0.1 " +
-    "pool-low-conn 2 pool-max-conn 5 on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions";
-  const own =
-    "rise 2 fall 5 weight 4 backup id 9 cookie mine proto h1 check-proto h1 ws h1 tfo send-proxy send-proxy-v2 check-send-proxy";
-  const before = CONFIG.replace(/^defaults\n/m, `$&  default-server ${inherited}\n`);
-  const after = before.replace(/server s1 .*/, `$&\n  server s2 127.0.0.1:3000 ${own}`);
-  expect(after.split(/\s/)).toEqual(expect.arrayContaining([...RUNTIME_OPTIONS.keys()]));
-  const readSettings = async () => {
-    const [stat, state] = await sendCommands(["show stat nodes 4 -1", "show servers state nodes"]);
-    const statColumns =
-      "svname sid addr slim qlimit uweight bck cookie check_rise check_fall src_ilim";
-    return [
-      ...statColumns.split(" ").map(parseTable(stat, ",")[1]),
-      ...["srv_iweight", "srv_check_addr", "srv_check_port"].map(parseTable(state, " ")[1]),
-    ].join(" ");
-  };
-  await copy("haproxy.cfg", before);
-  await reload();
-  await changeServers((await readWorker())!.servers, before, after);
-  const added = await readSettings();
-  await copy("haproxy.cfg", after);
-  await reload();
-  expect(added).toBe(await readSettings());
-  expect(added).toBe("s2 9 127.0.0.1:3000 7 3 4 1 mine 2 5 5 4 127.0.0.2 3001");
-});
+const FURTHER_OPTIONS = [
+  "pool-low-conn 2 on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions source 127.0.0.1",
+  "proto h1 check-proto h1 ws h1 tfo no-tfo slowstart 1ms",
+  "send-proxy no-send-proxy no-send-proxy-v2 send-proxy-v2 check-send-proxy proxy-v2-options crc32c",
+  "hash-key addr pool-conn-name str(a) verify none init-addr last,libc,none",
+];
+
+test.each(FURTHER_OPTIONS)(
+  "an added server has the settings that a reload gives it, with %s",
+  async (options) => {
+    const inherited =
+      "maxconn 7 minconn 7 maxqueue 3 weight 9 addr 127.0.0.2 port 3001 pool-max-conn 5 no-backup";
+    const own = `rise 2 fall 5 weight 4 backup id 9 cookie mine ${options}`;
+    const before = CONFIG.replace(/^defaults\n/m, `$&  default-server ${inherited}\n`);
+    const after = before.replace(/server s1 .*/, `$&\n  server s2 127.0.0.1:3000 ${own}`);
+    const tested = [after, ...FURTHER_OPTIONS].join(" ").split(/\s/);
+    expect(tested).toEqual(expect.arrayContaining([...RUNTIME_OPTIONS.keys()]));
+    const readSettings = async () => {
+      const [stat, state] = await sendCommands([
+        "show stat nodes 4 -1",
+        "show servers state nodes",
+      ]);
+      const statColumns =
+        "svname sid addr slim qlimit uweight bck cookie check_rise check_fall src_ilim";
+      return [
+        ...statColumns.split(" ").map(parseTable(stat, ",")[1]),
+        ...["srv_iweight", "srv_check_addr", "srv_check_port"].map(parseTable(state, " ")[1]),
+      ].join(" ");
+    };
+    await copy("haproxy.cfg", before);
+    await reload();
+    await changeServers((await readWorker())!.servers, before, after);
+    const added = await readSettings();
+    await copy("haproxy.cfg", after);
+    await reload();
+    expect(added).toBe(await readSettings());
+    expect(added).toBe("s2 9 127.0.0.1:3000 7 3 4 1 mine 2 5 5 4 127.0.0.2 3001");
+  },
+);
 
 test("a reload with an invalid file is an error", async () => {
   await copy("haproxy.cfg", "nonsense\n");

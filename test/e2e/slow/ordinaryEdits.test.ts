@@ -18,6 +18,7 @@ import {
   runHaproxyCommand,
   runningServers,
 } from "../../support/lab/observe";
+import { underFewVisitors } from "../../support/traffic/fewVisitors";
 import { LIGHT_LOAD, underLoad } from "../../support/traffic/load";
 
 const APP = "images/webapp/src/app.ts";
@@ -108,8 +109,15 @@ scenario("mistakes in haproxy.cfg", (test) => {
 });
 
 scenario("files that haproxy.cfg names", (test) => {
-  test.step("a new error page and a new map deploy with their lines", async () => {
+  test.step("a new error page, map and script deploy with their lines", async () => {
     await lab.scale(1);
+    write("images/ha/rootfs/etc/lua/main.lua", 'require("util")');
+    write("images/ha/rootfs/etc/lua/util.lua", "return {}");
+    lab.edit(
+      TEMPLATE,
+      /$/,
+      "global\n  lua-prepend-path /etc/lua/?.lua\n  lua-load /etc/lua/main.lua\n",
+    );
     write(PAGE, "HTTP/1.0 403 Forbidden\n\nmine");
     write("images/ha/rootfs/etc/denied.map", "/private yes\n");
     addToFrontend(
@@ -128,6 +136,15 @@ scenario("files that haproxy.cfg names", (test) => {
     rmSync(join(lab.folder, PAGE));
     await expectRefusal(/error opening file '\/etc\/errors\/403.http'/);
     expect(await inContainer(lab, "ha", "ls", "/tmp")).toBe("");
+  });
+
+  test.step("a file that the Dockerfile completes gets only a warning, and none once it is deployed", async () => {
+    write(PAGE, "HTTP/1.0 @CODE@ Forbidden\n\nbuilt");
+    lab.edit("images/ha/Dockerfile", /$/, "RUN sed -i s/@CODE@/403/ /etc/errors/403.http\n");
+    expect(await lab.up()).toContain("The check had only copies");
+    expect(await visit("/private")).toEqual({ status: 403, body: "built" });
+    addToFrontend("  http-response set-header x-edit 1");
+    expect((await previewEdit(lab)).warnings).toEqual([]);
   });
 });
 
@@ -197,6 +214,24 @@ test("with a second backend, which reloads HAProxy in each step, a release can m
   lab.edit(APP, '"/health"', '"/healthz"');
   await lab.configure("healthPath", "/healthz");
   await deploy({ reloads: true });
+});
+
+test("stop-first loses no request with `init-addr`, and the preview warns of an option that needs a reload", async () => {
+  lab.edit(
+    "lib/haproxy/parts/defaults.hbs",
+    "  timeout queue",
+    "  default-server init-addr last,libc,none\n$&",
+  );
+  await lab.configure("updateOrder", "stop-first");
+  await lab.scale(1);
+  setGreeting("second");
+  expect((await underFewVisitors(portOf(lab, "httpPort"), () => lab.up())).lost).toEqual([]);
+  lab.edit(TEMPLATE, "guid {{name}}", "$& max-reuse 100");
+  await lab.up();
+  setGreeting("third");
+  expect((await previewEdit(lab)).summary.join()).toMatch(
+    /Reloads HAProxy.*the waiting requests fail/,
+  );
 });
 
 test("close and open take effect while HAProxy keeps reloading", async () => {

@@ -227,6 +227,15 @@ test("with one node and a HEALTHCHECK, a good and a crashing release lose no req
   await expectVersion("4", ["s1"]);
 });
 
+test("up warns once about a health check that is only redirected", async () => {
+  writeVersion(
+    "6",
+    String.raw`sed -i 's|200 OK|301 Moved\\r\\nlocation: https://localhost/|' /http.pl`,
+  );
+  const output = await swarm.lab.succeed("up", "--yes", "--skip-preview", "--diff");
+  expect(output.match(/only redirected/g)).toHaveLength(1);
+});
+
 test("a renamed stack can be updated and destroyed", async () => {
   writeVersion("1");
   await swarm.lab.succeed("stack", "rename", "e2e-swarmrenamed");

@@ -6,6 +6,7 @@ const BEFORE: Serving = { nodes: { s1: "a", s2: "b" }, balancer: "h" };
 test.each<[Partial<Serving>, string]>([
   [{}, "Done: replaced no node. All nodes are healthy."],
   [{ secrets: "new" }, "Done: reloaded HAProxy. All nodes are healthy."],
+  [{ isReapplied: true }, "Done: applied haproxy.cfg again. All nodes are healthy."],
   [{ nodes: { s1: "a" } }, "Done: removed s2. The node is healthy."],
   [
     { nodes: { s10: "e", s1: "c", s2: "b", s3: "d" }, balancer: "i" },

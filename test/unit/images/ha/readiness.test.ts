@@ -173,6 +173,14 @@ test.each([
   },
 );
 
+test("a returning server that fails a custom check of the content stays down", async () => {
+  for (const status of ["MAINT", "DOWN"]) {
+    set("s2", { status, check: "L7RSP", unchangedFor: 2 });
+    await checkServers();
+  }
+  expect((await wait(500)).result).toContain("[L7RSP]");
+});
+
 test("after a 404, the hint does not assume that the path is wrong", async () => {
   respondWith(404);
   expect((await wait(100)).result).toContain("if the page has moved or needs a login");

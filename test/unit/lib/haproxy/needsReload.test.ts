@@ -1,4 +1,4 @@
-import { matchNodes, needsReload } from "../../../../lib/haproxy/needsReload";
+import { listOptionsToAdd, matchNodes, needsReload } from "../../../../lib/haproxy/needsReload";
 import { splitServerLines } from "../../../../lib/haproxy/serverLines";
 
 const isNode = matchNodes(["s1", "s2", "s3"]);
@@ -30,6 +30,7 @@ test.each<[Edit, string]>([
   [{ sections: NAMED }, "fall 4 rise 3 check"],
   [{ sections: NAMED, header: "from a" }, "fall 4 check"],
   [{ sections: "defaults\nbackend other\ndefault-server weight 5\nbalance source" }, "check"],
+  [{ above: "default-server init-addr last,libc,none resolvers docker" }, "check"],
   [{ own: "maxconn 10 guid x" }, "check maxconn 10 guid x"],
   [{ above: "balance random(3)" }, "check"],
   [{ sections: "defaults\nhash-type consistent", below: "balance source" }, "check"],
@@ -37,7 +38,7 @@ test.each<[Edit, string]>([
 ])("with %j, the Runtime API adds a server with: %s", (edit, options) => {
   expect(needsReload(render(2, edit), render(3, edit), isNode)).toBe(false);
   const { servers } = splitServerLines(render(3, edit), isNode);
-  expect(servers.get("s3")!.options.join(" ")).toBe(options);
+  expect(listOptionsToAdd(servers.get("s3")!).join(" ")).toBe(options);
 });
 
 test.each<Edit>([
@@ -56,6 +57,7 @@ test.each<Edit>([
 ])("with %j, only adding a server needs a reload", (edit) => {
   expect(needsReload(render(2, edit), render(3, edit), isNode)).toBe(true);
   expect(needsReload(render(3, edit), render(2, edit), isNode)).toBe(false);
+  expect(needsReload(render(2, edit), render(2, edit), isNode, ["s1"])).toBe(true);
 });
 
 test.each([

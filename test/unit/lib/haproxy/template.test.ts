@@ -44,6 +44,7 @@ test.each([
   ["{{#> parts/around}}\nb\n{{/parts/around}}", "a\nb"],
   ['{{#*inline "own"}}\na\n{{/inline}}\n{{> own}}', "a"],
   ["  # {{> parts/mine}}", "  # {{> parts/mine}}"],
+  ["{{!--\n  {{> parts/loop}}\n--}}\na", "a"],
   ["a{{!-- {{> parts/gone}} {{> parts/mine}} --}}", "a"],
 ])("the partial in %j renders as %j", (tag, text) => {
   write("haproxy.cfg", `${tag}\nend\n`);
