@@ -6,7 +6,7 @@ import { readFileIfExists, writeFileAtomically, writeCandidate } from "./files";
 import { checkWithHaproxy, readWorker, reload, type Worker } from "./haproxyProcess";
 import { paths } from "./paths";
 import type { ApplyMethod } from "../../../lib/haproxy/protocol/watch";
-import { canChangeServers, changeServers, hasServers } from "./servers";
+import { canChangeServers, changeServers, hasServers, parseServerLines } from "./servers";
 
 /** Everything on which {@link decideApply} depends. */
 export interface ApplyState {
@@ -29,8 +29,9 @@ export function decideApply({ text, isRepair, live, worker, running }: ApplyStat
   if (worker === undefined) return live === text ? "none" : "file";
   // The Runtime API only works from a known configuration.
   if (running === undefined) return "file";
-  if (!canChangeServers(worker.servers, text)) return "file";
-  const isRunning = running === text && hasServers(worker.servers, text);
+  const wanted = parseServerLines(text);
+  if (!canChangeServers(worker.servers, wanted)) return "file";
+  const isRunning = running === text && hasServers(worker.servers, wanted);
   if (isRunning && (live === text || !isRepair)) return "none";
   return needsReload(running, text, isNodeServer) ? "file" : "servers";
 }

@@ -25,8 +25,11 @@ afterAll(() => removeEditedLab(lab));
 /** Applies each diff of a section to the last file that is named above it, runs its commands, and deploys the result. */
 async function follow(heading: string) {
   const section = SECTIONS.find((text) => text.startsWith(`${heading}\n`))!;
-  for (const { 1: diff, index } of section.matchAll(/^```diff\n([^]*?)^```/gm)) {
-    const [, file] = [...section.slice(0, index).matchAll(/`([\w./]+\.(?:ts|hbs))`/g)].at(-1)!;
+  for (const block of section.matchAll(/^```diff\n([^]*?)^```/gm)) {
+    const [, diff] = block;
+    const textAbove = section.slice(0, block.index);
+    const namedFiles = [...textAbove.matchAll(/`([\w./]+\.(?:ts|hbs))`/g)];
+    const [, file] = namedFiles.at(-1)!;
     const without = (lines: RegExp) => diff.replace(lines, "").replace(/^./gm, "");
     lab.edit(file, without(/^\+.*\n/gm), without(/^-.*\n/gm));
   }
