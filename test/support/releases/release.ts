@@ -121,24 +121,36 @@ function installPackages(version: string): string {
   return packages;
 }
 
-/** Runs `work`. @returns its result, and when it first signalled the balancer or a relay; Infinity if never */
+interface ContainerEvent {
+  Action: string;
+  Actor: { Attributes: { name: string } };
+  timeNano: number;
+}
+
+/**
+ * Runs `work`. The time of an event that did not happen is Infinity.
+ *
+ * @returns its result, when it first signalled the balancer or a relay, and how long the balancer took to exit
+ */
 export async function watchBalancer<T>(lab: LabCheckout, work: () => Promise<T>) {
-  const filters = { event: ["kill"], label: [`${STACK_LABEL}=${lab.stack}`] };
-  const events = (await lab.host.engine.getEvents({ filters })) as Readable;
-  let stoppedAt = Infinity;
-  createInterface({ input: events })
+  const filters = { event: ["kill", "die"], label: [`${STACK_LABEL}=${lab.stack}`] };
+  const stream = (await lab.host.engine.getEvents({ filters })) as Readable;
+  const events: ContainerEvent[] = [];
+  createInterface({ input: stream })
     .on("error", () => undefined)
-    .on("line", (line) => {
-      const event = JSON.parse(line) as {
-        Actor: { Attributes: { name: string } };
-        timeNano: number;
-      };
-      if (event.Actor.Attributes.name.startsWith(`${lab.config.namePrefix}ha`)) {
-        stoppedAt = Math.min(stoppedAt, event.timeNano / 1e6);
-      }
-    });
-  const result = await work().finally(() => events.destroy());
-  return { result, stoppedAt };
+    .on("line", (line) => events.push(JSON.parse(line) as ContainerEvent));
+  const result = await work().finally(() => stream.destroy());
+
+  const balancer = `${lab.config.namePrefix}ha`;
+  const withRelays = events.filter(({ Actor }) => Actor.Attributes.name.startsWith(balancer));
+  const ofBalancer = events.filter(({ Actor }) => Actor.Attributes.name === balancer);
+  const shutdown = { from: findTime("kill", ofBalancer), until: findTime("die", ofBalancer) };
+  return { result, stoppedAt: findTime("kill", withRelays), shutdown };
+}
+
+function findTime(action: string, events: ContainerEvent[]): number {
+  const first = events.find(({ Action }) => Action === action);
+  return first ? first.timeNano / 1e6 : Infinity;
 }
 
 /** Updates a lab under load. Requests may be lost only in one outage, which begins when the balancer is stopped. */
@@ -150,9 +162,11 @@ export async function expectNoLossUnlessBalancerReplaced(
   const work = async () => {
     await update();
   };
-  const { result, stoppedAt } = await watchBalancer(lab, () => underLoad(lab, work, options));
+  const { result, stoppedAt, shutdown } = await watchBalancer(lab, () =>
+    underLoad(lab, work, options),
+  );
   console.log(`${expect.getState().currentTestName}\n${formatLoadResult(result)}`);
-  expect(listLostApartFromOutage(result, stoppedAt)).toEqual([]);
+  expect(listLostApartFromOutage(result, stoppedAt, shutdown)).toEqual([]);
 }
 
 /**

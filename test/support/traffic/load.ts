@@ -220,14 +220,17 @@ export interface Period {
 
 const endOf = ({ at, took }: Exchange) => at + took;
 
+const wasOpenIn = ({ from, until }: Period, exchange: Exchange, began: number) =>
+  began + endOf(exchange) >= from && began + exchange.at <= until;
+
 /** Lists the lost requests, except those that were open at some time in a period and that `mayBeLost` accepts. */
 export function listLostOutside(
   { began, exchanges }: Pick<LoadResult, "began" | "exchanges">,
-  { from, until }: Period,
+  period: Period,
   mayBeLost: (exchange: Exchange) => boolean = () => true,
 ): Exchange[] {
   const isExcused = (exchange: Exchange) =>
-    mayBeLost(exchange) && began + endOf(exchange) >= from && began + exchange.at <= until;
+    mayBeLost(exchange) && wasOpenIn(period, exchange, began);
   return exchanges.filter((exchange) => exchange.lost !== undefined && !isExcused(exchange));
 }
 
@@ -242,16 +245,19 @@ export const listLostApartFromKill = (
  * depend on the speed of the machine: the outage is over once a request on a new connection has succeeded.
  *
  * @param causedAt Unix time in ms, before which no request may be lost
+ * @param shutdown from the old balancer's signal to its exit. It still serves in that time, so a request succeeds if
+ *   the new relay is ready early, but the outage is not over.
  */
 export function listLostApartFromOutage(
   { began, exchanges }: Pick<LoadResult, "began" | "exchanges">,
   causedAt: number,
+  shutdown?: Period,
 ): Exchange[] {
   const lost = exchanges.filter((exchange) => exchange.lost !== undefined);
   const firstLoss = Math.min(...lost.map(endOf));
-  const recoveries = exchanges.filter(
-    ({ at, lost, shape }) => lost === undefined && shape === "fresh" && at > firstLoss,
-  );
+  const recoveries = exchanges
+    .filter(({ at, lost, shape }) => lost === undefined && shape === "fresh" && at > firstLoss)
+    .filter((exchange) => !shutdown || !wasOpenIn(shutdown, exchange, began));
   if (recoveries.length === 0) return lost;
   const recovery = Math.min(...recoveries.map(endOf));
   return lost.filter((exchange) => began + endOf(exchange) < causedAt || exchange.at > recovery);

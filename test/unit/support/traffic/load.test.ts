@@ -198,7 +198,16 @@ describe("after a kill", () => {
     expect(listLostApartFromKill(load, kill)).toHaveLength(isExcused ? 0 : 1);
   });
 
-  // Each character is a second: "." is served, "k" is served on an open connection, and "x" is lost.
+  /** Each character is a second: "." is served, "k" is served on an open connection, and "x" is lost. */
+  const parsePattern = (pattern: string) =>
+    [...pattern].map((mark, second) =>
+      exchange({
+        at: 1000 * second,
+        shape: mark === "k" ? "keep-alive" : "fresh",
+        lost: mark === "x" ? "ECONNREFUSED" : undefined,
+      }),
+    );
+
   test.each([
     [".....xxxxxxxxx..", []],
     [".....xkx..", []],
@@ -209,17 +218,21 @@ describe("after a kill", () => {
   ])(
     "of the balancer in second 5, %s has these losses apart from the outage: %j",
     (pattern, times) => {
-      const exchanges = [...pattern].map((mark, second) =>
-        exchange({
-          at: 1000 * second,
-          shape: mark === "k" ? "keep-alive" : "fresh",
-          lost: mark === "x" ? "ECONNREFUSED" : undefined,
-        }),
-      );
+      const exchanges = parsePattern(pattern);
       const unexcused = listLostApartFromOutage({ began, exchanges }, killedAt);
       expect(unexcused.map(({ at }) => at)).toEqual(times);
     },
   );
+
+  test.each([
+    [".....xxx.xx..", []],
+    [".....x...xx..", [9000, 10_000]],
+    [".....xxxxx.x.", [11_000]],
+  ])("of a relay in second 5 and the balancer in second 7, %s has these: %j", (pattern, times) => {
+    const load = { began, exchanges: parsePattern(pattern) };
+    const shutdown = { from: began + 7000, until: began + 9000 };
+    expect(listLostApartFromOutage(load, killedAt, shutdown).map(({ at }) => at)).toEqual(times);
+  });
 
   test("an outage that lasts until the end of the load is the longest gap", () => {
     const exchanges = [exchange({ at: 0 }), exchange({ at: 9020, lost: "ECONNREFUSED" })];
