@@ -8,6 +8,7 @@ import { isScratch } from "../compose/sharedData";
 import { listProjectVolumes } from "../compose/anonymousVolumes";
 import { isGeneratedName } from "../compose/volumeRecord";
 import { connectDocker } from "../../lib/engine/connect";
+import { quoteForShell } from "../../lib/text/quoteForShell";
 
 /** Refuses a project whose folder was renamed, because Docker Compose would give it new, empty volumes. */
 export async function checkProjectName(
@@ -59,6 +60,6 @@ export async function listWritableLayerWarnings(container: string): Promise<stri
   if (path === undefined) return [];
   return [
     `app: ${container} has data outside of its volumes, which the nodes will not have: ${path}; to keep it, run ` +
-      `docker cp ${container}:${path} . in the folder of the compose file, just before the switch, and add this line to the volumes of the service: - ./${basename(path)}:${path}`,
+      `docker cp ${quoteForShell(`${container}:${path}`)} . in the folder of the compose file, just before the switch, and add this line to the volumes of the service: - ./${basename(path)}:${path}`,
   ];
 }

@@ -65,18 +65,18 @@ export async function listMountedFileWarnings(
     if (!node && !serviceOf(container, project)) continue;
     const name = nameOf(container);
     const add = (text: string) => messages.set(text, [...(messages.get(text) ?? []), name]);
-    const command = node
-      ? commandToRestartNodes(suffixOf(node), stack)
-      : `docker restart ${name} # interrupts this service`;
+    const remedy = node
+      ? `run: ${commandToRestartNodes(suffixOf(node), stack)}`
+      : `restart it, which interrupts this service: docker restart ${name}`;
     // A container that has stopped meanwhile gets the current files when it starts.
     const { edited = [], replaced = [] } =
       (await findChanged(container, listUserFiles).catch(ignoreStopped)) ?? {};
     if (replaced.length > 0) {
-      add(`the old content of ${format(replaced)} is still mounted; ${condition}run: ${command}`);
+      add(`the old content of ${format(replaced)} is still mounted; ${condition}${remedy}`);
     }
     if (edited.length > 0) {
       add(
-        `${format(edited)} changed after the start; if the program does not reload its files, run: ${command}`,
+        `${format(edited)} changed after the start; if the program does not reload its files, ${remedy}`,
       );
     }
   }

@@ -4,6 +4,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { omit, parseModel, type ComposeModel } from "./model";
 import { formatSet } from "../../lib/settings/hints";
+import { quoteForShell } from "../../lib/text/quoteForShell";
 
 /** The file names that `docker compose` looks for, in order of precedence. */
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
@@ -67,7 +68,7 @@ export function listUnusedComposeFileWarnings(app: string): string[] {
   if (app === "" || !name || !existsSync(join(app, "Dockerfile"))) return [];
   return [
     `app: ${app} also has ${name}, which is not used; ` +
-      `to run all its services: ${formatSet("app", join(app, name))}`,
+      `to run all its services: ${formatSet("app", quoteForShell(join(app, name)))}`,
   ];
 }
 

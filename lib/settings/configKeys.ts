@@ -4,6 +4,7 @@ import { pathOfPage } from "../text/pathOfPage";
 import { PER_SERVICE_KEYS } from "./serviceSettings";
 import { readStackFile } from "./pulumiFiles";
 import { findSettingOf } from "./siteArguments";
+import { quoteForShell } from "../text/quoteForShell";
 
 /** In a clone, Pulumi.yaml has the defaults of all keys. */
 const isClone = () => process.cwd() === resolve(__dirname, "../..");
@@ -57,7 +58,7 @@ export function checkKeys(set: string[], known: string[]) {
 const NESTED_KEYS: string[] = ["routes", ...PER_SERVICE_KEYS];
 
 function formatUnknownKey(key: string, known: string[]): string {
-  const remove = `npx pulumi config rm ${key}`;
+  const remove = `npx pulumi config rm ${quoteForShell(key)}`;
   const [root, ...subpath] = key.split(".");
   if (subpath.length === 0 || !NESTED_KEYS.includes(root)) {
     return (

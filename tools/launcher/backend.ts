@@ -7,6 +7,7 @@ import { hasStacks, readSelectedStack } from "../../lib/pulumi/internals/files";
 import type { ProjectFile } from "../../lib/settings/pulumiFiles";
 import { FIRST_STACK, project, STATE } from "../setup/paths";
 import { keepState } from "./keepState";
+import { quoteForShell } from "../../lib/text/quoteForShell";
 
 export interface Backend {
   url: string;
@@ -57,7 +58,7 @@ function openStateFolder(folder: string): string {
     if (code !== "EACCES" && code !== "EPERM") throw error;
     throw new Error(
       `${STATE} belongs to another user, probably because a command ran with sudo. To use the site as this user, ` +
-        `run: sudo chown -R ${userInfo().username} '${project}' ~/.pulumi ~/.npm`,
+        `run: sudo chown -R ${userInfo().username} ${quoteForShell(project)} ~/.pulumi ~/.npm`,
       { cause: error },
     );
   }

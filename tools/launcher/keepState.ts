@@ -10,6 +10,7 @@ import { removeDesktopFiles } from "../../lib/engine/strayFiles";
 import { listLocks } from "../../lib/pulumi/internals/files";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { isPackage, project, STATE } from "../setup/paths";
+import { quoteForShell } from "../../lib/text/quoteForShell";
 
 /**
  * Moves the contents of `.pulumi-state` out of the project, unless an update is running. A clone keeps them in place.
@@ -68,7 +69,7 @@ function createFolder(name: string): string {
 const explainMissingState = (folder: string) =>
   `the state of this project is in ${folder}, on another machine or only for another user. Copy that folder in place of ` +
   `${STATE}. The next command moves it. From another machine:\n` +
-  `  rm -r ${STATE} && scp -r MACHINE:${folder} ${STATE}\n` +
+  `  rm -r ${STATE} && scp -r MACHINE:${quoteForShell(folder)} ${STATE}\n` +
   `From another user, for example after sudo:\n` +
-  `  rm -r ${STATE} && sudo cp -r ${folder} ${STATE} && sudo chown -R ${userInfo().username} ${STATE}\n` +
+  `  rm -r ${STATE} && sudo cp -r ${quoteForShell(folder)} ${STATE} && sudo chown -R ${userInfo().username} ${STATE}\n` +
   `If the folder is lost, restore it from a backup. Without one, rename ${STATE}, and run: npx scaling-lab status`;

@@ -16,6 +16,7 @@ import {
   downloadOfficialProvider,
   findOfficialProvider,
 } from "../setup/officialProvider";
+import { quoteForShell } from "../../lib/text/quoteForShell";
 
 const FALLBACK = join(__dirname, "../../plugins/docker/pulumi-resource-docker");
 
@@ -55,8 +56,6 @@ async function canBuildWithOfficial(): Promise<boolean> {
   return !(await hasContainerdStore());
 }
 
-const quote = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`;
-
 /** The command line of a process. macOS has no /proc, and a small Linux container no `ps`. */
 function readCommand(pid: string): string[] {
   const file = `/proc/${pid}/cmdline`;
@@ -66,8 +65,9 @@ function readCommand(pid: string): string[] {
 
 async function printStart(pulumiPid: string): Promise<void> {
   const { file, env = {} } = await choose(readCommand(pulumiPid));
-  for (const [name, value] of Object.entries(env)) console.log(`export ${name}=${quote(value)}`);
-  console.log(`exec ${quote(file)} "$@"`);
+  for (const [name, value] of Object.entries(env))
+    console.log(`export ${name}=${quoteForShell(value)}`);
+  console.log(`exec ${quoteForShell(file)} "$@"`);
 }
 
 printStart(process.argv[2]).catch(({ message }: Error) => {

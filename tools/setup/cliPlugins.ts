@@ -8,6 +8,7 @@ import { BASE_IMAGE } from "../../lib/engine/image";
 import { findSystem, type System } from "../../lib/engine/system";
 import { run } from "./programs";
 import type { SetupStep } from "./step";
+import { quoteForShell } from "../../lib/text/quoteForShell";
 
 /** The folder in which Docker's CLI looks for this user's plugins, which shadow the system's plugins. */
 const folder = join(process.env.DOCKER_CONFIG || join(homedir(), ".docker"), "cli-plugins");
@@ -83,7 +84,7 @@ function listShadowWarnings(versions: Record<Plugin, string>): string[] {
     if (shadowed === undefined) return [];
     const { status, stdout } = spawnSync(shadowed, ["version"], { encoding: "utf8" });
     if (status !== 0 || !isOlder(versions[plugin], parseVersion(stdout))) return [];
-    return `${shadowed} is newer than the ${plugin} that you use; to use it: rm ${fileOf(plugin)}`;
+    return `${shadowed} is newer than the ${plugin} that you use; to use it: rm ${quoteForShell(fileOf(plugin))}`;
   });
 }
 

@@ -6,6 +6,7 @@ import { findSystem } from "../../lib/engine/system";
 import { isLoopback } from "../../lib/engine/address";
 import { ALL_IPV4, parsePublishAddress } from "../../lib/settings/publishAddress";
 import { readKernel } from "../../lib/checks/machine";
+import { quoteForShell } from "../../lib/text/quoteForShell";
 
 /** Binding a lower port on the user's computer needs root. */
 const FIRST_UNPRIVILEGED_PORT = 1024;
@@ -33,7 +34,7 @@ export function listAccessHints(
   const localPort = port < FIRST_UNPRIVILEGED_PORT ? port + 8000 : port;
   return [
     "Only the server itself can open this address. To open it on your computer, run there:",
-    `  ssh -N -L ${localPort}:${hostname}:${port} ${login}`,
+    `  ssh -N -L ${quoteForShell(`${localPort}:${hostname}:${port}`)} ${login}`,
     `Then its address is http://127.0.0.1:${localPort}`,
   ];
 }

@@ -142,7 +142,10 @@ function listProblems(
       report(cluster.alerts, hint);
     }
     if (cluster.disk) {
-      report(cluster.disk, "docker builder prune # all projects share the build cache");
+      report(
+        `${cluster.disk} You can delete the build cache of all projects.`,
+        "docker builder prune",
+      );
     }
     for (const { name, containerName } of listUnresponsiveAgents(cluster, shown, containers)) {
       const restart = `docker exec ${containerName} s6-svc -ru /etc/s6/serf`;

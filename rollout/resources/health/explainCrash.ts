@@ -5,6 +5,7 @@ import { ignoreRefusal } from "../../../lib/engine/errors";
 import { MEBIBYTE } from "../../../lib/engine/units";
 import { formatSet } from "../../../lib/settings/hints";
 import { suffixOf } from "../../../lib/settings/nodeName";
+import { quoteForShell } from "../../../lib/text/quoteForShell";
 
 /**
  * @param exit as s6 reports it: `exitcode 1` or `signal SIGKILL`
@@ -25,7 +26,7 @@ export async function explainCrash(
   }
   const script = await findWindowsScript(container);
   if (!script) return `keeps crashing: ${exit}`;
-  const hint = `to convert them: sed -i 's/\\r$//' ${basename(script)}`;
+  const hint = `to convert them: perl -pi -e 's/\\r$//' ${quoteForShell(basename(script))}`;
   return `keeps crashing, because ${script} has Windows line endings; ${hint}`;
 }
 

@@ -17,6 +17,5 @@ export function parseCommands(text: string, blockPattern = /^```sh\n([^]*?)^```/
   return [...text.matchAll(blockPattern)]
     .map(([, block]) => block)
     .filter((block) => !block.startsWith("#!"))
-    .flatMap((block) => block.trim().split("\n"))
-    .filter((line) => !line.startsWith("#"));
+    .flatMap((block) => block.trim().split("\n"));
 }

@@ -54,7 +54,7 @@ test.each([
   const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
   await expect(watch.follow(new AbortController().signal)).rejects.toThrow(
     file
-      ? `s1 keeps crashing, because ${path} has Windows line endings; to convert them: sed -i 's/\\r$//' ${file}`
+      ? `s1 keeps crashing, because ${path} has Windows line endings; to convert them: perl -pi -e 's/\\r$//' ${file}`
       : "s1 keeps crashing: exitcode 127",
   );
   delete mockFiles[path];
