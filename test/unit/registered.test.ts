@@ -9,7 +9,7 @@ import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { structuredPatch } from "diff";
 import { Document, visit } from "yaml";
-import { runProgram, type Found, type Registered } from "../support/mocks/program";
+import { awaitUrl, runProgram, type Found, type Registered } from "../support/mocks/program";
 import { planContainer } from "../../lib/plan/topology";
 import { DEFAULTS, type LabConfig } from "../../lib/settings/labConfig";
 import { isUserResource } from "../../lib/state/userResources";
@@ -163,7 +163,7 @@ describe.each([
 });
 
 test.each(Object.entries(COMPONENTS))("component %s", async (_name, create) => {
-  const program = () => new Promise<object>((done) => create().url.apply((url) => done({ url })));
+  const program = () => awaitUrl(create());
   expect(await record(LAB, EMPTY_ENGINE, program)).toMatchSnapshot();
 });
 

@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { runProgram, type Found } from "../support/mocks/program";
+import { awaitUrl, runProgram, type Found } from "../support/mocks/program";
 import declareSite from "../../index";
 import { NO_NODES } from "../../lib/checks/host";
 import { planContainer } from "../../lib/plan/topology";
@@ -153,9 +153,6 @@ const FORMS: Record<string, (text: string) => pulumi.Input<string>> = {
   "other outputs": (text) => pulumi.output(text),
   promises: (text) => Promise.resolve(text),
 };
-
-const awaitUrl = (site: Lab | LoadBalancedSite) =>
-  new Promise<object>((done) => site.url.apply((url) => done({ url })));
 
 describe.each(Object.entries(FORMS))("a component that gets %s", (_form, wrap) => {
   const buildSettings = (): SiteSettings =>

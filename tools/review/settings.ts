@@ -1,5 +1,4 @@
 /** A stack's settings for a review, which has no passphrase. */
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, writeFileSync } from "node:fs";
 import { relative, resolve } from "node:path";
@@ -9,6 +8,7 @@ import { readProjectFile, readStackFile } from "../../lib/settings/pulumiFiles";
 import { SETTINGS } from "../../lib/settings/settings";
 import { project, settingsOf } from "../setup/paths";
 import type { Copy } from "./copy";
+import { createSelfSigned } from "./selfSigned";
 
 export interface ReviewSettings {
   /** For `pulumi config set-all --json`. */
@@ -85,9 +85,8 @@ function buildStandIn(key: string, digest: string): string {
 }
 
 function createCertificate(): string {
-  const args = "req -x509 -newkey rsa:2048 -nodes -days 365 -subj /CN=review.invalid -keyout -";
   try {
-    return execFileSync("openssl", args.split(" "), { encoding: "utf8", stdio: "pipe" });
+    return createSelfSigned("review.invalid", 365);
   } catch (cause) {
     const message = "tlsCertificate: a review needs openssl to create a stand-in; install it";
     throw new Error(message, { cause });

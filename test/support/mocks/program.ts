@@ -5,6 +5,7 @@ import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { MockMonitor } from "@pulumi/pulumi/runtime/mocks";
 import type { BackendFindings, DeclaredLab, EngineFindings } from "../../../lib/checks/host";
 import { backendsOf, type Backend } from "../../../lib/plan/topology";
+import { peek } from "../../../lib/pulumi/outputs";
 import type { LabConfig } from "../../../lib/settings/labConfig";
 import type { StackState } from "../../../lib/state/stackState";
 import declareLab from "../../../index";
@@ -142,6 +143,11 @@ export async function runProgram(
   register.mockRestore();
   return { registered, outputs };
 }
+
+/** Waits for a component. If it refuses its arguments, this rejects, whereas `apply` would never call its function. */
+export const awaitUrl = async (site: { url: pulumi.Output<string> }) => ({
+  url: await peek(site.url),
+});
 
 const formatUnmapped = (error: Error, frames: unknown[]) => [error, ...frames].join("\n    at ");
 

@@ -82,7 +82,10 @@ test.each([INSTALLED, "bin/pulumi-resource-docker"])(
 
 test("a missing provider is downloaded", async () => {
   writeScript("download", OFFICIAL);
-  writeScript("bin/pulumi", `install -D "$FOLDER/download" "$FOLDER/${INSTALLED}"`);
+  writeScript(
+    "bin/pulumi",
+    `cd "$FOLDER" && mkdir -p ${dirname(INSTALLED)} && cp download ${INSTALLED}`,
+  );
   expect(await start()).toMatch(/^official/);
 });
 

@@ -19,9 +19,7 @@ test("the setup names a compiled CLI, and tries the download again after an hour
   expect(readFileSync(join(computer.home, "attempts"), "utf8")).toBe("attempt\n");
 
   utimesSync(join(computer.home, `${compiled}.failed`), 1, 1);
-  computer.install(
-    "bin/bash",
-    `install -D /dev/null "$HOME/.pulumi/versions/${CLI_VERSION}/bin/pulumi"`,
-  );
+  const folder = `"$HOME/.pulumi/versions/${CLI_VERSION}/bin"`;
+  computer.install("bin/bash", `mkdir -p ${folder} && cp "$0" ${folder}/pulumi`);
   expect(await computer.run(SETUP)).toContain(`\n${CLI_VERSION}\n`);
 });
