@@ -1,5 +1,8 @@
+import { connectDocker } from "../lib/engine/connect";
+import { chooseEndpoint } from "../lib/engine/endpoint";
 import { command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
+import { decideDeployedKind } from "./stack/kind";
 import { isDead, waitForEmptyLocks } from "./stack/lock";
 import { formatResources, hasOtherProvider } from "./stack/ownership";
 import type { Stack } from "./stack/stack";
@@ -49,10 +52,31 @@ async function requireUnlockable(error: Error, stack: string, isForced: boolean)
 
 async function refresh(stack: Stack): Promise<string> {
   await refuseForeignPending(stack);
+  await requireReadableSwarm(stack);
   const options = ["--yes", "--skip-preview", "--clear-pending-creates", "--suppress-progress"];
   const output = await stack.run(["refresh", ...options]);
   const isUnchanged = /Resources:\n( +\d+ unchanged\n)?\n/.test(output);
   return isUnchanged ? "✓ Pulumi's state matches what Docker runs" : output;
+}
+
+/**
+ * The official provider takes any error in reading a secret or a config for "not found", and drops it from the state.
+ *
+ * @throws if the stack is on a Swarm that has no quorum, or that the engine does not manage
+ */
+async function requireReadableSwarm(stack: Stack): Promise<void> {
+  const types = (await stack.readResources()).map(({ type }) => type);
+  if (decideDeployedKind(types) !== "swarm") return;
+  try {
+    await connectDocker().listServices();
+  } catch (cause) {
+    const { address, source } = chooseEndpoint(process.env);
+    throw new Error(
+      `nothing was changed, because stack ${stack.name} runs on a Swarm, and the Docker engine at ${address} (${source}) says: ` +
+        (cause as Error).message,
+      { cause },
+    );
+  }
 }
 
 /**

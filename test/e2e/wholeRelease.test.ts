@@ -135,7 +135,7 @@ test("a changed mounted file is reported until its container has it, and a writt
   const readMounted = () => site.type("docker exec shop-redis-1 cat /etc/redis.conf");
   await site.merge(() => site.write({ "redis.conf": "new" }));
   await site.type("docker exec --user root shop-redis-1 sh -c 'echo written >/state.txt'");
-  const warning = /redis-1: the old content of redis.conf is still mounted; .*run: (.*)/;
+  const warning = /redis-1: the old content of redis.conf is still mounted; .*this service: (.*)/;
   expect(await site.type("npx pulumi preview")).toMatch(warning);
   const output = await site.type(UP);
   expect(output).not.toContain("state.txt");

@@ -130,7 +130,7 @@ test("after all balancers were killed at once, they use the same nodes again", a
   expect(await swarm.readTasks()).toEqual(before);
 });
 
-test("without a quorum, an update fails with this reason and changes nothing", async () => {
+test("without a quorum, up, repair, start and clean fail with this reason and change nothing", async () => {
   await swarm.startWith(4);
   await swarm.setMachine("machine2", { Role: "manager" });
   await eventually(async () =>
@@ -147,6 +147,16 @@ test("without a quorum, an update fails with this reason and changes nothing", a
       /nothing was changed, because\n +orchestrator is swarm, but .* says: .* does not have a leader/,
     );
     expect(code).not.toBe(0);
+
+    const { lab } = swarm;
+    const exportState = () => lab.succeed("stack", "export", "--stack", lab.stack);
+    const state = await exportState();
+    for (const [command, ...options] of [["repair"], ["start"], ["clean", "--yes"]]) {
+      const refused = await lab.run(command, ...options);
+      expect(refused.output).toMatch(/nothing was changed.* does not have a leader/);
+      expect(refused.code).not.toBe(0);
+    }
+    expect(await exportState()).toBe(state);
   } finally {
     await swarm.runMachines("start", "2");
     await eventually(() => swarm.setMachine("machine2", { Role: "worker" }));

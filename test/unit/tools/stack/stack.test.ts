@@ -1,5 +1,6 @@
 /** How commands choose their stack, and how often they run Pulumi for it. */
 import "../../../support/mocks/noStackFiles";
+import { connectDocker } from "../../../../lib/engine/connect";
 import { createContext } from "../../../../tools/cli/context";
 import { inspectLab } from "../../../../tools/site/inventory";
 import { findLab } from "../../../../tools/site/lab";
@@ -80,6 +81,19 @@ describe("the refresh before start", () => {
     mockRefresh(async () => "Refreshing (second):\nResources:\n    ~ 1 updated\n");
     await start.run({ verbose }, [], createContext(start));
     expect(jest.mocked(console.log).mock.calls.join().includes("Refreshing")).toBe(verbose);
+  });
+
+  test("does not run on a Swarm until that has a quorum", async () => {
+    resources.push({ urn: "", type: "lab:index:SwarmService", outputs: {} });
+    jest
+      .spyOn(connectDocker(), "listServices")
+      .mockRejectedValueOnce(new Error("The swarm does not have a leader."))
+      .mockResolvedValue([]);
+    const run = () => start.run({ verbose: false }, [], createContext(start));
+    await expect(run()).rejects.toThrow(/^nothing was changed.* does not have a leader/);
+    expect(commands).not.toContain("refresh");
+    await run();
+    expect(commands).toContain("refresh");
   });
 
   test("shows its error", async () => {
