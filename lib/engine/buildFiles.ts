@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import {
   closeSync,
+  existsSync,
   lstatSync,
   openSync,
   readdirSync,
@@ -55,7 +56,10 @@ function formatMode(stats: Stats): string {
   return (flags.join("") || "-") + permissions.join("");
 }
 
-/** Computes the same digest as the official provider, so that switching providers does not rebuild the images. */
+/**
+ * Computes the same digest as the official provider, so that switching providers does not rebuild the images. The
+ * exception is a context with a dangling link; see {@link digestIfLinkDangles}.
+ */
 export function digestFiles(files: BuildFiles, ignored = readIgnored(files)): string {
   const digest = createHash("sha256");
   const add = (name: string, content: Buffer) => digest.update(name).update(content).update("\0");
@@ -65,6 +69,21 @@ export function digestFiles(files: BuildFiles, ignored = readIgnored(files)): st
     add(path + formatMode(stats), stats.isFile() ? digestFile(source) : digestText(text));
   }
   return digest.digest("hex");
+}
+
+/**
+ * At a dangling symbolic link, the official provider's digest skips the rest of the link's folder, so it misses edits.
+ *
+ * @returns the digest of all files; undefined if the provider's own digest covers them
+ */
+export function digestIfLinkDangles(files: BuildFiles): string | undefined {
+  // The provider reports a file that a build cannot read.
+  return ifAccessible(() => {
+    for (const { source, stats } of listEntries(files)) {
+      if (stats.isSymbolicLink() && !existsSync(source)) return digestFiles(files);
+    }
+    return undefined;
+  });
 }
 
 const digestText = (text: string) => createHash("sha256").update(text).digest();

@@ -3,7 +3,7 @@
  * inputs and options. The snapshots record them for each kind of site, so a failure shows what an upgrade would change.
  * After an intended change, update the snapshots with `npm run test:unit -- registered --updateSnapshot`.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
@@ -165,6 +165,25 @@ describe.each([
 test.each(Object.entries(COMPONENTS))("component %s", async (_name, create) => {
   const program = () => awaitUrl(create());
   expect(await record(LAB, EMPTY_ENGINE, program)).toMatchSnapshot();
+});
+
+test.each([
+  ["one engine", LAB],
+  ["a Swarm", SWARM_LAB],
+])("on %s, an edit beside a dangling link changes the inputs of one image", async (_, config) => {
+  const app = mkdtempSync(join(FOLDER, "linked-"));
+  writeFileSync(join(app, "Dockerfile"), "FROM debian:trixie-slim\n");
+  symlinkSync("missing", join(app, ".env"));
+  const listImages = async (version: string) => {
+    writeFileSync(join(app, "version"), version);
+    const { registered } = await runProgram({ ...config, app }, EMPTY_ENGINE);
+    const images = registered.filter(({ type }) => type === "docker:index/image:Image");
+    return Object.fromEntries(images.map(({ name, inputs }) => [name, inputs]));
+  };
+  const before = await listImages("1");
+  const after = await listImages("2");
+  expect(after.webapp).not.toEqual(before.webapp);
+  expect({ ...after, webapp: before.webapp }).toEqual(before);
 });
 
 /** Runs the program, and formats its resources and outputs as YAML. Short values get one line. */

@@ -11,7 +11,7 @@ import {
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { digestFiles, listEntries } from "../../../../lib/engine/buildFiles";
+import { digestFiles, digestIfLinkDangles, listEntries } from "../../../../lib/engine/buildFiles";
 
 let folder: string;
 beforeEach(() => {
@@ -69,4 +69,30 @@ test("dangling links, link loops, pipes, sockets and large files have a digest",
   truncateSync(join(folder, "large"), 3 * 1024 * 1024 + 1);
   expect(digestFiles(files())).not.toBe(before);
   await new Promise((resolve) => server.close(resolve));
+});
+
+describe("the digest for a context with a dangling link", () => {
+  beforeEach(() => {
+    write("Dockerfile");
+    write("public/version", "1");
+  });
+
+  test.each([
+    [".env", "/run/missing/dotenv"],
+    ["public/storage", "../storage"],
+    ["below-a-file", "Dockerfile/name"],
+  ])("covers the files after %s", (link, target) => {
+    symlinkSync(target, join(folder, link));
+    const before = digestIfLinkDangles(files());
+    expect(digestIfLinkDangles(files())).toBe(before);
+    write("public/version", "2");
+    expect(digestIfLinkDangles(files())).not.toBe(before);
+  });
+
+  test("is absent if each link resolves or is ignored", () => {
+    symlinkSync("public", join(folder, "static"));
+    symlinkSync("missing", join(folder, "logs"));
+    write(".dockerignore", "logs");
+    expect(digestIfLinkDangles(files())).toBeUndefined();
+  });
 });
