@@ -74,11 +74,15 @@ const isForbidden = (wanted: HostPort, { refused }: Host) => refused[keyOf(wante
 /** Lower ports need privileges on most systems. */
 const FIRST_UNPRIVILEGED = 1024;
 
+function suggestPort(forbidden: number): number | "PORT" {
+  // The student's cluster of the course has the usual 8080.
+  if (forbidden === 80) return 8088;
+  return forbidden < FIRST_UNPRIVILEGED ? 8000 + forbidden : "PORT";
+}
+
 function refuseForbidden(config: LabConfig, key: keyof LabConfig, port: PublishedPort): string {
   const { ip, external } = port;
-  // By convention, 8080 stands in for 80, and 8443 for 443.
-  const suggestedPort = external < FIRST_UNPRIVILEGED ? 8000 + external : "PORT";
-  const hint = config.site ? "" : `; to choose another: ${formatSet(key, suggestedPort)}`;
+  const hint = config.site ? "" : `; to choose another: ${formatSet(key, suggestPort(external))}`;
   return formatInvalidSetting(
     config,
     key,

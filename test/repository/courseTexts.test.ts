@@ -64,3 +64,9 @@ test("the stored solutions apply to workshop/start, one after the other", () => 
     rmSync(folder, { recursive: true });
   }
 });
+
+test("the course needs neither the port that replaces 80 on a laptop, nor a second loopback address", () => {
+  const [, port] = /config set httpPort (\d+)/.exec(readFileSync("docs/requirements.md", "utf8"))!;
+  expect(readFileSync("workshop/start/.env", "utf8")).not.toContain(port);
+  expect(readFileSync("docs/lab.md", "utf8")).not.toMatch(/127\.0\.0\.(?!1\b|11\b)/);
+});

@@ -28,6 +28,14 @@ const SHOWN_LINES = 6;
 /** Prints what a check does next, which shows its progress and what it tests. */
 export const printAction = (action: string): void => console.log(`    ${action}`);
 
+/** Docker's documented default. Docker Desktop gives a container only 1 s, in which a node cannot leave and exit. */
+const GRACE_SECONDS = 10;
+
+export async function stopWithGracePeriod(container: Docker.Container): Promise<void> {
+  const { StopTimeout = 0 } = (await container.inspect()).Config as { StopTimeout?: number };
+  await container.stop({ t: Math.max(GRACE_SECONDS, StopTimeout) });
+}
+
 /** A container of the cluster. */
 export class ClusterContainer {
   /** Empty until the container has started. */
@@ -54,7 +62,7 @@ export class ClusterContainer {
   async stop(): Promise<void> {
     printAction(`Stopping ${this.name}`);
     this.shouldRun = false;
-    await this.container.stop();
+    await stopWithGracePeriod(this.container);
   }
 
   async kill(): Promise<void> {

@@ -10,7 +10,7 @@ import { findLab } from "../../tools/site/lab";
 import type { Stack } from "../../tools/stack/stack";
 import { NotYet } from "../exercises/notYet";
 import type { RunningSite } from "../exercises/site";
-import { Cluster } from "./cluster";
+import { Cluster, stopWithGracePeriod } from "./cluster";
 import {
   EVENTS,
   formatMeasurement,
@@ -31,7 +31,7 @@ const MAX_EXTENSION_MS = 30_000;
 
 const COMMANDS: Record<EventOutcome["command"], (node: Docker.Container) => Promise<unknown>> = {
   start: (node) => node.start(),
-  stop: (node) => node.stop(),
+  stop: stopWithGracePeriod,
   kill: (node) => node.kill(),
 };
 

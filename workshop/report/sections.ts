@@ -1,5 +1,5 @@
 /** The generated parts of the report, as Markdown. The student's report.md links to them. */
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { formatMarkdownTable } from "../../tools/cli/table";
 import { project } from "../../tools/setup/paths";
@@ -35,14 +35,19 @@ function quoteFile(path: string): string {
   return `${caption}\n\n${shown.map((line) => `    ${line}`).join("\n")}`;
 }
 
-function formatSnapshot({ title, paths }: EvidenceSnapshot): string {
+function formatStatsPage(page: string, folder: string): string {
+  const screenshot = screenshotOf(page);
+  return existsSync(join(folder, screenshot))
+    ? `![HAProxy's stats page](<../${screenshot}>)`
+    : `[HAProxy's stats page](<../${page}>)`;
+}
+
+function formatSnapshot({ title, paths }: EvidenceSnapshot, folder: string): string {
   const files = paths.filter((path) => !isStatsPage(path) && !path.endsWith(".png"));
   const links = files.map((path) => `[${labelOf(path)}](<../${path}>)`);
   return [
     `#### ${title}`,
-    ...paths
-      .filter(isStatsPage)
-      .map((path) => `![HAProxy's stats page](<../${screenshotOf(path)}>)`),
+    ...paths.filter(isStatsPage).map((path) => formatStatsPage(path, folder)),
     ...files.filter((path) => QUOTED.test(path)).map(quoteFile),
     ...(links.length > 0 ? [`Files: ${links.join(", ")}`] : []),
   ].join("\n\n");
@@ -50,9 +55,10 @@ function formatSnapshot({ title, paths }: EvidenceSnapshot): string {
 
 const formatMissing = (id: string) => `Nothing yet. Run \`npx scaling-lab exercise ${id}\`.`;
 
-export function formatTask(task: number): string {
+/** @param folder has the report and the screenshots */
+export function formatTask(task: number, folder: string): string {
   const parts = STEPS.filter((step) => step.task === task).flatMap((step) => {
-    const snapshots = listSnapshots(step).map(formatSnapshot);
+    const snapshots = listSnapshots(step).map((snapshot) => formatSnapshot(snapshot, folder));
     const heading = `### ${findExercise(step.id)!.title}`;
     return [heading, ...(snapshots.length > 0 ? snapshots : [formatMissing(step.id)])];
   });

@@ -42,6 +42,8 @@ export const isRun = (line: string) => !SKIPPED.some((command) => line.startsWit
 export class LabReader {
   /** The working directory, which each `cd` in a document changes. */
   private directory: string;
+  /** The shell variables that earlier commands have set. */
+  private readonly variables: Record<string, string> = {};
 
   private constructor(
     private readonly lab: LabCheckout,
@@ -80,8 +82,10 @@ export class LabReader {
         if (/\d/.test(exercise)) continue;
         if (exercise !== "measure") solveStep(this.lab.folder, exercise);
       }
-      const { code, output } = await this.run(line);
+      const [, variable, command = line] = /^(\w+)=\$\((.*)\)$/.exec(line) ?? [];
+      const { code, output } = await this.run(command);
       if (code !== 0) throw new Error(`${line}\nexited with ${code}:\n${output}`);
+      if (variable) this.variables[variable] = output.trim();
     }
   }
 
@@ -110,7 +114,7 @@ export class LabReader {
       .replaceAll("npx pulumi", `${lab.folder}/tools/pulumi/bin/pulumi --non-interactive`)
       .replaceAll("npx scaling-lab", `${lab.folder}/tools/pulumi/bin/scaling-lab`)
       .replace(/scaling-lab clean$/, "$& --yes")
-      .replace(/config set (\w+) (?!\d$)\S+$/, (command, key: string) =>
+      .replace(/config set (\w+) (?!\d$|"\$)\S+$/, (command, key: string) =>
         key in second ? `config set ${key} ${second[key]}` : command,
       )
       .replace("../shop", "shop")
@@ -129,7 +133,7 @@ export class LabReader {
       const options = {
         cwd: this.directory,
         maxBuffer: 2 ** 26,
-        env: { ...process.env, ...this.start },
+        env: { ...process.env, ...this.start, ...this.variables },
       };
       execFile(
         "bash",

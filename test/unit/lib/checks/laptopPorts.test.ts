@@ -80,7 +80,7 @@ test.each([
   refusePort80(reason);
   expect(await check({ httpPort: 80 })).toBe(
     "httpPort: got 80, expected another port (Docker may not open 127.0.0.1:80 here); " +
-      "to choose another: npx pulumi config set httpPort 8080\n",
+      "to choose another: npx pulumi config set httpPort 8088\n",
   );
 });
 
