@@ -19,6 +19,7 @@ import { promptForWebService } from "./init/promptForWebService";
 import { readProject } from "./init/readProject";
 import { checkClone, takeOverClone } from "./init/takeOverClone";
 import { buildProjectFiles, wrapForTerminal, type Project } from "./init/files";
+import { listFileModeWarnings } from "./init/fileModes";
 import { ONE_NODE, type DerivedSettings } from "../hosting/migration/deriveSettings";
 import { completeIgnored, listIgnored } from "./init/ignored";
 import { findMissingSetting } from "./init/npmConfig";
@@ -71,6 +72,7 @@ async function init({
     );
   }
   let sources: Sources = { folder: appFolder };
+  let scripts: string[];
   if (from === undefined) {
     const app = await detectApp(appFolder, port);
     const file = findComposeFile(app.app);
@@ -82,11 +84,14 @@ async function init({
     const name = model?.name ?? basename(resolve(appFolder)).replace(/[^\w.-]+/g, "-");
     const freeSettings = await findFreeSettings(name, site.settings);
     // `app` is spread again at the end, so that the user's port wins.
-    writeProject({ name, settings: { ...app, ...freeSettings, ...site.settings, ...app } });
+    scripts = writeProject({
+      name,
+      settings: { ...app, ...freeSettings, ...site.settings, ...app },
+    });
     console.log(`\n${wrapForTerminal([...site.notes, PROXY_NOTE].join("\n"))}\n`);
   } else {
     const clone = resolve(from);
-    writeProject({ name: checkClone(clone) });
+    scripts = writeProject({ name: checkClone(clone) });
     const files = takeOverClone(clone, folder).join(", ");
     console.log(`Copied from ${clone}: ${files}\nFrom now on, use only one of the two folders.`);
   }
@@ -97,7 +102,11 @@ async function init({
   if (setting) {
     await addLines(setting.file, [setting.line], "lets npm 12 install from git with", yes);
   }
-  for (const warning of listInstallationWarnings(listContexts(sources))) {
+  const warnings = [
+    ...listInstallationWarnings(listContexts(sources)),
+    ...listFileModeWarnings(scripts),
+  ];
+  for (const warning of warnings) {
     console.log(`\n${wrapForTerminal(`warning: ${warning}`)}`);
   }
   console.log(`\nStart it with: ${PROGRAM} start`);
@@ -152,7 +161,8 @@ async function findFreeSettings(name: string, site: DerivedSettings): Promise<De
   };
 }
 
-function writeProject(project: Project): void {
+/** @returns the paths of the executable files */
+function writeProject(project: Project): string[] {
   const { name } = JSON.parse(readFileSync(join(programFolder, "package.json"), "utf8")) as Project;
   const files = buildProjectFiles(name, project);
   const existing = files.filter(({ path }) => existsSync(path)).map(({ path }) => path);
@@ -165,6 +175,7 @@ function writeProject(project: Project): void {
     writeFileSync(path, text, { mode: isExecutable ? 0o755 : 0o644 });
     console.log(`${path.padEnd(width)}  ${about}`);
   }
+  return files.filter(({ isExecutable }) => isExecutable).map(({ path }) => path);
 }
 
 /**

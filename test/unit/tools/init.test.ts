@@ -1,3 +1,4 @@
+import { execSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -108,6 +109,20 @@ describe("in a folder below the application", () => {
     );
     expect(readFileSync("Pulumi.yaml", "utf8")).toContain("?metadata=skip");
   });
+
+  test.each([true, false])(
+    "with core.fileMode %s, git records the scripts as executable",
+    async (hasModes) => {
+      const run = (command: string) => execSync(command, { encoding: "utf8", stdio: "pipe" });
+      run(`git init .. && git config core.fileMode ${hasModes}`);
+      await runInit();
+      const output = jest.mocked(console.log).mock.calls.join("\n");
+      const hints = output.match(/git add .*/g) ?? [];
+      expect(hints).toHaveLength(hasModes ? 0 : 1);
+      for (const command of [...hints, "git add --all"]) run(command);
+      expect(run("git ls-files --stage").match(/^100755/gm)).toHaveLength(4);
+    },
+  );
 
   describe("with a .dockerignore, and a Dockerfile that installs git", () => {
     const { isTTY } = process.stdin;
