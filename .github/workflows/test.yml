@@ -25,6 +25,31 @@ jobs:
       - run: npm test
       - run: npm run lint
       - run: npx jest --selectProjects heavy
+  arm64:
+    runs-on: ubuntu-24.04-arm
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm test
+  # These runners cannot start a Docker engine.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: |
+          brew install docker docker-compose
+          mkdir -p ~/.docker/cli-plugins
+          ln -s "$(command -v docker-compose)" ~/.docker/cli-plugins/
+      # Apple's programs come before those of Homebrew, such as OpenSSL.
+      - run: PATH="/usr/bin:/bin:$PATH" npm run test:unit
+  # plainPulumi.test.ts fails here unless the official Docker provider has deployed its lab.
   e2e:
     runs-on: ubuntu-latest
     timeout-minutes: 45

@@ -18,6 +18,9 @@ import { pathWithCli } from "../support/projects/userEnvironment";
 import { UserProject } from "../support/projects/userProject";
 import { readScript } from "../support/servers/perl";
 import { scenario } from "../support/jest/scenario";
+import { requireFromMachine } from "../support/jest/needs";
+
+const isOfficial = requireFromMachine("official-provider", findOfficialProvider() !== undefined);
 
 const checkout = resolve(__dirname, "../..");
 const [first, init, ...others] = ["your-app.md", "updates.md"].flatMap((page) =>
@@ -149,7 +152,7 @@ describe("after init,", () => {
       const { deployment } = JSON.parse(await run("npx pulumi stack export")) as {
         deployment: { resources: RecordedResource[] };
       };
-      const expected = findOfficialProvider() ? "official" : "fallback";
+      const expected = isOfficial ? "official" : "fallback";
       expect(findStateWriter(deployment.resources)).toBe(expected);
     });
 

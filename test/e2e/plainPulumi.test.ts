@@ -19,8 +19,10 @@ import { LabCheckout } from "../support/lab/checkout";
 import { commandsIn } from "../support/manual/commandsIn";
 import { listRespondingNodes, names } from "../support/lab/observe";
 import { attempt, run } from "../support/lab/plainPulumi";
+import { requireFromMachine } from "../support/jest/needs";
 
 const PROJECT = "dynamic-scaling-lab";
+const isOfficial = requireFromMachine("official-provider", findOfficialProvider() !== undefined);
 
 let lab: LabCheckout;
 let firstOutput: string;
@@ -53,7 +55,6 @@ test("the official provider manages the stack if it is installed; otherwise the 
   const { deployment } = JSON.parse(await run(lab, "pulumi stack export")) as {
     deployment: { resources: RecordedResource[] };
   };
-  const isOfficial = findOfficialProvider() !== undefined;
   expect(findStateWriter(deployment.resources)).toBe(isOfficial ? "official" : "fallback");
   const countNotes = (output: string) =>
     output.split("Diagnostics:").at(-1)!.split("a fallback with").length - 1;

@@ -128,3 +128,9 @@ describe("review.yml", () => {
     });
   });
 });
+
+test.each(["test", "long"])("%s.yml does not pass without the official provider", (name) => {
+  const workflow = readFileSync(`.github/workflows/${name}.yml`, "utf8");
+  expect(workflow).toContain("npm run test:e2e");
+  expect(workflow).not.toMatch(/MAY_SKIP.*official-provider/);
+});

@@ -11,6 +11,12 @@ import { scenario } from "../../support/jest/scenario";
 import { engine } from "../../support/lab/checkout";
 import { pathWithCli } from "../../support/projects/userEnvironment";
 import { filesIn, UserProject } from "../../support/projects/userProject";
+import { requireFromMachine } from "../../support/jest/needs";
+
+const hasOfficialProvider = requireFromMachine(
+  "official-provider",
+  findOfficialProvider() !== undefined,
+);
 
 const RELEASE = "4566c3a6";
 const PAGE = "docs/your-program.md";
@@ -91,8 +97,7 @@ scenario("the released program keeps its database through each upgrade step", (t
     await expectKept("pulumi");
   });
 
-  // The setup installs the official provider wherever it can be downloaded.
-  if (findOfficialProvider()) {
+  if (hasOfficialProvider) {
     test.step("the official provider takes over only after both refreshes", async () => {
       const withAuto = user.read("Pulumi.yaml");
       const withOfficial = withAuto.replace(/^.*name: docker.*\n/m, "");

@@ -2,6 +2,7 @@
 const NEEDS = {
   ipv6: "the IPv6 address ::1",
   "local-engine": "a Docker engine on this machine, not in a virtual machine",
+  "official-provider": "Pulumi's official Docker provider, which `npm run setup` downloads",
   "pre-start": "a Docker Compose that supports pre_start",
   traefik: "micromamba, which installs Traefik",
 };
