@@ -8,8 +8,8 @@ const QUOTED = /'[^']*'|"(\\.|[^"\\])*"/g;
 
 /** An interactive zsh passes a comment on as arguments. */
 const COMMENT = /(^|\s)#/;
-/** If a pattern matches no file, zsh does not run the command. */
-const PATTERN = /[*?]|\[\S+\]/;
+/** If a pattern matches no file, zsh does not run the command. Only one like `Pulumi*.yaml` is meant to match files. */
+const PATTERN = /\*(?!\.\w)|\?|\[\S+\]/;
 const GNU_ONLY = /\b(sed -i|install -D|grep -\w*P|stat -c|date -d|base64 -w|xargs -d)/;
 
 function isPortable(command: string): boolean {

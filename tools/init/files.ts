@@ -88,7 +88,9 @@ exec "$folder/node_modules/${packageName}/plugins/${folder}/pulumi-resource-${pl
 
 /** Wraps long lines at spaces to fit 80 columns. Commands are never wrapped. */
 export const wrapForTerminal = (text: string): string =>
-  text.replace(/^(?! *npx ).{81,}$/gm, (line) => line.match(/\S.{0,77}(?= |$)|\S+/g)!.join("\n  "));
+  text.replace(/^(?! *npx | +git ).{81,}$/gm, (line) =>
+    line.match(/\S.{0,77}(?= |$)|\S+/g)!.join("\n  "),
+  );
 
 /**
  * The TCP ports that a Dockerfile exposes. Earlier stages count only if the last stage exposes none. A port can be a

@@ -1,6 +1,16 @@
 import { userInfo } from "node:os";
+import { readKernel } from "../../../../lib/checks/machine";
 import { findServer } from "../../../../lib/engine/server";
 import { listAccessHints, detectThisComputer } from "../../../../tools/site/access";
+
+jest.mock("../../../../lib/checks/machine", () => ({ readKernel: jest.fn() }));
+jest.mock("../../../../lib/engine/system", () => ({ findSystem: () => "Linux" }));
+
+const ROUTES = [
+  { network: "172.17.0.1/32", interface: "docker0" },
+  { network: "0.0.0.0/0", interface: "eth0" },
+  { network: "192.0.2.7/32", interface: "eth0" },
+];
 
 test.each([
   ["unix:///var/run/docker.sock", undefined],
@@ -44,5 +54,18 @@ test("a user who has logged in with ssh gets the address that ssh has used", () 
     host: "192.0.2.7",
     login: `-p 2222 ${userInfo().username}@192.0.2.7`,
   });
-  expect(detectThisComputer("")).toEqual({ host: expect.stringMatching(/^\d+\./) as string });
+});
+
+test.each([
+  ["its address in the default route's network", ROUTES, "192.0.2.7"],
+  ["no address if it is offline", [], undefined],
+])("without ssh, a computer has %s", (_, routes, host) => {
+  jest.mocked(readKernel).mockReturnValue({ routes } as never);
+  expect(detectThisComputer("")).toEqual({ host });
+});
+
+test("the tunnel to an IPv6 address is quoted, because zsh takes its brackets for a pattern", () => {
+  expect(listAccessHints("http://[::1]:8000", "::1", server)).toContain(
+    "  ssh -N -L '8000:[::1]:8000' me@server",
+  );
 });
