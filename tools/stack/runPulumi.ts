@@ -5,7 +5,8 @@ import type { EngineEvent } from "@pulumi/pulumi/automation";
 import { Interruption, spawnAsync, type SpawnAsyncOptions } from "../../lib/engine/spawnAsync";
 import { CodedError, parseFailureCode, type FailureCode } from "../../lib/provider/failureCode";
 import { project, launcher } from "../setup/paths";
-import { parseEvent, toPlainText } from "./events";
+import { BuildOutput } from "./buildOutput";
+import { parseEvent } from "./events";
 
 export interface PulumiOptions extends Omit<SpawnAsyncOptions, "env" | "onOutputLine"> {
   /** Additional environment variables. */
@@ -64,14 +65,18 @@ async function runWithEvents(
   options: SpawnAsyncOptions,
 ): Promise<string> {
   const errors = new Set<string>();
+  const builds = new BuildOutput();
   let code: FailureCode | undefined;
   const onOutputLine = (line: string) => {
     const event = parseEvent(line);
     if (!event) return;
     onEvent(event);
     code ??= parseFailureCode(event);
-    const { severity, message = "" } = event.diagnosticEvent ?? {};
-    if (severity === "error" && !NOISE.test(message)) errors.add(toPlainText(message));
+    const diagnostic = event.diagnosticEvent;
+    if (diagnostic?.severity === "info") builds.record(diagnostic);
+    if (diagnostic?.severity === "error" && !NOISE.test(diagnostic.message)) {
+      errors.add(builds.formatError(diagnostic));
+    }
   };
   // Without this variable, a preview prints one summary instead of streaming events.
   const env = { ...options.env, PULUMI_ENABLE_STREAMING_JSON_PREVIEW: "true" };
