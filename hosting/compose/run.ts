@@ -10,6 +10,8 @@ export interface ComposeRun extends Pick<DockerCommand, "hidden" | "onLine" | "s
   folder: string;
   /** Passed on standard input, so that secrets appear neither in a file nor in the process list. */
   model?: ComposeModel;
+  /** Additional environment variables. */
+  variables?: NodeJS.ProcessEnv;
   /** Called with the lines that are worth a progress message. `onLine` gets all lines. */
   onProgress?: (line: string) => void;
 }
@@ -27,7 +29,7 @@ const MILESTONE =
 
 /** @throws Error with the end of Compose's output, without its progress */
 export async function runCompose(
-  { project, folder, model, onLine, onProgress, ...options }: ComposeRun,
+  { project, folder, model, variables, onLine, onProgress, ...options }: ComposeRun,
   ...command: string[]
 ): Promise<void> {
   const input = model ? ["--file", "-", "--project-directory", folder] : [];
@@ -43,6 +45,7 @@ export async function runCompose(
       COMPOSE_REMOVE_ORPHANS: "false",
       // An attestation contains the build time, and the containerd image store makes it part of the image's id.
       BUILDX_NO_DEFAULT_ATTESTATIONS: "1",
+      ...variables,
     },
     input: model && printModel(model),
     onLine(line) {

@@ -1,6 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
-import { HOOKS_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
+import {
+  HOOKS_LABEL,
+  PROJECT_LABEL,
+  ROLE_LABEL,
+  toLabelMap,
+  type Label,
+} from "../../lib/engine/labels";
 import { formatHookFailure, runHook } from "../../lib/engine/lifecycle";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../../lib/engine/remove";
 import { diffParts } from "../../lib/provider/diff";
@@ -149,6 +155,12 @@ export async function startNode(node: ComposeNodeInputs, context: Context): Prom
   return details!.Id;
 }
 
+/** False for a relay, and for the nodes of a site without a compose file. */
+function isFromComposeFile(node: ComposeNodeInputs): boolean {
+  const labels = toLabelMap(node.labels);
+  return PROJECT_LABEL in labels && labels[ROLE_LABEL] !== "relay";
+}
+
 const HOOK_RETAINED = / \(hook container \w+ retained for inspection\)/g;
 
 /** Compose has to start new containers itself, because that is when it copies the secrets and configs into them. */
@@ -159,7 +171,9 @@ async function startBatch({ nodes, signal }: Batch): Promise<void> {
   const runs = [...new Set(nodes.map(projectOf))].map(async (project) => {
     const members = nodes.filter((node) => projectOf(node) === project);
     const model = await buildBatchModel(project, members);
-    const run = { project, folder: members[0].__folder, model, signal };
+    // This variable chooses the platform of a compose file's images. Compose would not find ours, which have the engine's.
+    const variables = members.some(isFromComposeFile) ? {} : { DOCKER_DEFAULT_PLATFORM: "" };
+    const run = { project, folder: members[0].__folder, model, variables, signal };
     // Without --force-recreate, Compose would reuse containers that an interrupted run has left without all networks.
     try {
       await runCompose(run, "up", "--detach", "--no-build", "--force-recreate");

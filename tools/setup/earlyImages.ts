@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { contextOf, prepareBuildContexts } from "../../images/buildContexts";
+import { readPlatform } from "../../lib/engine/connect";
 import { reportedElsewhere } from "../../lib/engine/errors";
 import { imageNames } from "../../lib/plan/topology";
 import { buildImage } from "../../lib/engine/build";
@@ -17,10 +18,11 @@ async function buildAll(stack: string): Promise<void> {
   prepareBuildContexts();
   const namePrefix = readSetting(stack, "namePrefix");
   const names = imageNames({ namePrefix, stack });
+  const platform = await readPlatform();
   const build = (image: "base" | "ha", args: Record<string, string>) => {
     const folder = contextOf(image);
     const files = { folder, dockerfile: join(folder, "Dockerfile") };
-    return buildImage(files, { name: names[image], args }, (step) => progress.show(step));
+    return buildImage(files, { name: names[image], platform, args }, (step) => progress.show(step));
   };
   const id = await build("base", { STACK: stack });
   await build("ha", { BASE: names.base, BASE_ID: id });
