@@ -1,4 +1,5 @@
 /** Derives settings from a compose file, so that visitors find the site at the same address after the migration. */
+import { quoteForShell } from "../../lib/text/quoteForShell";
 import { relative } from "node:path";
 import { countReplicas, type ComposeModel, type Port, type Service } from "../compose/model";
 import { findDatabaseFolder, isWritable, listSharedMounts } from "../compose/sharedData";
@@ -261,7 +262,8 @@ function proposeRoutes(model: ComposeModel, known: string[], paths: Map<string, 
     `To update ${names.join(", ")} without interruption too, route visitors there through the balancer.
 Choose a path that the service knows, or a host name such as api.example.com:`,
     ...names.map(
-      (name) => `  npx pulumi config set --path routes.${name} ${paths.get(name) || `/${name}`}`,
+      (name) =>
+        `  npx pulumi config set --path routes.${name} ${quoteForShell(paths.get(name) || `/${name}`)}`,
     ),
   ];
 }

@@ -68,7 +68,7 @@ function formatUnknownKey(key: string, known: string[]): string {
       `For all keys, read "Settings" in ${pathOfPage("reference")}`
     );
   }
-  const set = `npx pulumi config set ${root === "appSecrets" ? "--secret " : ""}--path ${key} VALUE`;
+  const set = `npx pulumi config set ${root === "appSecrets" ? "--secret " : ""}--path ${quoteForShell(key)} VALUE`;
   return `${key}: Pulumi sets a part of ${root} only with --path; to correct it: ${remove} && ${set}`;
 }
 

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { findFreePortRange } from "../../../lib/checks/freePorts";
+import { createTestCertificate } from "../../support/data/certificate";
 import { engine, removeObjects } from "../../support/lab/checkout";
 import { copyInstalledPackage } from "../../support/projects/installedPackage";
 import { UserProject } from "../../support/projects/userProject";
@@ -183,4 +184,16 @@ new Lab("e2e-other", { httpPort: ${await findFreePortRange("e2e-other", 1)} }, {
   await expect(run("npx pulumi preview")).rejects.toThrow(
     /export DOCKER_HOST=tcp:\/\/127\.0\.0\.1:1|does not support .*host/,
   );
+});
+
+test("an invalid key ends the update, even if the program waits for the site", async () => {
+  const run = createProject("invalid-key", {
+    "site.pem": createTestCertificate().replace(/-+BEGIN PRIVATE KEY[^]*PRIVATE KEY-+/, ""),
+    "index.js": `const { Lab } = require("dynamic-scaling-lab");
+const tlsCertificate = require("node:fs").readFileSync("site.pem", "utf8");
+const site = new Lab("e2e-key", { settings: { tlsCertificate } });
+module.exports = () => new Promise((resolve) => site.url.apply((url) => resolve({ url })));
+`,
+  });
+  await expect(run("npx pulumi up --skip-preview")).rejects.toThrow("private key too");
 });
