@@ -26,7 +26,7 @@ export const findSettingOf = (argument: string): string | undefined =>
   Object.entries(ARGUMENTS.LoadBalancedSite).find(([, name]) => name === argument)?.[0];
 
 const CONFIG_COMMAND =
-  /(?:(?:run|set|set it with): )?npx pulumi config (set|rm) (?:--(?:path|secret|type \w+) )*(\w+)((?:\.[\w.]+)?)(?: (?!--stack |&& )([^\s;,)]+))?(?: --stack \S+)?(?: && npx pulumi up(?: --stack \S+)?)?/g;
+  /(?:(?:run|set|set it with): )?npx pulumi config (set|rm) (?:--(?:path|secret|type \w+) )*(\w+)((?:\.[\w.]+)?)(?: < FILE| (?!--stack |&& )([^\s;,)]+))?(?: --stack \S+)?(?: && npx pulumi up(?: --stack \S+)?)?/g;
 
 /** Rewrites the `pulumi config` commands in a message as instructions to change the component's arguments. */
 export const nameArguments = (message: string, type?: SiteType): string =>

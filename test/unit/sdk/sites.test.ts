@@ -195,6 +195,7 @@ test.each([
     "only port, run: npx pulumi config set appPort 8080",
     "only port, set the argument port to 8080",
   ],
+  ["(npx pulumi config set --secret tlsCertificate < FILE)", "argument settings.tlsCertificate)"],
   ["npx pulumi config set --path nodeMemory.api 1024", "settings.nodeMemory.api to 1024"],
   [
     "to keep it: npx pulumi config rm nodePorts --stack dev",
