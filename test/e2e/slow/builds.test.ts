@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { readPlatform } from "../../../lib/engine/connect";
 import { LabCheckout } from "../../support/lab/checkout";
 import { get, portOf } from "../../support/lab/observe";
-import { readScript } from "../../support/servers/perl";
+import { buildServiceCommand, readScript } from "../../support/servers/perl";
 
 const DOCKERFILE = `FROM debian:trixie-slim
 COPY http.pl build.sh /
@@ -48,9 +48,7 @@ test("start and up --diff show the last lines of a failed build", async () => {
 });
 
 describe("with another platform in DOCKER_DEFAULT_PLATFORM", () => {
-  let platform: string;
-  beforeEach(async () => {
-    platform = await readPlatform();
+  beforeEach(() => {
     process.env.DOCKER_DEFAULT_PLATFORM = "linux/s390x";
   });
   afterEach(() => {
@@ -64,8 +62,9 @@ describe("with another platform in DOCKER_DEFAULT_PLATFORM", () => {
 
   test("the relay of a compose file starts", async () => {
     // The services name the engine's platform, so that the test needs no emulator.
-    const web = { build: ".", platform, expose: [8000] };
-    const caller = { image: "debian:trixie-slim", platform, init: true, command: "sleep 1d" };
+    const common = { image: "debian:trixie-slim", platform: await readPlatform(), init: true };
+    const web = { ...common, command: buildServiceCommand("http.pl", "first") };
+    const caller = { ...common, command: "sleep 1d" };
     write("compose.yaml", JSON.stringify({ name: `${lab.stack}-app`, services: { web, caller } }));
     await lab.configure("app", "app/compose.yaml");
     await lab.configure("appService", "web");
