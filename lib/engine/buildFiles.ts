@@ -78,11 +78,17 @@ export function digestFiles(files: BuildFiles, ignored = readIgnored(files)): st
  */
 export function digestIfLinkDangles(files: BuildFiles): string | undefined {
   // The provider reports a file that a build cannot read.
-  return ifAccessible(() => {
-    for (const { source, stats } of listEntries(files)) {
-      if (stats.isSymbolicLink() && !existsSync(source)) return digestFiles(files);
-    }
-    return undefined;
+  return ifAccessible(() => (hasDanglingLink(files) ? digestFiles(files) : undefined));
+}
+
+/** Unlike {@link listEntries}, this examines no regular files, which takes seconds in a large context. */
+function hasDanglingLink(files: BuildFiles, folder = "", ignored = readIgnored(files)): boolean {
+  return readdirSync(join(files.folder, folder), { withFileTypes: true }).some((entry) => {
+    if (entry.isFile()) return false;
+    const path = join(folder, entry.name);
+    const isIgnored = ignored.has(path);
+    if (!entry.isDirectory()) return !isIgnored && !existsSync(join(files.folder, path));
+    return (!isIgnored || ignored.hasExceptions(path)) && hasDanglingLink(files, path, ignored);
   });
 }
 

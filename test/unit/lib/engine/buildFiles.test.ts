@@ -89,6 +89,14 @@ describe("the digest for a context with a dangling link", () => {
     expect(digestIfLinkDangles(files())).not.toBe(before);
   });
 
+  test("counts a link in an ignored folder only if an exception names it", () => {
+    symlinkSync("missing", join(folder, "public/storage"));
+    write(".dockerignore", "public");
+    expect(digestIfLinkDangles(files())).toBeUndefined();
+    write(".dockerignore", "public\n!public/storage");
+    expect(digestIfLinkDangles(files())).toBeDefined();
+  });
+
   test("is absent if each link resolves or is ignored", () => {
     symlinkSync("public", join(folder, "static"));
     symlinkSync("missing", join(folder, "logs"));
