@@ -64,7 +64,7 @@ function formatUnknownKey(key: string, known: string[]): string {
     return (
       `${key}: unknown key, the closest one is ${findClosest(key, known)}; ` +
       `to remove it: ${remove}\nA key for your own code needs another namespace: ` +
-      `npx pulumi config set my:${key} VALUE, and read it with new pulumi.Config("my").get("${key}").\n` +
+      `npx pulumi config set ${quoteForShell(`my:${key}`)} VALUE, and read it with new pulumi.Config("my").get("${key}").\n` +
       `For all keys, read "Settings" in ${pathOfPage("reference")}`
     );
   }
