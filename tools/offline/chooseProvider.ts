@@ -65,8 +65,9 @@ function readCommand(pid: string): string[] {
 
 async function printStart(pulumiPid: string): Promise<void> {
   const { file, env = {} } = await choose(readCommand(pulumiPid));
-  for (const [name, value] of Object.entries(env))
+  for (const [name, value] of Object.entries(env)) {
     console.log(`export ${name}=${quoteForShell(value)}`);
+  }
   console.log(`exec ${quoteForShell(file)} "$@"`);
 }
 
