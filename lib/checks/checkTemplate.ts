@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import { renderHaproxyConfig } from "../haproxy/render";
 import { parseNodes } from "../haproxy/serverLines";
+import { isSiteServer } from "../haproxy/siteServers";
 import {
   digestTemplate,
   locateError,
@@ -14,7 +15,6 @@ import { TEMPLATE } from "../haproxy/templateLines";
 import { findPortProblem, listPortsToBind } from "../haproxy/visitorPorts";
 import { serversOf } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
-import { suffixOf } from "../settings/nodeName";
 import type { StackState } from "../state/stackState";
 import { matchPath, readBalancerFiles, ROOTFS } from "./balancerFiles";
 import type { DeclaredLab, Host } from "./host";
@@ -100,16 +100,12 @@ function listEditedFiles(
   return files;
 }
 
-/** Declared nodes have names such as `s1` and `api.1`. */
-const isDeclaredNode = (backend: string, name: string) =>
-  backend === `nodes${suffixOf(name)}` && /^(s|.+\.)\d+$/.test(name);
-
 /**
  * Whether a haproxy.cfg is the result of this template and these settings, for the nodes that it lists. The whole text
  * is compared, so an edit of a custom `server` line or of the template's counts as a difference.
  */
 export function isRenderedFrom(text: string, template: string, settings: ProxySettings): boolean {
-  const nodes = parseNodes(text, isDeclaredNode);
+  const nodes = parseNodes(text, isSiteServer);
   return renderHaproxyConfig(template, settings, nodes) === text;
 }
 

@@ -35,3 +35,13 @@ test("the verdict names the reload for a new option of the servers, and none for
     "Done: added s2.",
   );
 });
+
+test.each([
+  ["spare1", false],
+  ["s3", false],
+  ["sorry", true],
+])("the removal of the server %s, which a refresh has found, is a reload: %s", (name, isReload) => {
+  const text = "backend nodes\n  server s1 10.0.0.1:80 check\n";
+  const refreshed = { ...BEFORE, text: `${text}  server ${name} 10.0.0.2:80 check\n` };
+  expect(formatOutcome(refreshed, { ...BEFORE, text }).includes("reloaded")).toBe(isReload);
+});
