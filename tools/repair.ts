@@ -59,6 +59,9 @@ async function refresh(stack: Stack): Promise<string> {
   return isUnchanged ? "✓ Pulumi's state matches what Docker runs" : output;
 }
 
+/** Older states have the second type. */
+const SERVICE_TYPES = ["lab:index:SwarmService", "docker:index/service:Service"];
+
 /**
  * The official provider takes any error in reading a secret or a config for "not found", and drops it from the state.
  *
@@ -66,7 +69,9 @@ async function refresh(stack: Stack): Promise<string> {
  */
 async function requireReadableSwarm(stack: Stack): Promise<void> {
   const types = (await stack.readResources()).map(({ type }) => type);
-  if (decideDeployedKind(types) !== "swarm") return;
+  // After a failed first deployment, the user may have left the Swarm, and must still be able to remove the stack.
+  const hasServices = types.some((type) => SERVICE_TYPES.includes(type));
+  if (!hasServices || decideDeployedKind(types) !== "swarm") return;
   try {
     await connectDocker().listServices();
   } catch (cause) {

@@ -96,6 +96,13 @@ describe("the refresh before start", () => {
     expect(commands).toContain("refresh");
   });
 
+  test("needs no Swarm if the first deployment has failed before any service", async () => {
+    resources.push({ urn: "", type: "lab:index:SwarmWebApp", outputs: {} });
+    jest.spyOn(connectDocker(), "listServices").mockRejectedValue(new Error("not a swarm manager"));
+    await start.run({ verbose: false }, [], createContext(start));
+    expect(commands).toContain("refresh");
+  });
+
   test("shows its error", async () => {
     mockRefresh(() => Promise.reject(new Error("incorrect passphrase")));
     await expect(start.run({ verbose: false }, [], createContext(start))).rejects.toThrow(
