@@ -31,7 +31,12 @@ export function readBalancerFiles({ fileSources = {} }: StackState): BalancerFil
   const isBuilt = (path: string) =>
     matchPath(path).test(`${dockerfile}\n`) || existsSync(join(folder, "../base/rootfs", path));
   const paths = [...changed, ...entries.map(({ path }) => path)];
-  const dependOnBuild = sources.includes(`${IMAGE}/Dockerfile`) || paths.some(isBuilt);
+  // A symbolic link gets no copy, because its target can be anywhere in the image.
+  const hasChangedLink = entries.some(
+    ({ path, stats }) => !stats.isFile() && changed.includes(path),
+  );
+  const dependOnBuild =
+    sources.includes(`${IMAGE}/Dockerfile`) || hasChangedLink || paths.some(isBuilt);
   return { current: entries.filter(({ stats }) => stats.isFile()), changed, dependOnBuild };
 }
 

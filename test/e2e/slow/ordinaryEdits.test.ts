@@ -1,5 +1,5 @@
 /** Edits of the lab that students are likely to make, and that the manual does not show. They run in batches. */
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseTable } from "../../../images/ha/src/haproxyProcess";
 import { callConfigurator } from "../../../lib/haproxy/client";
@@ -145,6 +145,17 @@ scenario("files that haproxy.cfg names", (test) => {
     expect(await visit("/private")).toEqual({ status: 403, body: "built" });
     addToFrontend("  http-response set-header x-edit 1");
     expect((await previewEdit(lab)).warnings).toEqual([]);
+  });
+
+  test.step("a page that becomes a symbolic link is not refused", async () => {
+    lab.edit("images/ha/Dockerfile", /RUN sed -i s.@CODE.*\n/, "");
+    write(PAGE, "HTTP/1.0 403 Forbidden\n\nmine");
+    await lab.up();
+    write("images/ha/rootfs/etc/errors/linked.http", "HTTP/1.0 403 Forbidden\n\nlinked");
+    rmSync(join(lab.folder, PAGE));
+    symlinkSync("/etc/errors/linked.http", join(lab.folder, PAGE));
+    await lab.up();
+    expect(await visit("/private")).toEqual({ status: 403, body: "linked" });
   });
 });
 
