@@ -1,6 +1,6 @@
 /** The verdict at the end of an update. */
 import { needsReload } from "../lib/haproxy/needsReload";
-import { isSiteServer } from "../lib/haproxy/siteServers";
+import { matchSiteServers } from "../lib/haproxy/siteServers";
 import { listReplaced } from "../lib/provider/diff";
 import type { Context } from "../lib/provider/resourceType";
 import { compareNames } from "../lib/text/compareNames";
@@ -69,8 +69,9 @@ function formatChanges(last: Serving | undefined, next: Serving, others: string[
 
 function hasReloaded(last: Serving, next: Serving): boolean {
   if (last.secrets !== next.secrets) return true;
+  const isNode = matchSiteServers(next.text ?? "", Object.keys(next.nodes));
   const replaced = listReplaced(last.nodes, next.nodes);
-  return needsReload(last.text ?? "", next.text ?? "", isSiteServer, replaced);
+  return needsReload(last.text ?? "", next.text ?? "", isNode, replaced);
 }
 
 /** The sites whose update has steps after haproxy.cfg, each with its change of the nodes once these serve. */

@@ -3,7 +3,7 @@ import type * as pulumi from "@pulumi/pulumi";
 import { isRecreated } from "../lib/checks/generations";
 import type { ContainerPlan } from "../lib/engine/containerPlan";
 import { needsReload } from "../lib/haproxy/needsReload";
-import { isSiteServer } from "../lib/haproxy/siteServers";
+import { matchSiteServers } from "../lib/haproxy/siteServers";
 import { containersOf } from "../lib/plan/topology";
 import { isUnknown, peek } from "../lib/pulumi/outputs";
 import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
@@ -41,6 +41,7 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
   const declared = containersOf(topology).map(({ name }) => name);
   const text = (await peek(args.haproxyConfig.text)) ?? "";
   const lastText = readRecordedConfig(state) ?? text;
+  const isNode = matchSiteServers(text, declared);
 
   const observe = async ({ containerName, name }: ContainerPlan) => {
     const id = args.containers[name];
@@ -65,7 +66,7 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
       relay: relay && (await observe(relay)),
       isImageUnknown: await isUnknown(args.routedImages?.[service] ?? images.webapp),
       // A rollout runs before the balancer gets the new file.
-      reloadsToAddNodes: needsReload(lastText, lastText, isSiteServer, names),
+      reloadsToAddNodes: needsReload(lastText, lastText, isNode, names),
       ...updateOrder,
       originalContainers,
     };
@@ -82,6 +83,6 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
     removed: recorded.filter((name) => !declared.includes(name)),
     isNetworkReplaced: recorded.length > 0 && (await isUnknown(args.network.id)),
     hasUnfinishedPush: findings.hasUnfinishedPush,
-    needsReload: needsReload(lastText, text, isSiteServer, replaced),
+    needsReload: needsReload(lastText, text, isNode, replaced),
   };
 }

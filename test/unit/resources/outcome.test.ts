@@ -45,3 +45,9 @@ test.each([
   const refreshed = { ...BEFORE, text: `${text}  server ${name} 10.0.0.2:80 check\n` };
   expect(formatOutcome(refreshed, { ...BEFORE, text }).includes("reloaded")).toBe(isReload);
 });
+
+test("a server that the template adds is a reload, even with a name like a node's", () => {
+  const text = "backend nodes\n  server s1 10.0.0.1:80 check\n";
+  const edited = { ...BEFORE, text: `${text}  server s9 10.0.0.9:80 check\n` };
+  expect(formatOutcome({ ...BEFORE, text }, edited)).toContain("reloaded HAProxy");
+});
