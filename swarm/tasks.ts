@@ -1,5 +1,6 @@
 /** The tasks of a Swarm's services: where each task runs, or why it does not run. */
 import { isDeepStrictEqual } from "node:util";
+import type Docker from "dockerode";
 import { connectDocker } from "../lib/engine/connect";
 import { SERVICE_NAME_LABEL } from "../lib/engine/labels";
 
@@ -154,3 +155,7 @@ export async function listDownEngines(): Promise<string[]> {
   const used = nodes.filter(({ Spec }) => Spec?.Availability !== "drain").map(nameOf);
   return [...new Set(used)].filter((name) => !reachable.includes(name)).sort();
 }
+
+/** The typings of a task lack `logs`, which takes the same options as for a container. */
+export const toLogSource = (task: string) =>
+  connectDocker().getTask(task) as unknown as Docker.Container;

@@ -15,6 +15,7 @@ import { suffixOf } from "../lib/settings/nodeName";
 import { readObject } from "../lib/settings/settingKinds";
 import { formatSet } from "../lib/settings/hints";
 import { rejectedLogOf } from "../rollout/resources/rejectedLog";
+import { toLogSource } from "../swarm/tasks";
 import { command, STACK, type Values } from "./cli/command";
 import { UsageError } from "./cli/usageError";
 import type { CommandContext } from "./cli/context";
@@ -107,9 +108,7 @@ const listSources = ({ containers, exited = [], services = [] }: SiteInventory):
 
 /** On a Swarm, the manager also has the logs of the other engines. */
 function findSource({ id, task }: LogSource): Docker.Container {
-  const docker = connectDocker();
-  // The typings of a task lack `logs`, which takes the same options as for a container.
-  return task ? (docker.getTask(task) as unknown as Docker.Container) : docker.getContainer(id);
+  return task ? toLogSource(task) : connectDocker().getContainer(id);
 }
 
 /** Prints the last lines of each collected file, with the name of the container before each line. */

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
+import { tagImage } from "../../lib/engine/image";
 import { readLastLines } from "../../lib/engine/logs";
 import { stopAndRemoveContainer } from "../../lib/engine/remove";
 import { RELAY_NAME } from "../../lib/plan/topology";
@@ -143,8 +144,8 @@ async function tagWorkerImages(inputs: ComposeServicesInputs): Promise<void> {
   const { __project: project, __roles: roles = {}, images, services } = inputs;
   for (const [name, id] of Object.entries(images)) {
     if (!roles[name]?.leader) continue;
-    const repo = imageOf({ name: project }, name, services[name]);
-    if ((await readLocalImageId(repo)) !== id) await connectDocker().getImage(id).tag({ repo });
+    const image = imageOf({ name: project }, name, services[name]);
+    if ((await readLocalImageId(image)) !== id) await tagImage(id, image);
   }
 }
 

@@ -1,5 +1,5 @@
 import { connectDocker } from "../../lib/engine/connect";
-import { hasImage } from "../../lib/engine/image";
+import { hasImage, tagImage } from "../../lib/engine/image";
 import { forceRemoveTag, removeIfUntagged, removeImage } from "../../lib/engine/removeImage";
 import { imageNames, parseImageName } from "../../lib/plan/topology";
 import { diffParts } from "../../lib/provider/diff";
@@ -78,13 +78,8 @@ async function followStackRename(lastName: string, name: string): Promise<void> 
   const last = parseImageName(lastName);
   if (lastName === name || last.namePrefix !== parseImageName(name).namePrefix) return;
   const marks = await listMarks(last);
-  for (const mark of marks) await addTag(mark, mark.replace(lastName, name));
+  for (const mark of marks) await tagImage(mark, mark.replace(lastName, name));
   for (const tag of [...marks, ...Object.values(imageNames(last))]) await forceRemoveTag(tag);
-}
-
-async function addTag(image: string, name: string): Promise<void> {
-  const [repo, tag] = name.split(":");
-  await connectDocker().getImage(image).tag({ repo, tag });
 }
 
 async function removeTags(tags: string[]): Promise<void> {
@@ -109,7 +104,7 @@ async function retainVersions(
     const exists = await Promise.all(images.map(([, image]) => hasImage(connectDocker(), image)));
     if (!exists.every(Boolean)) continue;
     for (const [service, image] of images) {
-      await addTag(image, tagOf(__imageName, kept.length, service));
+      await tagImage(image, tagOf(__imageName, kept.length, service));
     }
     kept.push(version);
   }

@@ -1,10 +1,8 @@
 /** Decides when an update on a Swarm gives up on its nodes, and finds the log that says why. */
-import type Docker from "dockerode";
-import { connectDocker } from "../../lib/engine/connect";
 import { ignoreEngineError } from "../../lib/engine/errors";
 import { formatLog, readLastLines, readLogs } from "../../lib/engine/logs";
 import { MAX_CRASHES } from "../../rollout/resources/health/crashLimit";
-import type { Task } from "../tasks";
+import { toLogSource, type Task } from "../tasks";
 import { isUp, type SwarmSnapshot } from "./waiting";
 
 /** A manager waits for the log of an engine that does not respond. */
@@ -60,7 +58,7 @@ export async function explainFailure({ balancers, nodes }: SwarmSnapshot, waitin
     ? tasks.find((task) => !task.isCurrent && hasCrashed(task))
     : chooseTask(tasks.filter((task) => !isUp(task)));
   if (balancer && waiting.some((line) => /^the balancer (was|on \S+ is) /.test(line))) {
-    const log = await readLogs(toSource(balancer), { tail: 200, abortSignal }).catch(
+    const log = await readLogs(toLogSource(balancer.id), { tail: 200, abortSignal }).catch(
       ignoreEngineError,
     );
     const alerts = new Set(log?.replace(/ +\(\d+\) : /g, " ").match(/\[ALERT\].*/g));
@@ -71,7 +69,7 @@ export async function explainFailure({ balancers, nodes }: SwarmSnapshot, waitin
   for (const [name, service] of Object.entries(nodes)) {
     const task = chooseTask(service?.tasks ?? []);
     if (!task || !findProblem(name, waiting)) continue;
-    return formatLog(name, await readLastLines(toSource(task), "app", { abortSignal }));
+    return formatLog(name, await readLastLines(toLogSource(task.id), "app", { abortSignal }));
   }
   return [];
 }
@@ -81,6 +79,3 @@ function chooseTask(tasks: Task[]): Task | undefined {
   const started = tasks.filter(({ container, isCurrent }) => isCurrent && container !== "");
   return started.find(hasCrashed) ?? started[0];
 }
-
-/** The typings of a task lack `logs`, which takes the same options as for a container. */
-const toSource = ({ id }: Task) => connectDocker().getTask(id) as unknown as Docker.Container;

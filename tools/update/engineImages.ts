@@ -1,9 +1,6 @@
 /** Tags and removes images on the engine. Nothing is forced, so the engine keeps every image that a container uses. */
 import { readLocalImageId } from "../../hosting/compose/outdated";
-import { runDocker } from "../../lib/engine/dockerCli";
 import { removeIfUntagged, removeImage } from "../../lib/engine/removeImage";
-
-export const tagImage = (id: string, name: string) => runDocker(["tag", id, name]);
 
 /**
  * Removes the given images unless they have a tag.

@@ -5,6 +5,7 @@ import { listPrebuiltImages, readDigests, readLocalImageId } from "../../hosting
 import { type RecordedServices } from "../../hosting/compose/stopped";
 import { pullAgain } from "../../lib/engine/baseImages";
 import { connectDocker } from "../../lib/engine/connect";
+import { tagImage } from "../../lib/engine/image";
 import { LAB_LABEL } from "../../lib/engine/labels";
 import { removeImage } from "../../lib/engine/removeImage";
 import type { HostingState } from "../../hosting/state";
@@ -19,7 +20,7 @@ import { applyLimited, previewLimited, UndeployedChanges } from "../stack/limite
 import { isLocked, isLockError } from "../stack/lock";
 import type { Stack } from "../stack/stack";
 import { createStepReporter, isWarningLine } from "../stack/events";
-import { removeOldRefusal, removeUntagged, tagImage } from "./engineImages";
+import { removeOldRefusal, removeUntagged } from "./engineImages";
 import { chooseWatched, planImageUpdate, selectServices, type ImageUpdatePlan } from "./plan";
 import { isImageStep } from "./steps";
 import { findFailedService } from "./verdict";

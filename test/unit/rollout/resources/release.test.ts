@@ -24,8 +24,7 @@ jest.mock("../../../../lib/engine/connect", () => {
       listImages: async () => [...mockImages.values()].map((names) => ({ RepoTags: [...names] })),
       getImage: (id: string) => ({
         inspect: async () => ({ RepoTags: find(id) }),
-        tag: async ({ repo, tag }: Record<string, string>) => {
-          const name = `${repo}:${tag}`;
+        tag: async ({ repo: name }: Record<string, string>) => {
           find(id);
           untag(name);
           find(id).push(name);
