@@ -32,6 +32,11 @@ jest.mock("../../../../lib/haproxy/client", () => ({
   callConfigurator: () => Promise.resolve({ done: true, cluster: { servers: mockServers } }),
 }));
 
+const mockRollBack = jest.fn<Promise<boolean>, [run: string]>();
+jest.mock("../../../../swarm/resources/service", () => ({
+  rollBackService: (run: string) => mockRollBack(run),
+}));
+
 let awaited: WatchTargets;
 jest.mock("../../../../rollout/resources/health/watch", () => ({
   StartupWatcher: class {
@@ -114,4 +119,28 @@ test.each([
   mockWaiting = waiting;
   const last = { ...step, runs: { s1: "1 old" } };
   await expect(swarmServing.apply!(step, context, last)).rejects.toThrow(error);
+});
+
+describe("a group that does not serve", () => {
+  const __undo: Record<string, string>[] = [{ s2: "2 old" }, { s1: "1 old" }];
+  const step = { ...group, runs: { s2: "2 new" }, __undo };
+  const apply = () => swarmServing.apply!(step, context, { ...step, runs: { s2: "2 old" } });
+  beforeEach(() => {
+    mockWaiting = ["s2 is starting"];
+  });
+
+  test("returns to the previous version, and so do the earlier groups", async () => {
+    mockRollBack.mockImplementation(async () => {
+      mockWaiting = [];
+      return true;
+    });
+    await expect(apply()).rejects.toThrow(/serves again on s2\.\n.* serves again on s1\.$/);
+    expect(mockRollBack.mock.calls).toEqual([["2 old"], ["1 old"]]);
+  });
+
+  test("leaves the earlier groups serving if it has no previous version", async () => {
+    mockRollBack.mockResolvedValue(false);
+    await expect(apply()).rejects.toThrow("not serving");
+    expect(mockRollBack.mock.calls).toEqual([["2 old"]]);
+  });
 });

@@ -69,6 +69,14 @@ test("a lab without problems", () => {
   });
 });
 
+test("a machine of a Swarm that is down is a problem, although all nodes serve", () => {
+  const site = { stack: "dev", containers, relays: [], downEngines: ["m2"] };
+  const { problems } = buildSiteModel(site as unknown as SiteInventory, cluster);
+  expect(problems).toEqual([
+    expect.objectContaining({ text: expect.stringContaining("The machine m2 is down") as string }),
+  ]);
+});
+
 const repair = "npx pulumi up --refresh --stack dev";
 const down = { status: "DOWN", check: "L4CON", checkDetail: "Connection refused" };
 
