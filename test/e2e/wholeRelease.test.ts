@@ -156,5 +156,7 @@ test("without .env, review names a mounted file, and a compose file that it has 
   const review = (await site.fail("npx scaling-lab review HEAD^")).replaceAll("`", "");
   expect(review).toContain("Only partly examined.");
   expect(review).toContain("Changed, with an unknown effect: production.yaml");
-  expect(review).toContain("old content until you run: docker compose restart --no-deps redis");
+  expect(review).toContain(
+    "old content until you run this, which interrupts the service: docker compose restart --no-deps redis",
+  );
 });

@@ -39,7 +39,8 @@ export function listMountNotes(
       join(root, files[0]) === path
         ? "Unless the update replaces the container, it keeps the old content until you run"
         : "It sees the change as soon as the server has it, without a check. If the program does not reload its files, run";
-    notes.add(`${name} mounts ${formatList(files)}. ${effect}: ${commandToRestart(name)}`);
+    const cost = name === web || routed.includes(name) ? "" : " this, which interrupts the service";
+    notes.add(`${name} mounts ${formatList(files)}. ${effect}${cost}: ${commandToRestart(name)}`);
   }
   return [...notes];
 }

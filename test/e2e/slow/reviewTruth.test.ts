@@ -150,7 +150,7 @@ const MOUNT_CHANGES: Record<string, Change> = {
         execSync(command, { cwd: join(lab.folder, "shop"), encoding: "utf8" });
       const read = `docker exec ${STACK}-db-1 cat /etc/db.conf`;
       expect(run(read)).toBe("");
-      run(/until you run: (.*)/.exec(statement)![1]);
+      run(/until you run[^:]*: (.*)/.exec(statement)![1]);
       expect(run(read)).toBe("more\n");
     },
   },
