@@ -6,8 +6,8 @@ import type { HostingHost } from "../state";
 import { formatShortList } from "../../lib/text/formatList";
 import { isScratch } from "../compose/sharedData";
 import { listProjectVolumes } from "../compose/anonymousVolumes";
-import { isGeneratedName } from "../compose/volumeRecord";
 import { connectDocker } from "../../lib/engine/connect";
+import { isGeneratedName } from "../../lib/engine/packagesVolume";
 import { quoteForShell } from "../../lib/text/quoteForShell";
 
 /** Refuses a project whose folder was renamed, because Docker Compose would give it new, empty volumes. */

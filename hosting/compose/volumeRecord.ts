@@ -7,6 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../lib/engine/labels";
+import { isGeneratedName } from "../../lib/engine/packagesVolume";
 import { COMPOSE_LABEL } from "./nodeModel";
 
 /** Names of volumes, by their paths in a container. */
@@ -39,9 +40,6 @@ export const firstNodeOf = (service: string, web: string) =>
   service === web ? "s1" : `${service}.1`;
 
 export const nameRecord = (project: string, node: string) => `${project}_${node}.volume-record`;
-
-/** Whether a volume's name is one that Docker generates for an anonymous volume. */
-export const isGeneratedName = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 
 /** Whether Docker created a volume for a container, or this program created it for a node. */
 function isAnonymous({ Labels, Name }: VolumeSummary, project: string): boolean {

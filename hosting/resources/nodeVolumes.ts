@@ -2,6 +2,7 @@
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { keepsVolumes, PROJECT_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
+import { isPackagesFolder } from "../../lib/engine/packagesVolume";
 import {
   completeVolumes,
   listNodes,
@@ -31,7 +32,10 @@ export async function nameVolumes(node: Node) {
   const project = labels[PROJECT_LABEL];
   const mounts = await completeVolumes(node.service, node.service.image!);
   const isAnonymous = ({ source, type }: Volume) => type === "volume" && !source;
-  const paths = mounts.filter(isAnonymous).map(({ target }) => target);
+  const paths = mounts
+    .filter(isAnonymous)
+    .map(({ target }) => target)
+    .filter((path) => !isPackagesFolder(path));
   // Without a compose file, a volume of the image belongs to one container.
   const names = project && paths.length > 0 ? await chooseNames(node, project, paths) : {};
   const declared: Record<string, NamedPart> = {};

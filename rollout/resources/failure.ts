@@ -62,7 +62,7 @@ async function explainOutage(
     `${service ? `The service ${service}` : "The site"} is down: the previous version ${symptom}.`,
     ...formatLog(`${node} (${PREVIOUS_VERSION})`, await tools.containers.readLog(node)),
     wasHealthy
-      ? "The likely cause is that the release has migrated the data, which nothing reverts."
+      ? "The release may have migrated the data, or changed files that the node mounts, such as its source code. Nothing reverts either."
       : "It was already failing before it was stopped. Either a job or an earlier attempt has migrated the data, or a service such as the database is down.",
     ...explainWayForward(failure),
   ];

@@ -347,14 +347,17 @@ describe("if the previous version does not work after stop-first", () => {
       "after all: npx pulumi config set compareSeconds 0 && npx pulumi up",
     ],
     [new NodeFailure("crash"), "after all, fix its error above, and run: npx pulumi up"],
-  ])("the message after %s has its log, the likely cause and a command", async (error, command) => {
-    const message = await reject(error, (site) => (site.parked.get("s1")!.isBroken = true));
-    expect(message).toMatch(
-      /The site is down: .* does not start[^]*log of s1 previous\n.*migrated/,
-    );
-    expect(message).toContain(command);
-    expect(message).not.toContain("No node was replaced");
-  });
+  ])(
+    "the message after %s has its log, the possible causes and a command",
+    async (error, command) => {
+      const message = await reject(error, (site) => (site.parked.get("s1")!.isBroken = true));
+      expect(message).toMatch(
+        /The site is down: .* does not start[^]*log of s1 previous\n.*migrated.*source code/,
+      );
+      expect(message).toContain(command);
+      expect(message).not.toContain("No node was replaced");
+    },
+  );
 
   test("an outage from before the update is not blamed on the release alone", async () => {
     const scenario = setUp(STARTS["stop-first"]);

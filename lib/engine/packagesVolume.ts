@@ -1,0 +1,16 @@
+/**
+ * Node.js projects that mount their source folder keep the image's packages visible with an anonymous volume at
+ * `node_modules`. Docker fills it only once, so it has to come and go with its container, or a release gets old packages.
+ */
+import { posix } from "node:path";
+import type Docker from "dockerode";
+
+export const isPackagesFolder = (path: string): boolean => posix.basename(path) === "node_modules";
+
+/** Whether a volume's name is one that Docker generates for an anonymous volume. */
+export const isGeneratedName = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
+
+export const listPackagesVolumes = ({ Mounts }: Pick<Docker.ContainerInspectInfo, "Mounts">) =>
+  Mounts.filter(({ Destination }) => isPackagesFolder(Destination))
+    .map(({ Name = "" }) => Name)
+    .filter(isGeneratedName);
