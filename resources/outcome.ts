@@ -47,7 +47,7 @@ export function formatOutcome(
 function formatChanges(last: Serving | undefined, next: Serving, others: string[]): string {
   const names = Object.keys(next.nodes).sort(compareNames);
   const health = names.length > 1 ? "All nodes are healthy." : "The node is healthy.";
-  if (!last) return `Done. ${health}`;
+  if (!last) return `Done${others.length > 0 ? `: ${others.join("; ")}` : ""}. ${health}`;
 
   const replaced = listReplaced(last.nodes, next.nodes).sort(compareNames);
   if (last.balancer !== next.balancer) replaced.unshift("the balancer");

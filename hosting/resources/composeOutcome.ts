@@ -77,7 +77,9 @@ export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
       throw new Error([...errors, ...listHints(news, faults, before)].join("\n"));
 
     const workers = listFollowers(roles);
-    const changes = listServiceChanges(before, now, workers);
+    // In a new project, every service is added. A switch from Docker Compose can replace one, which interrupts it.
+    const isNewProject = !last && before.length === 0;
+    const changes = isNewProject ? [] : listServiceChanges(before, now, workers);
     const verdict = takeDeferredOutcome(context, changes, listCaveats(faults, now, workers));
     if (verdict) context.log("info", verdict);
     // A service can have recovered while it was watched.

@@ -21,7 +21,7 @@ export function listAccessHints(
   publishAddress: string,
   { host, login }: Partial<Server>,
 ): string[] {
-  const { hostname, port: urlPort } = new URL(url);
+  const { hostname, port: urlPort, protocol } = new URL(url);
   if (!isLoopback(hostname)) return [];
   const { ipv4, ipv6 } = parsePublishAddress(publishAddress);
   if (ipv4 === ALL_IPV4) {
@@ -30,12 +30,12 @@ export function listAccessHints(
   }
   if (ipv6 && !isLoopback(ipv6)) return ["Other computers can open it only by IPv6."];
   if (!login) return [];
-  const port = Number(urlPort || 80);
+  const port = Number(urlPort || (protocol === "https:" ? 443 : 80));
   const localPort = port < FIRST_UNPRIVILEGED_PORT ? port + 8000 : port;
   return [
     "Only the server itself can open this address. To open it on your computer, run there:",
     `  ssh -N -L ${quoteForShell(`${localPort}:${hostname}:${port}`)} ${login}`,
-    `Then its address is http://127.0.0.1:${localPort}`,
+    `Then its address is ${protocol}//127.0.0.1:${localPort}`,
   ];
 }
 

@@ -249,7 +249,9 @@ test.each(CASES.filter(canRun))(
     const before = [await visit(), await visit(FORGED)];
     expect(before[1]).toBe(`200 ${seen}`);
 
-    expect((await lab.run("start")).output).toContain("The site is up");
+    expect((await lab.run("start")).output).toMatch(
+      new RegExp(`The site is up: \\S+:${port()}\\n`),
+    );
     expect(await isRunning("web")).toBe(false);
     expect([await visit(), await visit(FORGED)]).toEqual(before);
   },
@@ -289,7 +291,9 @@ test.each(HTTPS_CASES.filter(canRun))(
     expect(original.body).toContain("proto=https");
 
     const { output, visits } = await startWhileVisiting();
-    expect(output).toContain("The site is up");
+    expect(output).toContain(
+      `The site is up: http://127.0.0.1:${port()}\nIts proxy expects the host name shop.test.`,
+    );
     expect(visits.filter(({ certificate }) => certificate !== original.certificate)).toEqual([]);
     // The site is interrupted once. Traefik returns 404 while no running container has the labels.
     const statuses = visits.map(({ status }) => `${status} `).join("");

@@ -16,6 +16,13 @@ test.each<[Partial<Serving>, string]>([
   expect(formatOutcome(BEFORE, { ...BEFORE, ...change })).toBe(verdict);
 });
 
+test("the verdict of a first deployment names a service that it has replaced", () => {
+  expect(formatOutcome(undefined, BEFORE)).toBe("Done. All nodes are healthy.");
+  expect(formatOutcome(undefined, BEFORE, ["replaced the service redis"])).toBe(
+    "Done: replaced the service redis. All nodes are healthy.",
+  );
+});
+
 test("errors in the canary check are in the last line, and only in the verdict of their release", () => {
   const next = { ...BEFORE, steps: [`a${WITH_ERRORS}`, null] };
   expect(formatOutcome(BEFORE, next, [], ["A caveat."])).toMatch(/caveat\.\nBut .* rollback$/);
