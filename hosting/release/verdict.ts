@@ -73,7 +73,9 @@ export function mayDelayNodes(
 ): boolean {
   if (!replica.State.Running) return false;
   if (!role?.leader) return wasStarted(replica, before);
-  if (called.includes(replica.service) && wasStarted(replica, before)) return true;
+  // An open port does not show that a service is ready. Only its own `healthcheck` does.
+  const mayBeStarting = wasStarted(replica, before) && !isHealthy(replica);
+  if (called.includes(replica.service) && mayBeStarting) return true;
   return mayBeJob(role, selectReplicas(before, replica.service));
 }
 

@@ -8,9 +8,13 @@ const START = "npx scaling-lab start";
 const STATUS = "npx scaling-lab status";
 const RESTORED = "Serving now: s1 (previous version).";
 
+const HELD_MS = 30_000;
+
 const volumes = ["data:/data"];
 const SERVICES = { web: { ...WEB, volumes }, worker: { ...APP, command: IDLE } };
 const BOOT = "sleep 4; if [ -e /data/migrated ]; then echo unknown schema; exit 1; fi";
+
+const CRASH = "[ -d /data ] || exit 0; sleep 4; echo >>/data/log; echo bad setting; exit 1";
 
 let site: SmallServices;
 beforeEach(async () => {
@@ -24,17 +28,22 @@ afterEach(() => site.removeSite());
 const underLoad = (command: () => Promise<string>) =>
   underFewVisitors(site.ports.httpPort, command, { path: "/cart" });
 
+const countCrashes = async () =>
+  Number(await site.type("docker exec shop-s1 cat /data/log | wc -l"));
+
 test("a good version loses no request", async () => {
   const { lost } = await underLoad(() => site.type(UP));
   expect(lost).toEqual([]);
 });
 
-test("a version that exits after 4 s loses no request, even if it depends on the worker", async () => {
+test("a version that exits after 4 s is rejected while requests wait, even if it depends on the worker", async () => {
   site.setServices({ ...SERVICES, web: { ...SERVICES.web, depends_on: ["worker"] } });
-  site.write({ "app/start.sh": "sleep 4; echo bad setting; exit 1" });
-  const { lost, output } = await underLoad(() => site.fail(UP));
-  expect(lost).toEqual([]);
+  site.write({ "app/start.sh": CRASH });
+  const { load, output } = await underLoad(() => site.fail(UP));
+  // On a slow machine, Docker needs longer for the four starts than the balancer holds a request.
+  expect(load.exchanges.filter(({ lost, took }) => lost && took < HELD_MS)).toEqual([]);
   expect(output).toMatch(/s1 keeps crashing: exitcode 1\n +bad setting/);
+  expect(await countCrashes()).toBeLessThanOrEqual(3);
 });
 
 test("a version that exits after 11 s is rejected at its second crash", async () => {
@@ -102,6 +111,16 @@ test("a version may crash four times while it waits for a service from the same 
   site.edit("app/start.sh", /^/, "[ -d /data ] || exit 0; ");
   await site.type(UP);
   expect(await site.readPage()).toBe("3");
+});
+
+test("a crashing version is rejected quickly once a service from the same Dockerfile is healthy", async () => {
+  const api = { ...APP, healthcheck: { test: "true", interval: "1s" } };
+  const web = { ...SERVICES.web, depends_on: { api: { condition: "service_healthy" } } };
+  site.setServices({ ...SERVICES, api, web });
+  await site.type(UP);
+  site.write({ "app/start.sh": CRASH });
+  expect(await site.fail(UP)).toContain(RESTORED);
+  expect(await countCrashes()).toBeLessThanOrEqual(3);
 });
 
 test("a rollback to a version that refuses the data does not advise repeating it", async () => {

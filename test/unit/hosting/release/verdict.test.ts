@@ -134,3 +134,14 @@ test.each([
   const replica = toReplica(`worker ${number} running`);
   expect(mayDelayNodes(replica, before, roles.worker, called)).toBe(expected);
 });
+
+test.each([
+  ["running", true],
+  ["starting", true],
+  ["unhealthy", true],
+  ["healthy", false],
+])("a called service with the nodes' image that is %s may delay them: %s", (state, expected) => {
+  const before = [toReplica("worker 1 healthy")];
+  const replica = toReplica(`worker 2 ${state}`);
+  expect(mayDelayNodes(replica, before, roles.worker, ["worker"])).toBe(expected);
+});
