@@ -8,7 +8,7 @@ import { formatUnset } from "../../lib/settings/hints";
 import { formatList } from "../../lib/text/formatList";
 import { countReplicas, type ComposeModel } from "../compose/model";
 import { listReadFiles } from "../compose/read";
-import { compareContainer, compareModels } from "../migration/differences";
+import { compareContainer, compareModels, listChangedWithDollar } from "../migration/differences";
 import { formatInvocation } from "../migration/invocation";
 import {
   listOriginals,
@@ -16,7 +16,7 @@ import {
   type FirstDeployment,
   type Original,
 } from "../migration/originals";
-import { explainRemedy } from "../migration/remedy";
+import { explainChangedValues, explainRemedy } from "../migration/remedy";
 import { isWithin } from "./mountedFiles";
 import { checkOtherProjects } from "./otherProjects";
 
@@ -47,12 +47,14 @@ async function refuseChanges(all: Original[], deployment: FirstDeployment): Prom
     (original) => original.service in model.services || isLeftOut(original, all, model),
   );
   const changes = new Map<string, string>();
+  const withDollar: string[] = [];
   for (const original of originals) {
     const { id, service } = original;
     const keys = compareOptions(original, service, deployment);
     const container = await connectDocker().getContainer(id).inspect().catch(ignoreNotFound);
     if (container && service in model.services) {
       keys.push(...compareContainer(container, model, service));
+      withDollar.push(...listChangedWithDollar(container, model.services[service]));
     }
     if (keys.length > 0) changes.set(service, [...new Set(keys)].join(", "));
   }
@@ -66,7 +68,7 @@ async function refuseChanges(all: Original[], deployment: FirstDeployment): Prom
     ...[...changes].map(([service, keys]) => `  ${service}: ${keys}`).sort(),
     "The project was last started with:",
     `  ${formatInvocation(latest.invocation, file.folder)}`,
-    ...explainWayOut(latest, [...changes.keys()].sort(), deployment),
+    ...explainWayOut(latest, [...changes.keys()], [...new Set(withDollar)], deployment),
   ];
   throw new Error(lines.join("\n"));
 }
@@ -99,7 +101,12 @@ function isLeftOut(
   return sharesServices || !all.some((other) => isDeclared(other.service));
 }
 
-function explainWayOut(latest: Original, changed: string[], deployment: FirstDeployment): string[] {
+function explainWayOut(
+  latest: Original,
+  changed: string[],
+  withDollar: string[],
+  deployment: FirstDeployment,
+): string[] {
   const { file, model, settings } = deployment;
   const { folder } = file;
   const envPath = resolve(folder, ".env");
@@ -111,11 +118,7 @@ function explainWayOut(latest: Original, changed: string[], deployment: FirstDep
     ];
   }
   if (!changed.some((service) => compareOptions(latest, service, deployment).length > 0)) {
-    return [
-      `If you start it with variables in the shell, set these variables in ${envPath}.`,
-      "If the files are right and the containers are outdated, recreate these, which interrupts them. Add this to your usual `up -d` command:",
-      `  --force-recreate --no-deps ${changed.join(" ")}`,
-    ];
+    return explainChangedValues(folder, withDollar);
   }
   if (!latest.invocation.files.some((path) => isWithin(path, folder))) {
     return [

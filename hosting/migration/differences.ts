@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { toMountPath } from "../compose/anonymousVolumes";
 import { toRelativeBuild } from "../compose/clones";
-import { omit, type ComposeModel } from "../compose/model";
+import { omit, type ComposeModel, type Service } from "../compose/model";
 import { toRealPath } from "./invocation";
 
 const nameVariable = (name: string) => `environment.${name}`;
@@ -47,21 +47,35 @@ function flattenService(model: ComposeModel, name: string): Record<string, unkno
   return keys;
 }
 
+type Container = Docker.ContainerInspectInfo;
+
+/** The container's values of the variables that the service sets to something else. */
+function listChangedVariables({ Config }: Container, { environment = {} }: Service) {
+  return Object.entries(environment).flatMap(([name, wanted]) => {
+    const value = Config.Env?.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1);
+    return value === undefined || value === `${wanted ?? ""}` ? [] : { name, value };
+  });
+}
+
+/** docker-compose 1 has kept a `$` in an env file, whereas Docker Compose 2 substitutes a variable for it. */
+export const listChangedWithDollar = (container: Container, service: Service): string[] =>
+  listChangedVariables(container, service)
+    .filter(({ value }) => value.includes("$"))
+    .map(({ name }) => name);
+
 /**
  * Compares only what both a container and the model have. A container also has the variables and volumes of its image,
  * and users add variables and volumes to prepare for the switch.
  */
 export function compareContainer(
-  { Config, HostConfig, Mounts }: Docker.ContainerInspectInfo,
+  container: Container,
   model: ComposeModel,
   service: string,
 ): string[] {
-  const { build, environment = {}, image, volumes = [] } = model.services[service];
-  const keys: string[] = [];
-  for (const [name, value] of Object.entries(environment)) {
-    const current = Config.Env?.find((entry) => entry.startsWith(`${name}=`));
-    if (current && current !== `${name}=${value ?? ""}`) keys.push(nameVariable(name));
-  }
+  const { Config, HostConfig, Mounts } = container;
+  const definition = model.services[service];
+  const { build, image, volumes = [] } = definition;
+  const keys = listChangedVariables(container, definition).map(({ name }) => nameVariable(name));
   // In a virtual machine, the engine mounts another path than the one that Compose has requested.
   const requested = [
     ...(HostConfig.Binds ?? []).map((bind) => bind.split(":", 2).join(":")),

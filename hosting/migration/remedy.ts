@@ -1,8 +1,11 @@
-/** Tells the user how to make Docker Compose read a project as it was started, without options. */
+/** Tells the user how to make the files of a project agree with its containers. */
 import { existsSync, lstatSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { stringify } from "yaml";
 import { formatSet } from "../../lib/settings/hints";
+import { STATE } from "../../lib/settings/pulumiFiles";
+import { formatList } from "../../lib/text/formatList";
+import { pathOfPage } from "../../lib/text/pathOfPage";
 import { quoteForShell } from "../../lib/text/quoteForShell";
 import type { Original } from "./originals";
 
@@ -13,6 +16,9 @@ interface Remedy {
 }
 
 const indent = (lines: string[]) => lines.map((line) => `  ${line}`);
+
+/** Names the section of the manual with the situations that the containers do not reveal. */
+const nameOtherCases = () => `"If the switch is refused" in ${pathOfPage("your-app")}`;
 
 /** What is read now. The project's name is unknown if there is no readable compose file. */
 interface Current {
@@ -40,7 +46,43 @@ export function explainRemedy(original: Original, current: Current, app?: string
   if (app !== undefined) {
     lines.push("Check that httpPort and publishAddress match the port that the site has now.");
   }
+  lines.push(
+    "Do none of this if these containers are only for development, or if you have since added a compose file that production should use.",
+    `For these cases, read ${nameOtherCases()}`,
+  );
   return lines;
+}
+
+/**
+ * For containers that were started with the current options, but have other values than the files.
+ *
+ * @param withDollar the differing variables whose value in a container contains a `$`
+ */
+export function explainChangedValues(folder: string, withDollar: string[]): string[] {
+  const envPath = join(folder, ".env");
+  const otherCases = `For other cases, read ${nameOtherCases()}`;
+  if (withDollar.length > 0) {
+    return [
+      `The containers have a \`$\` in ${formatList(withDollar)}, which Docker Compose 2 reads as the start of a variable.`,
+      `To keep such a value, put it in single quotes in its env file, or in ${envPath} if it comes from the shell.`,
+      "Recreate no container before that, because it would get another value.",
+      otherCases,
+    ];
+  }
+  return [
+    `If you start it with variables in the shell, set these variables in ${envPath}.`,
+    "If the files are right and the containers are outdated, deploy the files with Docker Compose first, which interrupts the site:",
+    ...indent([...listIgnoreStep(folder), "Run your usual Compose command with `up -d --build`."]),
+    otherCases,
+  ];
+}
+
+/** A refused `init` has not written `.dockerignore` yet, so `COPY . .` would copy the Pulumi project into the image. */
+function listIgnoreStep(folder: string): string[] {
+  const project = relative(folder, "");
+  if (project.startsWith("..")) return [];
+  const lines = project ? `the line ${project}` : `the lines ${STATE} and node_modules`;
+  return [`Add ${lines} to ${join(folder, ".dockerignore")}.`];
 }
 
 function planRemedy(
