@@ -1,12 +1,11 @@
 /** Recognizes a site that exists on the engine although the stack's state is empty. */
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../engine/connect";
-import { nameOf } from "../engine/containerName";
 import { ignoreRefusal } from "../engine/errors";
 import { LAB_LABEL, STACK_LABEL } from "../engine/labels";
-import { BALANCER_NAME, NETWORK_NAME } from "../plan/topology";
+import { BALANCER_NAME } from "../plan/topology";
 import type { LabConfig } from "../settings/labConfig";
-import { explainUnmovedState } from "../state/localStack";
+import { explainUnmovedState, listFoldersWithSite } from "../state/localStack";
 import { pathOfPage } from "../text/pathOfPage";
 
 /**
@@ -31,27 +30,15 @@ export async function refuseLostState(
   const unmoved = !site && explainUnmovedState(project, stack);
   if (unmoved) throw new Error(unmoved);
 
-  const network = namePrefix + NETWORK_NAME;
-  const connected = await docker.listContainers({ filters: { network: [network] } });
-  // The shared proxy, for example, serves other sites too.
-  const guests = connected.filter(({ Labels }) => Labels[LAB_LABEL] !== labels[LAB_LABEL]);
-  const onEngine = [
-    "  docker ps -aq --filter $site | xargs docker stop | xargs docker rm",
-    ...guests.map((guest) => `  docker network disconnect ${network} ${nameOf(guest)}`),
-  ];
-  const onSwarm = ["service", "secret"].map(
-    (kind) => `  docker ${kind} ls -q --filter $site | xargs docker ${kind} rm`,
-  );
+  const folders = listFoldersWithSite(project, stack, labels[LAB_LABEL]);
   const lines = [
     `${name} ${balancer?.State.Running ? "is running" : "exists"}, but the state of stack ${stack} does not record it.`,
-    "To keep the site, remove nothing, and restore the state from a backup, or use the folder or backend that has it.",
-    `Read "The state" in ${pathOfPage("pulumi")}`,
+    "To keep the site, remove nothing, and restore the state.",
+    ...(folders.length > 0
+      ? ["It is probably still in:", ...folders.map((folder) => `  ${folder}`)]
+      : ["It can be in a backup, in another copy of the project, or in another backend."]),
+    `Read "Pulumi's state is lost" in ${pathOfPage("troubleshooting")}`,
     `For a second site beside it, choose another ${site ? "name" : "namePrefix"}, subnet and ports.`,
-    "Only if the site is yours and its state is lost, remove it with these commands, and deploy it again. " +
-      "It is down in between, and loses its rollback versions. Its volumes and certificates stay.",
-    `  site=label=${LAB_LABEL}=${labels[LAB_LABEL]}`,
-    ...(balancer ? onEngine : onSwarm),
-    "  docker network ls -q --filter $site | xargs docker network rm",
   ];
   throw new Error(lines.join("\n"));
 }

@@ -1,5 +1,8 @@
 /** Reads a stack from the files of a local backend, for when Pulumi cannot be asked. */
+import { readdirSync } from "node:fs";
+import { homedir } from "node:os";
 import { join } from "node:path";
+import { ifAccessible } from "../engine/errors";
 import { readCheckpoint } from "../pulumi/internals/files";
 import { readProjectFile, STATE } from "../settings/pulumiFiles";
 import type { RecordedResource } from "./stackState";
@@ -30,4 +33,23 @@ export function explainUnmovedState(project: string, stack: string): string | un
   return `the project uses another backend now, but the state of stack ${stack} is still in ${STATE}. The site is not affected. To move the state, run:
   npx pulumi stack select --create ${stack}
   ${local} stack export --stack ${stack} | npx pulumi stack import --stack ${stack}`;
+}
+
+/** The states of users' projects are in subfolders of this one; see tools/launcher/keepState.ts. */
+export const findStatesFolder = (): string =>
+  join(process.env.XDG_STATE_HOME || join(homedir(), ".local/state"), "dynamic-scaling-lab");
+
+/** The folders outside the project whose state records the site with this id. */
+export function listFoldersWithSite(project: string, stack: string, labId: string): string[] {
+  const parent = findStatesFolder();
+  const folders = (ifAccessible(() => readdirSync(parent)) ?? []).map((name) => join(parent, name));
+  return folders.filter((folder) => {
+    try {
+      return readLocalStack(project, stack, folder).some(({ outputs }) => outputs?.labId === labId);
+    } catch (error) {
+      // A damaged state is no help, and must not hide the advice.
+      if (error instanceof SyntaxError) return false;
+      throw error;
+    }
+  });
 }

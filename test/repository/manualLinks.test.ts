@@ -11,8 +11,14 @@ const TOPICS: Record<string, string[]> = {
   review: ["A comment on each pull request"],
   security: ["A public site"],
   swarm: ["Several machines", "From one machine to several"],
+  troubleshooting: ["Pulumi's state is lost"],
   upgrading: ["Move to a separate folder"],
-  "your-app": ["Your application", "Behind the balancer", "PHP-FPM and uWSGI"],
+  "your-app": [
+    "Your application",
+    "Behind the balancer",
+    "PHP-FPM and uWSGI",
+    "If the switch is refused",
+  ],
 };
 
 function listHeadings(page: string): string[] {

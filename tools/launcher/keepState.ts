@@ -4,11 +4,12 @@
  */
 import { cpSync, existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync } from "node:fs";
 import { readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
-import { homedir, userInfo } from "node:os";
+import { userInfo } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { removeDesktopFiles } from "../../lib/engine/strayFiles";
 import { listLocks } from "../../lib/pulumi/internals/files";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
+import { findStatesFolder } from "../../lib/state/localStack";
 import { isPackage, project, STATE } from "../setup/paths";
 import { quoteForShell } from "../../lib/text/quoteForShell";
 
@@ -60,8 +61,7 @@ const isLink = (path: string) =>
 
 /** The random suffix keeps projects apart, and makes the path impossible to guess. */
 function createFolder(name: string): string {
-  const home = process.env.XDG_STATE_HOME || join(homedir(), ".local/state");
-  const parent = join(home, "dynamic-scaling-lab");
+  const parent = findStatesFolder();
   mkdirSync(parent, { recursive: true, mode: 0o700 });
   return mkdtempSync(join(parent, `${name}-`));
 }

@@ -1,6 +1,7 @@
 import { visit, type Document } from "yaml";
 import { formatDocument, readDocument } from "../../lib/settings/pulumiFiles";
 import { runCommand } from "../cli/command";
+import { refuseUnrecordedSite } from "./lostState";
 import { replaceUserFile } from "./replaceUserFile";
 import { runPulumi } from "./runPulumi";
 import { FIRST_STACK, hasPassphrase, settingsOf, STATE } from "../setup/paths";
@@ -18,7 +19,10 @@ export async function createStack(stack: string): Promise<void> {
     const document = readDocument(file);
     if (!hasPassphrase() || hasSecrets(document)) {
       const hint = `save a copy of it as ${STATE}/passphrase, then run the same command again`;
-      throw new Error(`${file} needs the passphrase of the person who created it; ${hint}`);
+      const problem = `${file} needs the passphrase of the person who created it; ${hint}`;
+      // The passphrase of a site that already runs is probably beside its lost state.
+      const lostState = await refuseUnrecordedSite(stack).catch(({ message }: Error) => message);
+      throw new Error(lostState ? `${problem}\n${lostState}` : problem);
     }
     // The file has no secrets, so Pulumi can write a new salt that matches the passphrase.
     document.delete("encryptionsalt");

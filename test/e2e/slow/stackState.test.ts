@@ -3,8 +3,10 @@ import { join } from "node:path";
 import { symlinkSync } from "node:fs";
 import { scenario } from "../../support/jest/scenario";
 import { engine, LabCheckout, listImagesNamed, removeObjects } from "../../support/lab/checkout";
+import { readIds } from "../../support/lab/editedLab";
 import { identity } from "../../support/lab/observe";
 import { commandsIn } from "../../support/manual/commandsIn";
+import { listRemovalCommands, WITHOUT_STATE } from "../../support/manual/lostState";
 import { ExampleSite } from "../../support/projects/exampleSite";
 import { ROLLBACK, UP } from "../../support/projects/releasingTeam";
 import { asReleased } from "../../support/releases/release";
@@ -14,6 +16,8 @@ const STATUS = "npx scaling-lab status";
 const CLEAN = "npx scaling-lab clean --yes";
 
 const site = new ExampleSite("e2e-renamed");
+let other: LabCheckout | undefined;
+afterAll(() => other?.remove());
 afterAll(() => site.removeSite());
 
 const readCertificate = () =>
@@ -37,6 +41,8 @@ scenario("the example site", (test) => {
     const refusal = await site.fail("cd .. && infra/node_modules/.bin/scaling-lab init --yes");
     await site.type(/ln -s .*/.exec(refusal)![0]);
     site.configure({ centralLogs: "true" });
+    await site.type("npx scaling-lab passphrase");
+    await site.type("npx pulumi config set --secret --path appSecrets.token t0ken");
     await site.type(START);
     await site.setDomain();
     site.setHeading("Second");
@@ -68,21 +74,51 @@ scenario("the example site", (test) => {
     await site.type("npx pulumi config rm rollback");
   });
 
-  test.step("without a state, all commands print the same way out, which keeps the data", async () => {
+  test.step("without a state, all commands name its folder, and the manual's link restores it", async () => {
     await site.type("rm -r .pulumi-state");
-    const started = await site.startTimeOf("ha");
-    const advice = new Set<string>();
-    for (const command of [STATUS, CLEAN, START, STATUS, CLEAN]) {
+    const folders = new Set<string>();
+    for (const command of [STATUS, CLEAN, START]) {
       const output = await site.fail(`${command} --stack prod`);
-      expect(output).toMatch(/ha is running[^]*restore the state[^]*Only if the site is yours/);
-      expect(output).not.toMatch(/does not run|expected/);
-      advice.add(/site=[^]*network rm/.exec(output)![0].replace(/^ +/gm, ""));
+      expect(output).toMatch(/ha is running[^]*restore the state/);
+      expect(output).not.toMatch(/does not run|expected|docker /);
+      folders.add(/probably still in:\n +(.*)/.exec(output)![1]);
     }
-    expect(advice.size).toBe(1);
-    expect(await site.startTimeOf("ha")).toBe(started);
-    await site.type(...advice, `${START} --stack prod`);
+    expect(folders.size).toBe(1);
+    [site.placeholders.FOLDER] = folders;
+    const [link, status] = commandsIn("docs/troubleshooting.md", "Pulumi's state is lost");
+    expect(await site.type(link, `${status} --stack prod`)).toContain("No problems");
+    await site.type(`${START} --stack prod`);
+    expect(await site.readPage()).toMatch(/<h1>Second[^]*first.txt/);
+  });
+
+  test.step("without a state and a passphrase, the manual deploys it again with its data, and spares another site", async () => {
+    other = await LabCheckout.create("e2e-neighbour");
+    await other.scale(1);
+    const ids = await readIds(other.stack);
+    // It stands for the shared proxy, which belongs to no site.
+    await site.type(`docker network connect shop-heig ${ids.s1}`);
+    await site.type("rm -r FOLDER .pulumi-state");
+    expect(await site.fail(`${START} --stack prod`)).toMatch(/passphrase[^]*It can be in a backup/);
+
+    const [saveVariables, saveSecrets, createPassphrase, select, setSecret] = WITHOUT_STATE;
+    await site.type(saveVariables, saveSecrets);
+    site.edit("infra/Pulumi.prod.yaml", /^encryptionsalt: .*\n/m, "");
+    site.edit("infra/Pulumi.prod.yaml", /^.*:appSecrets:\n.*\n +secure: .*\n/m, "");
+    await site.type(
+      createPassphrase,
+      select.replace("dev", "prod"),
+      setSecret.replaceAll("NAME", "token"),
+    );
+    const refusal = await site.fail(START);
+    expect(refusal).toContain("does not record it");
+    expect(refusal).not.toContain("passphrase");
+
+    await site.type(listRemovalCommands().join("\n"));
     expect(await site.readPage()).toMatch(/<h1>Second[^]*first.txt/);
     expect(await readCertificate()).toBe(certificate);
+    expect(await site.type("docker exec shop-s1 cat /run/secrets/token")).toBe("t0ken");
+    expect(await readIds(other.stack)).toEqual(ids);
+    expect(await other.run("status")).toMatchObject({ code: 0 });
   });
 
   test.step("clean works right after a rename", async () => {

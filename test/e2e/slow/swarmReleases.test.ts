@@ -4,11 +4,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type Docker from "dockerode";
-import { findTask, portOf } from "../../support/engine/machines";
+import { findTask, listRunning, portOf } from "../../support/engine/machines";
 import type { LabCheckout } from "../../support/lab/checkout";
 import { eventually, get } from "../../support/lab/observe";
 import { SwarmLab } from "../../support/lab/swarmLab";
 import { whileRunning } from "../../support/lab/whileRunning";
+import { commandsIn } from "../../support/manual/commandsIn";
 import { asReleased } from "../../support/releases/release";
 import { readScript } from "../../support/servers/perl";
 import { findOutageWindow, formatLoadResult } from "../../support/traffic/load";
@@ -227,6 +228,32 @@ test("with one node and a HEALTHCHECK, a good and a crashing release lose no req
   await expectVersion("4", ["s1"]);
 });
 
+test("with a HEALTHCHECK, a release whose first container exits is undone, but passes with stop-first", async () => {
+  await swarm.lab.configure("readyTimeout", 20);
+  writeVersion("4", "sleep 3", HEALTHCHECK);
+  await swarm.scale(1);
+  const listTasks = async () => {
+    const tasks = swarm.machines.map((machine) => listRunning(machine, swarm.service("s1")));
+    return (await Promise.all(tasks)).flat();
+  };
+  const releaseWithOneCrash = async () => {
+    const [old] = await listTasks();
+    const outcome = swarm.lab.pulumi("up", "--yes", "--skip-preview");
+    await eventually(async () => {
+      await (await listTasks()).find(({ id }) => id !== old.id)!.kill();
+    });
+    return outcome;
+  };
+
+  writeVersion("5", "sleep 5", HEALTHCHECK);
+  expect((await releaseWithOneCrash()).output).toMatch(/has not been replaced yet[^]*serves again/);
+  await expectVersion("4", ["s1"]);
+  await swarm.lab.configure("updateOrder", "stop-first");
+  expect(await releaseWithOneCrash()).toMatchObject({ code: 0 });
+  await expectVersion("5", ["s1"]);
+  await swarm.lab.succeed("config", "rm", "updateOrder");
+});
+
 test("up warns once about a health check that is only redirected", async () => {
   writeVersion(
     "6",
@@ -244,7 +271,7 @@ test("a renamed stack can be updated and destroyed", async () => {
   expect(await swarm.manager.listSecrets()).toEqual([]);
 });
 
-test("without a state, status prints commands that remove the site's services", async () => {
+test("without a state, the manual's commands remove the site's services", async () => {
   const { lab, manager } = swarm;
   const stack = (await lab.succeed("stack", "--show-name")).trim();
   writeVersion("1");
@@ -252,6 +279,8 @@ test("without a state, status prints commands that remove the site's services", 
   await lab.succeed("stack", "rm", "--force", "--preserve-config", "--yes");
   const { output } = await lab.shell(`tools/pulumi/bin/scaling-lab status --stack ${stack}`);
   expect(output).toContain("restore the state");
-  expect(await lab.shell(/site=[^]*network rm/.exec(output)![0])).toMatchObject({ code: 0 });
+  const commands = commandsIn("docs/swarm.md", "Without the state").join("\n");
+  const result = await lab.shell(commands.replace("shop-ha", swarm.service("ha")));
+  expect(result).toMatchObject({ code: 0 });
   expect([await manager.listServices(), await manager.listSecrets()]).toEqual([[], []]);
 });

@@ -13,6 +13,7 @@ import {
   ProductionSite,
   START,
 } from "../../support/projects/productionSite";
+import { listRemovalCommands } from "../../support/manual/lostState";
 import { removeByPrefix } from "../../support/projects/realSite";
 
 const NAME = "e2e-ways";
@@ -102,8 +103,8 @@ test.each([
   [
     "a container from an earlier command",
     `${up()}; ${up(PRODUCTION)} web; echo COMPOSE_FILE=compose.yaml:compose.prod.yaml >.env`,
-    "--force-recreate --no-deps db",
-    `${up(PRODUCTION)} --force-recreate --no-deps db`,
+    "`up -d --build`",
+    `${up(PRODUCTION)} --build`,
   ],
   ["an edited value", `${up()}; echo TITLE=new >.env`, "web: environment.TITLE", up()],
   [
@@ -207,8 +208,7 @@ test("after a lost state, the stopped original container does not block the new 
   await site.init();
   await site.type(START, "rm -r .pulumi-state");
   site.write({ ".env": "TITLE=edited" });
-  const [commands] = /site=[^]*network rm/.exec(await site.fail("npx scaling-lab status"))!;
-  await site.type(commands, START);
+  await site.type(listRemovalCommands().join("\n"));
   expect(await site.readPage()).toBe("development edited ");
 });
 

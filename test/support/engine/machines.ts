@@ -81,8 +81,13 @@ export async function findTask(
   machine: SwarmMachine,
   service: string,
 ): Promise<Docker.Container | undefined> {
+  return (await listRunning(machine, service))[0];
+}
+
+/** During an update, a machine can run two containers of a service. */
+export async function listRunning(machine: SwarmMachine, service: string) {
   const engine = connectMachine(machine);
   const filters = { label: [`com.docker.swarm.service.name=${service}`], status: ["running"] };
-  const [task] = await engine.listContainers({ filters });
-  return task && engine.getContainer(task.Id);
+  const tasks = await engine.listContainers({ filters });
+  return tasks.map(({ Id }) => engine.getContainer(Id));
 }
