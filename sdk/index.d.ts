@@ -101,7 +101,7 @@ declare const SETTINGS: {
 	nodePorts: Setting<number>;
 	/** Host address on which the site is published. `127.0.0.1` allows only this machine. `0.0.0.0` allows all IPv4 clients, and is the default with `domain`. Also accepts an IPv6 address (docs/your-app.md), or one address of each family: `0.0.0.0,::`. */
 	publishAddress: Setting<string>;
-	/** Host port for HTTP. A site with `domain` ignores this key and uses port 80. To give such a site other ports, set both `httpPort` and `httpsPort`. */
+	/** Host port for HTTP. With `domain`, this key applies only if you also set `httpsPort`. Otherwise, such a site uses port 80. */
 	httpPort: Setting<number>;
 	/** Subnet of the site's network, from a /20 (up to 1000 nodes) to a /26. A /24 holds 212 nodes. */
 	subnet: Setting<string>;
@@ -145,7 +145,7 @@ declare const SETTINGS: {
 	nodeCapacity: Setting<number>;
 	/** Whether a cookie keeps a client on the same node. */
 	stickySessions: Setting<boolean>;
-	/** Comma-separated addresses or networks of your proxies. The balancer passes on `X-Forwarded-*`, `X-Real-IP` and `Forwarded` only from these clients. If empty, all clients are trusted, or none with `domain`. */
+	/** Comma-separated addresses or networks of your proxies. The balancer passes on `X-Forwarded-*`, `X-Real-IP` and `Forwarded` only from these clients. If empty, a site with `domain` trusts no client, and any other site trusts all. */
 	trustedProxies: Setting<string>;
 	/** Password that visitors must enter, with the user name `visitor`; 8 to 72 characters. See A test site (docs/your-app.md). */
 	sitePassword: Setting<string>;

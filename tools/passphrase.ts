@@ -65,7 +65,7 @@ async function createPassphrase(): Promise<void> {
   rmSync(backups, { recursive: true });
   keepState();
   const file = join(project, STATE, "passphrase");
-  console.log(`The passphrase is in ${file}. Keep a copy of it in a safe place.`);
+  console.log(`The passphrase is in ${file}. Store its content in a safe place.`);
 }
 
 /** Whether the project can have stacks outside its folder. */

@@ -1,12 +1,18 @@
 /** Runs "Back up and restore" of docs/server.md as it is written, over ssh, and compares rows and files. */
-import { readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { commandsIn } from "../../support/manual/commandsIn";
 import { FullStack } from "../../support/projects/fullStack";
 
 const site = new FullStack("e2e-backup");
 const [backUp, clone, restore, restoreState] = commandsIn("docs/server.md", "Back up and restore");
-const archive = join(site.home, "e2e-backup.tar.gz");
+
+const listArchives = () =>
+  readdirSync(site.home)
+    .filter((name) => name.endsWith(".tar.gz") && name.startsWith(site.name))
+    .map((name) => join(site.home, name))
+    .sort();
+let archive: string;
 
 /** Both need quotes in SQL, and the name also in a shell. */
 const DATABASE = "Web Orders";
@@ -58,11 +64,21 @@ beforeAll(async () => {
   await site.upload(Buffer.alloc(1_000_000, "photo"));
   saved = await readData();
 });
-beforeAll(() => site.type(backUp));
+beforeAll(async () => {
+  await site.type(backUp);
+  [archive] = listArchives();
+  site.placeholders.ARCHIVE = archive;
+});
 afterAll(() => site.removeSite());
 
 test("only the owner can read the backup", () => {
   expect(statSync(archive).mode & 0o777).toBe(0o600);
+});
+
+test("a damaged archive costs neither the state nor the passphrase", async () => {
+  await site.fail(restoreState.replace("ARCHIVE", "/dev/null"));
+  await site.onServer("mv ~/old-state.*/.pulumi-state .");
+  await site.onServer("npx pulumi preview --expect-no-changes --stack server");
 });
 
 test("a lost state returns, and no container changes", async () => {
@@ -74,12 +90,23 @@ test("a lost state returns, and no container changes", async () => {
   expect(await site.onServer(modes)).toBe("700\n600\n700\n");
 });
 
-test("damaged data is replaced, but only after the user has stopped the site, and changed passwords stay", async () => {
+test("damaged data is saved and replaced, but only after the user has stopped the rolled-back site, and changed passwords stay", async () => {
+  site.setVersion("v2");
+  await site.commit();
+  await site.type("git push");
+  await site.onServer(".scaling-lab/deploy --stack server");
+  await site.onServer("npx scaling-lab rollback --yes --stack server");
+  await site.type("git revert --no-edit HEAD && git push");
   await query("delete from shop_order; create table later (id int references shop_order)");
   await site.type("docker exec shop-s1 rm -r /files/photos");
   await query("alter user current_user password 'changed'; alter user analyst password 'new'");
   await site.onServer("sed -i s/example-only/changed/ ../.env");
   expect(await site.fail(restore)).toContain("The site is running");
+  const good = readFileSync(archive);
+  await site.type(backUp);
+  const [, damaged] = listArchives();
+  expect(await site.type(`tar -xzOf ${damaged} ./database.sql`)).toContain('"later"');
+  expect(readFileSync(archive).equals(good)).toBe(true);
   await site.onServer("npx scaling-lab clean --yes --stack server");
   await site.type(restore);
   expect(await readData()).toEqual(saved);
@@ -89,20 +116,20 @@ test("damaged data is replaced, but only after the user has stopped the site, an
   await expect(logIn(USER, "example-only")).rejects.toThrow("password authentication failed");
 });
 
-test("a backup without tables or without the database fails, and keeps the previous one", async () => {
-  const before = readFileSync(archive);
+test("a backup without tables or without the database fails, and leaves no archive", async () => {
+  const before = listArchives();
   await query("drop schema public cascade");
   await query("drop database reports");
   expect(await site.fail(backUp)).toContain("The dump contains no table.");
   await site.container("db-1").stop();
   expect(await site.fail(backUp)).toContain("is not running");
-  expect(readFileSync(archive).equals(before)).toBe(true);
+  expect(listArchives()).toEqual(before);
 });
 
 test("after the loss of the server, a new one has the same rows, files and secrets", async () => {
   await site.replaceServer();
-  await site.type(clone, "head -c -100 ~/shop.tar.gz > ~/cut.tar.gz");
-  expect(await site.fail(restore.replace("shop.tar", "cut.tar"))).toContain(
+  await site.type(clone, "head -c -100 ARCHIVE > ~/cut.tar.gz");
+  expect(await site.fail(restore.replace("ARCHIVE", "~/cut.tar.gz"))).toContain(
     "unexpected end of file",
   );
   expect(await site.type("docker volume ls --quiet --filter name=shop")).toBe("");
