@@ -41,7 +41,7 @@ async function release(name: string): Promise<void> {
 
 scenario("a site with a volume at node_modules", (test) => {
   test.step("keeps its node in the upgrade from 0.5.0", async () => {
-    lab = await LabCheckout.create("e2e-mounted-source");
+    lab = await LabCheckout.create("e2e-packages");
     mkdirSync(join(lab.folder, "app"));
     const volumes = [".:/app", "/app/node_modules", "/files"];
     const web = { build: ".", init: true, restart: "unless-stopped", volumes };
