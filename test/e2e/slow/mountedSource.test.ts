@@ -4,12 +4,17 @@ import { join } from "node:path";
 import { scenario } from "../../support/jest/scenario";
 import { engine, LabCheckout } from "../../support/lab/checkout";
 import { get, identity, portOf } from "../../support/lab/observe";
+import { removeByPrefix } from "../../support/projects/realSite";
 import { asReleased } from "../../support/releases/release";
 import { readScript } from "../../support/servers/perl";
 import { underFewVisitors } from "../../support/traffic/fewVisitors";
 
 let lab: LabCheckout;
-afterAll(() => lab.remove(`${lab.stack}-app`));
+afterAll(async () => {
+  // `clean` leaves a container of Docker Compose with the other anonymous volume.
+  await removeByPrefix(lab.stack);
+  await lab.remove();
+});
 
 const write = (name: string, text: string) => writeFileSync(join(lab.folder, "app", name), text);
 const readPage = async () => (await get(portOf(lab, "httpPort"))).body;

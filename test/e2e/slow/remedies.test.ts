@@ -52,7 +52,7 @@ test("after a pull with new code, a new value and a new service, the site serves
   await site.run(DEPLOY_WITH_COMPOSE);
   expect(await site.type("docker exec shop-web-1 ls /app")).not.toContain("infra");
   await switchSite();
-  expect(await site.readPage()).toBe(" pulled 42");
+  expect(await site.readPage()).toBe("none pulled 42");
 });
 
 test("a value with a dollar sign survives the switch once it has single quotes", async () => {
@@ -80,7 +80,7 @@ test("without its development containers, a laptop deploys the default files and
 
   await site.run(`${/started with:\n(.*)/.exec(refusal)![1]} down`);
   await switchSite();
-  expect(await site.readPage()).toBe(" untitled 42");
+  expect(await site.readPage()).toBe("none untitled 42");
 });
 
 test("a new override file is deployed, and the switch names a service that it replaces", async () => {
@@ -90,7 +90,7 @@ test("a new override file is deployed, and the switch names a service that it re
   expect(await site.fail(INIT)).toContain(SECTION);
 
   await site.run(DEPLOY_WITH_COMPOSE);
-  site.edit("compose.override.yaml", "{ web:", "{ db: { environment: { ADDED: a } }, web:");
+  site.edit("compose.yaml", /^( +)PASSWORD:/m, "$1ADDED: a\n$&");
   expect(await switchSite()).toContain("Done: replaced the service db.");
   expect(await site.readPage()).toBe("development untitled 42");
 });
