@@ -91,6 +91,7 @@ test("a new override file is deployed, and the switch names a service that it re
 
   await site.run(DEPLOY_WITH_COMPOSE);
   site.edit("compose.yaml", /^( +)PASSWORD:/m, "$1ADDED: a\n$&");
-  expect(await switchSite()).toContain("Done: replaced the service db.");
+  // In this project, db has the image of the web service.
+  expect(await switchSite()).toContain("Done: replaced the worker db.");
   expect(await site.readPage()).toBe("development untitled 42");
 });
