@@ -7,6 +7,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -153,6 +154,20 @@ test("after `npm start`, the programs can import subfolders, JavaScript and JSON
     "webapp/src/app.ts": "export interface Identity { zone: string }",
   };
   expect(() => prepareWith(mistakes)).toThrow(/routes\/hello\.ts\(2,[^]*server\.ts\(\d+,/);
+});
+
+test("a symbolic link in an image keeps its target", () => {
+  prepare("linked", "022");
+  const clone = join(folder, "linked");
+  const targets = { absolute: "/run/only-in-the-container", relative: "s6/app/run" };
+  for (const [name, target] of Object.entries(targets)) {
+    symlinkSync(target, join(clone, "images/webapp/rootfs/etc", name));
+  }
+  const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
+  execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
+  for (const [name, target] of Object.entries(targets)) {
+    expect(readlinkSync(join(clone, "images/dist/webapp/rootfs/etc", name))).toBe(target);
+  }
 });
 
 /** Bundles a program without writing it. */
