@@ -7,7 +7,7 @@ import { formatShortList } from "../../lib/text/formatList";
 import { isScratch } from "../compose/sharedData";
 import { listProjectVolumes } from "../compose/anonymousVolumes";
 import { connectDocker } from "../../lib/engine/connect";
-import { isGeneratedName } from "../../lib/engine/packagesVolume";
+import { isGeneratedName } from "../../lib/engine/mounts";
 import { quoteForShell } from "../../lib/text/quoteForShell";
 
 /** Refuses a project whose folder was renamed, because Docker Compose would give it new, empty volumes. */

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../lib/engine/labels";
-import { isGeneratedName } from "../../lib/engine/packagesVolume";
+import { isGeneratedName } from "../../lib/engine/mounts";
 import { COMPOSE_LABEL } from "./nodeModel";
 
 /** Names of volumes, by their paths in a container. */

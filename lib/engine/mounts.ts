@@ -7,6 +7,9 @@ type Container = Pick<Docker.ContainerInfo, "Labels" | "Mounts">;
 /** Docker Desktop records each bind mount in labels. The matching label that ends in `Source` has the user's path. */
 const DESKTOP_TARGET = /^(desktop\.docker\.io\/(?:binds|mounts)\/\d+\/)Target$/;
 
+/** Whether a volume's name is one that Docker generates for an anonymous volume. */
+export const isGeneratedName = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
+
 /** The volume names and host paths to which a container can write. Sockets are left out: they hold no data. */
 export const listWritableMounts = ({ Labels, Mounts }: Container): string[] =>
   Mounts.filter(({ RW }) => RW)

@@ -4,11 +4,9 @@
  */
 import { posix } from "node:path";
 import type Docker from "dockerode";
+import { isGeneratedName } from "./mounts";
 
 export const isPackagesFolder = (path: string): boolean => posix.basename(path) === "node_modules";
-
-/** Whether a volume's name is one that Docker generates for an anonymous volume. */
-export const isGeneratedName = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 
 export const listPackagesVolumes = ({ Mounts }: Pick<Docker.ContainerInspectInfo, "Mounts">) =>
   Mounts.filter(({ Destination }) => isPackagesFolder(Destination))
