@@ -125,17 +125,6 @@ test("a job that was still running at one release fails no later one, and no rol
   expect(await site.startTimeOf("seed-1")).toBe(start);
 });
 
-test("an update without changes watches a worker that has crashed, and ignores the web server's HEALTHCHECK", async () => {
-  await site.prepare({ web: WEB, worker: { ...APP, command: IDLE, depends_on: ["web"] } });
-  const check = "HEALTHCHECK --interval=2s --retries=1 CMD grep server.py /proc/1/cmdline\n";
-  site.edit("Dockerfile", /$/, check);
-  await release(1);
-  await site.type("docker exec --detach shop-worker-1 sh -c 'kill 1'");
-  await eventually(async () => expect(await site.fail(STATUS)).toContain("worker has crashed"));
-  expect(await site.type(UP)).toContain("worker failed at first");
-  await site.type("npx pulumi preview --expect-no-changes");
-});
-
 const awaitHealth = (name: string, status: string) =>
   eventually(async () =>
     expect((await site.container(name).inspect()).State.Health?.Status).toBe(status),

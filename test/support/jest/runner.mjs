@@ -1,11 +1,15 @@
 import { basename } from "node:path";
 import Runner from "jest-runner";
 
-/** These files start many nodes at once, need the only Swarm, or check promises that hold only if containers start in time. */
+/**
+ * These files start many nodes at once, need the only Swarm, read the engine's short history of events, or check
+ * promises that hold only if containers start in time.
+ */
 const NEED_WHOLE_CPU = [
   "balancerUpgrade",
   "largeLab",
   "releaseLosses",
+  "restartedWorker",
   "scaling",
   "stopFirst",
   "swarmFaults",
