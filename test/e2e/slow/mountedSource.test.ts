@@ -19,6 +19,11 @@ afterAll(async () => {
 const write = (name: string, text: string) => writeFileSync(join(lab.folder, "app", name), text);
 const readPage = async () => (await get(portOf(lab, "httpPort"))).body;
 
+const SOURCE = [".:/app", "/app/node_modules"];
+const WEB = { build: ".", init: true, restart: "unless-stopped", volumes: [...SOURCE, "/files"] };
+const writeServices = (services: object) =>
+  write("compose.yaml", JSON.stringify({ name: `${lab.stack}-app`, services }));
+
 /** The application exits unless it has the package that it needs. Its page names that package. */
 function writeVersion(installed: string, needed = installed): void {
   const install = `RUN mkdir -p /app/node_modules && touch /app/node_modules/${installed}`;
@@ -48,9 +53,7 @@ scenario("a site with a volume at node_modules", (test) => {
   test.step("keeps its node in the upgrade from 0.5.0", async () => {
     lab = await LabCheckout.create("e2e-packages");
     mkdirSync(join(lab.folder, "app"));
-    const volumes = [".:/app", "/app/node_modules", "/files"];
-    const web = { build: ".", init: true, restart: "unless-stopped", volumes };
-    write("compose.yaml", JSON.stringify({ name: `${lab.stack}-app`, services: { web } }));
+    writeServices({ web: WEB });
     write("http.pl", readScript("http.pl"));
     writeVersion("first");
     await lab.configure("app", join(lab.folder, "app/compose.yaml"));
@@ -79,6 +82,20 @@ scenario("a site with a volume at node_modules", (test) => {
     writeVersion("third");
     await lab.up();
     expect(await readPage()).toBe("third");
+  });
+
+  test.step("gives a worker the new packages with the manual's commands", async () => {
+    await lab.configure("appService", "web");
+    writeServices({ web: WEB, worker: { ...WEB, command: "sleep infinity", volumes: SOURCE } });
+    await lab.up();
+    const listPackages = async () =>
+      (await lab.shell("cd app; docker compose exec -T worker ls /app/node_modules")).output;
+    await release("fifth");
+    expect(await listPackages()).toBe("third\n");
+    const removal = await lab.shell("cd app; echo y | docker compose rm --stop worker");
+    expect(removal).toMatchObject({ code: 0 });
+    await lab.succeed("up", "--refresh", "--yes", "--stack", lab.stack);
+    expect(await listPackages()).toBe("fifth\n");
   });
 
   test.step("leaves no such volume after clean", async () => {
