@@ -56,6 +56,11 @@ function prepare(name: string, umask: string, ...options: string[]): Record<stri
   return digestContexts(clone);
 }
 
+function prepareAgain(clone: string): void {
+  const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
+  execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
+}
+
 function digestContexts(clone: string): Record<string, string> {
   const contexts = join(clone, "images/dist");
   const entries = readdirSync(contexts, { recursive: true, withFileTypes: true });
@@ -99,20 +104,17 @@ test("the build contexts do not depend on the path, the umask or the line ending
 test("files of desktops and editors change no build context", () => {
   const before = prepare("opened", "022");
   const clone = join(folder, "opened");
-  const prepareAgain = () => {
-    const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
-    execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
-    return digestContexts(clone);
-  };
   const folders = ["lib/haproxy/parts", "images/base", "images/ha/src", "images/dist/webapp"];
   // Git leaves the folder of a removed service if it has such files.
   const services = ["app", "removed"].map((name) => `images/webapp/rootfs/etc/s6/${name}`);
   for (const path of [...folders, ...services])
     leaveFiles(join(clone, path), listStrayFiles("main.ts"));
-  expect(prepareAgain()).toEqual(before);
+  prepareAgain(clone);
+  expect(digestContexts(clone)).toEqual(before);
   // A changed source makes the next run rewrite the contexts.
   writeFileSync(join(clone, "lib/unused.ts"), "");
-  expect(prepareAgain()).toEqual(before);
+  prepareAgain(clone);
+  expect(digestContexts(clone)).toEqual(before);
 });
 
 test("after `npm start`, the programs can import subfolders, JavaScript and JSON, and their types are checked", () => {
@@ -130,8 +132,7 @@ test("after `npm start`, the programs can import subfolders, JavaScript and JSON
       mkdirSync(dirname(join(clone, "images", name)), { recursive: true });
       appendFileSync(join(clone, "images", name), text);
     }
-    const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
-    execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
+    prepareAgain(clone);
   };
   prepareWith({
     "ha/src/main.ts": "// A newer version.",
@@ -163,8 +164,7 @@ test("a symbolic link in an image keeps its target", () => {
   for (const [name, target] of Object.entries(targets)) {
     symlinkSync(target, join(clone, "images/webapp/rootfs/etc", name));
   }
-  const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
-  execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
+  prepareAgain(clone);
   for (const [name, target] of Object.entries(targets)) {
     expect(readlinkSync(join(clone, "images/dist/webapp/rootfs/etc", name))).toBe(target);
   }
