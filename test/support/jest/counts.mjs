@@ -21,7 +21,13 @@ function listFailures({ testExecError, testFilePath, testResults }) {
   ];
 }
 
-/** The start of a message on one line. A CI service may keep only the end of the output, without Jest's report. */
+/**
+ * The start and the end of a message on one line. A CI service may keep only the end of the output, without Jest's
+ * report. The output of a failed command starts with its progress, and ends with the cause.
+ */
 function shorten(message = "") {
-  return stripVTControlCharacters(message).replace(/\s+/g, " ").slice(0, 300);
+  const text = stripVTControlCharacters(message)
+    .replace(/^ +at .*$/gm, "")
+    .replace(/\s+/g, " ");
+  return text.replace(/^(.{300}).+(.{900})$/, "$1 … $2");
 }
