@@ -249,8 +249,10 @@ test.each(CASES.filter(canRun))(
     const before = [await visit(), await visit(FORGED)];
     expect(before[1]).toBe(`200 ${seen}`);
 
+    // The program does not know a proxy on the host, so it names the port to which that proxy forwards.
+    const namedPort = isReplaced ? port() : port() - 1;
     expect((await lab.run("start")).output).toMatch(
-      new RegExp(`The site is up: \\S+:${port()}\\n`),
+      new RegExp(`The site is up: \\S+:${namedPort}\\n`),
     );
     expect(await isRunning("web")).toBe(false);
     expect([await visit(), await visit(FORGED)]).toEqual(before);
