@@ -30,6 +30,12 @@ ENV PYTHONPATH=/python
 WORKDIR /code
 `;
 
+/**
+ * Docker 20.10 can miscount the endpoints of a network that many containers join or leave at once. It then cannot remove
+ * the network until it restarts (moby/moby#42119).
+ */
+const ONE_AT_A_TIME = ["--yes", "--skip-preview", "--parallel", "1"];
+
 /** The pieces of code in one row of the table, by column. */
 interface Advice {
   address: string[];
@@ -139,7 +145,7 @@ async function deploy(followsTable: boolean): Promise<void> {
     },
   };
   writeFileSync(join(folder, "compose.yaml"), JSON.stringify({ name: PROJECT, services }));
-  await lab.up();
+  await lab.succeed("up", ...ONE_AT_A_TIME, "--stack", lab.stack);
 }
 
 /** The packages of npm and PyPI are installed outside the build, where this machine's registry settings apply. */
@@ -193,8 +199,7 @@ beforeAll(async () => {
   balancerAddress = await lab.output("balancerAddress");
 });
 afterAll(async () => {
-  // Docker 20.10 can miscount the endpoints of a network that many containers leave at once, and then cannot remove it.
-  await lab.pulumi("destroy", "--yes", "--skip-preview", "--parallel", "1", "--stack", lab.stack);
+  await lab.pulumi("destroy", ...ONE_AT_A_TIME, "--stack", lab.stack);
   await lab.remove(PROJECT);
   rmSync(folder, { recursive: true });
 });
