@@ -7,7 +7,7 @@ import { isReviewDryRun } from "../../lib/engine/pretend";
 import { compareInputs, LABELS } from "../../lib/provider/containers/inputs";
 import { diffParts } from "../../lib/provider/diff";
 import { type ResourceType } from "../../lib/provider/resourceType";
-import { findRollback, type LastUpdate } from "../tasks";
+import { findRollback, readServices, type LastUpdate } from "../tasks";
 import { removeService } from "./removal";
 
 /** What a service runs, in the terms of Docker's API. */
@@ -50,11 +50,11 @@ const compared = compareInputs<SwarmServiceInputs>(
 export const swarmService: ResourceType<SwarmServiceInputs, { run?: string }> = {
   ...compared,
 
-  async diff(olds, news, id) {
+  async diff(olds, news, id, outputs) {
     const { spec, ...others } = compared.diff(olds, news);
     if (spec === undefined) {
       const info = await inspectService(id);
-      return info && findRollback(info) ? { ...others, spec: "update" } : others;
+      return info && isUndone(info, outputs?.run) ? { ...others, spec: "update" } : others;
     }
     // With only the property's name, a preview would print the whole `spec`.
     const parts = spec === "update" ? diffParts(["spec"], olds, news) : {};
@@ -124,6 +124,29 @@ const digestTasks = ({ spec }: Partial<SwarmServiceInputs>) =>
 
 const digestOf = (run?: string) => run?.split("-")[0];
 
+/** Whether a service has lost the settings that the state records, with this `run`. */
+function isUndone(info: ServiceInfo, run?: string): boolean {
+  const label = info.Spec.Labels?.[RUN_LABEL];
+  return Boolean(findRollback(info) || (label && run && !run.endsWith(` ${label}`)));
+}
+
+/**
+ * Whether a node's old task runs beside a new one. If the first new task crashes, Swarm pauses the update and keeps the
+ * old task, even when a later one runs. The balancers track only a node's latest task, so they would drop the node if
+ * Swarm simply returned to the old one. The next change therefore has to replace both.
+ */
+async function hasTwoTasks(id: string, { UpdateStatus }: ServiceInfo): Promise<boolean> {
+  if (UpdateStatus?.State !== "paused") return false;
+  const [{ tasks }] = await readServices([id]);
+  return tasks.filter(({ isWanted, state }) => isWanted && state === "running").length > 1;
+}
+
+/** Swarm replaces every task whose `ForceUpdate` differs from that of the service. */
+const withCounter = (spec: ServiceSpec, ForceUpdate?: number) => ({
+  ...spec,
+  TaskTemplate: { ...spec.TaskTemplate, ForceUpdate },
+});
+
 /** The current run without the id; undefined if these inputs replace the tasks. */
 function findKeptRun(inputs: SwarmServiceInputs, info?: ServiceInfo, last?: SwarmServiceInputs) {
   // The services of older versions have no label.
@@ -136,10 +159,8 @@ const update = (id: string, inputs: SwarmServiceInputs, last?: SwarmServiceInput
   changeService(id, async (service, info) => {
     const version = info.Version.Index;
     const run = findKeptRun(inputs, info, last) ?? `${digestTasks(inputs)}-${version}`;
-    const body = toServiceSpec(inputs, run);
-    // Keep the counter, because any change of it would restart the tasks.
-    const { ForceUpdate } = info.Spec.TaskTemplate;
-    const _body = { ...body, TaskTemplate: { ...body.TaskTemplate, ForceUpdate } };
+    const counter = (await hasTwoTasks(id, info)) ? version : info.Spec.TaskTemplate.ForceUpdate;
+    const _body = withCounter(toServiceSpec(inputs, run), counter);
     await service.update({ authconfig: inputs.login, _query: { version }, _body });
     return { id, run: `${id} ${run}` };
   });
@@ -152,11 +173,19 @@ const update = (id: string, inputs: SwarmServiceInputs, last?: SwarmServiceInput
  */
 export function rollBackService(released: string): Promise<boolean | undefined> {
   const [id, run] = released.split(" ");
-  return changeService(id, async (service, { PreviousSpec, Spec, Version }) => {
+  return changeService(id, async (service, info) => {
+    const { PreviousSpec, Spec } = info;
+    const version = info.Version.Index;
     const current = digestOf(Spec.Labels?.[RUN_LABEL]);
     const previous = digestOf(PreviousSpec?.Labels?.[RUN_LABEL]);
     if (!PreviousSpec || current === digestOf(run) || current === previous) return false;
-    await service.update({ _query: { version: Version.Index, rollback: "previous" }, _body: Spec });
+    if (await hasTwoTasks(id, info)) {
+      const Labels = { [RUN_LABEL]: run, ...PreviousSpec.Labels };
+      const _body = withCounter({ ...PreviousSpec, Labels }, version);
+      await service.update({ _query: { version }, _body });
+    } else {
+      await service.update({ _query: { version, rollback: "previous" }, _body: Spec });
+    }
     return true;
   }).catch(ignoreNotFound);
 }

@@ -228,30 +228,58 @@ test("with one node and a HEALTHCHECK, a good and a crashing release lose no req
   await expectVersion("4", ["s1"]);
 });
 
-test("with a HEALTHCHECK, a release whose first container exits is undone, but passes with stop-first", async () => {
-  await swarm.lab.configure("readyTimeout", 20);
-  writeVersion("4", "sleep 3", HEALTHCHECK);
-  await swarm.scale(1);
+describe("with a HEALTHCHECK, a release whose first container exits", () => {
+  const up = () => swarm.lab.pulumi("up", "--yes", "--skip-preview");
   const listTasks = async () => {
     const tasks = swarm.machines.map((machine) => listRunning(machine, swarm.service("s1")));
     return (await Promise.all(tasks)).flat();
   };
-  const releaseWithOneCrash = async () => {
-    const [old] = await listTasks();
-    const outcome = swarm.lab.pulumi("up", "--yes", "--skip-preview");
-    await eventually(async () => {
-      await (await listTasks()).find(({ id }) => id !== old.id)!.kill();
-    });
-    return outcome;
-  };
 
-  writeVersion("5", "sleep 5", HEALTHCHECK);
-  expect((await releaseWithOneCrash()).output).toMatch(/has not been replaced yet[^]*serves again/);
-  await expectVersion("4", ["s1"]);
-  await swarm.lab.configure("updateOrder", "stop-first");
-  expect(await releaseWithOneCrash()).toMatchObject({ code: 0 });
-  await expectVersion("5", ["s1"]);
-  await swarm.lab.succeed("config", "rm", "updateOrder");
+  /** @returns a check that passes once it has killed the node's next container */
+  async function prepareCrash() {
+    const [old] = await listTasks();
+    return async () => {
+      await (await listTasks()).find(({ id }) => id !== old.id)!.kill();
+    };
+  }
+
+  beforeEach(async () => {
+    await swarm.lab.configure("readyTimeout", 20);
+    writeVersion("4", "sleep 3", HEALTHCHECK);
+    await swarm.scale(1);
+    await eventually(async () => expect(await listTasks()).toHaveLength(1));
+    writeVersion("5", "sleep 5", HEALTHCHECK);
+  });
+
+  test("is undone without a lost request, and passes when it is repeated", async () => {
+    const crash = await prepareCrash();
+    const [output] = await Promise.all([update(1), eventually(crash)]);
+    expect(output).toMatch(/has not been replaced yet[^]*serves again/);
+    await expectVersion("4", ["s1"]);
+    await update(0);
+    await expectVersion("5", ["s1"]);
+  });
+
+  test("can be reverted after an interruption", async () => {
+    await interrupt(swarm.lab, "SIGKILL", await prepareCrash());
+    await eventually(async () => {
+      const filters = { service: [swarm.service("s1")], "desired-state": ["running"] };
+      const tasks = await swarm.manager.listTasks({ filters });
+      expect(tasks).toMatchObject(Array(2).fill({ Status: { State: "running" } }));
+    });
+    writeVersion("4", "sleep 3", HEALTHCHECK);
+    await update(0);
+    await expectVersion("4", ["s1"]);
+  });
+
+  test("passes with stop-first", async () => {
+    await swarm.lab.configure("updateOrder", "stop-first");
+    const crash = await prepareCrash();
+    const [outcome] = await Promise.all([up(), eventually(crash)]);
+    await swarm.lab.succeed("config", "rm", "updateOrder");
+    expect(outcome).toMatchObject({ code: 0 });
+    await expectVersion("5", ["s1"]);
+  });
 });
 
 test("up warns once about a health check that is only redirected", async () => {

@@ -1,11 +1,20 @@
-import { rollBackService } from "../../../../swarm/resources/service";
+import { rollBackService, swarmService } from "../../../../swarm/resources/service";
 import { RUN_LABEL } from "../../../../lib/engine/labels";
+import type { Context } from "../../../../lib/provider/resourceType";
 
 const mockService = { inspect: jest.fn(), update: jest.fn() };
 jest.mock("../../../../lib/engine/connect", () => ({
   connectDocker: () => ({ getService: () => mockService }),
   ignoreNotFound: (error: Error) => Promise.reject(error),
 }));
+
+const mockReadServices = jest.fn();
+jest.mock("../../../../swarm/tasks", () => ({
+  ...jest.requireActual<object>("../../../../swarm/tasks"),
+  readServices: () => mockReadServices() as unknown,
+}));
+
+beforeEach(() => mockService.update.mockClear());
 
 const toSpec = (run?: string) => run && { Labels: { [RUN_LABEL]: run } };
 
@@ -17,7 +26,6 @@ test.each([
   "the undo of a service with %s asks Swarm for a rollback",
   async (_, current, previous, isUndone) => {
     const Spec = toSpec(current);
-    mockService.update.mockClear();
     mockService.inspect.mockResolvedValue({
       Spec,
       PreviousSpec: toSpec(previous),
@@ -28,3 +36,51 @@ test.each([
     expect(mockService.update.mock.calls).toEqual(isUndone ? [[request]] : []);
   },
 );
+
+const specOf = (Image: string) => ({ TaskTemplate: { ContainerSpec: { Image } } });
+const inputsOf = (image: string) => ({
+  name: "x-s1",
+  labels: [],
+  login: { username: "me", password: "secret", serveraddress: "registry.test" },
+  spec: specOf(image),
+});
+
+describe.each([
+  { state: "running", ForceUpdate: 7 },
+  { state: "starting", ForceUpdate: undefined },
+])("after a crash, while the second new task is $state,", ({ state, ForceUpdate }) => {
+  const TaskTemplate = { ...specOf("old").TaskTemplate, ForceUpdate };
+  const Spec = { ...specOf("new"), Labels: { [RUN_LABEL]: "new" } };
+
+  beforeEach(() => {
+    const UpdateStatus = { State: "paused" };
+    const info = { Spec, PreviousSpec: specOf("old"), UpdateStatus, Version: { Index: 7 } };
+    mockService.inspect.mockResolvedValue(info);
+    const tasks = [state, "running"].map((state) => ({ state, isWanted: true }));
+    mockReadServices.mockResolvedValue([{ tasks }]);
+  });
+
+  test("the undo keeps the old task only if the balancers still track it", async () => {
+    await rollBackService("id released");
+    const replacement = {
+      _query: { version: 7 },
+      _body: { Labels: { [RUN_LABEL]: "released" }, TaskTemplate },
+    };
+    const rollback = { _query: { version: 7, rollback: "previous" }, _body: Spec };
+    expect(mockService.update.mock.calls).toEqual([[ForceUpdate ? replacement : rollback]]);
+  });
+
+  test("a revert keeps the old task only if the balancers still track it", async () => {
+    await swarmService.apply!(inputsOf("old"), { id: "id" } as Context, inputsOf("new"));
+    expect(mockService.update.mock.calls).toMatchObject([[{ _body: { TaskTemplate } }]]);
+  });
+});
+
+test.each([
+  ["released", { spec: "update" }],
+  ["new", {}],
+])("an unchanged release is repeated only after its undo: label %s", async (label, changes) => {
+  mockService.inspect.mockResolvedValue({ Spec: toSpec(label), PreviousSpec: {} });
+  const inputs = inputsOf("new");
+  expect(await swarmService.diff!(inputs, inputs, "id", { run: "id new" })).toEqual(changes);
+});
