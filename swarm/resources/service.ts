@@ -133,7 +133,7 @@ function isUndone(info: ServiceInfo, run?: string): boolean {
 /**
  * Whether a node's old task runs beside a new one. If the first new task crashes, Swarm pauses the update and keeps the
  * old task, even when a later one runs. The balancers track only a node's latest task, so they would drop the node if
- * Swarm simply returned to the old one. The next change therefore has to replace both.
+ * Swarm simply returned to the old one. A return therefore has to replace both.
  */
 async function hasTwoTasks(id: string, { UpdateStatus }: ServiceInfo): Promise<boolean> {
   if (UpdateStatus?.State !== "paused") return false;
@@ -158,8 +158,10 @@ function findKeptRun(inputs: SwarmServiceInputs, info?: ServiceInfo, last?: Swar
 const update = (id: string, inputs: SwarmServiceInputs, last?: SwarmServiceInputs) =>
   changeService(id, async (service, info) => {
     const version = info.Version.Index;
-    const run = findKeptRun(inputs, info, last) ?? `${digestTasks(inputs)}-${version}`;
-    const counter = (await hasTwoTasks(id, info)) ? version : info.Spec.TaskTemplate.ForceUpdate;
+    const kept = findKeptRun(inputs, info, last);
+    const run = kept ?? `${digestTasks(inputs)}-${version}`;
+    const replacesBoth = !kept && (await hasTwoTasks(id, info));
+    const counter = replacesBoth ? version : info.Spec.TaskTemplate.ForceUpdate;
     const _body = withCounter(toServiceSpec(inputs, run), counter);
     await service.update({ authconfig: inputs.login, _query: { version }, _body });
     return { id, run: `${id} ${run}` };
@@ -180,9 +182,10 @@ export function rollBackService(released: string): Promise<boolean | undefined> 
     const previous = digestOf(PreviousSpec?.Labels?.[RUN_LABEL]);
     if (!PreviousSpec || current === digestOf(run) || current === previous) return false;
     if (await hasTwoTasks(id, info)) {
-      const Labels = { [RUN_LABEL]: run, ...PreviousSpec.Labels };
+      // Without the label, which older versions did not set, the next update would not notice this undo.
+      const Labels = { [RUN_LABEL]: "unknown", ...PreviousSpec.Labels };
       const _body = withCounter({ ...PreviousSpec, Labels }, version);
-      await service.update({ _query: { version }, _body });
+      await service.update({ _query: { version, registryAuthFrom: "previous-spec" }, _body });
     } else {
       await service.update({ _query: { version, rollback: "previous" }, _body: Spec });
     }

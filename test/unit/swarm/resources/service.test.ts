@@ -63,8 +63,8 @@ describe.each([
   test("the undo keeps the old task only if the balancers still track it", async () => {
     await rollBackService("id released");
     const replacement = {
-      _query: { version: 7 },
-      _body: { Labels: { [RUN_LABEL]: "released" }, TaskTemplate },
+      _query: { version: 7, registryAuthFrom: "previous-spec" },
+      _body: { Labels: { [RUN_LABEL]: "unknown" }, TaskTemplate },
     };
     const rollback = { _query: { version: 7, rollback: "previous" }, _body: Spec };
     expect(mockService.update.mock.calls).toEqual([[ForceUpdate ? replacement : rollback]]);
@@ -73,6 +73,14 @@ describe.each([
   test("a revert keeps the old task only if the balancers still track it", async () => {
     await swarmService.apply!(inputsOf("old"), { id: "id" } as Context, inputsOf("new"));
     expect(mockService.update.mock.calls).toMatchObject([[{ _body: { TaskTemplate } }]]);
+  });
+
+  test("a change that the preview shows without a replacement replaces no task", async () => {
+    const info = (await mockService.inspect()) as object;
+    mockService.inspect.mockResolvedValue({ ...info, Spec: specOf("new") });
+    await swarmService.apply!(inputsOf("new"), { id: "id" } as Context, inputsOf("new"));
+    const _body = { TaskTemplate: { ForceUpdate: undefined } };
+    expect(mockService.update.mock.calls).toMatchObject([[{ _body }]]);
   });
 });
 
