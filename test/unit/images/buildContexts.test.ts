@@ -170,6 +170,16 @@ test("a symbolic link in an image keeps its target", () => {
   }
 });
 
+test("a Dockerfile can be a relative link to a file outside its image", () => {
+  prepare("outside", "022");
+  const clone = join(folder, "outside");
+  writeFileSync(join(clone, "mine"), "FROM mine");
+  rmSync(join(clone, "images/webapp/Dockerfile"));
+  symlinkSync("../../mine", join(clone, "images/webapp/Dockerfile"));
+  prepareAgain(clone);
+  expect(readFileSync(join(clone, "images/dist/webapp/Dockerfile"), "utf8")).toBe("FROM mine");
+});
+
 /** Bundles a program without writing it. */
 const bundle = (absWorkingDir: string, entryPoint: string) =>
   buildSync({
