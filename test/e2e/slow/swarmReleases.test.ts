@@ -1,4 +1,5 @@
 /** Failed releases, rules and secrets of an application without Serf on a Swarm, and the upgrade from 0.4.0. */
+import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -260,8 +261,14 @@ describe("with a HEALTHCHECK, a release whose first container exits", () => {
     await expectVersion("5", ["s1"]);
   });
 
-  test("can be reverted after an interruption", async () => {
-    await interrupt(swarm.lab, "SIGKILL", await prepareCrash());
+  test("can be reverted after a power failure of the deploying computer", async () => {
+    const crash = await prepareCrash();
+    const child = swarm.lab.startUpdate();
+    const closed = once(child, "close");
+    // A provider that outlives Pulumi undoes the release, so this kills the update's whole session.
+    await eventually(crash).finally(() => execFileSync("pkill", ["-KILL", "-s", `${child.pid}`]));
+    await closed;
+    expect(await swarm.lab.run("repair")).toMatchObject({ code: 0 });
     await eventually(async () => {
       const filters = { service: [swarm.service("s1")], "desired-state": ["running"] };
       const tasks = await swarm.manager.listTasks({ filters });
