@@ -1,10 +1,10 @@
 /** A stack that is renamed, and one whose state is lost. */
 import { join } from "node:path";
 import { symlinkSync } from "node:fs";
+import { runInContainer } from "../../../lib/engine/exec";
 import { scenario } from "../../support/jest/scenario";
 import { engine, LabCheckout, listImagesNamed, removeObjects } from "../../support/lab/checkout";
 import { readIds } from "../../support/lab/editedLab";
-import { inContainer } from "../../support/lab/observe";
 import { commandsIn } from "../../support/manual/commandsIn";
 import { listRemovalCommands, WITHOUT_STATE } from "../../support/manual/lostState";
 import { ExampleSite } from "../../support/projects/exampleSite";
@@ -143,15 +143,16 @@ test("the manual frees a lab that 0.4.0 has updated after a rename, and destroy 
     const { output } = await released.pulumi("up", "--yes", "--skip-preview", "--stack", stack);
     expect(output).toContain("heig-closed: volume is in use");
 
-    const inVolume = "/var/lib/closed/.kept";
-    await inContainer(lab, "ha", "touch", inVolume);
+    const inVolume = (command: string) =>
+      runInContainer(lab.container("ha"), [command, "/var/lib/closed/.kept"], { user: "haproxy" });
+    expect(await inVolume("touch")).toMatchObject({ exitCode: 0 });
     const commands = commandsIn("docs/troubleshooting.md", "A renamed stack is stuck");
     const result = await lab.shell(commands.join("\n").replaceAll("npx ", "tools/pulumi/bin/"));
     expect(result).toEqual({
       code: 0,
       output: expect.stringContaining("The site is up") as string,
     });
-    expect(await inContainer(lab, "ha", "ls", inVolume)).toBe(`${inVolume}\n`);
+    expect(await inVolume("ls")).toMatchObject({ exitCode: 0 });
     await lab.succeed("stack", "rename", lab.stack);
     await lab.up();
     await lab.succeed("destroy", "--yes", "--skip-preview");
