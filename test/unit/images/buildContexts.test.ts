@@ -157,10 +157,19 @@ test("after `npm start`, the programs can import subfolders, JavaScript and JSON
   expect(() => prepareWith(mistakes)).toThrow(/routes\/hello\.ts\(2,[^]*server\.ts\(\d+,/);
 });
 
-test("a symbolic link in an image keeps its target", () => {
+test("a symbolic link in an image keeps its target, and changes nothing there", () => {
   prepare("linked", "022");
   const clone = join(folder, "linked");
-  const targets = { absolute: "/run/only-in-the-container", relative: "s6/app/run" };
+  const outside = mkdtempSync(join(folder, "target-"));
+  const backup = join(outside, "notes.txt~");
+  const secret = join(outside, "key");
+  for (const file of [backup, secret]) writeFileSync(file, "", { mode: 0o600 });
+  const targets = {
+    dangling: "/run/only-in-the-container",
+    file: "s6/app/run",
+    folder: "s6/app",
+    outside,
+  };
   for (const [name, target] of Object.entries(targets)) {
     symlinkSync(target, join(clone, "images/webapp/rootfs/etc", name));
   }
@@ -168,6 +177,7 @@ test("a symbolic link in an image keeps its target", () => {
   for (const [name, target] of Object.entries(targets)) {
     expect(readlinkSync(join(clone, "images/dist/webapp/rootfs/etc", name))).toBe(target);
   }
+  for (const file of [backup, secret]) expect(statSync(file).mode & 0o777).toBe(0o600);
 });
 
 test("a Dockerfile can be a relative link to a file outside its image", () => {
