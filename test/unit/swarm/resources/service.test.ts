@@ -24,16 +24,16 @@ test.each([
   ["its first version", "new", undefined, false],
 ])(
   "the undo of a service with %s asks Swarm for a rollback",
-  async (_, current, previous, isUndone) => {
+  async (_, current, previous, isRolledBack) => {
     const Spec = toSpec(current);
     mockService.inspect.mockResolvedValue({
       Spec,
       PreviousSpec: toSpec(previous),
       Version: { Index: 7 },
     });
-    expect(await rollBackService("id released")).toBe(isUndone);
+    expect(await rollBackService("id released")).toBe(isRolledBack);
     const request = { _query: { version: 7, rollback: "previous" }, _body: Spec };
-    expect(mockService.update.mock.calls).toEqual(isUndone ? [[request]] : []);
+    expect(mockService.update.mock.calls).toEqual(isRolledBack ? [[request]] : []);
   },
 );
 
