@@ -58,7 +58,7 @@ function prepare(name: string, umask: string, ...options: string[]): Record<stri
 
 function prepareAgain(clone: string): void {
   const args = ["--require", "./typescript.cjs", "--eval", PREPARE];
-  execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe" });
+  execFileSync(process.execPath, args, { cwd: clone, stdio: "pipe", timeout: 300_000 });
 }
 
 function digestContexts(clone: string): Record<string, string> {
@@ -178,6 +178,16 @@ test("a symbolic link in an image keeps its target, and changes nothing there", 
     expect(readlinkSync(join(clone, "images/dist/webapp/rootfs/etc", name))).toBe(target);
   }
   for (const file of [backup, secret]) expect(statSync(file).mode & 0o777).toBe(0o600);
+});
+
+test("a named pipe that s6 has left in an image changes no build context", () => {
+  const before = prepare("supervised", "022");
+  const clone = join(folder, "supervised");
+  const supervise = join(clone, "images/webapp/rootfs/etc/s6/app/supervise");
+  mkdirSync(supervise);
+  execFileSync("mkfifo", [join(supervise, "control")]);
+  prepareAgain(clone);
+  expect(digestContexts(clone)).toEqual(before);
 });
 
 test("a Dockerfile can be a relative link to a file outside its image", () => {
