@@ -65,6 +65,7 @@ export class SwarmWebApp extends LabComponent {
         runs,
         __readyTimeout: readyTimeout,
         __undo: pulumi.secret([...undone]),
+        __isRepair: repairedBalancer ? (true as const) : undefined,
       };
       const dependsOn = repairedBalancer ? [...previousGroup, repairedBalancer] : previousGroup;
       const options = { parent: this, dependsOn, timeoutSeconds };

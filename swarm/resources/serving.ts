@@ -36,6 +36,11 @@ export interface ServingInputs {
    * earlier groups may be the only ones that serve.
    */
   __undo?: Record<string, string>[];
+  /**
+   * For a group: set if this update repairs the balancers. The group then also waits until Swarm has replaced them,
+   * because a balancer that starts while DNS lists a node's old and new task can track the old one and lose the node.
+   */
+  __isRepair?: true;
   /** The rendered haproxy.cfg with the declared nodes. */
   text?: string;
   /** Template and settings of the file. The balancers write it from these and from gossip. */
@@ -55,10 +60,10 @@ export const swarmServing: ResourceType<ServingInputs> = {
   bookkeeping: { inputs: ["runs", "balancerRun"], action: "wait until the nodes are healthy" },
 
   async apply(news, context, last) {
-    const { __proxy, balancerRun, runs, text } = news;
+    const { __isRepair, __proxy, balancerRun, runs, text } = news;
     if (text === undefined) {
       const replaced = listReplaced(last?.runs ?? {}, runs);
-      await awaitNodes(replaced, news, context).catch(async (error: Error) => {
+      await awaitNodes(replaced, news, context, __isRepair).catch(async (error: Error) => {
         error.message = [error.message, ...(await undoRelease(news, context))].join("\n");
         throw error;
       });
@@ -93,7 +98,7 @@ export const swarmServing: ResourceType<ServingInputs> = {
  */
 async function awaitNodes(
   names: string[],
-  { __readyTimeout = Infinity, balancer, runs, text }: ServingInputs,
+  { __isRepair, __readyTimeout = Infinity, balancer, runs, text }: ServingInputs,
   context: Context,
   hasNewBalancers = false,
 ): Promise<void> {
@@ -122,6 +127,7 @@ async function awaitNodes(
     };
     Object.assign(awaited, selectLocalFailing(snapshot));
     waiting = listWaiting(snapshot, isLastStep);
+    if (__isRepair && snapshot.balancers?.isUpdating) waiting = [...waiting, "the new balancers"];
     // Waiting cannot undo a rollback, so the update fails as soon as that is the only problem left.
     if (isLastStep && snapshot.balancers?.rollback === "ended" && waiting.length === 1) {
       return { refused: waiting[0] };

@@ -98,6 +98,12 @@ async function readImage(node: string) {
   return (Spec!.TaskTemplate as Docker.ContainerTaskSpec).ContainerSpec!.Image;
 }
 
+async function listWantedTasks(name: string) {
+  const filters = { service: [swarm.service(name)], "desired-state": ["running"] };
+  const tasks = await swarm.manager.listTasks({ filters });
+  return tasks as { CreatedAt: string; Status: { State: string; Timestamp: string } }[];
+}
+
 /** Signals an update as soon as the check passes, and removes its lock. */
 async function interrupt(lab: LabCheckout, signal: NodeJS.Signals, check: () => Promise<void>) {
   const child = lab.startUpdate();
@@ -212,6 +218,11 @@ describe("with two nodes,", () => {
     writeVersion("3");
     await swarm.lab.succeed("up", "--yes", "--skip-preview", "--parallel", "1");
     await expectVersion("3");
+    // A balancer that starts during the replacement of s2 loses it only sometimes, so this checks the order.
+    const [node] = await listWantedTasks("s2");
+    const starts = (await listWantedTasks("ha")).map(({ Status }) => Date.parse(Status.Timestamp));
+    expect(Date.parse(node.CreatedAt)).toBeGreaterThan(Math.max(...starts));
+    await preview("--expect-no-changes");
   });
 });
 
@@ -270,8 +281,7 @@ describe("with a HEALTHCHECK, a release whose first container exits", () => {
     await closed;
     expect(await swarm.lab.run("repair")).toMatchObject({ code: 0 });
     await eventually(async () => {
-      const filters = { service: [swarm.service("s1")], "desired-state": ["running"] };
-      const tasks = await swarm.manager.listTasks({ filters });
+      const tasks = await listWantedTasks("s1");
       expect(tasks).toMatchObject(Array(2).fill({ Status: { State: "running" } }));
     });
     writeVersion("4", "sleep 3", HEALTHCHECK);

@@ -121,6 +121,31 @@ test.each([
   await expect(swarmServing.apply!(step, context, last)).rejects.toThrow(error);
 });
 
+describe("while Swarm replaces the balancers, a group whose node serves", () => {
+  const last = { ...group, runs: { s1: "1 old" } };
+  const repair = { ...group, __isRepair: true as const };
+  beforeEach(() => {
+    mockBalancers = [
+      { name: "x-ha", isUpdating: true, tasks: [{ isCurrent: true, isWanted: true }] },
+    ];
+  });
+
+  test("waits for them in a repair, with time for each", async () => {
+    await expect(swarmServing.apply!(repair, context, last)).rejects.toThrow(
+      "not serving after 70 s: the new balancers",
+    );
+  });
+
+  test("passes in a repair once Swarm has finished", async () => {
+    mockBalancers = [{ name: "x-ha", isUpdating: false, tasks: [] }];
+    await expect(swarmServing.apply!(repair, context, last)).resolves.toBeUndefined();
+  });
+
+  test("passes otherwise, because the balancers get their correction only after the nodes", async () => {
+    await expect(swarmServing.apply!(group, context, last)).resolves.toBeUndefined();
+  });
+});
+
 describe("a group that does not serve", () => {
   const __undo: Record<string, string>[] = [{ s2: "2 old" }, { s1: "1 old" }];
   const step = { ...group, runs: { s2: "2 new" }, __undo };
