@@ -1,5 +1,6 @@
 import type { ContainerNames } from "../../lib/checks/host";
 import { ignoreEngineError } from "../../lib/engine/errors";
+import { poll } from "../../lib/engine/poll";
 import { callConfigurator } from "../../lib/haproxy/client";
 import type { ProxySettings } from "../../lib/haproxy/proxySettings";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
@@ -36,11 +37,8 @@ export interface ServingInputs {
    * earlier groups may be the only ones that serve.
    */
   __undo?: Record<string, string>[];
-  /**
-   * For a group: set if this update repairs the balancers. The group then also waits until Swarm has replaced them,
-   * because a balancer that starts while DNS lists a node's old and new task can track the old one and lose the node.
-   */
-  __isRepair?: true;
+  /** For the first group of an update that repairs the balancers, and so replaces them before the other groups. */
+  __awaitsBalancers?: boolean;
   /** The rendered haproxy.cfg with the declared nodes. */
   text?: string;
   /** Template and settings of the file. The balancers write it from these and from gossip. */
@@ -60,13 +58,14 @@ export const swarmServing: ResourceType<ServingInputs> = {
   bookkeeping: { inputs: ["runs", "balancerRun"], action: "wait until the nodes are healthy" },
 
   async apply(news, context, last) {
-    const { __isRepair, __proxy, balancerRun, runs, text } = news;
+    const { __proxy, balancerRun, runs, text } = news;
     if (text === undefined) {
       const replaced = listReplaced(last?.runs ?? {}, runs);
-      await awaitNodes(replaced, news, context, __isRepair).catch(async (error: Error) => {
+      await awaitNodes(replaced, news, context).catch(async (error: Error) => {
         error.message = [error.message, ...(await undoRelease(news, context))].join("\n");
         throw error;
       });
+      if (news.__awaitsBalancers) await awaitBalancerUpdate(news.balancer, context);
       return;
     }
     await awaitNodes(Object.keys(runs), news, context, last && last.balancerRun !== balancerRun);
@@ -98,7 +97,7 @@ export const swarmServing: ResourceType<ServingInputs> = {
  */
 async function awaitNodes(
   names: string[],
-  { __isRepair, __readyTimeout = Infinity, balancer, runs, text }: ServingInputs,
+  { __readyTimeout = Infinity, balancer, runs, text }: ServingInputs,
   context: Context,
   hasNewBalancers = false,
 ): Promise<void> {
@@ -127,7 +126,6 @@ async function awaitNodes(
     };
     Object.assign(awaited, selectLocalFailing(snapshot));
     waiting = listWaiting(snapshot, isLastStep);
-    if (__isRepair && snapshot.balancers?.isUpdating) waiting = [...waiting, "the new balancers"];
     // Waiting cannot undo a rollback, so the update fails as soon as that is the only problem left.
     if (isLastStep && snapshot.balancers?.rollback === "ended" && waiting.length === 1) {
       return { refused: waiting[0] };
@@ -144,6 +142,21 @@ async function awaitNodes(
   await retryUntilDone(context, awaited, checkServing, limits).catch(async (error: Error) => {
     const log = context.signal.aborted ? [] : await explainFailure(snapshot, waiting);
     throw new Error([error.message, ...log].join("\n"), { cause: error });
+  });
+}
+
+/**
+ * Waits until Swarm has replaced the balancers. One that starts while DNS lists a node's old and new task can track the
+ * old one, and then loses the node. A timeout is no error here, because the last step reports the balancers' failures.
+ */
+async function awaitBalancerUpdate(name: string, { log, signal }: Context): Promise<void> {
+  const read = async () => (await readServices([name])).at(0);
+  const count = (await read())?.tasks.filter(({ isWanted }) => isWanted).length ?? 0;
+  log("info", "waiting for the new balancers", true);
+  await poll(read, (balancers) => !balancers?.isUpdating, {
+    everyMs: SLOW_POLL_INTERVAL_MS,
+    withinMs: count * REPLACED_WITHIN_S * 1000,
+    signal,
   });
 }
 

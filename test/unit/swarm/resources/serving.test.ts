@@ -6,11 +6,18 @@ import type { WatchTargets } from "../../../../rollout/resources/health/watch";
 import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
 
 const mockPoll = jest.fn();
+const mockIsDone = jest.fn();
 jest.mock("../../../../lib/engine/poll", () => ({
-  async poll(look: () => Promise<unknown>, _isEnough: unknown, options: { withinMs: number }) {
+  async poll(
+    look: () => Promise<unknown>,
+    isDone: (result: unknown) => boolean,
+    options: { withinMs: number },
+  ) {
     mockPoll(options.withinMs);
     await look();
-    return look();
+    const result = await look();
+    mockIsDone(isDone(result));
+    return result;
   },
 }));
 const mockList = jest.fn();
@@ -121,30 +128,18 @@ test.each([
   await expect(swarmServing.apply!(step, context, last)).rejects.toThrow(error);
 });
 
-describe("while Swarm replaces the balancers, a group whose node serves", () => {
-  const last = { ...group, runs: { s1: "1 old" } };
-  const repair = { ...group, __isRepair: true as const };
-  beforeEach(() => {
-    mockBalancers = [
-      { name: "x-ha", isUpdating: true, tasks: [{ isCurrent: true, isWanted: true }] },
-    ];
-  });
-
-  test("waits for them in a repair, with time for each", async () => {
-    await expect(swarmServing.apply!(repair, context, last)).rejects.toThrow(
-      "not serving after 70 s: the new balancers",
-    );
-  });
-
-  test("passes in a repair once Swarm has finished", async () => {
-    mockBalancers = [{ name: "x-ha", isUpdating: false, tasks: [] }];
-    await expect(swarmServing.apply!(repair, context, last)).resolves.toBeUndefined();
-  });
-
-  test("passes otherwise, because the balancers get their correction only after the nodes", async () => {
-    await expect(swarmServing.apply!(group, context, last)).resolves.toBeUndefined();
-  });
-});
+test.each([true, false])(
+  "in a repair, the first group waits for the balancers without undoing a release (updating: %s)",
+  async (isUpdating) => {
+    const task = { isCurrent: true, isWanted: true };
+    mockBalancers = [{ name: "x-ha", isUpdating, tasks: [task, task, {}] }];
+    const step = { ...group, __awaitsBalancers: true, __undo: [{ s1: "1 old" }] };
+    await swarmServing.apply!(step, context, { ...group, runs: { s1: "1 old" } });
+    expect(mockPoll.mock.calls).toEqual([[10_000], [120_000]]);
+    expect(mockIsDone).toHaveBeenLastCalledWith(!isUpdating);
+    expect(mockRollBack).not.toHaveBeenCalled();
+  },
+);
 
 describe("a group that does not serve", () => {
   const __undo: Record<string, string>[] = [{ s2: "2 old" }, { s1: "1 old" }];
