@@ -299,11 +299,17 @@ describe("with a HEALTHCHECK, a release whose first container exits", () => {
   });
 });
 
-test("up warns once about a health check that is only redirected", async () => {
+test("status reports a health check that is only redirected, and an up that adds a node warns once", async () => {
   writeVersion(
     "6",
     String.raw`sed -i 's|200 OK|301 Moved\\r\\nlocation: https://localhost/|' /http.pl`,
   );
+  await swarm.lab.up();
+  // Until its next check, HAProxy has the result of the previous task; see docs/updates.md.
+  await eventually(async () => {
+    expect((await swarm.command("status")).output).toContain("only redirected");
+  });
+  await swarm.lab.configure("nodeCount", 2);
   const output = await swarm.lab.succeed("up", "--yes", "--skip-preview", "--diff");
   expect(output.match(/only redirected/g)).toHaveLength(1);
 });
