@@ -39,6 +39,7 @@ export const RELEASES = [
   "ab44be5e",
   "12d61bff",
   "41b39924",
+  "723147b1",
 ];
 
 /** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */
