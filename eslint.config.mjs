@@ -96,7 +96,7 @@ export default tseslint.config(
     },
   },
   {
-    files: ["test/e2e/**"],
+    files: ["test/{benchmark,e2e}/**"],
     rules: {
       "no-restricted-syntax": [
         "error",

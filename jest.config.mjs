@@ -46,16 +46,16 @@ export default {
       testMatch: ["<rootDir>/test/repository/[a-z]*.test.ts"],
       ...common,
     },
-    onEngine("e2e", "e2e"),
+    onEngine("e2e", "e2e/**/!(slow)"),
     // `npm run test:long` runs these, and the files that have more cases with `LONG`.
     onEngine(
       "slow",
-      "e2e/slow",
-      "<rootDir>/test/e2e/ipv6.test.ts",
+      "e2e/**/slow",
+      "<rootDir>/test/e2e/hosting/frontProxy/ipv6.test.ts",
       "<rootDir>/test/unit/rollout/model.test.ts",
       "<rootDir>/test/unit/images/ha/canary.test.ts",
     ),
     // These compare durations, so they run alone.
-    onEngine("benchmark", "e2e/benchmark"),
+    onEngine("benchmark", "benchmark"),
   ],
 };

@@ -1,4 +1,4 @@
-/** What the package promises to a Pulumi program. test/e2e/slow/library.test.ts uses the installed package. */
+/** What the package promises to a Pulumi program. test/e2e/sdk/slow/library.test.ts uses the installed package. */
 import { readFileSync } from "node:fs";
 import ts from "typescript";
 import { generateTypes, TYPES_FILE } from "../../workshop/types";

@@ -11,9 +11,9 @@ const SKIPPED = [
   "npx scaling-lab blackfriday",
   "npx scaling-lab machines",
   "npx scaling-lab report",
-  // test/e2e/slow/course.test.ts
+  // test/e2e/workshop/slow/course.test.ts
   "load",
-  // test/e2e/plainPulumi.test.ts
+  // test/e2e/lab/plainPulumi.test.ts
   "export PULUMI",
   "pulumi ",
   "npx scaling-lab setup",
@@ -78,7 +78,7 @@ export class LabReader {
       }
       const [, exercise] = /^npx scaling-lab exercise (\w+)$/.exec(line) ?? [];
       if (exercise !== undefined) {
-        // test/e2e/slow/exercises.test.ts solves the numbered exercises.
+        // test/e2e/workshop/slow/exercises.test.ts solves the numbered exercises.
         if (/\d/.test(exercise)) continue;
         if (exercise !== "measure") solveStep(this.lab.folder, exercise);
       }

@@ -1,5 +1,5 @@
 /**
- * What each command does with each kind of project. test/e2e/slow/commands.cases.ts runs the rows in this order, and
+ * What each command does with each kind of project. test/e2e/tools/slow/commands.cases.ts runs the rows in this order, and
  * test/unit/tools/cli/scope.test.ts fails if a command has no row, or if a row contradicts the command's declaration.
  */
 import type { Kind } from "../../../tools/cli/scope";
@@ -86,7 +86,7 @@ export const COMMAND_TABLE: Record<string, Row | Skipped> = {
   machines: { calls: [{ args: ["list"], says: /machine/ }] },
   blackfriday: { calls: [NAME_TAKEN] },
   bench: { calls: [NAME_TAKEN] },
-  report: { reason: "it uses no container; test/e2e/slow/course.test.ts runs it" },
+  report: { reason: "it uses no container; test/e2e/workshop/slow/course.test.ts runs it" },
   pictures: { reason: "it needs a browser, and sends requests for ten minutes" },
   // Near the end, because a passphrase makes each later command take a second longer.
   passphrase: { calls: [{ says: /The passphrase is in|There is a passphrase already/ }] },

@@ -1,4 +1,4 @@
-/** What counts as a change between clones of a project. test/e2e/slow/sharedState.test.ts deploys from two clones. */
+/** What counts as a change between clones of a project. test/e2e/tools/slow/sharedState.test.ts deploys from two clones. */
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkMovedData } from "../../../../hosting/checks/mounts";

@@ -2,11 +2,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import type Docker from "dockerode";
 import { findFreeSubnet, searchOffsetOf } from "../../../../lib/checks/freePorts";
 
-test.each(["test/e2e", "test/e2e/slow"])(
-  "the tests in %s start their search for ports and subnets at different offsets",
-  (folder) => {
-    const files = readdirSync(folder).filter((name) => /^\w+\.test\.ts$/.test(name));
-    const texts = files.map((file) => readFileSync(`${folder}/${file}`, "utf8"));
+test.each(["e2e", "long"])(
+  "the %s tests start their search for ports and subnets at different offsets",
+  (run) => {
+    const files = readdirSync("test/e2e", { encoding: "utf8", recursive: true })
+      .filter((path) => /\/\w+\.test\.ts$/.test(path))
+      .filter((path) => path.includes("/slow/") === (run === "long"));
+    const texts = files.map((file) => readFileSync(`test/e2e/${file}`, "utf8"));
     // Some files need no ports, or let `init` choose them.
     const stackName =
       /(?:(?:LabCheckout|SwarmLab)\.create\(|runSequence\(|buildSubnetCommand\(|findFreePort\w+\(|findFreeSubnet\(engine, |(?:NAME|STACK) = )"(e2e-.+?)"/g;

@@ -1,4 +1,4 @@
-/** Each internal with the installed SDK, and once it is gone. test/e2e/plainPulumi.test.ts has those of the CLI. */
+/** Each internal with the installed SDK, and once it is gone. test/e2e/lab/plainPulumi.test.ts has those of the CLI. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";

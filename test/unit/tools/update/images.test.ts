@@ -1,4 +1,4 @@
-/** The decisions of `update`. test/e2e/slow/unattended.test.ts runs it with a registry. */
+/** The decisions of `update`. test/e2e/tools/slow/unattended.test.ts runs it with a registry. */
 import type { EngineEvent } from "@pulumi/pulumi/automation";
 import type { RecordedServices } from "../../../../hosting/compose/stopped";
 import type { ForwardPhase, Stage } from "../../../../rollout/resources/machine";

@@ -1,0 +1,120 @@
+/** The upgrade from 0.5.0 replaces the balancer and no node: in a lab, on the example site and on a Swarm. */
+import { mkdirSync, renameSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { scenario } from "../../../support/jest/scenario";
+import { LabCheckout } from "../../../support/lab/checkout";
+import { readIds } from "../../../support/lab/editedLab";
+import { get, portOf } from "../../../support/lab/observe";
+import { SwarmLab } from "../../../support/lab/swarmLab";
+import { ExampleSite } from "../../../support/projects/exampleSite";
+import { UP } from "../../../support/projects/releasingTeam";
+import {
+  asReleased,
+  expectNoLossUnlessBalancerReplaced,
+  extractRelease,
+} from "../../../support/releases/release";
+import {
+  findOutageWindow,
+  formatLoadResult,
+  LIGHT_LOAD,
+  listLostApartFromOutage,
+} from "../../../support/traffic/load";
+
+const RELEASE = "41b39924";
+const ANNOUNCEMENT = /Replaces the balancer.*\n\s*Interruption: /;
+
+async function listReplaced(site: string, before: Record<string, string>): Promise<string[]> {
+  const after = await readIds(site);
+  return Object.keys(before).filter((name) => before[name] !== after[name]);
+}
+
+test("a lab keeps its nodes, and the commands work with its older balancer", async () => {
+  const lab = await LabCheckout.create("e2e-upgraded-lab");
+  try {
+    await asReleased(lab, RELEASE).up();
+    for (const [command, status] of Object.entries({ close: 503, open: 200, status: 200 })) {
+      expect(await lab.run(command)).toMatchObject({ code: 0 });
+      expect(await get(portOf(lab, "httpPort"))).toMatchObject({ status });
+    }
+    const before = await readIds(lab.stack);
+    expect(await lab.succeed("preview")).toMatch(ANNOUNCEMENT);
+    await expectNoLossUnlessBalancerReplaced(lab, () => lab.up(), LIGHT_LOAD);
+    expect(await listReplaced(lab.stack, before)).toEqual(["ha"]);
+    await lab.succeed("preview", "--expect-no-changes");
+  } finally {
+    await lab.remove();
+  }
+});
+
+describe("the example site", () => {
+  let site: ExampleSite;
+  beforeEach(async () => {
+    site = new ExampleSite("e2e-upgraded-site");
+    await site.prepare();
+  });
+  afterEach(() => site.removeSite());
+
+  test("keeps its node and its data", async () => {
+    const installed = join(site.folder, "infra/node_modules/dynamic-scaling-lab");
+    const current = join(site.home, "current");
+    renameSync(installed, current);
+    mkdirSync(installed);
+    extractRelease(RELEASE, installed);
+    // A package has neither of these files.
+    for (const file of ["package-lock.json", "tsconfig.json"]) rmSync(join(installed, file));
+    await site.type("npx scaling-lab start");
+    await site.setDomain();
+    await site.type(UP);
+    expect(await site.upload("kept.txt", "content")).toBe("302");
+
+    rmSync(installed, { recursive: true });
+    renameSync(current, installed);
+    expect(await site.type("npx scaling-lab status")).not.toContain("warning");
+    const before = await readIds(site.name);
+    expect(await site.type("npx pulumi preview")).toMatch(ANNOUNCEMENT);
+    const { load } = await site.underLoad(() => site.type(UP));
+    expect(listLostApartFromOutage(load, load.began)).toEqual([]);
+    const replaced = await listReplaced(site.name, before);
+    expect(replaced.filter((name) => name !== "ha-relay")).toEqual(["ha"]);
+    expect(await site.readPage()).toContain("kept.txt");
+    await site.type("npx pulumi preview --expect-no-changes");
+  });
+
+  scenario("with a typo in the custom rules of its first deployment", (test) => {
+    test.step("start fails", async () => {
+      site.write({ "infra/rules.cfg": "backend\n  balance leastcon\n" });
+      site.configure({ haproxyLines: "rules.cfg" });
+      expect(await site.fail("npx scaling-lab start")).toContain("haproxy -c refused");
+    });
+
+    test.step("one update deploys the correction and a new version, and warns once about the redirect", async () => {
+      site.edit("infra/rules.cfg", "leastcon", "leastconn");
+      site.setHeading("Corrected");
+      const output = await site.type("npx pulumi up --yes --diff");
+      expect(output.match(/only redirected/g)).toHaveLength(1);
+      const { body } = await site.get("/", { host: site.domain, "x-forwarded-proto": "https" });
+      expect(body).toContain("<h1>Corrected</h1>");
+    });
+  });
+});
+
+test("a Swarm keeps its nodes, and replaces one balancer at a time", async () => {
+  const swarm = await SwarmLab.create("e2e-upgraded-swarm", {}, (lab) =>
+    asReleased(lab, RELEASE).up(),
+  );
+  try {
+    const tasks = await swarm.readTasks();
+    expect(await swarm.lab.succeed("preview")).toMatch(ANNOUNCEMENT);
+    const update = async () => {
+      await swarm.lab.up();
+    };
+    const results = await swarm.load(update, swarm.machines, LIGHT_LOAD);
+    console.log(results.map(formatLoadResult).join("\n"));
+    const outages = results.map(findOutageWindow).sort((a, b) => a.from - b.from);
+    outages.slice(1).forEach(({ from }, i) => expect(from).toBeGreaterThan(outages[i].until));
+    expect(await swarm.readTasks()).toEqual(tasks);
+    await swarm.lab.succeed("preview", "--expect-no-changes");
+  } finally {
+    await swarm.remove();
+  }
+}, 1_800_000);
