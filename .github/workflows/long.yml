@@ -28,7 +28,7 @@ jobs:
           go-version: stable
           cache: false
       # The tests of proxies install Traefik.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - uses: ./.github/actions/containerd-store
       # By default, the kernel's neighbour table has room for 31 nodes, and the tests run more.
       - run: sudo sysctl -w net.ipv4.neigh.default.gc_thresh{1,2,3}=8192
@@ -47,7 +47,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 24
-      - uses: pulumi/actions@v6
+      - uses: pulumi/actions@v7
         with:
           pulumi-version: ${{ matrix.pulumi }}
       - run: echo "PLAIN_PULUMI=$(command -v pulumi)" >>"$GITHUB_ENV"

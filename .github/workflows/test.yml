@@ -71,7 +71,7 @@ jobs:
           go-version: stable
           cache: false
       # The tests of proxies install Traefik.
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - uses: ./.github/actions/containerd-store
       - run: npm run test:e2e -- --shard=${{ matrix.shard }}/${{ strategy.job-total }}
         env:

@@ -224,8 +224,9 @@ describe("after a rollback", () => {
 
 onLinux("waits while somebody runs Pulumi on the server", async () => {
   writeFileSync(at("end"), "");
-  cpSync("/bin/sleep", at("bin/pulumi"));
-  const pulumi = spawn(at("bin/pulumi"), ["60"]);
+  // A script's process has the script's name. This one waits for input that never comes.
+  install("pulumi", "read -r _");
+  const pulumi = spawn(at("bin/pulumi"));
   const locks = at("server/.pulumi-state/.pulumi/locks/organization/shop/server");
   mkdirSync(locks, { recursive: true });
   const holder = { pid: pulumi.pid, username: "alice", hostname: "server" };
