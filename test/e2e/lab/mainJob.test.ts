@@ -1,5 +1,8 @@
-/** What `npm test` runs on the machine's own engine: deploy, preview, scale under load, destroy. */
+/** What `npm test` runs on the machine's own engine: deploy, preview, scale and release under load, destroy. */
 import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { formatList } from "../../../lib/text/formatList";
 import { LabCheckout } from "../../support/lab/checkout";
 import { expectConfig, expectNoDrift } from "../../support/lab/expectConfig";
 import { upWithOneWorker } from "../../support/lab/hangs";
@@ -103,6 +106,25 @@ describe("after a refresh", () => {
       .split("\n");
     expect(servers.map((row) => row.split(" ")[5])).toEqual(["200", "200", "200"]);
   });
+});
+
+test("a new version replaces every node, loses no request and keeps the container ha", async () => {
+  const nodes = await lab.output<string[]>("nodeNames");
+  const before = { ha: await identity(lab, "ha"), objects: (await lab.leftovers()).sort() };
+  // Unlike an edit of the greeting, a new file works however the checkout's owner has changed the application.
+  writeFileSync(join(lab.folder, "images/webapp/rootfs/e2e-version"), "2");
+  let output = "";
+  const { lost } = await underLoad(lab, async () => {
+    output = await lab.up();
+  });
+  expect(lost).toEqual([]);
+  expect(output).toContain(`Done: replaced ${formatList(nodes)}.`);
+  for (const name of nodes) expect(await inContainer(lab, name, "cat", "/e2e-version")).toBe("2");
+  // No spare node is left.
+  expect({ ha: await identity(lab, "ha"), objects: (await lab.leftovers()).sort() }).toEqual(
+    before,
+  );
+  await expectConfig(lab, nodes.length);
 });
 
 test("destroy leaves no container, network or volume", async () => {
