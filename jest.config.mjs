@@ -9,7 +9,7 @@ const onEngine = (displayName, folder, ...otherFiles) => ({
   displayName,
   testMatch: [`<rootDir>/test/${folder}/[a-z]*.test.ts`, ...otherFiles],
   testEnvironment: "<rootDir>/test/support/jest/withoutColours.mjs",
-  runner: "<rootDir>/test/support/jest/runner.mjs",
+  runner: "<rootDir>/test/support/jest/runner.ts",
   globalSetup: "<rootDir>/test/support/jest/prepareEngine.ts",
   ...common,
 });

@@ -1,0 +1,67 @@
+import { basename, relative } from "node:path";
+import Runner, { type Test, type TestRunnerOptions, type TestWatcher } from "jest-runner";
+import { LONG, RESUME } from "./long";
+import { listPassed, readCommit, RESULTS_FILE, saveResult, type Outcome } from "./longResults";
+
+/**
+ * These files start many nodes at once, need the only Swarm, read the engine's short history of events, or check
+ * promises that hold only if containers start in time.
+ */
+const NEED_WHOLE_CPU = [
+  "balancerUpgrade",
+  "largeLab",
+  "releaseLosses",
+  "restartedWorker",
+  "scaling",
+  "stopFirst",
+  "swarmFaults",
+  "swarmMove",
+  "swarmReleases",
+  "typicalSite",
+];
+
+const runsAlone = ({ path }: Test) => NEED_WHOLE_CPU.includes(basename(path, ".test.ts"));
+
+/** Runs the files that need the whole CPU one at a time, after all others. A long run also saves its results. */
+export default class EngineRunner extends Runner {
+  private readonly checkout = this._globalConfig.rootDir;
+
+  override async runTests(selected: Test[], watcher: TestWatcher, options: TestRunnerOptions) {
+    if (LONG) this.saveResults();
+    const tests = RESUME ? this.skipPassed(selected) : selected;
+    const others = tests.filter((test) => !runsAlone(test));
+    if (others.length > 0) await super.runTests(others, watcher, options);
+    // The option `serial` would run them in the main process, which a hung command then keeps alive.
+    for (const test of tests.filter(runsAlone)) await super.runTests([test], watcher, options);
+  }
+
+  /** Saves the result of each file as soon as it ends, so that an interrupted run keeps it. */
+  private saveResults(): void {
+    const { checkout } = this;
+    // A file tests the checkout as it is when that file starts, which can be hours after the start of the run.
+    const starts = new Map<string, { commit: string; time: number }>();
+    const save = ({ path }: Test, outcome: Outcome) => {
+      const { commit, time } = starts.get(path)!;
+      const seconds = Math.round((Date.now() - time) / 1000);
+      saveResult(checkout, { outcome, seconds, commit, file: relative(checkout, path) });
+    };
+    this.on("test-file-start", ([{ path }]) => {
+      starts.set(path, { commit: readCommit(checkout), time: Date.now() });
+    });
+    this.on("test-file-failure", ([test]) => save(test, "failed"));
+    // Jest also sends this event for a file whose tests have failed.
+    this.on("test-file-success", ([test, { numFailingTests, numPendingTests, testExecError }]) => {
+      if (numFailingTests > 0 || testExecError) save(test, "failed");
+      else save(test, numPendingTests > 0 ? "partial" : "passed");
+    });
+  }
+
+  private skipPassed(tests: Test[]): Test[] {
+    const commit = readCommit(this.checkout);
+    const passed = listPassed(this.checkout, commit);
+    const remaining = tests.filter(({ path }) => !passed.has(relative(this.checkout, path)));
+    const count = `${tests.length - remaining.length} of ${tests.length}`;
+    console.error(`Skipping ${count} files that have passed on ${commit}; see ${RESULTS_FILE}`);
+    return remaining;
+  }
+}
