@@ -2,13 +2,23 @@ import { relative } from "node:path";
 import process from "node:process";
 import { stripVTControlCharacters } from "node:util";
 
-/** A Jest reporter that ends the output with the failed tests and the line `N passed, N failed`, for `.ci/run`. */
+/**
+ * A Jest reporter that ends the output with the tests that this machine cannot run, the failed tests, and the line
+ * `N passed, N failed` for `.ci/run`.
+ */
 export default class Counts {
   onRunComplete(_contexts, { numPassedTests, testResults }) {
+    for (const name of testResults.flatMap(listLeftOut)) process.stdout.write(`Not run: ${name}\n`);
     const failed = testResults.flatMap(listFailures);
     for (const name of failed) process.stdout.write(`Failed test: ${name}\n`);
     process.stdout.write(`${numPassedTests} passed, ${failed.length} failed\n`);
   }
+}
+
+/** needs.ts declares a `todo` in place of the tests that `MAY_SKIP` leaves out. */
+function listLeftOut({ testFilePath, testResults }) {
+  const leftOut = testResults.filter(({ status }) => status === "todo");
+  return leftOut.map(({ title }) => `${relative("", testFilePath)}: ${title}`);
 }
 
 function listFailures({ testExecError, testFilePath, testResults }) {
