@@ -11,6 +11,7 @@ import { findStateWriter } from "../../../lib/state/dockerProvider";
 import type { RecordedResource } from "../../../lib/state/stackState";
 import { findOfficialProvider } from "../../../tools/setup/officialProvider";
 import { createTestCertificate } from "../../support/data/certificate";
+import { eventually } from "../../support/lab/observe";
 import { commandsIn } from "../../support/manual/commandsIn";
 import { engine } from "../../support/lab/checkout";
 import { buildSubnetCommand } from "../../support/projects/freeSubnet";
@@ -140,6 +141,23 @@ describe("after init,", () => {
         }).on("error", reject),
       );
       expect(status).toBe(200);
+    });
+
+    test("`run` prints the command's output, and exits with its code", async () => {
+      const command = "npx scaling-lab run sh -c 'echo migrating; exit 7'";
+      expect(await run(`${command} || echo "code $?"`)).toBe("migrating\ncode 7\n");
+    });
+
+    test("`logs` shows the lines of all containers in the order of their time", async () => {
+      const lines = ["s2 first", "s1 second", "s2 third"];
+      for (const line of lines) {
+        const [node, word] = line.split(" ");
+        await run(`docker exec e2e-shop-${node} sh -c 'echo "marker ${word}" >/proc/1/fd/1'`);
+        // Docker gives a line its time when it has read it.
+        await eventually(() => run(`docker logs e2e-shop-${node} | grep "marker ${word}"`));
+      }
+      const shown = (await run("npx scaling-lab logs")).matchAll(/ (s\d) +marker (\w+)$/gm);
+      expect([...shown].map(([, node, word]) => `${node} ${word}`)).toEqual(lines);
     });
 
     test("after `start`, plain `pulumi` has a selected stack, even if the state had none", async () => {

@@ -198,6 +198,18 @@ test("an update repairs what `docker compose up` leaves after a change of the ne
   expect((await inspect(CACHE)).Id).toBe(Id);
 });
 
+test("a service's log is limited, unless the service has a logging key", async () => {
+  const logging = { driver: "json-file", options: { "max-size": "1m" } };
+  write({}, { cache: { ...IDLE, networks: ["other"], logging } });
+  await update();
+  const readLimit = (name: string) =>
+    docker("inspect", '--format={{index .HostConfig.LogConfig.Config "max-size"}}', name);
+  expect(readLimit(CACHE)).toBe("1m");
+  // Only Docker's default driver gets the limit.
+  if (docker("info", "--format={{.LoggingDriver}}") !== "json-file") return;
+  expect(readLimit(DB)).toBe("10m");
+});
+
 test("the database moves to a renamed network with its aliases and its data", async () => {
   const { Id } = await inspect(CACHE);
   write({ name: RENAMED });
