@@ -52,7 +52,7 @@ describe("npm run test:feature", () => {
   test("runs the feature's tests and the unit tests of shared code, but no long test", () => {
     const { status, scripts } = run(["rollout/"]);
     expect(status).toBe(0);
-    expect(Object.keys(scripts)).toEqual(["typecheck", "test:unit", "test:e2e"]);
+    expect(Object.keys(scripts)).toEqual(["setup", "typecheck", "test:unit", "test:e2e"]);
     const unit = listTests(["unit", "heavy"], ...scripts["test:unit"]);
     expect(unit).toContain("test/unit/rollout/model.test.ts");
     expect(unit).toContain("test/unit/registered.test.ts");
@@ -74,13 +74,13 @@ describe("npm run test:feature", () => {
     expect(long).not.toContain("test/e2e/hosting/compose/slow/compose.test.ts");
   });
 
-  test("a feature whose end-to-end tests are all long needs no engine", () => {
-    expect(Object.keys(run(["workshop"]).scripts)).toEqual(["typecheck", "test:unit"]);
+  test("a feature whose end-to-end tests are all long runs only unit tests", () => {
+    expect(Object.keys(run(["workshop"]).scripts)).toEqual(["setup", "typecheck", "test:unit"]);
   });
 
   test("fails with the first script that fails", () => {
     const { status, scripts } = run(["swarm"], "test:unit");
-    expect([status, Object.keys(scripts)]).toEqual([1, ["typecheck", "test:unit"]]);
+    expect([status, Object.keys(scripts)]).toEqual([1, ["setup", "typecheck", "test:unit"]]);
   });
 
   test.each([

@@ -1,6 +1,14 @@
 /** `npm run test:long` with the real Jest and git, in a repository whose tests are short. */
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { readCommit, RESULTS_FILE } from "../support/jest/longResults";
@@ -79,24 +87,42 @@ test("a file has not passed if only some of its tests have run, or if it has fai
   expect(runLong(["--resume"]).saved).toEqual(["passed good"]);
 });
 
-test("without a repository, results are saved, but --resume skips nothing", () => {
+test.each([
+  ["MAY_SKIP has left out a test", 'test.todo("three");'],
+  ["the checkout was edited while it ran", 'require("fs").writeFileSync("fix.ts", "");'],
+])("a file has not passed if %s", (_, line) => {
+  write("test/good.test.ts", PASSES + line);
+  expect(runLong()).toEqual({ status: 0, saved: ["partial good"] });
+});
+
+test("a pass with the default seed does not count for another one", () => {
+  runLong([], { SEED: "" });
+  expect(runLong(["--resume"], { SEED: "100" }).saved).toEqual(["passed good"]);
+});
+
+test.each([
+  ["a repository", () => undefined],
+  ["a commit", () => git("init", "--quiet")],
+])("without %s, results are saved, but --resume skips nothing", (_, prepare) => {
   rmSync(join(folder, ".git"), { recursive: true });
+  prepare();
   expect(runLong()).toEqual({ status: 0, saved: ["passed good"] });
   expect(runLong(["--resume"])).toEqual({ status: 0, saved: ["passed good"] });
 });
 
 test("each uncommitted edit counts as another commit, but a setting or a log does not", () => {
   const clean = readCommit(folder);
-  expect(clean).toBe(String(git("rev-parse", "--short=8", "HEAD")).trim());
+  expect(clean.split("+")[0]).toBe(String(git("rev-parse", "--short=8", "HEAD")).trim());
+  symlinkSync("..", join(folder, "test/link"));
   write("Pulumi.dev.yaml", "config: {}");
   write("long.log", "PASS");
   expect(readCommit(folder)).toBe(clean);
   const commits = new Set([clean]);
-  for (const file of ["test/good.test.ts", "test/new.ts"]) {
+  for (const file of ["test/good.test.ts", "test/new.ts", "new.ts"]) {
     for (const text of ["1", "2"]) {
       write(file, text);
       commits.add(readCommit(folder));
     }
   }
-  expect(commits.size).toBe(5);
+  expect(commits.size).toBe(7);
 });

@@ -1,7 +1,7 @@
 /** The results of long runs, from which `npm run test:long -- --resume` continues. */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 /** One line for each run of a test file: outcome, duration, commit and path, separated by tabs. */
@@ -9,7 +9,9 @@ export const RESULTS_FILE = "test/long-results.tsv";
 
 const NO_COMMIT = "no commit";
 
-/** `partial` if the run has left out some of the file's tests, as `-t` does. */
+const SELECTING_CASES = ["PLAIN_PULUMI", "ROUNDS", "SEED", "SEEDS", "SEQUENCE"];
+
+/** `partial` if `-t` or `MAY_SKIP` has left out some of the file's tests, or if the checkout was edited while it ran. */
 export type Outcome = "passed" | "failed" | "partial";
 
 interface Result {
@@ -37,20 +39,31 @@ export function listPassed(checkout: string, commit: string): Set<string> {
   return passed;
 }
 
-/** The checked-out commit. Uncommitted edits add their digest, so that their results do not count for the commit itself. */
+/**
+ * The checked-out commit. Uncommitted edits and the variables that select other cases add their digest, so that such
+ * results do not count for the commit itself.
+ */
 export function readCommit(checkout: string): string {
+  // A download can be inside an unrelated repository.
   if (!existsSync(join(checkout, ".git"))) return NO_COMMIT;
   const git = (...args: string[]) =>
     execFileSync("git", args, { cwd: checkout, encoding: "utf8", maxBuffer: Infinity });
-  const commit = git("rev-parse", "--short=8", "HEAD").trim();
-  // No test reads the stack files.
-  const changes = git("diff", "--binary", "HEAD", "--", ":!Pulumi.*.yaml");
-  // A new file at the top level may be the log of this run. Git lists a nested repository as a folder.
-  const added = git("ls-files", "--others", "--exclude-standard", "-z", "--", "*/*")
-    .split("\0")
-    .filter((path) => path !== "" && !path.endsWith("/"));
-  if (changes === "" && added.length === 0) return commit;
-  const digest = createHash("sha256").update(changes);
-  for (const path of added) digest.update(path).update(readFileSync(join(checkout, path)));
-  return `${commit}+${digest.digest("hex").slice(0, 8)}`;
+  try {
+    const commit = git("rev-parse", "--short=8", "HEAD").trim();
+    // At the top level, only new source files count: another file may be the log of this run.
+    const added = git("ls-files", "--others", "--exclude-standard", "-z", "*/*", "*.ts", "*js")
+      .split("\0")
+      .filter((path) => statSync(join(checkout, path), { throwIfNoEntry: false })?.isFile());
+    const differences = [
+      // No test reads the stack files.
+      git("diff", "--binary", "HEAD", "--", ":!Pulumi.*.yaml"),
+      ...added.map((path) => path + readFileSync(join(checkout, path), "base64")),
+      ...SELECTING_CASES.map((name) => (process.env[name] ? name + process.env[name] : "")),
+    ].join("");
+    if (differences === "") return commit;
+    return `${commit}+${createHash("sha256").update(differences).digest("hex").slice(0, 8)}`;
+  } catch {
+    // A repository can be empty, or belong to another user. The tests run nevertheless.
+    return NO_COMMIT;
+  }
 }

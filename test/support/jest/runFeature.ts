@@ -34,7 +34,8 @@ function planScripts(args: string[]): string[][] {
   if (resume.length > 0 && !isLong) throw refuse("--resume needs --long.");
 
   const { unit, onEngine } = buildPatterns(features);
-  const scripts = [["typecheck"], ["test:unit", unit]];
+  // Some unit tests need the Pulumi CLI or Docker Compose.
+  const scripts = [["setup"], ["typecheck"], ["test:unit", unit]];
   if (hasShortTests(features)) scripts.push(["test:e2e", onEngine]);
   // Some unit tests try more cases in a long run.
   if (isLong) scripts.push(["test:long", unit, onEngine, ...resume]);

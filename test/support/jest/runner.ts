@@ -1,5 +1,10 @@
 import { basename, relative } from "node:path";
-import Runner, { type Test, type TestRunnerOptions, type TestWatcher } from "jest-runner";
+import Runner, {
+  type Test,
+  type TestEvents,
+  type TestRunnerOptions,
+  type TestWatcher,
+} from "jest-runner";
 import { LONG, RESUME } from "./long";
 import { listPassed, readCommit, RESULTS_FILE, saveResult, type Outcome } from "./longResults";
 
@@ -22,6 +27,13 @@ const NEED_WHOLE_CPU = [
 
 const runsAlone = ({ path }: Test) => NEED_WHOLE_CPU.includes(basename(path, ".test.ts"));
 
+type TestResult = TestEvents["test-file-success"][1];
+
+function decideOutcome(result: TestResult | undefined, wasEdited: boolean): Outcome {
+  if (!result || result.testExecError || result.numFailingTests > 0) return "failed";
+  return wasEdited || result.numPendingTests + result.numTodoTests > 0 ? "partial" : "passed";
+}
+
 /** Runs the files that need the whole CPU one at a time, after all others. A long run also saves its results. */
 export default class EngineRunner extends Runner {
   private readonly checkout = this._globalConfig.rootDir;
@@ -38,22 +50,20 @@ export default class EngineRunner extends Runner {
   /** Saves the result of each file as soon as it ends, so that an interrupted run keeps it. */
   private saveResults(): void {
     const { checkout } = this;
-    // A file tests the checkout as it is when that file starts, which can be hours after the start of the run.
     const starts = new Map<string, { commit: string; time: number }>();
-    const save = ({ path }: Test, outcome: Outcome) => {
+    const save = ({ path }: Test, result?: TestResult) => {
       const { commit, time } = starts.get(path)!;
       const seconds = Math.round((Date.now() - time) / 1000);
+      const outcome = decideOutcome(result, readCommit(checkout) !== commit);
       saveResult(checkout, { outcome, seconds, commit, file: relative(checkout, path) });
     };
+    // The checkout can change during the hours of a run.
     this.on("test-file-start", ([{ path }]) => {
       starts.set(path, { commit: readCommit(checkout), time: Date.now() });
     });
-    this.on("test-file-failure", ([test]) => save(test, "failed"));
-    // Jest also sends this event for a file whose tests have failed.
-    this.on("test-file-success", ([test, { numFailingTests, numPendingTests, testExecError }]) => {
-      if (numFailingTests > 0 || testExecError) save(test, "failed");
-      else save(test, numPendingTests > 0 ? "partial" : "passed");
-    });
+    // Jest calls it a success if it could run the file, whether or not its tests have passed.
+    this.on("test-file-success", ([test, result]) => save(test, result));
+    this.on("test-file-failure", ([test]) => save(test));
   }
 
   private skipPassed(tests: Test[]): Test[] {

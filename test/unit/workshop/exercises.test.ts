@@ -1,4 +1,4 @@
-/** Tests the calculations of the course. `course` and `exercises` in test/e2e/slow run on a real engine. */
+/** Tests the calculations of the course. The tests in test/e2e/workshop run on a real engine. */
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import type { Exchange } from "../../../tools/live/load";
