@@ -155,6 +155,18 @@ test("while no application runs, visitors get the default or a custom outage pag
   await eventually(async () => expect((await visit()).status).toBe(200));
 });
 
+test("a site that was closed and opened stays open when HAProxy reloads", async () => {
+  const readStatus = async () => (await get(portOf(lab, "httpPort"))).status;
+  await lab.run("close");
+  expect(await readStatus()).toBe(503);
+  await lab.run("open");
+  expect(await readStatus()).toBe(200);
+  // The command ends once HAProxy has reloaded with the new page.
+  writeFileSync(join(lab.folder, "outage.html"), "A new page");
+  expect(await lab.run("close", "--if-down", "outage.html")).toMatchObject({ code: 0 });
+  expect(await readStatus()).toBe(200);
+});
+
 test("a burst of requests loses none", async () => {
   const burst = () =>
     get(portOf(lab, "httpPort")).catch((error: Error) => ({ status: error.message }));
