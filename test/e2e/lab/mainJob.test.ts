@@ -118,7 +118,7 @@ test("a new version replaces every node, loses no request and keeps the containe
     output = await lab.up();
   });
   expect(lost).toEqual([]);
-  expect(output).toContain(`Done: replaced ${formatList(nodes)}.`);
+  expect(output).toContain(`Done: replaced ${formatList(nodes)}`);
   for (const name of nodes) expect(await inContainer(lab, name, "cat", "/e2e-version")).toBe("2");
   // No spare node is left.
   expect({ ha: await identity(lab, "ha"), objects: (await lab.leftovers()).sort() }).toEqual(
