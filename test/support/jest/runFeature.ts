@@ -16,7 +16,9 @@ ${listFeatures()
   .join("\n")}
 
   --long    also runs its long tests
-  --resume  skips the long test files that have passed on this commit`;
+  --resume  skips the long test files that have passed on this commit
+
+CONTRIBUTING.md says which features test shared code, such as lib/.`;
 }
 
 /** @returns the npm scripts to run, each with its arguments */
