@@ -157,6 +157,29 @@ test("after `npm start`, the programs can import subfolders, JavaScript and JSON
   expect(() => prepareWith(mistakes)).toThrow(/routes\/hello\.ts\(2,[^]*server\.ts\(\d+,/);
 });
 
+test("`import.meta` is refused in the lab's TypeScript files only, and an unused `@ts-expect-error` passes", () => {
+  prepare("meta", "022");
+  const clone = join(folder, "meta");
+  const source = join(clone, "images/webapp/src");
+  mkdirSync(join(clone, "images/webapp/node_modules/modern"), { recursive: true });
+  const exported = "export const here = () => import.meta.url;";
+  writeFileSync(join(clone, "images/webapp/node_modules/modern/index.js"), exported);
+  writeFileSync(join(source, "plain.mjs"), exported);
+  const imports = ["modern", "./plain.mjs"].map(
+    (name, i) =>
+      `// @ts-expect-error\nimport { here as h${i} } from "${name}";\nconsole.log(h${i});\n`,
+  );
+  appendFileSync(join(source, "app.ts"), imports.join(""));
+  prepareAgain(clone);
+
+  writeFileSync(join(source, "own.ts"), `\n${exported}`);
+  appendFileSync(join(source, "app.ts"), 'import { here } from "./own";\nconsole.log(here);\n');
+  expect(() => prepareAgain(clone)).toThrow("images/webapp/src/own.ts:2: `import.meta` is empty");
+  // The refusal has not turned the type check off.
+  writeFileSync(join(source, "own.ts"), "export const here: string = 1;");
+  expect(() => prepareAgain(clone)).toThrow(/because\n +images\/webapp\/src\/own\.ts\(1,.*TS2322/);
+});
+
 test("a symbolic link in an image keeps its target, and changes nothing there", () => {
   prepare("linked", "022");
   const clone = join(folder, "linked");
