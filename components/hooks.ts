@@ -7,6 +7,7 @@ import { isReviewDryRun } from "../lib/engine/pretend";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
 import { isMocked } from "../lib/pulumi/internals/runtime";
 import { awaitOutputs } from "../lib/pulumi/outputs";
+import { explainRename, type RecordedNetwork } from "../lib/site/renamedNetwork";
 
 export interface VolumeMount {
   /** Name of the volume. */
@@ -26,12 +27,12 @@ interface Labelled {
  *
  * @param hook occupies one of Pulumi's workers, so it may await only outputs on which its own resource depends
  */
-function beforeCreate<Inputs>(hook: (inputs: Inputs) => Promise<void>) {
+function beforeCreate<Inputs>(hook: (inputs: Inputs, urn: string) => Promise<void>) {
   // `review` must not change the engine, and under `setMocks` Pulumi would wait for a hook forever.
   if (isReviewDryRun || isMocked()) return undefined;
   // A hook gets secret inputs as outputs.
-  const run = async ({ newInputs }: pulumi.ResourceHookArgs) =>
-    hook((await awaitOutputs(newInputs)) as Inputs);
+  const run = async ({ newInputs, urn }: pulumi.ResourceHookArgs) =>
+    hook((await awaitOutputs(newInputs)) as Inputs, urn);
   return { beforeCreate: [run] };
 }
 
@@ -56,12 +57,19 @@ export const containerHooks = (volumes: VolumeMount[]) =>
     if (belongsToSite(found?.Config.Labels, inputs)) await stopAndRemoveContainer(container);
   });
 
-/** Removes a network with the same name that belongs to the site but is not in the state, and first its containers. */
-export const networkHooks = () =>
-  beforeCreate(async (inputs: Labelled) => {
+/**
+ * Removes a network with the same name that belongs to the site but is not in the state, and first its containers.
+ *
+ * @param recorded the network in the state. Pulumi deletes it before a replacement, but keeps it during a rename.
+ */
+export const networkHooks = (recorded: Promise<RecordedNetwork | undefined>) =>
+  beforeCreate(async (inputs: Labelled, urn) => {
     const network = connectDocker().getNetwork(inputs.name);
     const found = await network.inspect().catch(ignoreNotFound);
     if (!found || !belongsToSite(found.Labels, inputs)) return;
+    const last = await recorded;
+    if (last?.outputs.name === inputs.name && last.urn !== urn)
+      throw new Error(explainRename(last));
     const label = [`${LAB_LABEL}=${found.Labels![LAB_LABEL]}`];
     await stopAndRemoveMatching({ network: [inputs.name], label });
     await network.remove();

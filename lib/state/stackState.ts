@@ -29,6 +29,8 @@ export interface StackState {
   nodeIds?: Record<string, string>;
   /** The template of haproxy.cfg. */
   template?: string;
+  /** Whether a user had edited that template. Older states do not say. */
+  isTemplateEdited?: boolean;
   /** The files from which the last update built its images. Available only inside the Pulumi program. */
   fileSources?: FileSources;
   /** Name of the site's component; undefined for the lab's program. */
@@ -79,7 +81,7 @@ export interface RecordedResource {
     backends?: Record<string, string>;
     runs?: Record<string, string>;
     __declaration?: Pick<Declaration, "settings" | "template">;
-    __sources?: { files?: FileSources };
+    __sources?: { files?: FileSources; program?: { isTemplateEdited?: true } };
     imageName?: string;
     repoDigest?: string;
     __proxy?: Pick<Declaration, "settings" | "template">;
@@ -102,6 +104,9 @@ const isAddedByUser = ({ urn, outputs }: RecordedResource) =>
     !outputs?.labels?.some(({ label }) => label === STACK_LABEL));
 
 type Identified = Pick<RecordedResource, "urn" | "type">;
+
+export const isSiteNetwork = ({ type, urn }: Identified): boolean =>
+  type === "docker:index/network:Network" && !isUserResource(urn);
 
 const nameIn = (urn: string) => urn.slice(urn.lastIndexOf("::") + 2);
 
@@ -141,13 +146,12 @@ export function parseStackState(
   return {
     labId: identity?.labId,
     ids: new Set(resources.flatMap(({ id }) => id ?? [])),
-    network: resources.find(
-      ({ type, urn }) => type === "docker:index/network:Network" && !isUserResource(urn),
-    )?.id,
+    network: resources.find(isSiteNetwork)?.id,
     haproxyConfig: (config ?? onSwarm)?.text,
     proxy: (config?.__declaration ?? onSwarm?.__proxy)?.settings,
     template: (config?.__declaration ?? onSwarm?.__proxy)?.template,
     nodeIds: config?.backends,
+    isTemplateEdited: summary?.__sources?.program?.isTemplateEdited,
     fileSources: summary?.__sources?.files,
     site,
     release: release as RecordedRelease | undefined,

@@ -3,7 +3,9 @@ import type { SiteType } from "../settings/siteArguments";
 
 /** The end of the URN of each `docker:` resource of the lab's program, in this version and in earlier ones. */
 const SITE_URNS = [
-  /(::|:LabNetwork\$)docker:[^:]*:Network::heig$/,
+  /::docker:[^:]*:Network::heig$/,
+  // With an alias, this resource can be renamed.
+  /:LabNetwork\$docker:[^:]*:Network::/,
   /:LabImages\$docker:[^:]*:Image::(base|ha|webapp)$/,
   /:WebApp\$docker:[^:]*:(Container|Service)::s\d+$/,
   /:LoadBalancer\$docker:[^:]*:(Container::ha|Volume::closed)$/,
