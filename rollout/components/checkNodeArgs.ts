@@ -1,10 +1,14 @@
 /** Checks the arguments of the lab's nodes, which users edit, against what a rollout can do with them. */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
+import {
+  findMemoryProblem,
+  findSharedHostPort,
+  withoutOutputs,
+} from "../../lib/checks/containerArgs";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
 import { toApi } from "../../lib/provider/containers/inputs";
 import { PROPERTIES } from "../../lib/provider/containers/properties";
-import { UNKNOWN } from "../../lib/provider/resourceType";
 import { formatSet } from "../../lib/settings/hints";
 import { formatList } from "../../lib/text/formatList";
 
@@ -13,7 +17,7 @@ const FILE = "components/webapp.ts";
 /**
  * Names each argument that ../resources/starter.ts cannot give to a spare node.
  *
- * @throws pulumi.RunError if a rollout would not find a node's container, or could not start a spare node
+ * @throws pulumi.RunError if a rollout would not find a node's container, or could not start a node or a spare node
  */
 export function checkNodeArgs(
   nodes: ContainerPlan[],
@@ -31,13 +35,17 @@ export function checkNodeArgs(
   });
 
   const refused: string[] = [];
-  for (const args of all) toApi(withoutOutputs(args) as object, PROPERTIES, refused);
+  for (const args of all) toApi(withoutOutputs(args), PROPERTIES, refused);
   if (refused.length > 0) {
     throw new pulumi.RunError(
       `${FILE}: spare nodes cannot get ${formatList([...new Set(refused)])}; if they can serve without that, ` +
         "move it from buildNodeArgs to the call of `new docker.Container`",
     );
   }
+
+  const declared = nodes.map((node) => ({ ...withoutOutputs(buildArgs(node)), name: node.name }));
+  const problem = findSharedHostPort(declared) ?? declared.map(findMemoryProblem).find(Boolean);
+  if (problem) throw new pulumi.RunError(`${FILE}: ${problem}`);
 
   pulumi.output(all.map(({ ports }) => ports)).apply(async (lists) => {
     if (!lists.flat().some((port) => port?.external)) return;
@@ -46,13 +54,4 @@ export function checkNodeArgs(
       resource,
     );
   });
-}
-
-/** The check does not wait for other resources. The provider checks what is inside an output, before it starts a spare node. */
-function withoutOutputs(value: unknown): unknown {
-  if (pulumi.Output.isInstance(value) || value instanceof Promise) return UNKNOWN;
-  if (Array.isArray(value)) return value.map(withoutOutputs);
-  if (typeof value !== "object" || value === null) return value;
-  const entries = Object.entries(value).filter(([, part]) => part !== undefined && part !== null);
-  return Object.fromEntries(entries.map(([name, part]) => [name, withoutOutputs(part)]));
 }

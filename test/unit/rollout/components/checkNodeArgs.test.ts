@@ -34,6 +34,18 @@ test.each<[string, Partial<docker.ContainerArgs>, string[]]>([
   ["a volume", { volumes: [{ volumeName: "a", containerPath: "/a" }], mounts: undefined }, []],
   ["a port that Docker chooses", { ports: [{ internal: 9229 }] }, []],
   ["a host port", { ports: [{ internal: 9229, external: 9229 }] }, ["ports with `external`"]],
+  [
+    "the port of s1 with another protocol or address",
+    {
+      ports: [
+        { internal: 1, external: 8100, protocol: "udp" },
+        { internal: 1, external: 8100, ip: "127.0.0.9" },
+      ],
+    },
+    ["ports with `external`"],
+  ],
+  ["memory without a swap limit", { memory: 1024, memorySwap: -1 }, []],
+  ["memory with as much swap", { memory: 1024, memorySwap: 1024 }, []],
   ["labels in an output", { labels: pulumi.output([{ label: "a", value: "b" }]) }, []],
 ])("what spare nodes do not get of %s is named", async (_case, added, named) => {
   expect(await check(added)).toEqual(named);
@@ -41,6 +53,11 @@ test.each<[string, Partial<docker.ContainerArgs>, string[]]>([
 
 test.each<[RegExp, Partial<docker.ContainerArgs>]>([
   [/name of s2 must stay .*namePrefix/, { name: "web" }],
+  [
+    /s1 and s2 both publish the host port 0.0.0.0:8100\/tcp/,
+    { ports: [{ internal: 1, external: 8100 }] },
+  ],
+  [/s2 has `memory: 1024`.* 512;.*nodeMemory 1024/, { memory: 1024, memorySwap: 512 }],
   [/cannot get gpus;/, { gpus: pulumi.secret("all") }],
   [
     /cannot get networksAdvanced\[0\].driverOpts;/,
