@@ -149,7 +149,7 @@ declare const SETTINGS: {
 	trustedProxies: Setting<string>;
 	/** Password that visitors must enter, with the user name `visitor`; 8 to 72 characters. See A test site (docs/your-app.md). */
 	sitePassword: Setting<string>;
-	/** File with custom rules (docs/requests.md) for haproxy.cfg, relative to the project. */
+	/** File with custom rules (docs/requests.md) for haproxy.cfg, relative to the project; at most 32 MB. */
 	haproxyLines: Setting<string>;
 	/** Webhook URL that receives an alert when the site has a problem (docs/your-app.md), for example in Slack, Mattermost or Discord. */
 	alertUrl: Setting<string>;
