@@ -13,7 +13,7 @@ import { readUnattended } from "../../lib/pulumi/unattended";
 import { commandToLeaveRollback } from "../../lib/settings/labConfig";
 import { listNodesWithContainer, listRunningNodes } from "./nodes";
 import { planSpares } from "./planSpares";
-import { findRepairs } from "./repairs";
+import { findRepairs, hasUnfinishedPush } from "./repairs";
 
 /**
  * Compares the declared lab with what the engine runs.
@@ -31,7 +31,7 @@ export async function inspectEngine(
     ...findRepairs(lab, host, await host.cluster),
     // The owner may have stopped these containers on purpose.
     ...(readUnattended() && { toRestore: {} }),
-    hasUnfinishedPush: !readUnattended() && (await host.cluster)?.hasUnfinishedPush,
+    hasUnfinishedPush: !readUnattended() && hasUnfinishedPush(await host.cluster),
     generations: planContainerGenerations(lab.topology, host),
     backends: backendsOf(lab.topology).map((backend) => ({
       running: listRunningNodes(backend, host),

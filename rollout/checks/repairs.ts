@@ -2,7 +2,7 @@
 import type { ContainerNames, DeclaredLab, EngineFindings, Host } from "../../lib/checks/host";
 import { findNameBeforeParking } from "../../lib/engine/containerName";
 import type { ClusterView } from "../../lib/haproxy/protocol/control";
-import { isUp } from "../../lib/haproxy/serverStatus";
+import { isInRotation, isUp } from "../../lib/haproxy/serverStatus";
 import { backendsOf, containersOf } from "../../lib/plan/topology";
 import { isNodeOf } from "./nodes";
 
@@ -18,8 +18,8 @@ export function findRepairs(
     ({ own, manualNodeName }) => own && manualNodeName === undefined,
   );
   const names = declared.map(({ containerName }) => containerName);
-  const isNodeUp = (name: string) =>
-    cluster?.servers?.some((server) => server.name === name && isUp(server));
+  const isNodeInRotation = (name: string) =>
+    cluster?.servers?.some((server) => server.name === name && isInRotation(server));
   const toRestore = declared.filter(({ name, containerName, role }) => {
     const state = managed.find((container) => container.name === containerName)?.state;
     // This update creates the container.
@@ -27,7 +27,7 @@ export function findRepairs(
     if (state !== "running") return true;
     if (role === "balancer") return cluster?.servers === undefined;
     // An interrupted update can have drained a node, which the balancer then no longer knows.
-    return role === "backend" && isNodeUp(name) === false;
+    return role === "backend" && isNodeInRotation(name) === false;
   });
   const isNode = (name: string) => backendsOf(topology).some((backend) => isNodeOf(backend, name));
   // With another prefix, all containers are replaced.
@@ -43,11 +43,16 @@ export function findRepairs(
     .filter(({ containerName }) => !names.includes(containerName));
   const unrecorded = declared
     .filter(
-      ({ name, containerName }) => unrecordedObjects.includes(containerName) && isNodeUp(name),
+      ({ name, containerName }) =>
+        unrecordedObjects.includes(containerName) && isNodeInRotation(name),
     )
     .map(({ name }) => name);
   return { toRestore: toNames(toRestore), surplus: toNames([...surplus, ...parked]), unrecorded };
 }
+
+/** Whether a failed update has left the balancer with its haproxy.cfg, or with the health check of a node turned off. */
+export const hasUnfinishedPush = ({ hasUnfinishedPush, servers }: Partial<ClusterView> = {}) =>
+  hasUnfinishedPush || servers?.some((server) => isInRotation(server) && !isUp(server));
 
 const toNames = (containers: { name: string; containerName: string }[]): ContainerNames =>
   Object.fromEntries(containers.map(({ name, containerName }) => [name, containerName]));

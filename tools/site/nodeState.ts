@@ -5,6 +5,7 @@ import type { LabContainer } from "./inventory";
 import {
   formatCheckResult,
   isDown,
+  isInRotation,
   isLastResort,
   isUp,
   type ServerStatus,
@@ -108,6 +109,11 @@ export function assessNode(facts: NodeFacts, stack: string, cluster?: ClusterVie
   }
   if (!cluster?.servers) return { state: "unknown", reason: "HAProxy does not respond" };
   if (server && isUp(server)) return { state: "serving" };
+  // A rollout turns off a check that the new version may fail, and only a successful update turns on the new one.
+  if (server && isInRotation(server)) {
+    const reason = "its health check is off until an update succeeds";
+    return { state: "serving", reason, command: `npx pulumi up --stack ${stack}` };
+  }
   const reason = server
     ? formatCheckResult(server, pathOf(cluster, server.name))
     : "it is not in haproxy.cfg";

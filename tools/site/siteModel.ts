@@ -24,6 +24,9 @@ export interface LabNode extends NodeAssessment {
 /** Value of `details.gossip` for a node without a gossip agent. */
 const NO_GOSSIP = "none";
 
+/** The line in which images/ha/src/drift.ts reports a node whose health check is off. */
+const UNCHECKED_NODE = /^server nodes(\.[^/]+)?\/.*: got health checks off/;
+
 export interface Problem {
   /** One or more sentences. */
   text: string;
@@ -132,7 +135,8 @@ function listProblems(
   if (cluster) {
     problems.push(...listRejectedChecks(cluster, stack));
     for (const line of cluster.runtime ?? []) {
-      // A node in maintenance is reported above.
+      // A node in maintenance or without its health check is reported above.
+      if (UNCHECKED_NODE.test(line)) continue;
       if (Object.values(DISABLED_DRIFT).some((text) => line.endsWith(text))) continue;
       report(`HAProxy was changed manually: ${line}.`);
     }

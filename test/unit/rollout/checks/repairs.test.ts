@@ -1,5 +1,5 @@
 import type { ClusterView } from "../../../../lib/haproxy/protocol/control";
-import { findRepairs } from "../../../../rollout/checks/repairs";
+import { findRepairs, hasUnfinishedPush } from "../../../../rollout/checks/repairs";
 import { findFailing } from "../../../../swarm/checks";
 import { planTopology } from "../../../../lib/plan/planTopology";
 import type { Host } from "../../../../lib/checks/host";
@@ -98,4 +98,15 @@ test("a service with a route has surplus nodes too, unless the route itself is r
   const host = { containers, unrecordedObjects: [] };
   const { surplus } = findRepairs({ config, topology: { ...lab.topology, routed } }, host, cluster);
   expect(surplus).toEqual({ "api.2": "x-api.2" });
+});
+
+test("a node without its health check needs haproxy.cfg again, and no repair", () => {
+  const view = { ...cluster, servers: [server("s1"), server("s2", "no check")] };
+  expect(find(running, view)).toEqual(nothing);
+  expect([view, cluster].map(hasUnfinishedPush)).toEqual([true, false]);
+});
+
+test("the next update removes a spare balancer that was created but never started", () => {
+  const containers = [...running, container("ha-spare", { state: "created" })];
+  expect(find(containers, cluster, ["x-ha-spare"]).surplus).toEqual({ "ha-spare": "x-ha-spare" });
 });

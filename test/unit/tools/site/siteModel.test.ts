@@ -69,6 +69,21 @@ test("a lab without problems", () => {
   });
 });
 
+test("a node whose health check a rollout has turned off serves, and nobody has changed HAProxy manually", () => {
+  const { nodes, problems } = buildModel(containers, {
+    ...cluster,
+    servers: [server("s1", { status: "no check" }), server("s9")],
+    runtime: ["server nodes/s1: got health checks off, expected on"],
+  });
+  expect(nodes[0].state).toBe("serving");
+  expect(problems).toEqual([
+    {
+      text: "s1 is serving: its health check is off until an update succeeds.",
+      command: "npx pulumi up --stack dev",
+    },
+  ]);
+});
+
 test("a machine of a Swarm that is down is a problem, although all nodes serve", () => {
   const site = { stack: "dev", containers, relays: [], downEngines: ["m2"] };
   const { problems } = buildSiteModel(site as unknown as SiteInventory, cluster);
