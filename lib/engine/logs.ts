@@ -55,9 +55,9 @@ export async function readLogs(
 const READ_LINES = 200;
 const LAST_LINES = 10;
 /** In images with s6, a log line begins with a timestamp and the process name. The agent mostly adds its own time. */
-export const PROCESSES = { app: "application", serf: "gossip agent" };
+export const PROCESSES = { app: "application", serf: "gossip agent", haproxy: "HAProxy" };
 export type Process = keyof typeof PROCESSES;
-const PREFIX = /^(?:[-\d]+ [:.\d]+ +|(?=serf: +\d{4}\/))(app|serf): /;
+const PREFIX = /^(?:[-\d]+ [:.\d]+ +|(?=serf: +\d{4}\/))(app|serf|haproxy): /;
 
 /** A line of a stack trace that follows its error, as in Node.js, Java and Ruby. */
 const STACK_FRAME = /^\s+at |:\d+:in [`'][^']*'$/;

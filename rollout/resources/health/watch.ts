@@ -15,6 +15,7 @@ import {
   type Process,
 } from "../../../lib/engine/logs";
 import { NodeFailure } from "../../../lib/haproxy/protocol/control";
+import { BALANCER_NAME } from "../../../lib/plan/topology";
 import { parseUrn } from "../../../lib/provider/protocol";
 import type { Context } from "../../../lib/provider/resourceType";
 import { formatSet } from "../../../lib/settings/hints";
@@ -125,6 +126,9 @@ export class StartupWatcher {
     if (waitingFor.length === 0) return [];
     const id = Object.keys(names).find((candidate) => waitingFor.includes(names[candidate]));
     const [node] = waitingFor;
+    if (id && node === BALANCER_NAME) {
+      return formatLog(node, await readLastRun(connectDocker().getContainer(id), "haproxy"));
+    }
     const seconds = Math.round((Date.now() - this.startedAt) / 1000);
     const newCheck = findNewCheck?.(node);
     // Such an application has started. With stop-first, a longer wait would only be a longer outage.
@@ -219,6 +223,8 @@ export class StartupWatcher {
     // A node that runs long after its crashes fails its check for another reason.
     if (Date.now() - (this.crashes.get(name)?.at ?? 0) > RECOVERED_AFTER_MS)
       this.crashes.delete(name);
+    // The balancer does not listen on the application's port.
+    if (name === BALANCER_NAME) return;
     const listeners = (await readListeners(container, signal).catch(ignoreEngineError)) ?? [];
     const problem = explainPort(listeners, ports?.[name] ?? appPort, name);
     const ifSlow = `If it is still starting: ${formatSet("readyTimeout", "SECONDS")}`;
