@@ -45,6 +45,8 @@ export interface SiteChange {
   services: ServiceChange[];
   balancer: Fate;
   isBalancerImageUnknown: boolean;
+  /** Whether the balancer has a change that a spare balancer checks, unless the balancer's container is missing. */
+  hasSpareBalancer?: boolean;
   /** What visitors notice while the balancer is replaced. */
   balancerOutage: string;
   collector?: ContainerChange;
@@ -95,6 +97,9 @@ export function listContainerEffects(site: SiteChange): Effects {
   for (const service of services) {
     addMigration(effects, service);
     addRollout(effects, service, site.isProgramEdited);
+  }
+  if (site.hasSpareBalancer && (balancer === "keep" || balancer === "replace")) {
+    effects.notes.push("The changed balancer is checked on a spare balancer first.");
   }
   const replaced = namesWith("replace", [theBalancer, ...others]);
   if (replaced.length > 0) effects.actions.push(`Replaces ${formatList(replaced)}.`);

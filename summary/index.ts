@@ -109,7 +109,8 @@ async function logSummary(
 
   const others = listNames([...state.userResources, ...declared.filter(isUserResource)]);
   const summary = formatSummary(effects, [...new Set(causes)], others);
-  if (!summary) return;
+  // A refused update has no effects.
+  if (!summary || pulumi.log.hasErrors()) return;
   const log = summary.isWarning ? pulumi.log.warn : pulumi.log.info;
   const text = config.site ? nameArguments(summary.text, config.siteType) : summary.text;
   await log(highlight({ ...summary, text }), resource);

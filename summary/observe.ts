@@ -24,7 +24,8 @@ export interface SiteResources {
   /** The images of the services in `routes`. */
   routedImages?: Record<string, pulumi.Output<string>>;
   network: { id: pulumi.Output<string> };
-  haproxyConfig: { text: pulumi.Output<string> };
+  /** A Swarm has no `spareCheck`. */
+  haproxyConfig: { text: pulumi.Output<string>; spareCheck?: pulumi.Output<string> };
   /** What visitors notice while the balancer is replaced. */
   balancerOutage?: string;
   /** How an update replaces the nodes of a service; by default, in a rollout with spare nodes. */
@@ -74,8 +75,11 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
 
   const services = await Promise.all(plan.backends.map(observeService));
   const replaced = services.flatMap(({ nodes }) => namesWith("replace", nodes));
+  const { spareCheck } = args.haproxyConfig;
+  const isBalancerRunning = !(topology.balancer.name in findings.toRestore);
   return {
     services,
+    hasSpareBalancer: isBalancerRunning && spareCheck && (await isUnknown(spareCheck)),
     balancer: (await observe(topology.balancer)).fate,
     isBalancerImageUnknown: await isUnknown(images.ha),
     balancerOutage: args.balancerOutage ?? `nobody can open the site ${BRIEFLY}`,

@@ -128,7 +128,7 @@ function buildCertificateMount({ namePrefix, stack }: LabConfig) {
 function declareSharedProxies(
   names: string[],
   { image, network, nodes, topology }: PublicBalancerArgs,
-  parent: pulumi.Resource,
+  parent: LoadBalancer,
 ): SharedProxyEntry[] {
   const { address, containerName, ports, proxy } = topology.balancer;
   return listVisitorPorts(ports, "http").map(({ ip }) => {
@@ -146,7 +146,12 @@ function declareSharedProxies(
       __image: image,
     };
     const name = isIPv4(ip) ? "entrance" : "entrance-ipv6";
-    const opts = { parent, dependsOn: nodes.rolloutDone, outputs: ["__effects"] };
+    // The ports must not move before a changed balancer has passed its check.
+    const opts = {
+      parent,
+      dependsOn: [...nodes.rolloutDone, parent.spare],
+      outputs: ["__effects"],
+    };
     return new SharedProxyEntry("Entrance", name, inputs, opts);
   });
 }

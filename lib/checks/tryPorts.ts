@@ -50,6 +50,10 @@ const REASONS: [text: RegExp, code: string | undefined][] = [
   [/permission denied|ports are not available/i, "EACCES"],
 ];
 
+/** Whether the engine's error for a container that does not start is about a host port. */
+export const isPortError = (message: string): boolean =>
+  /\bport|\bbind:/i.test(message) && REASONS.some(([text]) => text.test(message));
+
 /**
  * Publishes the ports for a container that exits immediately. Nothing else shows which ports an engine in a virtual
  * machine may bind: Docker Desktop, for example, needs a permission for ports below 1024.

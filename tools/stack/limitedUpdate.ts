@@ -85,6 +85,8 @@ export function keepsDeclaration({ declarations }: PreviewStep): boolean {
 /** Every update adds missing records of the site's volumes and checks the services, which deploys nothing. */
 const isBookkeeping = (step: PreviewStep) =>
   step.type === "ComposeOutcome" ||
+  // The change that a spare balancer checks has a step of its own.
+  step.type === "SpareBalancer" ||
   // If that check has failed, Pulumi has not yet dropped the image of a removed service from its state.
   (step.type === "ComposeImage" && step.op === "delete") ||
   (step.type === "ComposeProject" && changesOnly(step, "volumeRecords"));

@@ -67,15 +67,24 @@ function toOutputs(inputs: Inputs, info: Docker.ContainerInspectInfo): object {
   return { ...toContainerOutputs(info), ...inputs, ports };
 }
 
+interface CreateOptions {
+  /** Whether the engine removes the container when it exits. */
+  autoRemove?: boolean;
+  beforeStart?: (created: Docker.Container) => Promise<void>;
+}
+
 /** @param signal aborts the wait for an image pull or a health check */
 export async function createContainerFromInputs(
   inputs: Inputs,
   signal?: AbortSignal,
+  { autoRemove, beforeStart }: CreateOptions = {},
 ): Promise<Docker.Container> {
   const docker = connectDocker();
   const { image, name, platform, networksAdvanced = [], uploads = [] } = inputs;
   await pullMissing({ name: image, platform }, signal);
-  const options = { _query: { name, platform }, _body: toCreateOptions(inputs) } as object;
+  const body = toCreateOptions(inputs);
+  if (autoRemove) body.HostConfig!.AutoRemove = true;
+  const options = { _query: { name, platform }, _body: body } as object;
   const created = await docker.createContainer(options);
   try {
     // Older engines accept only one network when a container is created.
@@ -90,6 +99,7 @@ export async function createContainerFromInputs(
         upload.content ?? decoded ?? (upload.source ? readFileSync(upload.source) : "");
       await created.putArchive(archiveOf(file, content, parseInt(permissions, 8)), { path: "/" });
     }
+    await beforeStart?.(created);
     if (inputs.start) await created.start();
     if (inputs.wait) await waitUntilHealthy(created, inputs.waitTimeout!, signal);
     return created;

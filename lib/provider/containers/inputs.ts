@@ -79,7 +79,7 @@ function setPath(root: Values, path: string, value: unknown): void {
 export type Defaults = Record<string, object>;
 
 /** Also drops the official provider's bookkeeping, such as `__defaults`, which `ignoreChanges` passes back as input. */
-function applyDefaults(inputs: object, defaults: Defaults): Values {
+export function applyDefaults(inputs: object, defaults: Defaults): Values {
   const replacer = (name: string, value: unknown) => {
     if (name.startsWith("__") || value === null) return undefined;
     if (!(name in defaults)) return value;

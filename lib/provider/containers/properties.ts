@@ -3,7 +3,13 @@ import type { ContainerArgs } from "@pulumi/docker";
 import type { Unwrap } from "@pulumi/pulumi";
 import { MEBIBYTE } from "../../engine/units";
 import { readDuration } from "../../text/duration";
-import { compareInputs, LABELS, buildPropertyTable, type PropertyTable } from "./inputs";
+import {
+  applyDefaults,
+  compareInputs,
+  LABELS,
+  buildPropertyTable,
+  type PropertyTable,
+} from "./inputs";
 
 export type Inputs = Unwrap<ContainerArgs>;
 
@@ -118,23 +124,28 @@ export const PROPERTIES: PropertyTable = {
   },
 };
 
+/** The defaults that the official provider adds to the inputs. */
+const DEFAULTS = {
+  "": {
+    networkMode: "bridge",
+    restart: "no",
+    mustRun: true,
+    start: true,
+    removeVolumes: true,
+    waitTimeout: 60,
+    containerReadRefreshTimeoutMilliseconds: 15000,
+  },
+  devices: { permissions: "rwm" },
+  healthcheck: { interval: "0s", timeout: "0s", startPeriod: "0s", startInterval: "0s" },
+  ports: { ip: "0.0.0.0", protocol: "tcp" },
+  volumes: { readOnly: false },
+};
+
+/** Unlike `check`, this keeps the properties that only the official provider supports. Docker does not get them. */
+export const withDefaults = (inputs: Inputs) => applyDefaults(inputs, DEFAULTS) as Inputs;
+
 export const containerCheckAndDiff = compareInputs<Inputs>(
   PROPERTIES,
   (property) => (property in PROVIDER_ONLY || property in LIMITS ? "update" : "replace"),
-  // The defaults that the official provider adds to the inputs.
-  {
-    "": {
-      networkMode: "bridge",
-      restart: "no",
-      mustRun: true,
-      start: true,
-      removeVolumes: true,
-      waitTimeout: 60,
-      containerReadRefreshTimeoutMilliseconds: 15000,
-    },
-    devices: { permissions: "rwm" },
-    healthcheck: { interval: "0s", timeout: "0s", startPeriod: "0s", startInterval: "0s" },
-    ports: { ip: "0.0.0.0", protocol: "tcp" },
-    volumes: { readOnly: false },
-  },
+  DEFAULTS,
 );

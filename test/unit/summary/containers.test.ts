@@ -147,3 +147,13 @@ test.each([
   const { text } = formatSummary({ ...noEffects(), actions }, ["a"], ["redis"])!;
   expect(text.split("\n")).toEqual([headline, "Changed: a.", "This summary does not cover redis."]);
 });
+
+test.each<[Partial<SiteChange>, boolean]>([
+  [{ needsReload: true }, true],
+  [{ balancer: "replace" }, true],
+  [{ balancer: "recreate" }, false],
+  [{ balancer: "replace", isNetworkReplaced: true }, false],
+])("a changed balancer with %j announces a spare balancer: %s", (change, expected) => {
+  const { text } = summarize({ ...change, hasSpareBalancer: true })!;
+  expect(text.includes("checked on a spare balancer first")).toBe(expected);
+});

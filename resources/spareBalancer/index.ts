@@ -1,0 +1,104 @@
+/** `lab:index:SpareBalancer`; see components/spareBalancer.ts. */
+import { randomUUID } from "node:crypto";
+import type Docker from "dockerode";
+import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import type { Declaration } from "../../lib/haproxy/protocol/declaration";
+import type { Inputs } from "../../lib/provider/containers/properties";
+import { diffParts, listReplaced } from "../../lib/provider/diff";
+import { isUnknown, type Context, type ResourceType } from "../../lib/provider/resourceType";
+import { compareNames } from "../../lib/text/compareNames";
+import { formatList } from "../../lib/text/formatList";
+import { findDoubt } from "./doubts";
+import { SPARE_SUFFIX } from "./isolate";
+import { readServers, runSpare } from "./run";
+
+/** What haproxy.cfg needs. */
+export interface SpareConfig {
+  declaration: Declaration;
+  /** Certificate and key for HTTPS, PEM; secret. */
+  tlsCertificate?: string;
+  /** Container id of each node. */
+  nodes: Record<string, string>;
+  /** Time limit of one spare balancer. */
+  timeoutSeconds: number;
+}
+
+export interface SpareBalancerInputs {
+  /** The arguments of the balancer's container. */
+  __container: Inputs;
+  /** The host ports from the settings. The program has checked them, and the shared proxy may still hold some. */
+  __plannedPorts: number[];
+  __config: SpareConfig;
+}
+
+/** Scaling and releases change none of these values. */
+function toCompared({ __config: config, __container }: SpareBalancerInputs) {
+  // Before Pulumi replaces the network, it asks for a diff in which whole inputs are unknown.
+  if (isUnknown(config)) return { __container, __config: config };
+  const { settings, template } = config.declaration;
+  return { __container, __config: [template, settings.ownLines] };
+}
+
+export const spareBalancer: ResourceType<SpareBalancerInputs, { done: string }> = {
+  diff: (last, news) => diffParts(["__container", "__config"], toCompared(last), toCompared(news)),
+
+  bookkeeping: { inputs: [], action: "check a changed balancer on a spare balancer" },
+
+  async apply(news, context, last) {
+    const balancer = connectDocker().getContainer(news.__container.name!);
+    const running = await balancer.inspect().catch(ignoreNotFound);
+    // A balancer that does not serve has nothing to lose, and the change may be its repair.
+    if (running?.State.Status === "running" && (await readServers(running.Id, context))) {
+      const { timeoutSeconds } = news.__config;
+      await checkChange(news, running, { ...context, timeoutSeconds }, last);
+    }
+    return { done: randomUUID() };
+  },
+};
+
+/** @throws Error if the spare balancer fails because of the change */
+async function checkChange(
+  news: SpareBalancerInputs,
+  running: Docker.ContainerInspectInfo,
+  context: Context,
+  last?: SpareBalancerInputs,
+): Promise<void> {
+  const { declaration, nodes, tlsCertificate } = news.__config;
+  const args = { ...news.__container, ports: listAddedPorts(news, running) };
+  const candidate = { args, declaration, tlsCertificate };
+  context.log("info", `checking the change on ${args.name}${SPARE_SUFFIX}`, true);
+  const failure = await runSpare(candidate, running, context);
+  if (!failure) return;
+
+  const lastArgs = last?.__container;
+  const doubt = await findDoubt({ candidate, failure, running, lastArgs }, context);
+  if (doubt) {
+    const warning = `the change fails on a spare balancer, but is deployed anyway, because ${doubt}.`;
+    context.log("warning", `${warning}\n${failure.cause}`);
+    return;
+  }
+  const lines = [
+    `the change fails on a spare balancer, so ${args.name} and its haproxy.cfg stay as they are.`,
+    failure.cause,
+  ];
+  if (failure.stage === "nodes") {
+    lines.push("Compare the lines `server` and `http-check` in: npx pulumi preview --diff");
+  }
+  const replaced = listReplaced(last?.__config.nodes ?? {}, nodes).sort(compareNames);
+  if (replaced.length > 0) lines.push(`${formatList(replaced)} already got the new version.`);
+  throw new Error(lines.join("\n"));
+}
+
+/** The host ports that a user has added. The spare balancer reserves them, to find out whether they are free. */
+function listAddedPorts(
+  { __container: { ports = [] }, __plannedPorts: planned }: SpareBalancerInputs,
+  { HostConfig }: Docker.ContainerInspectInfo,
+): Inputs["ports"] {
+  const known = planned.map((port) => `${port}/tcp`);
+  for (const [key, bindings] of Object.entries((HostConfig.PortBindings ?? {}) as Docker.PortMap)) {
+    for (const { HostPort = "" } of bindings) known.push(key.replace(/^\d+/, HostPort));
+  }
+  return ports.filter(
+    ({ external, protocol = "tcp" }) => external && !known.includes(`${external}/${protocol}`),
+  );
+}

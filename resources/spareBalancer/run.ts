@@ -1,0 +1,120 @@
+/** Runs one spare balancer beside the running one, until it has passed or failed. */
+import type Docker from "dockerode";
+import { ignoreNotFound } from "../../lib/engine/connect";
+import { formatLog } from "../../lib/engine/logs";
+import { poll } from "../../lib/engine/poll";
+import { callConfigurator } from "../../lib/haproxy/client";
+import type { ControlRequest } from "../../lib/haproxy/protocol/control";
+import type { Declaration } from "../../lib/haproxy/protocol/declaration";
+import type { ServerStatus } from "../../lib/haproxy/serverStatus";
+import { withDefaults, type Inputs } from "../../lib/provider/containers/properties";
+import type { Context } from "../../lib/provider/resourceType";
+import { SpareContainer } from "./container";
+import { isolateContainer, isolateDeclaration } from "./isolate";
+import { NodeJudge } from "./judge";
+
+/** What a spare balancer runs. */
+export interface Candidate {
+  args: Inputs;
+  declaration: Declaration;
+  tlsCertificate?: string;
+}
+
+/** What has to work, in this order. */
+export const STAGES = ["container", "haproxy", "nodes"] as const;
+
+export interface SpareFailure {
+  stage: (typeof STAGES)[number];
+  /** One or more lines. */
+  cause: string;
+}
+
+const POLL_MS = 200;
+
+/** A spare balancer that exits is removed at once, so a missing container is no error. */
+const send = (balancer: string, request: ControlRequest, { signal }: Context) =>
+  callConfigurator(balancer, request, { signal }).catch(ignoreNotFound);
+
+/** The servers of a balancer; undefined unless its configurator and HAProxy run. */
+export async function readServers(
+  balancer: string,
+  context: Context,
+): Promise<ServerStatus[] | undefined> {
+  const outcome = await send(balancer, { do: "cluster" }, context);
+  return outcome && "done" in outcome ? outcome.cluster?.servers : undefined;
+}
+
+/** @returns undefined if the candidate has passed */
+export async function runSpare(
+  candidate: Candidate,
+  running: Docker.ContainerInspectInfo,
+  context: Context,
+): Promise<SpareFailure | undefined> {
+  const { Networks: joined } = running.NetworkSettings;
+  const args = withDefaults(isolateContainer(candidate.args, Object.keys(joined)));
+  const spare = new SpareContainer();
+  try {
+    try {
+      await spare.start(args, context.signal);
+    } catch (error) {
+      // A bug in this program must not count as a failure of the spare balancer, which can end in a mere warning.
+      if (context.signal.aborted || error instanceof TypeError) throw error;
+      const cause = `Docker cannot start the container: ${(error as Error).message.trim()}`;
+      return { stage: "container", cause };
+    }
+    const network = args.networksAdvanced![0].name;
+    const own = (await spare.inspect())?.NetworkSettings.Networks[network].IPAddress;
+    const addresses = { running: joined[network].IPAddress, spare: own ?? "" };
+    const declaration = isolateDeclaration(candidate.declaration, addresses);
+    return await watchSpare(spare, { ...candidate, declaration }, running.Id, context);
+  } finally {
+    await spare.remove();
+  }
+}
+
+async function watchSpare(
+  spare: SpareContainer,
+  { declaration, tlsCertificate }: Candidate,
+  running: string,
+  context: Context,
+): Promise<SpareFailure | undefined> {
+  const deadline = Date.now() + 1000 * context.timeoutSeconds;
+  /** Polls until there is a result, the spare balancer is broken, or the time is up. */
+  async function waitFor<T>(read: () => Promise<T | undefined>): Promise<T | undefined> {
+    const attempt = async () => {
+      const result = await read();
+      return { result, isFinal: result !== undefined || (await spare.isBroken()) };
+    };
+    const limits = { everyMs: POLL_MS, withinMs: deadline - Date.now(), signal: context.signal };
+    return (await poll(attempt, ({ isFinal }) => isFinal, limits)).result;
+  }
+  const failToStart = (): SpareFailure => ({
+    stage: "haproxy",
+    cause: ["HAProxy does not run.", ...formatLog("the spare balancer", spare.lastLines)].join(
+      "\n",
+    ),
+  });
+
+  // Without time to wait, the configurator applies the declaration, and reports its deadline.
+  const request = { do: "push", declaration, tlsCertificate, deadlineMs: 0 } as const;
+  const pushed = await waitFor(async () => {
+    const outcome = await send(spare.id, request, context);
+    return outcome && "unavailable" in outcome ? undefined : outcome;
+  });
+  if (!pushed) return failToStart();
+  if ("refused" in pushed && !pushed.refused.startsWith("not serving ")) {
+    return { stage: "haproxy", cause: pushed.refused };
+  }
+
+  const nodes = new NodeJudge(declaration);
+  let servers: ServerStatus[] | undefined;
+  const verdict = await waitFor(async () => {
+    servers = await readServers(spare.id, context);
+    // The running balancer can miss a request while it reloads.
+    const current = servers && (await readServers(running, context));
+    const result = current && nodes.judge(servers!, current, Date.now());
+    return result === "waiting" ? undefined : result;
+  });
+  if (verdict === "passed") return undefined;
+  return servers ? { stage: "nodes", cause: nodes.explain() } : failToStart();
+}
