@@ -2,15 +2,10 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ProxySettings } from "../haproxy/proxySettings";
 import { renderHaproxyConfig } from "../haproxy/render";
+import { renderTemplate } from "../haproxy/renderTemplate";
 import { parseNodes } from "../haproxy/serverLines";
 import { isSiteServer } from "../haproxy/siteServers";
-import {
-  digestTemplate,
-  locateError,
-  locateLines,
-  readTemplate,
-  TESTED_TEMPLATE_DIGEST,
-} from "../haproxy/template";
+import { isEdited, locateLines } from "../haproxy/template";
 import { TEMPLATE } from "../haproxy/templateLines";
 import { findPortProblem, listPortsToBind } from "../haproxy/visitorPorts";
 import { serversOf } from "../plan/topology";
@@ -20,9 +15,12 @@ import { matchPath, readBalancerFiles, ROOTFS } from "./balancerFiles";
 import type { DeclaredLab, Host } from "./host";
 import { guardHostPorts } from "./localNetwork";
 import { runHaproxyCheck } from "./runHaproxyCheck";
-import { findServerProblem, listTemplateWarnings } from "./templateEdits";
+import { findConflictMarker, findServerProblem } from "./templateEdits";
+import { listTemplateWarnings } from "./templateWarnings";
 
-const UNCERTAIN = `The check had only copies of the files in ${ROOTFS}. If the built image has this error too, the update takes the site down.`;
+const UNCERTAIN = `The check had only copies of the files in ${ROOTFS}. If the built image has this error too, the update fails.`;
+const UNRESOLVED =
+  "a merge conflict is not resolved; keep one version, and delete the lines `<<<<<<<`, `=======` and `>>>>>>>`";
 
 /**
  * Checks that a new haproxy.cfg renders, that it serves the visitors' ports, and that HAProxy accepts it.
@@ -37,19 +35,21 @@ export async function checkTemplate(
   const { balancer: planned } = guardHostPorts(topology, host?.engine.isOpenToLocalNetwork);
   const { containerName, proxy } = planned;
   const render = (source: string) => renderHaproxyConfig(source, proxy, serversOf(topology));
-  let template: string;
-  let text: string;
-  try {
-    template = readTemplate();
-    text = render(template);
-  } catch (error) {
-    return { problems: [locateError((error as Error).message)], warnings: [] };
+  const rendered = renderTemplate(proxy, serversOf(topology));
+  if ("problem" in rendered) return { problems: [rendered.problem], warnings: [] };
+  const { template, text } = rendered;
+  const marker = findConflictMarker(text);
+  if (marker >= 0) {
+    const isCustom =
+      findConflictMarker(Object.values<string>({ ...proxy.ownLines }).join("\n")) >= 0;
+    const source = isCustom ? `haproxyLines: ${config.haproxyLines}` : locateLines(render)[marker];
+    return { problems: [`${source ?? TEMPLATE}: ${UNRESOLVED}`], warnings: [] };
   }
   const problems = listPortsToBind(proxy).flatMap((port) => findPortProblem(text, port) ?? []);
   const nodes = serversOf(topology).map(({ name }) => name);
   const serverProblem = findServerProblem(text, nodes);
   if (serverProblem) problems.push(serverProblem);
-  const warnings = listTemplateWarnings(text);
+  const warnings = listTemplateWarnings(text, nodes);
   const files = readBalancerFiles(recorded);
   // HAProxy has accepted the current file, and a change of the nodes alone needs no new check.
   const isAccepted = isRenderedFrom(recorded.haproxyConfig ?? "", template, proxy);
@@ -91,7 +91,7 @@ function listEditedFiles(
   recorded: StackState,
 ): string[] {
   const files: string[] = [];
-  if (template !== recorded.template && digestTemplate(template) !== TESTED_TEMPLATE_DIGEST) {
+  if (template !== recorded.template && isEdited(template)) {
     files.push(TEMPLATE);
   }
   if (config.haproxyLines && !isDeepStrictEqual(proxy.ownLines, recorded.proxy?.ownLines)) {

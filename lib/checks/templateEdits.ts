@@ -1,9 +1,7 @@
-/** Finds edits of haproxy.cfg that HAProxy accepts, but that cannot do what their author expects. */
-import { parseSections } from "../haproxy/configLines";
+/** Finds edits of haproxy.cfg with which an update cannot succeed. These checks need no HAProxy. */
 import { matchNodes } from "../haproxy/needsReload";
 import { splitServerLines, type ServerLine } from "../haproxy/serverLines";
 import { TEMPLATE } from "../haproxy/templateLines";
-import { formatSet } from "../settings/hints";
 import { suffixOf } from "../settings/nodeName";
 
 /**
@@ -32,25 +30,9 @@ function explainServer(name: string, server?: ServerLine): string | undefined {
   return `haproxy.cfg: the server ${name} lacks the option \`check\`, ${reason}; restore \`default-server check\` above the servers`;
 }
 
-/** @param text the rendered haproxy.cfg */
-export function listTemplateWarnings(text: string): string[] {
-  const sections = parseSections(text);
-  const warnings: string[] = [];
-  const statements = sections.find(({ name }) => name === "nodes")?.statements ?? [];
-  const cookies = statements.filter(([word]) => word === "cookie").map((words) => words.join(" "));
-  const last = cookies.at(-1) ?? "";
-  // The last line wins. Custom rules come after the built-in one.
-  if (last !== cookies[0] && last === "cookie SERVERID insert indirect nocache httponly dynamic") {
-    warnings.push(
-      `${TEMPLATE}: the built-in sticky cookie overrides \`${cookies[0]}\`. To use your cookie, run:\n` +
-        `  ${formatSet("stickySessions", false)}`,
-    );
-  }
-  if (!sections.some(({ name }) => name === "localnodes")) {
-    warnings.push(
-      `${TEMPLATE}: the frontend is no longer named localnodes. The live page then counts no visitors, and ` +
-        "an update just after a reload can lose requests. Restore the name.",
-    );
-  }
-  return warnings;
-}
+/** Git's markers around a conflict. `=======` alone is no certain sign of one. */
+const CONFLICT_MARKER = /^[ \t]*(<{7}|>{7})/;
+
+/** @returns the index of the first line that has a marker of a merge conflict; -1 if there is none */
+export const findConflictMarker = (text: string): number =>
+  text.split("\n").findIndex((line) => CONFLICT_MARKER.test(line));

@@ -64,7 +64,7 @@ export function listIneffective(lines: CustomSections): [line: string, expected:
     [
       mainStatements,
       /\strack-sc([3-9]|\d\d)\s/,
-      "track-sc0, track-sc1 or track-sc2, because the balancer uses the other counters",
+      "track-sc1 or track-sc2, because the balancer uses the other counters",
     ],
     [
       listStatements(lines.exemptions, lines.frontend),

@@ -11,6 +11,7 @@ import { guardHostPorts } from "../checks/localNetwork";
 import { preflight } from "../checks/preflight";
 import { readPlatform } from "../engine/connect";
 import { findServer } from "../engine/server";
+import { planCheckConnection } from "../plan/checkConnection";
 import { backendsOf, type Backend, type Topology } from "../plan/topology";
 import { isMocked } from "../pulumi/internals/runtime";
 import type { LabConfig } from "../settings/labConfig";
@@ -56,7 +57,7 @@ export async function planSite(
   parent?: Resource,
 ): Promise<PlannedSite> {
   await startLabProvider(recorded, parent);
-  const planned = planner.plan(config, recorded);
+  const planned = planCheckConnection(planner.plan(config, recorded));
   const { backends: running, ...found } = await preflight(
     { config, topology: planned },
     recorded,

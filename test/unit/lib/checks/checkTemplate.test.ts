@@ -11,8 +11,9 @@ import { renderFor } from "../../../support/data/render";
 jest.mock("../../../../lib/haproxy/template", () => {
   type Module = typeof import("../../../../lib/haproxy/template");
   const actual = jest.requireActual<Module>("../../../../lib/haproxy/template");
-  const digest = actual.digestTemplate(actual.readTemplate());
-  return { ...actual, readTemplate: jest.fn(actual.readTemplate), TESTED_TEMPLATE_DIGEST: digest };
+  const tested = actual.readTemplate();
+  const isEdited = (text: string) => text !== tested;
+  return { ...actual, readTemplate: jest.fn(actual.readTemplate), isEdited };
 });
 
 const template = readTemplate();
@@ -79,6 +80,20 @@ describe("without a running balancer", () => {
     ["deployed edits", { text: edited, rules: RULES, recorded: deployed(edited, RULES) }],
   ])("there is no warning for %s", async (_, options) => {
     expect(await check(options)).toEqual({ problems: [], warnings: [] });
+  });
+
+  test.each<[string, Case]>([
+    ["lib/haproxy/haproxy.cfg.hbs:1: ", { text: `<<<<<<< HEAD\n${template}` }],
+    ["haproxyLines: rules.cfg: ", { rules: "frontend\n>>>>>>> feature" }],
+  ])("a conflict marker is refused at %s", async (source, options) => {
+    const { problems } = await check(options);
+    expect(problems).toEqual([expect.stringContaining("a merge conflict is not resolved")]);
+    expect(problems[0].startsWith(source)).toBe(true);
+  });
+
+  test("a marker in a comment, or in a part of the template that is not rendered, passes", async () => {
+    const text = `# <<<<<<< HEAD\n{{#if false}}\n>>>>>>> feature\n{{/if}}\n${template}`;
+    expect((await check({ text })).problems).toEqual([]);
   });
 
   const recorded = deployed(template);

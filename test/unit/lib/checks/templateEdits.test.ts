@@ -1,6 +1,4 @@
-import { findServerProblem, listTemplateWarnings } from "../../../../lib/checks/templateEdits";
-import { LAB } from "../../../support/data/labConfig";
-import { renderFor } from "../../../support/data/render";
+import { findServerProblem } from "../../../../lib/checks/templateEdits";
 
 const check = (lines: string) => findServerProblem(`backend nodes\n${lines}`, ["s1"]);
 
@@ -19,20 +17,4 @@ test.each([
   ".if defined(A)\ndefault-server disabled\n.endif\nserver s1 a:1 check",
 ])("%j is accepted", (lines) => {
   expect(check(lines)).toBeUndefined();
-});
-
-test("a cookie gets a warning only if the built-in one overrides it", () => {
-  const warn = (stickySessions: boolean, after: RegExp) =>
-    listTemplateWarnings(
-      renderFor({ ...LAB, stickySessions }).replace(after, "$&\ncookie MINE insert"),
-    );
-  expect(warn(true, /^backend nodes/m)).toEqual([
-    expect.stringContaining("set stickySessions false"),
-  ]);
-  expect(warn(false, /^backend nodes/m)).toEqual([]);
-  expect(warn(true, /^ +cookie SERVERID .*/m)).toEqual([]);
-});
-
-test("a renamed frontend gets a warning", () => {
-  expect(listTemplateWarnings("frontend web")).toEqual([expect.stringContaining("localnodes")]);
 });
