@@ -49,6 +49,15 @@ export interface SurgeInputs {
   isAdopted?: true;
   lastCheck?: PassedCheck;
   warning?: string;
+  pendingEdit?: PendingEdit;
+}
+
+/** An edit of haproxy.cfg, which the balancer gets only after the rollout. */
+export interface PendingEdit {
+  /** The template, or the file of `haproxyLines`. */
+  files: string[];
+  /** Whether a spare balancer would refuse a bad edit, instead of only warning. */
+  canBeRefused: boolean;
 }
 
 /** `lab:index:RollingStep`: one group. */

@@ -5,7 +5,8 @@ import type { App } from "../lib/plan/app";
 import { planHealthCheck } from "../lib/plan/healthCheck";
 import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import type { StackState } from "../lib/state/stackState";
-import type { PassedCheck } from "./inputs";
+import { findPendingEdit } from "./checks/pendingEdit";
+import type { PassedCheck, PendingEdit } from "./inputs";
 import { readySeconds } from "./readySeconds";
 
 export interface RolloutPlan extends Pick<
@@ -17,6 +18,7 @@ export interface RolloutPlan extends Pick<
   /** How the balancer reaches the nodes and checks their health. */
   app: Pick<App, "hasAgent" | "health" | "port">;
   lastCheck?: PassedCheck;
+  pendingEdit?: PendingEdit;
   /** Name of the balancer's container. */
   balancer: string;
   /** Nodes that have a container, but are no longer declared. */
@@ -44,6 +46,7 @@ export function planRollout(
     suffix: service && `.${service}`,
     app: { ...app, health: planHealthCheck(backend.config, app) },
     lastCheck: findLastCheck(recorded, backend.nodes[0].name),
+    pendingEdit: findPendingEdit(topology, recorded),
     balancer: topology.balancer.containerName,
     originalContainers,
     nodesWithContainer,

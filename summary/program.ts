@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { isPackage, packageRoot } from "../images/buildContexts";
-import { listTemplateFiles } from "../lib/haproxy/template";
+import { isEdited, listTemplateFiles, readTemplate } from "../lib/haproxy/template";
 import type { LabConfig } from "../lib/settings/labConfig";
 import { digestValue } from "../lib/state/digests";
 
@@ -14,6 +14,8 @@ export interface ProgramSources {
   templates: Digests;
   /** The lab's program, and the config keys that a user has added to it. */
   code: Digests;
+  /** Set if the template is not the lab's own. */
+  isTemplateEdited?: true;
 }
 
 export function readProgramSources({ haproxyLines }: LabConfig): ProgramSources {
@@ -28,7 +30,7 @@ export function readProgramSources({ haproxyLines }: LabConfig): ProgramSources 
   for (const [key, value] of Object.entries(pulumi.runtime.allConfig())) {
     if (!key.startsWith(`${pulumi.getProject()}:`)) code[key] = digestValue(value);
   }
-  return { templates, code };
+  return { templates, code, ...(isEdited(readTemplate()) && { isTemplateEdited: true }) };
 }
 
 const digestText = (file: string) => digestValue(readFileSync(file, "utf8"));

@@ -135,6 +135,7 @@ export function buildSurge(group: ContainerPlan[], { template, plan }: RolloutAr
       lastCheck: plan.lastCheck,
     }),
     warning,
+    pendingEdit: plan.pendingEdit,
   };
 }
 

@@ -5,6 +5,8 @@ import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import { CodedError } from "../../lib/provider/failureCode";
 import { formatSet, formatUnset } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
+import { formatList } from "../../lib/text/formatList";
+import { CrashLoop } from "./health/crashLimit";
 import { isFirstStage } from "./machine";
 import { explainReturnToCompose, listServing } from "./phases";
 import { CanaryFailure, namesOf, type Failure, type StageState, type RolloutTools } from "./stage";
@@ -33,12 +35,34 @@ export async function reportFailure(
     failure.error.message,
     ...details,
     `The rollout stopped in the phase "${failure.phase}". ${state}`,
+    ...explainPendingEdit(rollout, failure, versions.isPreviousServing),
     ...hints,
   ];
   // If the previous version does not serve either, the cause may be elsewhere, such as in a database.
   const isVersionToBlame = versions.isPreviousServing && isFaultOfNodes(failure);
   const code = isVersionToBlame ? "version-failed" : "rollout-stopped";
   return new CodedError(code, lines.join("\n"), { cause: failure.error });
+}
+
+/** The new version may only work with the edited haproxy.cfg. */
+function explainPendingEdit(
+  { pendingEdit, stage }: StageState,
+  failure: Failure,
+  isPreviousServing: boolean,
+): string[] {
+  // A container that does not start has never met the balancer, and one that crashes does so without it.
+  const isAboutTraffic = failure.phase !== "surge" && !(failure.error instanceof CrashLoop);
+  if (!pendingEdit || !isFaultOfNodes(failure) || !isAboutTraffic) return [];
+  const nodes = stage === "stop-first" ? "new nodes" : "spare nodes";
+  const files = formatList(pendingEdit.files);
+  const lines = [`The ${nodes} ran with the previous haproxy.cfg, without your edit of ${files}.`];
+  // A spare balancer can refuse an edit only with the help of nodes that serve.
+  if (pendingEdit.canBeRefused && isPreviousServing) {
+    lines.push(
+      "If the new version needs that edit, deploy the edit alone first. A spare balancer checks it with the current nodes.",
+    );
+  }
+  return lines;
 }
 
 /** @returns lines if stop-first has started the previous version again, and no node works */

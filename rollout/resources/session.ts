@@ -77,6 +77,7 @@ export class Session {
     state.stage = surge.inPlace ? "stop-first" : "start-first";
     state.successors = listSuccessors(step.__appPort);
     state.ids = {};
+    state.pendingEdit = surge.pendingEdit;
     if (surge.inPlace) {
       state.isAdopted = surge.isAdopted;
       // Pulumi records a changed check in the step's inputs even if the nodes then fail it.

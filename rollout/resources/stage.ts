@@ -2,6 +2,7 @@
 import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { HealthCheck } from "../../lib/settings/version";
+import type { PendingEdit } from "../inputs";
 import type { PathResults } from "../visitorPath";
 import type { WatchTargets } from "./health/watch";
 import type { Phase, Stage } from "./machine";
@@ -35,6 +36,8 @@ export interface StageState {
   before: BalancerNodes;
   /** The health check of the nodes that leave. */
   previousHealth: HealthCheck;
+  /** Set in a first stage, whose successors run with the previous haproxy.cfg. */
+  pendingEdit?: PendingEdit;
   /** Whether the canary check has passed with a warning of errors. */
   hasErrors?: boolean;
   /** Whether Pulumi adopts the containers that `surge` starts in place. Otherwise, Pulumi creates them again. */

@@ -1,5 +1,6 @@
 /** Injects each failure into each phase of each stage. A healthy node must still serve, and the error must name it. */
 import { NodeFailure } from "../../../../lib/haproxy/protocol/control";
+import { CrashLoop } from "../../../../rollout/resources/health/crashLimit";
 import {
   isForPulumi,
   isRecovery,
@@ -372,4 +373,27 @@ describe("if the previous version does not work after stop-first", () => {
     expect(message).toContain("The site is down: the previous version fails its health check.");
     expect(message).not.toContain("Serving now");
   });
+});
+
+test.each([
+  ["start-first", true, /spare nodes ran with the previous haproxy.cfg, .* of a.cfg.\nIf .* alone/],
+  ["stop-first", false, /new nodes ran with the previous haproxy.cfg, .* of a.cfg.\nNo node/],
+])("%s names a pending edit, and advises it alone: %s", async (start, canBeRefused, expected) => {
+  const scenario = setUp(STARTS[start]);
+  scenario.rollout.pendingEdit = { files: ["a.cfg"], canBeRefused };
+  inject(scenario, "canary", () => Promise.reject(new CanaryFailure("the canary check failed")));
+  expect(await messageOf(run(scenario))).toMatch(expected);
+});
+
+test("a pending edit is not blamed for a crash, and not advised alone while no node serves", async () => {
+  const fail = (serving: Start["serving"], error: Error) => {
+    const scenario = setUp({ ...STARTS["start-first"], serving });
+    scenario.rollout.pendingEdit = { files: ["a.cfg"], canBeRefused: true };
+    inject(scenario, "canary", () => Promise.reject(error));
+    return messageOf(run(scenario));
+  };
+  expect(await fail({ s1: "previous" }, new CrashLoop("spare1", "crashes"))).not.toContain("a.cfg");
+  const message = await fail({}, new NodeFailure("spare1 does not serve"));
+  expect(message).toContain("a.cfg");
+  expect(message).not.toContain("alone");
 });
