@@ -143,7 +143,7 @@ export class ManualReader extends UserProject {
   }
 }
 
-function listProcessTree(pid: string): string[] {
+export function listProcessTree(pid: string): string[] {
   const { stdout } = spawnSync("pgrep", ["--parent", pid], { encoding: "utf8" });
   return [pid, ...stdout.split("\n").filter(Boolean).flatMap(listProcessTree)];
 }

@@ -9,6 +9,7 @@ import {
   removeEditedLab,
 } from "../../../support/lab/editedLab";
 import { countResponsesByNode, inContainer, portOf } from "../../../support/lab/observe";
+import { ANNOUNCED } from "../../../support/lab/spareBalancer";
 import { parseCommands } from "../../../support/manual/commandsIn";
 
 const SECTIONS = readFileSync("docs/change-the-lab.md", "utf8").split(/^## /m);
@@ -53,6 +54,7 @@ test("preview, review and update agree on each edit, and a broken variable repla
   expect(template.summary).toEqual([
     "Reloads HAProxy with a changed haproxy.cfg. No interruption.",
     "Changed: lib/haproxy/haproxy.cfg.hbs.",
+    ANNOUNCED,
   ]);
   expect(template.update).toContain("Done: reloaded HAProxy.");
   expect((await getPage()).headers.get("x-course")).toBe("scaling");

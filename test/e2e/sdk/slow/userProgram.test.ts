@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { findFreePorts, findFreeSubnet } from "../../../../lib/checks/freePorts";
 import { commandsIn } from "../../../support/manual/commandsIn";
 import { engine } from "../../../support/lab/checkout";
+import { REFUSED } from "../../../support/lab/spareBalancer";
 import { underLoads } from "../../../support/traffic/load";
 import { filesIn, UserProject } from "../../../support/projects/userProject";
 
@@ -90,6 +91,17 @@ test("a broken version replaces nothing, and the message names the argument", as
   await expect(run("pulumi up")).rejects.toThrow("set the argument port to 8000");
   user.write({ "index.ts": text });
   expect(await listNodes()).toEqual(before);
+  expect(await visit()).toBeGreaterThan(0);
+});
+
+test("custom rules with which no node is healthy are refused, and the site keeps serving", async () => {
+  const text = user.read("index.ts");
+  user.write({
+    "rules.cfg": "backend\n  default-server ssl verify none\n",
+    "index.ts": text.replace("port: 8000", '$&, settings: { haproxyLines: "rules.cfg" }'),
+  });
+  await expect(run("pulumi up")).rejects.toThrow(REFUSED);
+  user.write({ "index.ts": text });
   expect(await visit()).toBeGreaterThan(0);
 });
 

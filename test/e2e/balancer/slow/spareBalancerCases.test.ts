@@ -1,0 +1,203 @@
+/** Setups that a spare balancer must not break, and updates that end while it runs. */
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { appendFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { TEMPLATE } from "../../../../lib/haproxy/templateLines";
+import { autoscaleTo } from "../../../support/lab/autoscaler";
+import { LabCheckout } from "../../../support/lab/checkout";
+import { previewEdit } from "../../../support/lab/editedLab";
+import { APP_FILE, readGreetings, setGreeting } from "../../../support/lab/greeting";
+import { configOnDisk, eventually, get, inContainer, portOf } from "../../../support/lab/observe";
+import {
+  addBalancerArguments,
+  addFrontendLine,
+  addServerOptions,
+  ANNOUNCED,
+  countSpares,
+  expectNoSpareLeft,
+  expectRefusal,
+  HAPROXY_SCRIPT,
+  setWrongPort,
+  tryUp,
+} from "../../../support/lab/spareBalancer";
+import { listProcessTree } from "../../../support/manual/manualReader";
+
+const STACK = "e2e-spare-cases";
+const SERVER_FILE = "images/webapp/src/server.ts";
+
+let lab: LabCheckout;
+
+const expectToServe = async () => expect((await get(portOf(lab, "httpPort"))).status).toBe(200);
+const countSparesOf = (work: () => Promise<unknown>) => countSpares(lab.config.namePrefix, work);
+
+beforeEach(async () => {
+  lab = await LabCheckout.create(STACK);
+  await lab.scale(1);
+});
+afterEach(() => lab.remove());
+
+describe("a failure only warns", () => {
+  test("if a line writes to a mount that the user has added", async () => {
+    const volume = `source: "${STACK}-shared", volumeOptions: { labels: identity.labels }`;
+    addBalancerArguments(lab, `mounts: [{ type: "volume", target: "/var/tmp", ${volume} }]`);
+    expect(await lab.up()).not.toContain("warning");
+    lab.edit("lib/haproxy/parts/process.hbs", /^global/m, "$&\n  stats socket /var/tmp/x.sock");
+    expect(await lab.up()).toContain("because a spare balancer cannot write to /var/tmp.");
+    await inContainer(lab, "ha", "test", "-S", "/var/tmp/x.sock");
+  });
+
+  test("if a line names a file from `docker cp`, unless the update replaces the container", async () => {
+    await inContainer(lab, "ha", "sh", "-c", "echo /secret >/etc/denied.list");
+    addFrontendLine(lab, "http-request deny if { path -f /etc/denied.list }");
+    expect(await lab.up()).toContain("because /etc/denied.list is only in the running container");
+    expect((await get(portOf(lab, "httpPort"), "/secret")).status).toBe(403);
+
+    lab.edit(HAPROXY_SCRIPT, "until", "# Another image.\n$&");
+    expect(await expectRefusal(lab)).toContain("/etc/denied.list");
+  });
+
+  test("if the nodes accept only the balancer's address, unless HAProxy does not even start", async () => {
+    const address = await lab.output<string>("balancerAddress");
+    const hook = `app.addHook("onRequest", async ({ ip }, reply) => ip === "${address}" || reply.code(403).send());`;
+    lab.edit(SERVER_FILE, "  const port =", `${hook}\n$&`);
+    await lab.up();
+    addFrontendLine(lab, "http-response set-header x-course scaling");
+    expect(await lab.up()).toContain("because a copy of the running balancer fails too.");
+    expect(await configOnDisk(lab)).toContain("x-course");
+
+    lab.edit(HAPROXY_SCRIPT, "exec at-once", "exec at-onec");
+    expect(await expectRefusal(lab)).toContain("at-onec: not found");
+  });
+});
+
+test("lines that name the balancer, and a host port that is free, deploy without a warning", async () => {
+  const address = await lab.output<string>("balancerAddress");
+  const port = portOf(lab, "nodePorts") + 19;
+  addFrontendLine(lab, `bind ${address}:8080,ha:8081,${STACK}-ha:8082`);
+  const added = `{ internal: 8080, external: ${port}, ip: "127.0.0.1" }`;
+  addBalancerArguments(lab, `ports: [...container.ports, ${added}]`);
+  expect(await lab.up()).not.toContain("warning");
+  expect((await get(port)).status).toBe(200);
+  // The running balancer now holds that port.
+  addFrontendLine(lab, "http-response set-header x-course scaling");
+  expect(await lab.up()).not.toContain("warning");
+});
+
+/** Port 3001 accepts HTTP/1.1 and HTTP/2, and port 3000 only HTTP/1.1. */
+const BOTH_PROTOCOLS = `
+import { createServer as createHttp1 } from "node:http";
+import { createServer as createHttp2 } from "node:http2";
+import { connect, createServer } from "node:net";
+createHttp1((_, response) => response.end("1.1")).listen(3011);
+createHttp2((_, response) => response.end("2")).listen(3012);
+createServer((client) => {
+  client.on("error", () => client.destroy()).once("data", (first) => {
+    const server = connect(first.toString().startsWith("PRI ") ? 3012 : 3011, "127.0.0.1");
+    server.on("error", () => client.destroy()).write(first);
+    client.pipe(server).pipe(client);
+  });
+}).listen(3001);
+`;
+
+test("`proto h2` is refused until the application accepts it, and then also works with a check port that does not", async () => {
+  const undo = addServerOptions(lab, "proto h2");
+  expect(await expectRefusal(lab)).toContain("s1 serves now, but fails the health check there");
+  undo();
+
+  appendFileSync(join(lab.folder, SERVER_FILE), BOTH_PROTOCOLS);
+  lab.edit(SERVER_FILE, "Number(process.env.PORT ?? 3000)", "3000");
+  await lab.configure("appPort", 3001);
+  await lab.up();
+  for (const options of ["proto h2", "port 3000"]) {
+    addServerOptions(lab, options);
+    expect(await lab.up()).not.toContain("warning");
+    // An added node gets its server through the Runtime API.
+    await lab.scale(2);
+    await lab.scale(1);
+    expect((await get(portOf(lab, "httpPort"))).body).toBe("2");
+  }
+});
+
+test("a dead HAProxy gets no spare balancer, and the error has its log", async () => {
+  await lab.configure("readyTimeout", 10);
+  const undo = lab.edit(HAPROXY_SCRIPT, "exec at-once", "exec at-onec");
+  await lab.container("ha").stop();
+  expect((await previewEdit(lab)).summary).not.toContain(ANNOUNCED);
+  const { output } = await tryUp(lab);
+  expect(output).toMatch(/The log of ha ends with:\n.*at-onec: not found/);
+  expect(output).not.toContain("appPort");
+
+  undo();
+  expect((await previewEdit(lab)).summary).not.toContain(ANNOUNCED);
+  expect(await countSparesOf(() => lab.up())).toBe(0);
+  await expectToServe();
+});
+
+test("a revert that fails with the previous template deploys as the error advises", async () => {
+  const undoPort = lab.edit(SERVER_FILE, "process.env.PORT ?? 3000", "8080");
+  await lab.configure("appPort", 8080);
+  await lab.configure("readyTimeout", 10);
+  await lab.up();
+  const undoTemplate = setWrongPort(lab);
+  await lab.up();
+
+  undoTemplate();
+  undoPort();
+  await lab.configure("appPort", 3000);
+  const { output } = await tryUp(lab);
+  expect(output).toContain(`ran with the previous haproxy.cfg, without your edit of ${TEMPLATE}.`);
+  expect(output).toContain("deploy the edit alone first");
+
+  const undoAgain = lab.edit(SERVER_FILE, "process.env.PORT ?? 3000", "8080");
+  await lab.configure("appPort", 8080);
+  await lab.up();
+  undoAgain();
+  await lab.configure("appPort", 3000);
+  await lab.up();
+  await expectToServe();
+});
+
+test("reverting a release together with a refused template restores the previous version", async () => {
+  const undos = [setGreeting(lab, "new"), setWrongPort(lab)];
+  undos.push(lab.edit(APP_FILE, '"/health"', '"/healthz"'));
+  await lab.configure("healthPath", "/healthz");
+  expect((await tryUp(lab)).output).toContain("s1 already got the new version.");
+  for (const undo of undos.reverse()) undo();
+  await lab.configure("healthPath", "/health");
+  await lab.up();
+  expect(await readGreetings(lab, ["s1"])).toEqual(["world"]);
+  expect((await lab.run("status")).output).toContain("No problems.");
+});
+
+test.each(["SIGINT", "SIGKILL"] as const)("%s leaves no spare balancer behind", async (signal) => {
+  const undo = setWrongPort(lab);
+  const update = lab.startUpdate();
+  const exited = once(update, "exit");
+  await eventually(() => inContainer(lab, "ha-spare", "test", "-e", "/nodes/s1.yaml"));
+  expect((await lab.run("status")).output).not.toContain("ha-spare");
+  // The provider would outlive a killed Pulumi, and remove the container itself.
+  if (signal === "SIGKILL") spawnSync("kill", ["-KILL", ...listProcessTree(String(update.pid))]);
+  else process.kill(-update.pid!, signal);
+  await exited;
+  await eventually(() => expectNoSpareLeft(lab));
+  await expectToServe();
+
+  undo();
+  expect(await lab.run("start")).toMatchObject({ code: 0 });
+});
+
+test("the autoscaler starts no spare balancer, and deploys no edit of the rules", async () => {
+  await lab.configure("nodeCapacity", 50);
+  writeFileSync(join(lab.folder, "lines.cfg"), "backend\n  timeout queue 6s\n");
+  await lab.configure("haproxyLines", "lines.cfg");
+  await lab.up();
+  const spares = await countSparesOf(async () => {
+    expect(await autoscaleTo(lab, 2)).not.toContain("refused");
+    await lab.container("s2").inspect();
+    lab.edit("lines.cfg", "timeout queue 6s", "default-server ssl verify none");
+    expect(await autoscaleTo(lab, 3)).toContain("an update would also change haproxy.cfg");
+  });
+  expect(spares).toBe(0);
+  await expectToServe();
+});

@@ -1,0 +1,60 @@
+/** The last release has no spare balancer. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { scenario } from "../../../support/jest/scenario";
+import { LabCheckout } from "../../../support/lab/checkout";
+import { previewEdit, readIds } from "../../../support/lab/editedLab";
+import { configOnDisk } from "../../../support/lab/observe";
+import { ANNOUNCED, expectRefusal, setWrongPort } from "../../../support/lab/spareBalancer";
+import { asReleased } from "../../../support/releases/release";
+import { LIGHT_LOAD, underLoad } from "../../../support/traffic/load";
+
+const STACK = "e2e-spare-upgrade";
+
+let lab: LabCheckout;
+let released: LabCheckout;
+afterAll(() => lab.remove());
+
+/** Nodes stay in an upgrade. Whether the balancer does depends on its image. */
+const readNodeIds = async () => {
+  const { s1, s2 } = await readIds(STACK);
+  return { s1, s2 };
+};
+
+scenario("a lab of 0.6.0 with an edited index.ts", (test) => {
+  test.step("a mistake that comes with the upgrade is refused", async () => {
+    lab = await LabCheckout.create(STACK);
+    released = asReleased(lab, "723147b1");
+    const template = 'template: plan.declaration.template + "# From index.ts\\n"';
+    released.edit("index.ts", "plan.declaration,", `{ ...plan.declaration, ${template} },`);
+    await released.up();
+    writeFileSync(join(lab.folder, "index.ts"), readFileSync(join(released.folder, "index.ts")));
+
+    const undo = setWrongPort(lab);
+    expect(await expectRefusal(lab)).toContain(":8080 refused the connection");
+    undo();
+  });
+
+  test.step("the upgrade is checked on a spare balancer, and keeps the nodes", async () => {
+    const nodes = await readNodeIds();
+    const { containers, summary } = await previewEdit(lab);
+    expect(summary).toContain(ANNOUNCED);
+    const upgrade = async () => {
+      expect(await lab.up()).not.toContain("fails on a spare balancer");
+    };
+    const { lost } = await underLoad(lab, upgrade, LIGHT_LOAD);
+    if (containers.length === 0) expect(lost).toEqual([]);
+    expect(await readNodeIds()).toEqual(nodes);
+    expect(await configOnDisk(lab)).toMatch(/connect default linger[^]*# From index.ts/);
+    expect(await previewEdit(lab)).toMatchObject({ summary: [] });
+  });
+
+  test.step("a downgrade keeps the nodes, and so does a second upgrade", async () => {
+    const nodes = await readNodeIds();
+    await released.up();
+    expect(await configOnDisk(lab)).toContain("connect linger");
+    await released.succeed("preview", "--expect-no-changes", "--stack", STACK);
+    await lab.up();
+    expect(await readNodeIds()).toEqual(nodes);
+  });
+});
