@@ -1,7 +1,7 @@
 /** Custom rules on the typical site, which has certificates, alerts, a job and a worker. */
+import { runInContainer } from "../../../../lib/engine/exec";
 import { readLogs } from "../../../../lib/engine/logs";
 import { scenario } from "../../../support/jest/scenario";
-import { runInContainer } from "../../../../lib/engine/exec";
 import { eventually } from "../../../support/lab/observe";
 import { ANNOUNCED, countSpares, REFUSED } from "../../../support/lab/spareBalancer";
 import { ExampleSite } from "../../../support/projects/exampleSite";
@@ -32,7 +32,7 @@ const readSpareDeclaration = () =>
 scenario("the example site with custom rules", (test) => {
   test.step("setting a domain checks the new balancer, which then gets its certificate", async () => {
     await site.prepare();
-    await site.type("npx scaling-lab start");
+    await site.type("npx scaling-lab passphrase", "npx scaling-lab start");
     await site.setDomain();
     await site.type("npx pulumi config set --secret alertUrl http://127.0.0.1:9/hook");
     expect(await site.type("npx pulumi preview")).toContain(ANNOUNCED);
