@@ -9,6 +9,7 @@ import type { Context } from "../../lib/provider/resourceType";
 import { suffixOf } from "../../lib/settings/nodeName";
 import type { StepProperties } from "../inputs";
 import { retryUntilDone, nameById, startBalancer } from "./balancer";
+import { requireTemplatePort } from "./health/templatePort";
 import { selectIfNew } from "./health/visitorCheck";
 import {
   CanaryFailure,
@@ -158,6 +159,8 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
         watch,
       );
       if (worse) throw new CanaryFailure(`the canary check failed: ${worse}`);
+      const withinMs = 1000 * (context.timeoutSeconds - drainTimeout);
+      await requireTemplatePort(balancer, nodes, { withinMs, signal: context.signal });
       return warnings.some((warning) => warning.includes(CANARY_WARNING));
     },
 

@@ -148,6 +148,7 @@ test("a revert that fails with the previous template deploys as the error advise
   const { output } = await tryUp(lab);
   expect(output).toContain(`ran with the previous haproxy.cfg, without your edit of ${TEMPLATE}.`);
   expect(output).toContain("deploy the edit alone first");
+  await expectToServe();
 
   const undoAgain = lab.edit(SERVER_FILE, "process.env.PORT ?? 3000", "8080");
   await lab.configure("appPort", 8080);

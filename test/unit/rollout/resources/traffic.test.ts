@@ -71,3 +71,19 @@ test("a drain fails if the successors hang, although their containers run", asyn
     "spare1 stopped passing the health check",
   );
 });
+
+test.each([
+  ["refuses", ["INI", "L4CON"], /haproxy.cfg sends its requests to port 8080, which it refuses/],
+  ["opens later", ["L4CON", "L4CON", "L7OK"], /passed/],
+])("a new version that %s the port in the template", async (_case, checks, expected) => {
+  const replies = checks.map((check) => {
+    const servers = [{ name: "spare1", port: 8080, status: "UP", check }];
+    return { done: true, cluster: { servers } };
+  });
+  mockAsk.mockImplementation((_, request) => {
+    const isLast = request.do !== "cluster" || replies.length === 1;
+    return Promise.resolve(isLast ? replies[0] : replies.shift()!);
+  });
+  const compared = traffic.compare([{ ...toNode("spare1"), port: 3000 }], {}, ["s1"]);
+  expect(await compared.then(() => "passed", String)).toMatch(expected);
+});
