@@ -26,7 +26,7 @@ export class SpareBalancer extends LabResource<SpareBalancerInputs> {
     let configure!: SpareBalancer["configure"];
     const inputs = {
       __container: args.containerArgs as Args<SpareBalancerInputs>["__container"],
-      __plannedPorts: args.plannedPorts.map(({ external }) => external),
+      __plannedPorts: args.plannedPorts,
       __config: new Promise<Args<SpareConfig>>((resolve) => (configure = resolve)),
     };
     super("SpareBalancer", name, inputs, { ...opts, outputs: ["done"] });

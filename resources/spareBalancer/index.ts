@@ -1,14 +1,22 @@
 /** `lab:index:SpareBalancer`; see components/spareBalancer.ts. */
 import { randomUUID } from "node:crypto";
 import type Docker from "dockerode";
+import { collides } from "../../lib/checks/host";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
+import type { PublishedPort } from "../../lib/engine/containerPlan";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
-import type { Inputs } from "../../lib/provider/containers/properties";
+import {
+  containerCheckAndDiff,
+  withDefaults,
+  type Inputs,
+} from "../../lib/provider/containers/properties";
 import { diffParts, listReplaced } from "../../lib/provider/diff";
 import { isUnknown, type Context, type ResourceType } from "../../lib/provider/resourceType";
+import { ALL_IPV4 } from "../../lib/settings/publishAddress";
 import { compareNames } from "../../lib/text/compareNames";
 import { formatList } from "../../lib/text/formatList";
 import { findDoubt } from "./doubts";
+import { inheritArgs } from "./inherit";
 import { SPARE_SUFFIX } from "./isolate";
 import { readServers, runSpare } from "./run";
 
@@ -27,7 +35,7 @@ export interface SpareBalancerInputs {
   /** The arguments of the balancer's container. */
   __container: Inputs;
   /** The host ports from the settings. The program has checked them, and the shared proxy may still hold some. */
-  __plannedPorts: number[];
+  __plannedPorts: PublishedPort[];
   __config: SpareConfig;
 }
 
@@ -64,21 +72,34 @@ async function checkChange(
   last?: SpareBalancerInputs,
 ): Promise<void> {
   const { declaration, nodes, tlsCertificate } = news.__config;
-  const args = { ...news.__container, ports: listAddedPorts(news, running) };
+  const declared = news.__container;
+  const image = await connectDocker().getImage(running.Image).inspect().catch(ignoreNotFound);
+  const balancer = { info: running, imageEnvs: image?.Config.Env ?? [] };
+  // A state that predates this resource does not say which arguments the running balancer had.
+  const { hostname, name, uploads } = declared;
+  const lastArgs = last?.__container ?? { hostname, image: running.Config.Image, name, uploads };
+
+  const args = {
+    ...inheritArgs(declared, lastArgs, balancer),
+    ports: listAddedPorts(news, running),
+  };
   const candidate = { args, declaration, tlsCertificate };
-  context.log("info", `checking the change on ${args.name}${SPARE_SUFFIX}`, true);
+  context.log("info", `checking the change on ${name}${SPARE_SUFFIX}`, true);
   const failure = await runSpare(candidate, running, context);
   if (!failure) return;
 
-  const lastArgs = last?.__container;
-  const doubt = await findDoubt({ candidate, failure, running, lastArgs }, context);
+  const runningArgs = inheritArgs(lastArgs, lastArgs, balancer);
+  const isReplaced = last
+    ? needsReplacement(lastArgs, declared)
+    : lastArgs.image !== declared.image;
+  const doubt = await findDoubt({ candidate, failure, running, runningArgs, isReplaced }, context);
   if (doubt) {
     const warning = `the change fails on a spare balancer, but is deployed anyway, because ${doubt}.`;
     context.log("warning", `${warning}\n${failure.cause}`);
     return;
   }
   const lines = [
-    `the change fails on a spare balancer, so ${args.name} and its haproxy.cfg stay as they are.`,
+    `the change fails on a spare balancer, so ${name} and its haproxy.cfg stay as they are.`,
     failure.cause,
   ];
   if (failure.stage === "nodes") {
@@ -89,16 +110,25 @@ async function checkChange(
   throw new Error(lines.join("\n"));
 }
 
+function needsReplacement(last: Inputs, next: Inputs): boolean {
+  const changes = containerCheckAndDiff.diff(last, withDefaults(next));
+  return Object.values(changes).some((kind) => kind.endsWith("-replace"));
+}
+
 /** The host ports that a user has added. The spare balancer reserves them, to find out whether they are free. */
 function listAddedPorts(
   { __container: { ports = [] }, __plannedPorts: planned }: SpareBalancerInputs,
   { HostConfig }: Docker.ContainerInspectInfo,
 ): Inputs["ports"] {
-  const known = planned.map((port) => `${port}/tcp`);
+  const known = planned.map(({ external, ip }) => ({ ip, port: external, protocol: "tcp" }));
   for (const [key, bindings] of Object.entries((HostConfig.PortBindings ?? {}) as Docker.PortMap)) {
-    for (const { HostPort = "" } of bindings) known.push(key.replace(/^\d+/, HostPort));
+    const [, protocol] = key.split("/");
+    for (const { HostIp, HostPort } of bindings) {
+      known.push({ ip: HostIp || ALL_IPV4, port: Number(HostPort), protocol });
+    }
   }
   return ports.filter(
-    ({ external, protocol = "tcp" }) => external && !known.includes(`${external}/${protocol}`),
+    ({ external: port, ip = ALL_IPV4, protocol = "tcp" }) =>
+      port && !known.some((other) => other.protocol === protocol && collides(other, { ip, port })),
   );
 }

@@ -13,11 +13,10 @@ export const SPARE_SUFFIX = "-spare";
 
 /**
  * @param args with only those ports that the spare balancer has to reserve
- * @param joined the networks of the running balancer, which a user can have connected to further ones
+ * @param held the addresses of the running balancer
  */
-export function isolateContainer(args: Inputs, joined: string[]): Inputs {
+export function isolateContainer(args: Inputs, held: string[]): Inputs {
   const { hostname, hosts = [], labels = [], name, networksAdvanced = [] } = args;
-  const networks = new Set([...networksAdvanced.map((network) => network.name), ...joined]);
   const ownNames = new Set([name!, hostname ?? name!]);
   return {
     ...args,
@@ -26,7 +25,11 @@ export function isolateContainer(args: Inputs, joined: string[]): Inputs {
     hostname: `ha${SPARE_SUFFIX}`,
     // A `bind` line can name the balancer.
     hosts: [...hosts, ...[...ownNames].map((host) => ({ host, ip: "127.0.0.1" }))],
-    networksAdvanced: [...networks].map((network) => ({ name: network })),
+    // The engine refuses another address that is in use.
+    networksAdvanced: networksAdvanced.map(({ ipv4Address = "", name: network }) => ({
+      name: network,
+      ...(ipv4Address && !held.includes(ipv4Address) && { ipv4Address }),
+    })),
     // The engine refuses a host port that is in use. Visitors must not reach the spare balancer through it.
     ports: args.ports?.map((port) => ({ ...port, internal: CLOSED_PORT })),
     publishAllPorts: false,
@@ -65,15 +68,16 @@ function isolateMounts({ mounts, volumes }: Inputs): Pick<Inputs, "mounts" | "vo
 /**
  * The declaration for a balancer that has no gossip, orders no certificate and sends no email.
  *
- * @param addresses of the running balancer, which a `bind` or `source` line can name, and of the spare balancer
+ * @param moved the spare balancer's address for each address of the running one, which a `bind` or `source` line can name
  */
 export function isolateDeclaration(
   { drainTimeout, handMade, nodes, settings, template }: Declaration,
-  addresses: { running: string; spare: string },
+  moved: ReadonlyMap<string, string>,
 ): Declaration {
-  const ownAddress = new RegExp(`\\b${addresses.running.replaceAll(".", "\\.")}\\b`, "g");
   const isolateLines = (text: string) =>
-    text.replace(ownAddress, addresses.spare).replace(/^[ \t]*(?=email-alert\s)/gm, "$&# ");
+    text
+      .replace(/\b\d+(\.\d+){3}\b/g, (address) => moved.get(address) ?? address)
+      .replace(/^[ \t]*(?=email-alert\s)/gm, "$&# ");
   const ownLines = Object.entries<string>({ ...settings.ownLines }).map(([position, text]) => [
     position,
     isolateLines(text),

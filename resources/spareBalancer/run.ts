@@ -44,14 +44,20 @@ export async function readServers(
   return outcome && "done" in outcome ? outcome.cluster?.servers : undefined;
 }
 
+/** A container's address in each of its networks. */
+function listAddresses(info?: Docker.ContainerInspectInfo): Map<string, string> {
+  const networks = Object.entries(info?.NetworkSettings.Networks ?? {});
+  return new Map(networks.map(([name, { IPAddress }]) => [name, IPAddress]));
+}
+
 /** @returns undefined if the candidate has passed */
 export async function runSpare(
   candidate: Candidate,
   running: Docker.ContainerInspectInfo,
   context: Context,
 ): Promise<SpareFailure | undefined> {
-  const { Networks: joined } = running.NetworkSettings;
-  const args = withDefaults(isolateContainer(candidate.args, Object.keys(joined)));
+  const held = listAddresses(running);
+  const args = withDefaults(isolateContainer(candidate.args, [...held.values()]));
   const spare = new SpareContainer();
   try {
     try {
@@ -62,10 +68,11 @@ export async function runSpare(
       const cause = `Docker cannot start the container: ${(error as Error).message.trim()}`;
       return { stage: "container", cause };
     }
-    const network = args.networksAdvanced![0].name;
-    const own = (await spare.inspect())?.NetworkSettings.Networks[network].IPAddress;
-    const addresses = { running: joined[network].IPAddress, spare: own ?? "" };
-    const declaration = isolateDeclaration(candidate.declaration, addresses);
+    const own = listAddresses(await spare.inspect());
+    const moved = new Map(
+      [...held].map(([network, address]) => [address, own.get(network) ?? address]),
+    );
+    const declaration = isolateDeclaration(candidate.declaration, moved);
     return await watchSpare(spare, { ...candidate, declaration }, running.Id, context);
   } finally {
     await spare.remove();

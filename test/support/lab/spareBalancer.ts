@@ -10,6 +10,7 @@ import { configOnDisk, identity } from "./observe";
 
 export const ANNOUNCED = "The changed balancer is checked on a spare balancer first.";
 export const REFUSED = /fails on a spare balancer, so \S+ and its haproxy.cfg stay as they are/;
+export const BALANCER_FILE = "components/loadBalancer.ts";
 export const HAPROXY_SCRIPT = "images/ha/rootfs/etc/s6/haproxy/run";
 
 export const addFrontendLine = (lab: LabCheckout, line: string) =>
@@ -21,7 +22,7 @@ export const addServerOptions = (lab: LabCheckout, options: string) =>
 export const setWrongPort = (lab: LabCheckout) => lab.edit(TEMPLATE, ":{{port}}", ":8080");
 
 export const addBalancerArguments = (lab: LabCheckout, text: string) =>
-  lab.edit("components/loadBalancer.ts", "    } satisfies", `${text},\n$&`);
+  lab.edit(BALANCER_FILE, "    } satisfies", `${text},\n$&`);
 
 export const tryUp = (lab: LabCheckout) => lab.pulumi(...UP.slice(1), "--stack", lab.stack);
 

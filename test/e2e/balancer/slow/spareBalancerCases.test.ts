@@ -2,10 +2,12 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
 import { join } from "node:path";
+import { STACK_LABEL } from "../../../../lib/engine/labels";
 import { TEMPLATE } from "../../../../lib/haproxy/templateLines";
 import { autoscaleTo } from "../../../support/lab/autoscaler";
-import { LabCheckout } from "../../../support/lab/checkout";
+import { engine, LabCheckout } from "../../../support/lab/checkout";
 import { previewEdit } from "../../../support/lab/editedLab";
 import { APP_FILE, readGreetings, setGreeting } from "../../../support/lab/greeting";
 import { configOnDisk, eventually, get, inContainer, portOf } from "../../../support/lab/observe";
@@ -14,6 +16,7 @@ import {
   addFrontendLine,
   addServerOptions,
   ANNOUNCED,
+  BALANCER_FILE,
   countSpares,
   expectNoSpareLeft,
   expectRefusal,
@@ -53,7 +56,7 @@ describe("a failure only warns", () => {
     expect(await lab.up()).toContain("because /etc/denied.list is only in the running container");
     expect((await get(portOf(lab, "httpPort"), "/secret")).status).toBe(403);
 
-    lab.edit(HAPROXY_SCRIPT, "until", "# Another image.\n$&");
+    await lab.configure("statsPort", portOf(lab, "nodePorts") + 19);
     expect(await expectRefusal(lab)).toContain("/etc/denied.list");
   });
 
@@ -71,7 +74,7 @@ describe("a failure only warns", () => {
   });
 });
 
-test("lines that name the balancer, and a host port that is free, deploy without a warning", async () => {
+test("lines that name the balancer, and a host port, deploy without a warning unless its address is taken", async () => {
   const address = await lab.output<string>("balancerAddress");
   const port = portOf(lab, "nodePorts") + 19;
   addFrontendLine(lab, `bind ${address}:8080,ha:8081,${STACK}-ha:8082`);
@@ -82,6 +85,51 @@ test("lines that name the balancer, and a host port that is free, deploy without
   // The running balancer now holds that port.
   addFrontendLine(lab, "http-response set-header x-course scaling");
   expect(await lab.up()).not.toContain("warning");
+
+  const holder = createServer().listen(port, "127.0.0.2");
+  await once(holder, "listening");
+  lab.edit(BALANCER_FILE, 'ip: "127.0.0.1"', 'ip: "127.0.0.2"');
+  expect(await expectRefusal(lab).finally(() => holder.close())).toContain("already in use");
+});
+
+test("a rule can rely on what a transform gives the balancer", async () => {
+  const added =
+    'hosts: [{ host: "legacy.internal", ip: "127.0.0.1" }], envs: [...props.envs, "PORT=81"]';
+  const transform = `require("@pulumi/pulumi").runtime.registerStackTransformation(
+    ({ name, props, opts }) => name === "ha" ? { props: { ...props, ${added} }, opts } : undefined);`;
+  lab.edit("index.ts", "  const state = await", `${transform}\n$&`);
+  await lab.up();
+  lab.edit(TEMPLATE, /$/, 'backend legacy\n  server old "legacy.internal:${PORT}"\n');
+  expect(await lab.up()).not.toContain("warning");
+});
+
+test("a second network deploys, but an invalid upload, a node's address and the wrong network are refused", async () => {
+  await lab.configure("readyTimeout", 10);
+  await lab.configure("drainTimeout", 5);
+  const other = `${STACK}-other`;
+  await engine.createNetwork({ Name: other, Labels: { [STACK_LABEL]: STACK } });
+  const base = "buildMemberArgs(container, { image, network, identity, findings })";
+  const page = '{ file: "/etc/403.http", content: "HTTP/1.0 403 Forbidden\\n\\n" }';
+  addBalancerArguments(lab, `uploads: [...${base}.uploads, ${page}]`);
+  addBalancerArguments(
+    lab,
+    `networksAdvanced: [{ name: "${other}" }, ...${base}.networksAdvanced]`,
+  );
+  expect(await lab.up()).not.toContain("warning");
+  addFrontendLine(lab, "errorfile 403 /etc/403.http");
+  expect(await lab.up()).not.toContain("warning");
+
+  const { s1 } = await lab.output<{ s1: string }>("nodeAddresses");
+  const siteNetwork = `...${base}.networksAdvanced`;
+  for (const [from, to, cause] of [
+    ["HTTP/1.0 403 ", "", "/etc/403.http"],
+    [siteNetwork, `{ name: network.name, ipv4Address: "${s1}" }`, "Address already in use"],
+    [siteNetwork, "", "s1: no connection"],
+  ]) {
+    const undo = lab.edit(BALANCER_FILE, from, to);
+    expect(await expectRefusal(lab)).toContain(cause);
+    undo();
+  }
 });
 
 /** Port 3001 accepts HTTP/1.1 and HTTP/2, and port 3000 only HTTP/1.1. */

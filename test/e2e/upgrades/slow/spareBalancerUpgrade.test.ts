@@ -5,7 +5,12 @@ import { scenario } from "../../../support/jest/scenario";
 import { LabCheckout } from "../../../support/lab/checkout";
 import { previewEdit, readIds } from "../../../support/lab/editedLab";
 import { configOnDisk } from "../../../support/lab/observe";
-import { ANNOUNCED, expectRefusal, setWrongPort } from "../../../support/lab/spareBalancer";
+import {
+  addBalancerArguments,
+  ANNOUNCED,
+  expectRefusal,
+  setWrongPort,
+} from "../../../support/lab/spareBalancer";
 import { asReleased } from "../../../support/releases/release";
 import { LIGHT_LOAD, underLoad } from "../../../support/traffic/load";
 
@@ -33,6 +38,9 @@ scenario("a lab of 0.6.0 with an edited index.ts", (test) => {
     const undo = setWrongPort(lab);
     expect(await expectRefusal(lab)).toContain(":8080 refused the connection");
     undo();
+    const undoUser = addBalancerArguments(lab, 'user: "haproxy"');
+    expect(await expectRefusal(lab)).toContain("Permission denied");
+    undoUser();
   });
 
   test.step("the upgrade is checked on a spare balancer, and keeps the nodes", async () => {

@@ -11,7 +11,7 @@ function buildInputs(config = LAB): SpareBalancerInputs {
   const declaration = buildDeclaration(topology, serversOf(topology));
   return {
     __container: { name: "ha", image: "old" },
-    __plannedPorts: [80],
+    __plannedPorts: [],
     __config: { declaration, nodes: { s1: "old" }, timeoutSeconds: 60 },
   };
 }

@@ -18,7 +18,10 @@ test("a spare balancer has no key, no name or address of the site, and nothing o
       pidMode: "host",
       envs: ["ROLE=balancer", "CENTRAL_LOGS=true"],
       labels: [LAB_LABEL, ROLE_LABEL, "traefik.enable"].map((label) => ({ label, value: "1" })),
-      networksAdvanced: [{ name: "x-heig", ipv4Address: "10.0.0.42", aliases: ["ha", "members"] }],
+      networksAdvanced: [
+        { name: "x-heig", ipv4Address: "10.0.0.42", aliases: ["ha", "members"] },
+        { name: "monitoring", ipv4Address: "10.1.0.9" },
+      ],
       ports: [{ internal: 8080, external: 8080 }],
       uploads: [{ file: "/etc/serf/key" }, { file: "/etc/mine" }],
       mounts: [
@@ -32,10 +35,13 @@ test("a spare balancer has no key, no name or address of the site, and nothing o
         { fromContainer: "other:rw" },
       ],
     },
-    ["x-heig", "monitoring"],
+    ["10.0.0.42"],
   );
   expect(args.uploads).toEqual([{ file: "/etc/mine" }]);
-  expect(args.networksAdvanced).toEqual([{ name: "x-heig" }, { name: "monitoring" }]);
+  expect(args.networksAdvanced).toEqual([
+    { name: "x-heig" },
+    { name: "monitoring", ipv4Address: "10.1.0.9" },
+  ]);
   const { Env, HostConfig, Hostname, Labels } = toCreateOptions(withDefaults(args));
   expect({ Env, Hostname, Labels }).toEqual({
     Env: ["ROLE=balancer"],
@@ -59,7 +65,7 @@ test("its declaration orders no certificate, sends no email, and names its own a
     "backend\n  source 10.0.0.42\n  email-alert to a@example.com\n  acl a src 10.0.0.421",
   );
   const stored = { ...declaration, alerts: { url: "https://example.com" } };
-  const isolated = isolateDeclaration(stored, { running: "10.0.0.42", spare: "10.0.0.99" });
+  const isolated = isolateDeclaration(stored, new Map([["10.0.0.42", "10.0.0.99"]]));
   expect(isolated).not.toHaveProperty("alerts");
   expect(isolated.settings.acmeServer).toBe("http://127.0.0.1:9/");
   expect(isolated.settings.ownLines).toMatchObject({
