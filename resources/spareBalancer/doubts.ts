@@ -48,7 +48,7 @@ export async function findDoubt(check: FailedCheck, context: Context): Promise<s
 const ABSOLUTE_PATH = /(?<![\w/.])(\/[\w.@+-]*\w)+/g;
 /** Each balancer creates these files itself. */
 const GENERATED =
-  /^\/(run\/(configurator|haproxy)\/|var\/lib\/configurator\/)|\/haproxy\.cfg|\/supervise/;
+  /^\/(run\/(configurator|haproxy)|var\/lib\/(closed|configurator))\/|\/haproxy\.cfg|\/supervise/;
 
 /** The files that HAProxy's error names, and that the spare balancer may have lacked. */
 function listNamedFiles({ candidate, failure }: FailedCheck): string[] {
