@@ -5,9 +5,10 @@ import { connectDocker, ignoreNotFound } from "../lib/engine/connect";
 import { LAB_LABEL, toLabelMap, type Label } from "../lib/engine/labels";
 import { isReviewDryRun } from "../lib/engine/pretend";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../lib/engine/remove";
+import type { RecordedNetwork } from "../lib/plan/topology";
 import { isMocked } from "../lib/pulumi/internals/runtime";
 import { awaitOutputs } from "../lib/pulumi/outputs";
-import { explainRename, type RecordedNetwork } from "../lib/site/renamedNetwork";
+import { explainRename } from "../lib/site/renamedNetwork";
 
 export interface VolumeMount {
   /** Name of the volume. */
@@ -62,14 +63,14 @@ export const containerHooks = (volumes: VolumeMount[]) =>
  *
  * @param recorded the network in the state. Pulumi deletes it before a replacement, but keeps it during a rename.
  */
-export const networkHooks = (recorded: Promise<RecordedNetwork | undefined>) =>
+export const networkHooks = (recorded?: RecordedNetwork) =>
   beforeCreate(async (inputs: Labelled, urn) => {
     const network = connectDocker().getNetwork(inputs.name);
     const found = await network.inspect().catch(ignoreNotFound);
     if (!found || !belongsToSite(found.Labels, inputs)) return;
-    const last = await recorded;
-    if (last?.outputs.name === inputs.name && last.urn !== urn)
-      throw new Error(explainRename(last));
+    if (recorded?.name === inputs.name && recorded.urn !== urn) {
+      throw new Error(explainRename(recorded));
+    }
     const label = [`${LAB_LABEL}=${found.Labels![LAB_LABEL]}`];
     await stopAndRemoveMatching({ network: [inputs.name], label });
     await network.remove();

@@ -17,6 +17,7 @@ import { isMocked } from "../pulumi/internals/runtime";
 import type { LabConfig } from "../settings/labConfig";
 import { suffixOf } from "../settings/nodeName";
 import type { StackState } from "../state/stackState";
+import { findRecordedNetwork } from "./renamedNetwork";
 import { startLabProvider } from "./startProviders";
 
 /** A service that runs as nodes, with what the engine already has of it. */
@@ -65,7 +66,10 @@ export async function planSite(
     parent,
   );
   const possible = found.lacksIpv6 ? withoutIpv6(planned) : planned;
-  const topology = guardHostPorts(possible, found.isOpenToLocalNetwork);
+  const topology = {
+    ...guardHostPorts(possible, found.isOpenToLocalNetwork),
+    network: { ...possible.network, recorded: findRecordedNetwork(recorded) },
+  };
   // The web service comes last, and its rollout also removes the nodes of services that no longer have a route.
   const findService = (name: string) =>
     topology.routed.find(({ service }) => suffixOf(name) === `.${service}`)?.service ?? "";

@@ -4,24 +4,21 @@
  */
 import type * as docker from "@pulumi/docker";
 import * as pulumi from "@pulumi/pulumi";
+import type { RecordedNetwork, Topology } from "../plan/topology";
 import { parseUrn } from "../provider/protocol";
 import { awaitOutputs, isUnknown } from "../pulumi/outputs";
 import { refuse } from "../settings/refuseIfAny";
-import { readStackState } from "../state/readStackState";
-import { isSiteNetwork } from "../state/stackState";
-import { siteNameOf } from "./labResource";
+import { isSiteNetwork, type StackState } from "../state/stackState";
 
-export interface RecordedNetwork {
-  urn: string;
-  outputs: { name: string; ipamConfigs?: { subnet?: string }[] };
-}
-
-/** The network that the state records for the site of a component. */
-export async function readRecordedNetwork(
-  component: pulumi.Resource,
-): Promise<RecordedNetwork | undefined> {
-  const { resources } = await readStackState(siteNameOf(component));
-  return resources.find(isSiteNetwork) as RecordedNetwork | undefined;
+/** The site's network in the state. */
+export function findRecordedNetwork({ resources }: StackState): RecordedNetwork | undefined {
+  const network = resources.find(isSiteNetwork);
+  if (!network) return undefined;
+  const { ipamConfigs, name } = network.outputs as {
+    ipamConfigs?: { subnet?: string }[];
+    name: string;
+  };
+  return { urn: network.urn, name, subnet: ipamConfigs?.[0]?.subnet };
 }
 
 export function explainRename({ urn }: RecordedNetwork): string {
@@ -41,12 +38,10 @@ export function explainRename({ urn }: RecordedNetwork): string {
  */
 export async function previewRename(
   network: docker.Network,
-  { name, subnet }: { name: string; subnet: string },
-  recorded: Promise<RecordedNetwork | undefined>,
+  { name, recorded: last, subnet }: Topology["network"],
 ): Promise<void> {
-  const last = await recorded;
   if (!last || !pulumi.runtime.isDryRun()) return;
-  const isSame = last.outputs.name === name && last.outputs.ipamConfigs?.[0]?.subnet === subnet;
+  const isSame = last.name === name && last.subnet === subnet;
   const isRenamed = last.urn !== (await awaitOutputs(network.urn));
   if (isSame && isRenamed && (await isUnknown(network.id))) refuse(explainRename(last));
 }
