@@ -9,10 +9,13 @@ import {
   type ServerStatus,
 } from "../../lib/haproxy/serverStatus";
 import { suffixOf } from "../../lib/settings/nodeName";
+import { compareNames } from "../../lib/text/compareNames";
 import { formatList } from "../../lib/text/formatList";
 
 /** A node can fail its checks for this long, and for one more interval, before the running balancer notices it too. */
 const NOTICED_AFTER_MS = 3000;
+/** A check that times out gets the time for this many more attempts. */
+const TIMEOUTS = 3;
 
 /** More nodes would only repeat the cause. */
 const MOST_SHOWN = 3;
@@ -20,13 +23,12 @@ const MOST_SHOWN = 3;
 /** A node has to pass one health check if it is declared, and if the running balancer has it in rotation. */
 export class NodeJudge {
   private readonly passed = new Set<string>();
-  /** The time at which each of the other nodes first had to pass, ms. */
-  private awaitedSince = new Map<string, number>();
+  /** For each node that still has to pass: since when it has failed only here, ms. */
+  private failingSince = new Map<string, number>();
   private servers = new Map<string, ServerStatus>();
 
   constructor(private readonly declaration: Declaration) {}
 
-  /** @returns `waiting` also for a check that times out, because the node may only be busy */
   judge(
     spare: ServerStatus[],
     running: ServerStatus[],
@@ -35,29 +37,45 @@ export class NodeJudge {
     const { nodes, settings } = this.declaration;
     this.servers = new Map(spare.map((server) => [server.name, server]));
     for (const { name } of spare.filter(isServing)) this.passed.add(name);
-    const inRotation = running.filter(isInRotation).map(({ name }) => name);
-    const awaited = nodes.filter(({ name }) => inRotation.includes(name) && !this.passed.has(name));
-    this.awaitedSince = new Map(
-      awaited.map(({ name }) => [name, this.awaitedSince.get(name) ?? now]),
-    );
+    const awaited = running
+      .filter((server) => isInRotation(server) || this.mayBeBlocked(server))
+      .filter(({ name }) => !this.passed.has(name) && nodes.some((node) => node.name === name));
+    const isSlow = (name: string) => /^INI$|TOUT$/.test(this.servers.get(name)?.check ?? "");
+    // A node whose check times out may only be busy, unless it keeps passing in the running balancer.
+    const findStart = (server: ServerStatus) =>
+      isSlow(server.name) && !isServing(server) ? now : (this.failingSince.get(server.name) ?? now);
+    this.failingSince = new Map(awaited.map((server) => [server.name, findStart(server)]));
     if (awaited.length === 0) return "passed";
 
-    const hasFailed = ([name, since]: [string, number]) =>
-      !/^INI$|TOUT$/.test(this.servers.get(name)?.check ?? "") &&
-      now - since > NOTICED_AFTER_MS + (healthOf(settings, name).intervalMs ?? 0);
-    return [...this.awaitedSince].some(hasFailed) ? "failed" : "waiting";
+    const hasFailed = ([name, since]: [string, number]) => {
+      const { intervalMs = 0, timeoutMs = 0 } = healthOf(settings, name);
+      const forTimeouts = isSlow(name) ? TIMEOUTS * timeoutMs : 0;
+      return now - since > NOTICED_AFTER_MS + intervalMs + forTimeouts;
+    };
+    return [...this.failingSince].some(hasFailed) ? "failed" : "waiting";
   }
 
   /** Names the nodes that have not passed, with their last health checks. */
   explain(): string {
-    const names = [...this.awaitedSince.keys()];
+    const names = [...this.failingSince.keys()].sort(compareNames);
     const results = names.slice(0, MOST_SHOWN).map((name) => {
       const server = this.servers.get(name);
+      // HAProxy has no text for this result, which is common if the application does not speak TLS.
+      if (server?.check === "L6TOUT") return `  ${name}: the SSL handshake timed out [L6TOUT]`;
       const result = server && formatCheckResult(server, this.findPath(name));
       return `  ${name}: ${result ?? "it is not in the backend"}`;
     });
     const verbs = names.length > 1 ? "serve now, but fail" : "serves now, but fails";
     return [`${formatList(names)} ${verbs} the health check there:`, ...results].join("\n");
+  }
+
+  /**
+   * A check that the application cannot parse can occupy its only worker, which takes the node out of rotation in the
+   * running balancer too. That must not let the change pass, unless another node of the service has passed.
+   */
+  private mayBeBlocked({ check, name }: ServerStatus): boolean {
+    const hasPassedPeer = [...this.passed].some((other) => suffixOf(other) === suffixOf(name));
+    return this.failingSince.has(name) && check.endsWith("TOUT") && !hasPassedPeer;
   }
 
   /** The template can request another path than the settings name. */

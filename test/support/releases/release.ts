@@ -143,7 +143,13 @@ export async function watchBalancer<T>(lab: LabCheckout, work: () => Promise<T>)
   const result = await work().finally(() => stream.destroy());
 
   const balancer = `${lab.config.namePrefix}ha`;
-  const withRelays = events.filter(({ Actor }) => Actor.Attributes.name.startsWith(balancer));
+  const withRelays = events.filter(
+    ({
+      Actor: {
+        Attributes: { name },
+      },
+    }) => name === balancer || name.startsWith(`${balancer}-relay`),
+  );
   const ofBalancer = events.filter(({ Actor }) => Actor.Attributes.name === balancer);
   const shutdown = { from: findTime("kill", ofBalancer), until: findTime("die", ofBalancer) };
   return { result, stoppedAt: findTime("kill", withRelays), shutdown };

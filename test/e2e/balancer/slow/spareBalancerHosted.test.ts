@@ -52,7 +52,7 @@ scenario("the example site with custom rules", (test) => {
     ]);
     expect(lost).toEqual([]);
     expect(output).toMatch(REFUSED);
-    expect(output).toContain("s1: SSL handshake failure");
+    expect(output).toMatch(/s1: .*SSL handshake/);
     expect(spare).not.toHaveProperty("alerts");
     expect(spare.Mounts).toEqual([]);
     expect(await countRequestsToAuthority()).toBe(requests);

@@ -17,6 +17,7 @@ const servers = (states: string[]) =>
 
 const UP = "UP L7OK";
 const DOWN = "DOWN L7STS";
+const SLOW = "DOWN L7TOUT";
 
 type Observation = [seconds: number, spare: string[], running: string[]];
 
@@ -30,7 +31,18 @@ test.each<[string, string, ...Observation[]]>([
   ["busy nodes pass in turn", "passed", [0, [UP, DOWN], [UP, UP]], [1, [DOWN, UP], [UP, UP]]],
   ["a node fails for 2 s", "waiting", [0, [DOWN], [UP]], [2, [DOWN], [UP]]],
   ["a node fails for 4 s", "failed", [0, [DOWN], [UP]], [4, [DOWN], [UP]]],
-  ["a check times out", "waiting", [0, [DOWN], [UP]], [9, ["DOWN L7TOUT"], [UP]]],
+  ["a check times out for 4 s", "waiting", [0, [SLOW], [UP]], [4, [SLOW], [UP]]],
+  ["the check blocks the only node", "waiting", [0, [SLOW], [UP]], [9, [SLOW], [SLOW]]],
+  ["the only node hung before", "passed", [0, [SLOW], [SLOW]]],
+  ["one of two nodes hangs", "passed", [0, [UP, SLOW], [UP, UP]], [9, [UP, SLOW], [UP, SLOW]]],
+  ["a check keeps timing out", "failed", [0, [SLOW], [UP]], [9, [SLOW], [UP]]],
+  [
+    "it also times out in the running balancer",
+    "waiting",
+    [0, [SLOW], [UP]],
+    [5, [SLOW], ["UP 1/2 L7TOUT"]],
+    [9, [SLOW], [UP]],
+  ],
   ["a node has just returned", "waiting", [0, [DOWN, DOWN], [UP, DOWN]], [9, [UP, DOWN], [UP, UP]]],
 ])("if %s, the verdict is %s", (_case, expected, ...observations) => {
   const nodes = new NodeJudge(declaration);
