@@ -96,7 +96,7 @@ test("a rule can rely on what a transform gives the balancer", async () => {
   const added =
     'hosts: [{ host: "legacy.internal", ip: "127.0.0.1" }], envs: [...props.envs, "PORT=81"]';
   const transform = `require("@pulumi/pulumi").runtime.registerStackTransformation(
-    ({ name, props, opts }) => name === "ha" ? { props: { ...props, ${added} }, opts } : undefined);`;
+    ({ name, props, opts }) => name === "ha" && props.envs ? { props: { ...props, ${added} }, opts } : undefined);`;
   lab.edit("index.ts", "  const state = await", `${transform}\n$&`);
   await lab.up();
   lab.edit(TEMPLATE, /$/, 'backend legacy\n  server old "legacy.internal:${PORT}"\n');
