@@ -43,6 +43,7 @@ export interface PublicBalancerArgs {
 interface DeclaredBalancer {
   haproxyConfig: HaproxyConfig;
   containerId: pulumi.Output<string>;
+  spare: pulumi.Resource;
   /** What a preview does to the shared proxies. */
   effects: pulumi.Output<Effects | undefined>[];
 }
@@ -108,7 +109,7 @@ export function declareBalancer(
     { parent: balancer, dependsOn: sharedProxies },
   );
   const effects = sharedProxies.map(({ __effects }) => __effects);
-  return { haproxyConfig, containerId: balancer.containerId, effects };
+  return { haproxyConfig, containerId: balancer.containerId, spare: balancer.spare, effects };
 }
 
 function buildCertificateMount({ namePrefix, stack }: LabConfig) {

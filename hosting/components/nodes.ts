@@ -6,7 +6,10 @@ import { ComposeWebApp, type ComposeWebAppArgs } from "./composeWebApp";
 
 type PerBackend = "backend" | "image" | "rollout";
 
-export interface NodesArgs extends Omit<ComposeWebAppArgs, PerBackend | "after" | "allNodesDone"> {
+export interface NodesArgs extends Omit<
+  ComposeWebAppArgs,
+  PerBackend | "after" | "beforeBalancer"
+> {
   /** In the order of the update: the routed services, with dependencies first, and then the web service. */
   backends: Pick<ComposeWebAppArgs, PerBackend>[];
   findings: Pick<Findings, "generations" | "mounts">;
@@ -15,6 +18,8 @@ export interface NodesArgs extends Omit<ComposeWebAppArgs, PerBackend | "after" 
 interface HostedNodes extends DeclaredNodes {
   /** By name. `rolloutDone` does not always cover the relays, because they can be replaced together with the balancer. */
   relays: Record<string, pulumi.CustomResource>;
+  /** Gives those relays the balancer's last prerequisite, which is declared after the nodes. They wait for this call. */
+  setBalancerCheck: (check: pulumi.Resource) => void;
 }
 
 /** Declares the nodes of all services. An update replaces one service after the other. */
@@ -22,18 +27,24 @@ export function declareNodes(
   { backends, ...shared }: NodesArgs,
   opts: pulumi.ResourceOptions,
 ): HostedNodes {
-  const all: HostedNodes = { containerIds: {}, steps: [], rolloutDone: [], relays: {} };
-  let finish!: (resources: pulumi.Resource[]) => void;
-  const allNodesDone = new Promise<pulumi.Resource[]>((resolve) => {
-    finish = resolve;
+  let setBalancerCheck!: HostedNodes["setBalancerCheck"];
+  const beforeBalancer = new Promise<pulumi.Resource>((resolve) => {
+    setBalancerCheck = resolve;
   });
+  const all: HostedNodes = {
+    containerIds: {},
+    steps: [],
+    rolloutDone: [],
+    relays: {},
+    setBalancerCheck,
+  };
   for (const { backend, image, rollout } of backends) {
     const { app, nodes, service } = backend;
     const name = service ? `webapp.${service}` : "webapp";
     const after = [...all.rolloutDone];
     // The lab's application, and any application on its base image, runs as in the lab.
     const declared = app.node
-      ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after, allNodesDone }, opts)
+      ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after, beforeBalancer }, opts)
       : new WebApp(name, { ...shared, nodes, app, image, rollout }, opts);
     Object.assign(all.containerIds, declared.containerIds);
     all.steps.push(...declared.steps);
@@ -42,6 +53,5 @@ export function declareNodes(
       all.relays[backend.relay!.name] = declared.relay;
     }
   }
-  finish(all.rolloutDone);
   return all;
 }

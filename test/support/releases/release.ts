@@ -143,13 +143,9 @@ export async function watchBalancer<T>(lab: LabCheckout, work: () => Promise<T>)
   const result = await work().finally(() => stream.destroy());
 
   const balancer = `${lab.config.namePrefix}ha`;
-  const withRelays = events.filter(
-    ({
-      Actor: {
-        Attributes: { name },
-      },
-    }) => name === balancer || name.startsWith(`${balancer}-relay`),
-  );
+  const isBalancerOrRelay = (name: string) =>
+    name === balancer || name.startsWith(`${balancer}-relay`);
+  const withRelays = events.filter(({ Actor }) => isBalancerOrRelay(Actor.Attributes.name));
   const ofBalancer = events.filter(({ Actor }) => Actor.Attributes.name === balancer);
   const shutdown = { from: findTime("kill", ofBalancer), until: findTime("die", ofBalancer) };
   return { result, stoppedAt: findTime("kill", withRelays), shutdown };
