@@ -32,9 +32,10 @@ export function inheritArgs(
 ): Inputs {
   const isUnexplained = (list: (inputs: Inputs) => unknown[] | undefined) => (value: string) =>
     !list(args)?.includes(value) && !list(lastArgs)?.includes(value);
-  const { Dns, DnsSearch, ExtraHosts } = info.HostConfig;
+  const { Dns, DnsSearch } = info.HostConfig;
+  const extraHosts = (info.HostConfig.ExtraHosts ?? []) as string[];
 
-  const hosts = ((ExtraHosts ?? []) as string[]).filter(isUnexplained(listHosts)).map((entry) => {
+  const hosts = extraHosts.filter(isUnexplained(listHosts)).map((entry) => {
     const [, host, ip] = /^([^:]*):(.*)$/.exec(entry)!;
     return { host, ip };
   });
