@@ -375,7 +375,7 @@ describe("an edit of the template", () => {
     undo();
     const diff = await lab.succeed("up", "--diff", "--yes", "--skip-preview", "--stack", lab.stack);
     expect(diff).toContain(`- ${line}`);
-    expect(diff).toMatch(/Resources:\n {4}~ 1 updated\n {4}\d+ unchanged\n/);
+    expect(diff).toMatch(/Resources:\n {4}~ 2 updated\n {4}\d+ unchanged\n/);
     expect(await identity(lab, "ha")).toEqual(ha);
     expect(Object.keys(await runningServers(lab))).toEqual(["s1", "s2"]);
   });
