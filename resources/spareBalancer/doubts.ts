@@ -38,11 +38,15 @@ export async function findDoubt(check: FailedCheck, context: Context): Promise<s
   if (copied) return `${copied} is only in the running container, and not in its image`;
 
   context.log("info", "checking a copy of the running balancer", true);
-  const copyFailure = await runSpare(await copyRunning(check), running, context);
+  const copy = await copyRunning(check);
   // A copy that gets further has passed the stage that the change fails.
-  const failsLikewise =
-    copyFailure && STAGES.indexOf(copyFailure.stage) <= STAGES.indexOf(failure.stage);
-  return failsLikewise ? "a copy of the running balancer fails too" : undefined;
+  const failsLikewise = async () => {
+    const { stage } = (await runSpare(copy, running, context)) ?? {};
+    return stage !== undefined && STAGES.indexOf(stage) <= STAGES.indexOf(failure.stage);
+  };
+  // This result deploys a change that has failed, so one mishap of a busy engine must not be enough.
+  const isConfirmed = (await failsLikewise()) && (await failsLikewise());
+  return isConfirmed ? "a copy of the running balancer fails too" : undefined;
 }
 
 const ABSOLUTE_PATH = /(?<![\w/.])(\/[\w.@+-]*\w)+/g;

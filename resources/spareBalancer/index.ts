@@ -18,7 +18,7 @@ import { formatList } from "../../lib/text/formatList";
 import { findDoubt } from "./doubts";
 import { inheritArgs } from "./inherit";
 import { SPARE_SUFFIX } from "./isolate";
-import { readServers, runSpare } from "./run";
+import { isHaproxyRunning, runSpare } from "./run";
 
 /** What haproxy.cfg needs. */
 export interface SpareConfig {
@@ -56,7 +56,7 @@ export const spareBalancer: ResourceType<SpareBalancerInputs, { done: string }> 
     const balancer = connectDocker().getContainer(news.__container.name!);
     const running = await balancer.inspect().catch(ignoreNotFound);
     // A balancer that does not serve has nothing to lose, and the change may be its repair.
-    if (running?.State.Status === "running" && (await readServers(running.Id, context))) {
+    if (running?.State.Status === "running" && (await isHaproxyRunning(running.Id, context))) {
       const { timeoutSeconds } = news.__config;
       await checkChange(news, running, { ...context, timeoutSeconds }, last);
     }

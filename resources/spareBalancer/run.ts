@@ -30,18 +30,25 @@ export interface SpareFailure {
 }
 
 const POLL_MS = 200;
+const RESPONDS_WITHIN_MS = 5000;
 
 /** A spare balancer that exits is removed at once, so a missing container is no error. */
 const send = (balancer: string, request: ControlRequest, { signal }: Context) =>
   callConfigurator(balancer, request, { signal }).catch(ignoreNotFound);
 
 /** The servers of a balancer; undefined unless its configurator and HAProxy run. */
-export async function readServers(
+async function readServers(
   balancer: string,
   context: Context,
 ): Promise<ServerStatus[] | undefined> {
   const outcome = await send(balancer, { do: "cluster" }, context);
   return outcome && "done" in outcome ? outcome.cluster?.servers : undefined;
+}
+
+/** One request can fail while a busy balancer reloads, and that must not skip the check. */
+export async function isHaproxyRunning(balancer: string, context: Context): Promise<boolean> {
+  const limits = { everyMs: POLL_MS, withinMs: RESPONDS_WITHIN_MS, signal: context.signal };
+  return (await poll(() => readServers(balancer, context), Boolean, limits)) !== undefined;
 }
 
 /** A container's address in each of its networks. */
@@ -109,7 +116,9 @@ async function watchSpare(
     return outcome && "unavailable" in outcome ? undefined : outcome;
   });
   if (!pushed) return failToStart();
-  if ("refused" in pushed && !pushed.refused.startsWith("not serving ")) {
+  // A push can also fail because HAProxy is just starting. The configurator has then waited for it.
+  const isRefused = "refused" in pushed && !pushed.refused.startsWith("not serving ");
+  if (isRefused && !(await readServers(spare.id, context))) {
     return { stage: "haproxy", cause: pushed.refused };
   }
 

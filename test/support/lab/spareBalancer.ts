@@ -53,8 +53,8 @@ export async function expectRefusal(lab: LabCheckout): Promise<string> {
   };
   const { lost, sent } = await underLoad(lab, update, LIGHT_LOAD);
   console.log(`${expect.getState().currentTestName}: lost ${lost.length} of ${sent}`);
-  expect(lost).toEqual([]);
   expect(outcome.output).toMatch(REFUSED);
+  expect(lost).toEqual([]);
   expect(outcome.code).not.toBe(0);
   expect(await readBalancer()).toEqual(before);
   await expectNoSpareLeft(lab);
