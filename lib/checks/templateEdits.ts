@@ -1,6 +1,7 @@
 /** Finds edits of haproxy.cfg with which an update cannot succeed. These checks need no HAProxy. */
 import { matchNodes } from "../haproxy/needsReload";
 import { splitServerLines, type ServerLine } from "../haproxy/serverLines";
+import { isOn } from "../haproxy/serverOptions";
 import { TEMPLATE } from "../haproxy/templateLines";
 import { suffixOf } from "../settings/nodeName";
 
@@ -21,12 +22,11 @@ function explainServer(name: string, server?: ServerLine): string | undefined {
   const { isConditional, options } = server;
   // What only HAProxy can evaluate counts as working.
   if (isConditional || options.some((word) => word.includes("$"))) return undefined;
-  const isOn = (on: string, off: string) => options.lastIndexOf(on) > options.lastIndexOf(off);
   const reason = "but an update waits until each node has passed a health check";
-  if (isOn("disabled", "enabled")) {
+  if (isOn(server, "disabled", "enabled")) {
     return `haproxy.cfg: the server ${name} is \`disabled\`, ${reason}; to send it no new visitors, use \`weight 0\``;
   }
-  if (isOn("check", "no-check")) return undefined;
+  if (isOn(server, "check")) return undefined;
   return `haproxy.cfg: the server ${name} lacks the option \`check\`, ${reason}; restore \`default-server check\` above the servers`;
 }
 

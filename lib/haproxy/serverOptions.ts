@@ -3,9 +3,9 @@ import type { ServerLine } from "./serverLines";
 
 type Options = Pick<ServerLine, "options">;
 
-/** Whether an option is set, and not reset by its `no-` form. */
-export const isOn = ({ options }: Options, option: string): boolean =>
-  options.lastIndexOf(option) > options.lastIndexOf(`no-${option}`);
+/** Whether an option is set, and not reset by its opposite. */
+export const isOn = ({ options }: Options, option: string, opposite = `no-${option}`): boolean =>
+  options.lastIndexOf(option) > options.lastIndexOf(opposite);
 
 /** The argument of an option; undefined if the option is not set. */
 export const valueOf = ({ options }: Options, option: string): string | undefined =>
