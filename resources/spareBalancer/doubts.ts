@@ -8,7 +8,7 @@ import { isBalancerFolder, listAddedWritableMounts } from "../../lib/plan/balanc
 import type { Inputs } from "../../lib/provider/containers/properties";
 import type { Context } from "../../lib/provider/resourceType";
 import { formatList } from "../../lib/text/formatList";
-import { runSpare, STAGES, type Candidate, type SpareFailure } from "./run";
+import { runSpare, type Candidate, type SpareFailure } from "./run";
 
 /** A spare balancer that has failed. */
 export interface FailedCheck {
@@ -17,13 +17,15 @@ export interface FailedCheck {
   running: Docker.ContainerInspectInfo;
   /** The arguments for a copy of the running balancer. */
   runningArgs: Inputs;
+  /** With the containerd image store, a build deletes the running balancer's image. */
+  isImageDeleted: boolean;
   /** Whether the update replaces the balancer's container. */
   isReplaced: boolean;
 }
 
 /** @returns a clause that follows "because"; undefined if the change itself is at fault */
 export async function findDoubt(check: FailedCheck, context: Context): Promise<string | undefined> {
-  const { candidate, failure, isReplaced, running } = check;
+  const { candidate, failure, isImageDeleted, isReplaced, running } = check;
   if (failure.stage === "container" && isPortError(failure.cause)) return undefined;
 
   const writable = listAddedWritableMounts(candidate.args);
@@ -37,13 +39,13 @@ export async function findDoubt(check: FailedCheck, context: Context): Promise<s
   if (copied && isReplaced) return undefined;
   if (copied) return `${copied} is only in the running container, and not in its image`;
 
+  // The copy would have the new image, which may be the reason why HAProxy does not start.
+  if (isImageDeleted && failure.stage !== "nodes") return undefined;
   context.log("info", "checking a copy of the running balancer", true);
   const copy = await copyRunning(check);
-  // A copy that gets further has passed the stage that the change fails.
-  const failsLikewise = async () => {
-    const { stage } = (await runSpare(copy, running, context)) ?? {};
-    return stage !== undefined && STAGES.indexOf(stage) <= STAGES.indexOf(failure.stage);
-  };
+  // A failure in another stage has another cause.
+  const failsLikewise = async () =>
+    (await runSpare(copy, running, context))?.stage === failure.stage;
   // This result deploys a change that has failed, so one mishap of a busy engine must not be enough.
   const isConfirmed = (await failsLikewise()) && (await failsLikewise());
   return isConfirmed ? "a copy of the running balancer fails too" : undefined;
@@ -90,8 +92,10 @@ async function findCopiedFile(paths: string[], { Id }: Docker.ContainerInspectIn
 const PUSHED_FILE = "/var/lib/configurator/declaration.json";
 type Pushed = Declaration & Pick<Candidate, "tlsCertificate"> & { unchecked?: string[] };
 
-async function copyRunning({ candidate, running, runningArgs }: FailedCheck): Promise<Candidate> {
-  const args = { ...runningArgs, image: running.Image, ports: [] };
+async function copyRunning(check: FailedCheck): Promise<Candidate> {
+  const { candidate, isImageDeleted, running, runningArgs } = check;
+  const image = isImageDeleted ? candidate.args.image : running.Image;
+  const args = { ...runningArgs, image, ports: [] };
   const container = connectDocker().getContainer(running.Id);
   const { exitCode, stdout } = await runInContainer(container, ["cat", PUSHED_FILE], {
     user: "haproxy",

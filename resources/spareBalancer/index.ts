@@ -4,6 +4,7 @@ import type Docker from "dockerode";
 import { collides } from "../../lib/checks/host";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import type { PublishedPort } from "../../lib/engine/containerPlan";
+import { hasImage } from "../../lib/engine/image";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 import {
   containerCheckAndDiff,
@@ -73,8 +74,9 @@ async function checkChange(
 ): Promise<void> {
   const { declaration, nodes, tlsCertificate } = news.__config;
   const declared = news.__container;
-  const image = await connectDocker().getImage(running.Image).inspect().catch(ignoreNotFound);
-  const balancer = { info: running, imageEnvs: image?.Config.Env ?? [] };
+  const isImageDeleted = !(await hasImage(connectDocker(), running.Image));
+  const imageEnvs = await readImageEnvs(isImageDeleted ? declared.image : running.Image);
+  const balancer = { info: running, imageEnvs };
   // A state that predates this resource does not say which arguments the running balancer had.
   const { hostname, name, uploads } = declared;
   const lastArgs = last?.__container ?? { hostname, image: running.Config.Image, name, uploads };
@@ -92,7 +94,8 @@ async function checkChange(
   const isReplaced = last
     ? needsReplacement(lastArgs, declared)
     : lastArgs.image !== declared.image;
-  const doubt = await findDoubt({ candidate, failure, running, runningArgs, isReplaced }, context);
+  const check = { candidate, failure, running, runningArgs, isImageDeleted, isReplaced };
+  const doubt = await findDoubt(check, context);
   if (doubt) {
     const warning = `the change fails on a spare balancer, but is deployed anyway, because ${doubt}.`;
     context.log("warning", `${warning}\n${failure.cause}`);
@@ -108,6 +111,11 @@ async function checkChange(
   const replaced = listReplaced(last?.__config.nodes ?? {}, nodes).sort(compareNames);
   if (replaced.length > 0) lines.push(`${formatList(replaced)} already got the new version.`);
   throw new Error(lines.join("\n"));
+}
+
+async function readImageEnvs(image: string): Promise<string[]> {
+  const details = await connectDocker().getImage(image).inspect().catch(ignoreNotFound);
+  return details?.Config.Env ?? [];
 }
 
 function needsReplacement(last: Inputs, next: Inputs): boolean {

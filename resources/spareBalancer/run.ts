@@ -20,11 +20,9 @@ export interface Candidate {
   tlsCertificate?: string;
 }
 
-/** What has to work, in this order. */
-export const STAGES = ["container", "haproxy", "nodes"] as const;
-
 export interface SpareFailure {
-  stage: (typeof STAGES)[number];
+  /** What has to work, in this order. */
+  stage: "container" | "haproxy" | "nodes";
   /** One or more lines. */
   cause: string;
 }

@@ -69,6 +69,10 @@ describe("a failure only warns", () => {
     expect(await lab.up()).toContain("because a copy of the running balancer fails too.");
     expect(await configOnDisk(lab)).toContain("x-course");
 
+    // With the containerd image store, this build deletes the running balancer's image.
+    lab.edit(HAPROXY_SCRIPT, "until", "# A harmless edit.\n$&");
+    expect(await lab.up()).toContain("because a copy of the running balancer fails too.");
+
     lab.edit(HAPROXY_SCRIPT, "exec at-once", "exec at-onec");
     expect(await expectRefusal(lab)).toContain("at-onec: not found");
   });
