@@ -1,5 +1,7 @@
 /** What Pulumi's state records about a site's compose file and its shared proxy. */
 import type { Host } from "../lib/checks/host";
+import type { Declaration } from "../lib/haproxy/protocol/declaration";
+import { suffixOf } from "../lib/settings/nodeName";
 import type { StackState, RecordedResource } from "../lib/state/stackState";
 import type { ImagesByService } from "../lib/settings/version";
 import { EMPTY_VALUE } from "../summary/sources";
@@ -12,6 +14,8 @@ import type { RelayVersion } from "./relayOrder";
 export interface HostingState extends StackState {
   /** Addresses of the nodes that Docker Compose runs, by node name. */
   addresses: Map<string, string>;
+  /** The port of each service's nodes in the last haproxy.cfg that was applied. The web service has the key "". */
+  ports: Map<string, number>;
   /** The relays, by container name. */
   relays: Map<string, RelayVersion>;
   /** Names of the shared proxy's containers that serve this site, one for each address family. */
@@ -44,6 +48,10 @@ export function readHostingState(recorded: StackState): HostingState {
   const resources: HostingResource[] = recorded.resources;
   const outputsOf = (type: string) => listOutputs<HostingResource["outputs"]>(resources, type);
   const [project] = outputsOf("lab:index:ComposeProject");
+  const [config] = listOutputs<{ __declaration?: Declaration } | undefined>(
+    resources,
+    "lab:index:HaproxyConfig",
+  );
   const services = readRecordedServices(resources);
   return {
     ...recorded,
@@ -52,6 +60,9 @@ export function readHostingState(recorded: StackState): HostingState {
         const address = outputs?.service?.networks?.[LAB_NETWORK]?.ipv4_address;
         return address ? [[urn.replace(/.*::/, ""), address]] : [];
       }),
+    ),
+    ports: new Map(
+      config?.__declaration?.nodes.map(({ name, port }) => [suffixOf(name).slice(1), port]),
     ),
     relays: new Map(
       outputsOf("lab:index:ComposeRelay").map((relay) => [relay!.name!, relay as RelayVersion]),
