@@ -50,6 +50,8 @@ export interface SurgeInputs {
   lastCheck?: PassedCheck;
   warning?: string;
   pendingEdit?: PendingEdit;
+  /** See `RolloutPlan`. */
+  outages?: string[];
 }
 
 /** An edit of haproxy.cfg, which the balancer gets only after the rollout. */

@@ -19,6 +19,8 @@ export interface RolloutPlan extends Pick<
   app: Pick<App, "hasAgent" | "health" | "port">;
   lastCheck?: PassedCheck;
   pendingEdit?: PendingEdit;
+  /** Clauses on what the update takes from the previous version before the rollout; absent if there is nothing. */
+  outages?: string[];
   /** Name of the balancer's container. */
   balancer: string;
   /** Nodes that have a container, but are no longer declared. */

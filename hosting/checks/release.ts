@@ -8,6 +8,7 @@ import { listChanged, type Version } from "../../lib/settings/version";
 import { assumeHealthy } from "../../rollout/checks/assumeHealthy";
 import { listReplicas } from "../compose/containers";
 import { findCrashSince } from "../compose/crashes";
+import { omit } from "../compose/model";
 import { inspectReplicas, selectReplicas } from "../compose/replicas";
 import { findSuccessor, planRemovals, type Removal } from "../release/order";
 import {
@@ -91,11 +92,12 @@ function findRemovals(
   // What a failed update has added is still new to the previous version.
   const services = { ...pick(deployed.model.services, names), ...released.model.services };
   const nodeServices = backendsOf(topology).map(({ app }) => app.compose!.service);
-  const { roles } = withRoles({ model, nodeServices });
-  return planRemovals(names, { ...deployed.model, services }, model, sitePorts).map((removal) => ({
-    ...removal,
-    successor: findSuccessor(removal.name, released.roles, roles),
-  }));
+  const next = withRoles({ model, nodeServices });
+  return planRemovals(names, { ...deployed.model, services }, next, sitePorts).map((removal) => {
+    const successor = findSuccessor(removal.name, released.roles, next.roles);
+    // A renamed worker always stops before the rollout.
+    return successor ? { ...omit(removal, "isLate"), successor } : removal;
+  });
 }
 
 const pick = <T>(values: Record<string, T>, keys: string[]) =>

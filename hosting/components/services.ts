@@ -18,6 +18,7 @@ import {
 } from "../compose/model";
 import { inspectReplicas } from "../compose/replicas";
 import { splitProject } from "../compose/split";
+import { listOutages } from "../release/order";
 import type { ProjectChange } from "../release/project";
 import { withRoles } from "../release/record";
 import { listFollowers } from "../release/roles";
@@ -137,6 +138,8 @@ export class ComposeServices extends LabComponent {
     let dependents: ServiceGroup | undefined;
     if (this.dependents) {
       const inputs = { ...this.buildInputs(this.dependents), __balancer: balancer };
+      const late = findings.removals?.filter(({ isLate }) => isLate);
+      if (late?.length) inputs.__lateRemovals = late;
       const dependsOn = [haproxyConfig, ...relays];
       dependents = this.declareGroup("dependents", this.dependents, inputs, dependsOn);
     }
@@ -158,6 +161,12 @@ export class ComposeServices extends LabComponent {
     this.steps.push(release.workerImages);
     const hasWorkers = listFollowers(this.change.next.roles).length > 0;
     return { lastStep: release, workers: hasWorkers ? release.workerImages : undefined };
+  }
+
+  /** See {@link listOutages}. @returns undefined if there are none */
+  listOutages(routed: string[]): string[] | undefined {
+    const outages = listOutages(this.change, this.args.findings.removals ?? [], routed);
+    return outages.length > 0 ? outages : undefined;
   }
 
   /** Declares the check of the services, which comes after the record of the release. */

@@ -51,17 +51,22 @@ export function listServiceEffects(change: PartChange): Effects {
   addAction("Starts", started);
   addAction("Replaces", replaced);
   effects.interruptions.push(...listInterruptions(replaced, roles));
-  for (const { name, conflict, successor } of removed) {
+  for (const { name, conflict, isLate, successor } of removed) {
     if (successor) {
       effects.notes.push(`${name} stops before ${successor} starts, so that no task runs twice.`);
+    } else if (isLate) {
+      effects.interruptions.push(
+        `${name} goes after the rollout, because ${conflict}; requests that need ${name} fail for a few seconds`,
+      );
     } else if (conflict) {
       effects.interruptions.push(
-        `${name} goes before the rollout, because ${conflict}; requests that need ${name} fail until the new version serves`,
+        `${name} goes before the rollout, because ${conflict}; requests that need ${name} fail until the new version serves, and keep failing if the release is rejected`,
       );
     } else {
       effects.notes.push(`${name} stays until the new version serves.`);
     }
   }
+  effects.interruptions.push(...listRouteInterruptions(change));
   effects.notes.push(...listWorkerNotes(replaced, change));
   if (replaced.some((name) => isUnknown(next.images[name]))) effects.notes.push(DEPENDS_ON_IMAGE);
   if (last) effects.risks.push(...listDataRisks(last, change));
@@ -78,6 +83,17 @@ export const listRollbackEffects = (workers: string[], roles: Roles): Effects =>
 function listInterruptions(replaced: string[], roles: Roles): string[] {
   const needed = replaced.filter((name) => roles[name]?.getsRequests ?? true);
   return needed.length > 0 ? [`requests that need ${formatList(needed)} can fail meanwhile`] : [];
+}
+
+/** A service that leaves `routes` loses its nodes before the rollout, but haproxy.cfg changes only after it. */
+function listRouteInterruptions({ next, onNodes }: PartChange): string[] {
+  const [, ...routed] = onNodes.next.length > 0 ? onNodes.last : [];
+  return routed
+    .filter((name) => name in next.services && !onNodes.next.includes(name))
+    .map(
+      (name) =>
+        `the route of ${name} returns 503 until the update ends, and stays down if a release in the same update is rejected`,
+    );
 }
 
 /** When the workers get the release. A service that may be a job is never undone. */

@@ -12,8 +12,15 @@
  * | 6. Removals            | {@link planRemovals}      | `ComposeRelease`               |
  * | 7. Check               | verdict.ts                | `ComposeOutcome`               |
  */
-import { listServiceDependencies, type ComposeModel, type Service } from "../compose/model";
+import {
+  listServiceDependencies,
+  type ComposeModel,
+  type ComposeProject,
+  type Service,
+} from "../compose/model";
 import { listSharedMounts, listWritable } from "../compose/sharedData";
+import { splitProject } from "../compose/split";
+import type { ProjectChange } from "./project";
 import { listAwaitedJobs, listByRole, type Role, type Roles } from "./roles";
 
 /**
@@ -42,8 +49,12 @@ export function listAfterJobs(
 /** A service that is no longer in the compose file. */
 export interface Removal {
   name: string;
-  /** Why the service goes before the rollout instead of after it, such as `cache2 needs its port 6379`. */
+  /** Why the service cannot stay until step 6, such as `cache2 needs its port 6379`. */
   conflict?: string;
+  /** The services that need something of it. The service goes just before the first of them starts. */
+  claimants?: string[];
+  /** Set if that is in step 5, because all of them are dependents. Otherwise, it is before the rollout. */
+  isLate?: true;
   /** A queue worker that the release adds, and which may be this one with a new name. This one then stops first. */
   successor?: string;
 }
@@ -65,23 +76,54 @@ export function findSuccessor(removed: string, previous: Roles, next: Roles) {
 export function planRemovals(
   names: string[],
   running: ComposeModel,
-  next: ComposeModel,
+  { model: next, nodeServices }: ComposeProject,
   sitePorts: number[],
 ): Removal[] {
+  const dependents = splitProject(next, nodeServices).after?.services ?? {};
   return names.map((name) => {
     const held = listClaims(running, name);
     const port = sitePorts.find((number) => held.includes(`port ${number}`));
     if (port) return { name, conflict: `the site needs its port ${port}` };
-    for (const other of Object.keys(next.services)) {
+    const findClaim = (other: string) => {
       // Two services that already share a volume can go on doing so.
       const shared = listClaims(running, other);
-      const claim = listClaims(next, other).find(
+      return listClaims(next, other).find(
         (wanted) => held.includes(wanted) && !shared.includes(wanted),
       );
-      if (claim) return { name, conflict: `${other} needs its ${claim}` };
-    }
-    return { name };
+    };
+    const claimants = Object.keys(next.services).filter(findClaim);
+    if (claimants.length === 0) return { name };
+    const early = claimants.find((other) => !(other in dependents));
+    const first = early ?? claimants[0];
+    const conflict = `${first} needs its ${findClaim(first)}`;
+    return early ? { name, conflict, claimants } : { name, conflict, claimants, isLate: true };
   });
+}
+
+/**
+ * What step 2 takes from the previous version, in this update or in a failed one. A rejected release does not undo it.
+ *
+ * @param routed the services that have a route in the balancer's haproxy.cfg
+ * @returns clauses
+ */
+export function listOutages(
+  { next, previous }: ProjectChange,
+  removals: Removal[],
+  routed: string[],
+): string[] {
+  if (!previous) return [];
+  const { before } = splitProject(next.model, next.nodeServices);
+  const unrouted = routed.filter(
+    (name) => name in before.services && !next.nodeServices.includes(name),
+  );
+  const staying = removals.filter(({ conflict, isLate }) => !conflict || isLate);
+  const removed = listByRole(previous.roles, (role) => role.shouldRun && role.getsRequests)
+    .filter((name) => !(name in next.model.services) && name !== previous.nodeServices[0])
+    .filter((name) => !staying.some((removal) => removal.name === name));
+  return [
+    ...unrouted.map((name) => `the route of ${name} returns 503`),
+    ...removed.map((name) => `the service ${name} is removed`),
+  ];
 }
 
 /** What a service may need for itself alone, in the words of a message. */

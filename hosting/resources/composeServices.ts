@@ -8,7 +8,6 @@ import { listServiceEffects } from "../compose/effects";
 import { imageOf, mapValues, omit } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
-import { runCompose } from "../compose/run";
 import { checkImageVolumes, recordVolumes, returnToCompose, trimRecord } from "./composeVolumes";
 import {
   isPrebuilt,
@@ -17,8 +16,9 @@ import {
   type ComposeServicesInputs,
 } from "./servicesInputs";
 import { listCalled } from "../release/requests";
+import { removeConflicting } from "./removeConflicting";
 import { beginServiceStep } from "./serviceSteps";
-import { listComposeServices, removeServices, startServices } from "./startServices";
+import { listComposeServices, startServices } from "./startServices";
 import { WorkerUpdate } from "./workerUpdate";
 
 interface Outputs {
@@ -116,17 +116,10 @@ async function update(
   last: State | undefined,
   context: Context,
 ): Promise<Outputs> {
+  await removeConflicting(news, context);
   if (last === undefined) return startAll(news, last, context);
   const warnings = startsBeforeNodes(news) ? listVolumeWarnings(last.volumes, news.volumes) : [];
   for (const message of warnings) context.log("warning", message);
-
-  const run = { project: news.__project, folder: news.__folder, signal: context.signal };
-  for (const { conflict, name, successor } of news.__removals ?? []) {
-    // A stopped worker keeps its anonymous volumes, in case the release is rejected. Only its name can be in the way.
-    const holdsName = conflict && news.__change?.previous?.model.services[name]?.container_name;
-    if (successor && !holdsName) await runCompose(run, "stop", name);
-    else if (conflict) await removeServices(run, [name]);
-  }
 
   if (news.__isRollback) return updateInRollback(news, last, context);
   if (news.outdated || hasChanged(last, news)) return startAll(news, last, context);

@@ -37,6 +37,8 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   __change?: ProjectChange;
   /** The services of both parts that are no longer in the file; absent if there are none. */
   __removals?: Removal[];
+  /** In the part after the nodes, the removed services that are in its way; absent if there are none. */
+  __lateRemovals?: Removal[];
   /** Set if the last update has failed after this part. */
   __isRetry?: true;
   __isRollback?: true;

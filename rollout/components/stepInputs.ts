@@ -136,6 +136,7 @@ export function buildSurge(group: ContainerPlan[], { template, plan }: RolloutAr
     }),
     warning,
     pendingEdit: plan.pendingEdit,
+    outages: plan.outages,
   };
 }
 

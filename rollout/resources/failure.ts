@@ -132,8 +132,16 @@ async function reportVersions(
     const groups = Object.entries({ "started by Docker Compose": originals, ...nodes })
       .filter(([, names]) => names.length > 0)
       .map(([version, names]) => `${names.join(", ")} (${version})`);
+    const isPreviousServing = PREVIOUS_VERSION in nodes;
+    if (isPreviousServing && rollout.outages) {
+      const lines = [
+        `The previous version is incomplete: ${formatList(rollout.outages)}.`,
+        "To restore it, revert your edits and run: npx pulumi up",
+      ];
+      return { text: lines.join("\n"), isPreviousServing };
+    }
     const text = groups.length > 0 ? `Serving now: ${groups.join("; ")}.` : "No node serves.";
-    return { text, isPreviousServing: PREVIOUS_VERSION in nodes };
+    return { text, isPreviousServing };
   } catch (error) {
     const text = `It is not known which nodes serve: ${(error as Error).message}`;
     return { text, isPreviousServing: false };

@@ -78,6 +78,7 @@ export class Session {
     state.successors = listSuccessors(step.__appPort);
     state.ids = {};
     state.pendingEdit = surge.pendingEdit;
+    state.outages = surge.outages;
     if (surge.inPlace) {
       state.isAdopted = surge.isAdopted;
       // Pulumi records a changed check in the step's inputs even if the nodes then fail it.

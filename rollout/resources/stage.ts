@@ -38,6 +38,8 @@ export interface StageState {
   previousHealth: HealthCheck;
   /** Set in a first stage, whose successors run with the previous haproxy.cfg. */
   pendingEdit?: PendingEdit;
+  /** Set in a first stage; see `RolloutPlan`. */
+  outages?: string[];
   /** Whether the canary check has passed with a warning of errors. */
   hasErrors?: boolean;
   /** Whether Pulumi adopts the containers that `surge` starts in place. Otherwise, Pulumi creates them again. */

@@ -124,7 +124,18 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
     {
       actions: ["Removes the service old."],
       interruptions: [
-        "old goes before the rollout, because db needs its port 1; requests that need old fail until the new version serves",
+        "old goes before the rollout, because db needs its port 1; requests that need old fail until the new version serves, and keep failing if the release is rejected",
+      ],
+    },
+  ],
+  [
+    "a removed route",
+    { onNodes: { last: ["web", "db"], next: ["web"] } },
+    {
+      ...DB_REPLACED,
+      interruptions: [
+        ...DB_REPLACED.interruptions,
+        "the route of db returns 503 until the update ends, and stays down if a release in the same update is rejected",
       ],
     },
   ],

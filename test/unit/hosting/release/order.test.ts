@@ -1,7 +1,12 @@
 import { parse } from "yaml";
 import type { ComposeModel } from "../../../../hosting/compose/model";
 import { listOldNames } from "../../../../hosting/release/oldNames";
-import { listAfterJobs, planRemovals } from "../../../../hosting/release/order";
+import {
+  listAfterJobs,
+  listOutages,
+  planRemovals,
+  type Removal,
+} from "../../../../hosting/release/order";
 import { withRoles } from "../../../../hosting/release/record";
 
 const toModel = (services: string): ComposeModel => ({
@@ -10,6 +15,8 @@ const toModel = (services: string): ComposeModel => ({
   volumes: { data: { name: "shop_data" } },
   networks: { a: { name: "shop_a" }, b: { name: "shop_b" } },
 });
+
+const toProject = (services: string) => ({ model: toModel(services), nodeServices: ["web"] });
 
 describe("the services that wait for the jobs", () => {
   const AFTER_JOB = "depends_on: { migrate: { condition: service_completed_successfully } }";
@@ -53,9 +60,36 @@ test.each([
   [`old: { ${DATA} }`, `new: { ${DATA} }`, "new needs its data in shop_data"],
   [`old: { ${DATA} }, web: { ${DATA} }`, `web: { ${DATA} }`, undefined],
 ])("from %s to %s, the conflict is: %s", (before, after, conflict) => {
-  expect(planRemovals(["old"], toModel(before), toModel(after), [80])).toEqual([
-    { name: "old", conflict },
-  ]);
+  const [removal] = planRemovals(["old"], toModel(before), toProject(after), [80]);
+  expect(removal.conflict).toBe(conflict);
+  expect(removal.isLate).toBeUndefined();
+});
+
+test.each([
+  [`front: { ${PORT}, links: [web] }`, true],
+  [`front: { ${PORT}, links: [web] }, db: { ${DATA} }`, undefined],
+])("with %s, a service in the way stays during the rollout: %s", (services, isLate) => {
+  const running = toModel(`old: { ${PORT}, ${DATA} }`);
+  const [removal] = planRemovals(["old"], running, toProject(`web: {}, ${services}`), []);
+  expect(removal.isLate).toBe(isLate);
+});
+
+const REMOVED = "the service cache is removed";
+const IN_THE_WAY = { name: "cache", conflict: "redis needs its port 6379" };
+
+test.each<[string, string, Removal[], string[], string[]]>([
+  ["a removed route", "api: {}, cache: {}", [], ["api"], ["the route of api returns 503"]],
+  ["a route that haproxy.cfg has lost", "api: {}, cache: {}", [], [], []],
+  ["a dependent's route", "api: { links: [web] }, cache: {}", [], ["api"], []],
+  ["a service that stays", "api: {}", [{ name: "cache" }], [], []],
+  ["a service in the way", "api: {}", [IN_THE_WAY], [], [REMOVED]],
+  ["a service in the way of a dependent", "api: {}", [{ ...IN_THE_WAY, isLate: true }], [], []],
+  ["a service that a failed update has removed", "api: {}", [], [], [REMOVED]],
+])("the outages of %s", (_what, services, removals, routed, expected) => {
+  const model = toModel("web: {}, api: {}, cache: { image: redis, restart: always }");
+  const previous = { ...withRoles({ model, nodeServices: ["web", "api"] }), images: {} };
+  const next = withRoles(toProject(`web: {}, ${services}`));
+  expect(listOutages({ previous, next }, removals, routed)).toEqual(expected);
 });
 
 test.each([
@@ -64,14 +98,9 @@ test.each([
   ["db: { networks: { b: { aliases: [sql] } } }", ["db", "sql"]],
   ["db: { networks: { a: null } }, sql: { networks: { a: null } }", []],
 ])("with %s, the old nodes still need the names %j", (services, expected) => {
-  const toProject = (others: string) => {
-    return {
-      model: toModel(`web: { networks: { a: null } }, ${others}`),
-      roles: {},
-      nodeServices: ["web"],
-    };
-  };
-  const previous = { ...toProject("db: { networks: { a: { aliases: [sql] } } }"), images: {} };
-  const kept = listOldNames({ previous, next: toProject(services) });
+  const withWeb = (others: string) =>
+    withRoles(toProject(`web: { networks: { a: null } }, ${others}`));
+  const previous = { ...withWeb("db: { networks: { a: { aliases: [sql] } } }"), images: {} };
+  const kept = listOldNames({ previous, next: withWeb(services) });
   expect(kept.flatMap(({ names }) => names)).toEqual(expected);
 });

@@ -385,6 +385,15 @@ test.each([
   expect(await messageOf(run(scenario))).toMatch(expected);
 });
 
+test("a rejection does not say that the previous version serves if it has lost a part", async () => {
+  const scenario = setUp(STARTS["start-first"]);
+  scenario.rollout.outages = ["the route of api returns 503"];
+  inject(scenario, "canary", () => Promise.reject(new CanaryFailure("the canary check failed")));
+  const message = await messageOf(run(scenario));
+  expect(message).toContain("The previous version is incomplete: the route of api returns 503.");
+  expect(message).not.toContain("Serving now");
+});
+
 test("a pending edit is not blamed for a crash, and not advised alone while no node serves", async () => {
   const fail = (serving: Start["serving"], error: Error) => {
     const scenario = setUp({ ...STARTS["start-first"], serving });
