@@ -7,6 +7,8 @@ declare module "../../lib/checks/host" {
     /** Undefined before the first deployment of the project. */
     deployed?: DeployedProject;
     removals?: Removal[];
+    /** Names of the containers that `docker compose up` has started beside the nodes after the switch. */
+    copies?: string[];
     /** In a rollback, the image ids for the workers that do not run them yet. */
     restored?: Record<string, string>;
     /** In a rollback, a sentence for each service that it has to leave as it is. */

@@ -80,6 +80,13 @@ export const listRollbackEffects = (workers: string[], roles: Roles): Effects =>
   interruptions: listInterruptions(workers, roles),
 });
 
+/** @param hasCallers whether other containers call the nodes, and so may have resolved a copy's address */
+export const listCopyEffects = (copies: string[], hasCallers: boolean): Effects => ({
+  ...noEffects(),
+  actions: [`Stops ${formatList(copies)}, which Docker Compose runs beside the nodes.`],
+  interruptions: hasCallers ? ["calls from other containers can fail for a few seconds"] : [],
+});
+
 function listInterruptions(replaced: string[], roles: Roles): string[] {
   const needed = replaced.filter((name) => roles[name]?.getsRequests ?? true);
   return needed.length > 0 ? [`requests that need ${formatList(needed)} can fail meanwhile`] : [];

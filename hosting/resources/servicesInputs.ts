@@ -10,6 +10,8 @@ import type { VolumeInputs } from "./composeVolumes";
 export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, VolumeInputs {
   /** Services that have to be restarted; absent if there are none. */
   stopped?: string[];
+  /** Containers of `docker compose up` that run beside the nodes, and have to stop; absent if there are none. */
+  copies?: string[];
   /** Workers that have crashed lately, so that even an update without changes checks them; absent if there are none. */
   crashed?: string[];
   /** Services whose containers do not have the declared image; absent if there are none. */

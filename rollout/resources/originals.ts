@@ -1,5 +1,6 @@
 /** The original containers, which the user's `docker compose up` has started. They serve until the nodes can. */
 import { setTimeout as delay } from "node:timers/promises";
+import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
 import { ignoreEngineError, ignoreInCleanup } from "../../lib/engine/errors";
@@ -93,14 +94,19 @@ export function connectOriginals(
   };
 }
 
+/** @returns whether the restart policy was `always` */
+export async function keepStoppedAfterReboot(container: Docker.Container): Promise<boolean> {
+  const { HostConfig } = await container.inspect();
+  if (HostConfig.RestartPolicy?.Name !== "always") return false;
+  await container.update({ RestartPolicy: { Name: "unless-stopped" } });
+  return true;
+}
+
 /** Stops a container so that it stays stopped, even after a reboot. */
 async function stop(name: string, appPort: number, options: LifecycleOptions): Promise<void> {
   const container = connectDocker().getContainer(name);
-  const { Config, HostConfig } = await container.inspect();
-  if (HostConfig.RestartPolicy?.Name === "always") {
-    await container.update({ RestartPolicy: { Name: "unless-stopped" } });
-    restartedAlways.add(name);
-  }
+  const { Config } = await container.inspect();
+  if (await keepStoppedAfterReboot(container)) restartedAlways.add(name);
   await runHooks(container, "pre_stop", options);
   const stopped = new AbortController();
   const { signal } = stopped;

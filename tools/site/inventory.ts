@@ -7,6 +7,7 @@ import { listStopped, type RecordedServices } from "../../hosting/compose/stoppe
 import { findCheckTime, findHalfRelease } from "../../hosting/release/record";
 import { connectDocker } from "../../lib/engine/connect";
 import { nameOf, prefixOf } from "../../lib/engine/containerName";
+import { hasProcesses } from "../../lib/engine/containerState";
 import { isManuallyAdded, toNodeName } from "../../lib/engine/manualNodes";
 import { listDownEngines, readServices, type ServiceTasks } from "../../swarm/tasks";
 import { sortNodes } from "../../lib/haproxy/render";
@@ -74,6 +75,8 @@ export interface SiteInventory {
   containers: LabContainer[];
   /** The other compose services, and the shared proxy. */
   services?: ServiceContainer[];
+  /** Running containers of `docker compose up` whose services have nodes. */
+  copies?: ServiceContainer[];
   /** Name of the web service in the compose file. */
   web?: string;
   /** Names of the services that should be running, but are not. */
@@ -119,7 +122,10 @@ export async function inspectLab(
     docker.listContainers({ all: true }),
   ]);
   if (network === undefined) return undefined;
-  const others = recorded ? listServices(containers, recorded) : [];
+  const started = recorded ? listServices(containers, recorded) : [];
+  const hasNodes = ({ name }: ServiceContainer) =>
+    [recorded!.web, ...(recorded!.others ?? [])].includes(name);
+  const others = started.filter((container) => !hasNodes(container));
   const stopped = recorded ? listStopped(recorded, containers) : [];
   for (const name of state.sharedProxies) {
     const proxy = containers.find((container) => nameOf(container) === name);
@@ -132,6 +138,7 @@ export async function inspectLab(
     ...toSiteInventory({ id, stack }, network, containers),
     web: recorded?.web,
     services: others,
+    copies: started.filter((container) => hasNodes(container) && hasProcesses(container.state)),
     stopped,
     halfRelease: halfRelease && !isUpdating(stack) ? halfRelease : undefined,
     wasInterrupted: wasInterrupted(stack),
@@ -222,16 +229,10 @@ export function toSiteInventory(
   };
 }
 
-const listServices = (
-  containers: Docker.ContainerInfo[],
-  { project, web, others = [] }: RecordedServices,
-) =>
+const listServices = (containers: Docker.ContainerInfo[], { project }: RecordedServices) =>
   containers.flatMap((container): ServiceContainer[] => {
     const name = serviceOf(container, project);
-    // `docker compose up` may have left a container of a service that now runs as nodes.
-    return name && ![web, ...others].includes(name)
-      ? [{ ...summarizeContainer(container), name }]
-      : [];
+    return name ? [{ ...summarizeContainer(container), name }] : [];
   });
 
 const summarizeContainer = ({
