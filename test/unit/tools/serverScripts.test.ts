@@ -1,5 +1,5 @@
 /** The scripts that `init` writes for a server, with stubs for npm and for this program. */
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
   chmodSync,
@@ -148,6 +148,166 @@ onLinux("an older commit does not downgrade the site", async () => {
   expect(output).toMatch(
     /^\w+ is older than .*, so it changes nothing\.\nDeploying \w+, "second"\nstarted .*server\n$/,
   );
+});
+
+describe("if the remote branch does not continue the server's commits", () => {
+  const IDENTITY = { GIT_COMMITTER_NAME: "a", GIT_COMMITTER_EMAIL: "a@b" };
+
+  function runOnServer(...args: string[]) {
+    const PATH = [at("bin"), process.env.PATH].join(delimiter);
+    const env = { ...process.env, ...IDENTITY, PATH, HOME: at() };
+    const options = { cwd: at("server"), env, encoding: "utf8" } as const;
+    const { status, stdout, stderr } = spawnSync("sh", args, options);
+    return { status, output: stdout + stderr };
+  }
+  const runDeploy = (...args: string[]) => runOnServer(".scaling-lab/deploy", ...args);
+
+  function commitOnServer() {
+    writeFileSync(at("server/settings"), "");
+    git("server", "add", "settings");
+    git("server", "commit", "--quiet", "--message", "local");
+  }
+  function cloneAgain(...options: string[]) {
+    rmSync(at("server"), { recursive: true });
+    git(".", "clone", "--quiet", ...options, `file://${at("shop")}`, at("server"));
+    execFileSync(at("bin/npm"), ["ci"], { cwd: at("server") });
+  }
+  function rename() {
+    git("shop", "branch", "--move", "production");
+    push("third");
+  }
+  const withdraw = () => git("shop", "reset", "--quiet", "--hard", "HEAD~");
+  const amend = () => git("shop", "commit", "--quiet", "--amend", "--message", "amended");
+
+  beforeEach(() => {
+    install("npx", "echo started");
+    git("shop", "branch", "--move", "main");
+    push("second");
+    cloneAgain();
+  });
+
+  const GONE = /follows origin\/main, but that branch no longer exists/;
+  const WITHDRAWN = /force push has removed .*\n {2}\w+, "second"\nIf that was a mistake/;
+  const CASES = [
+    { name: "a renamed branch", steps: [rename], problem: GONE, log: "third second first" },
+    {
+      name: "a renamed branch, in a shallow clone",
+      steps: [() => cloneAgain("--depth=1"), rename],
+      problem: GONE,
+      log: "third second",
+    },
+    {
+      name: "a renamed branch that the server has pruned",
+      steps: [rename, () => git("server", "fetch", "--prune")],
+      problem: GONE,
+      log: "third second first",
+    },
+    {
+      name: "a detached HEAD",
+      steps: [() => git("server", "switch", "--detach"), rename],
+      problem: /follows no remote branch/,
+      log: "third second first",
+    },
+    { name: "a withdrawn commit", steps: [withdraw], problem: WITHDRAWN, log: "first" },
+    { name: "an amended commit", steps: [amend], problem: WITHDRAWN, log: "amended first" },
+    {
+      name: "a withdrawn commit that never was the tip of a fetch",
+      steps: [
+        withdraw,
+        cloneAgain,
+        () => push("second"),
+        () => push("third"),
+        () => runDeploy(git("shop", "rev-parse", "HEAD~")),
+        withdraw,
+        withdraw,
+      ],
+      problem: WITHDRAWN,
+      log: "first",
+    },
+    {
+      name: "a withdrawn commit below one that was never pushed",
+      steps: [commitOnServer, withdraw],
+      problem: WITHDRAWN,
+      log: "local first",
+    },
+    {
+      name: "new commits on both sides",
+      steps: [commitOnServer, () => push("third")],
+      problem: /^origin\/main has new commits, but .*\n {2}\w+, "local"\nTo combine/,
+      log: "local third second first",
+    },
+  ];
+
+  onLinux.each(CASES)("$name: fails until its remedy has run", ({ steps, problem, log }) => {
+    for (const step of steps) step();
+    const head = git("server", "rev-parse", "HEAD");
+    const refusal = runDeploy();
+    expect(refusal.output).toMatch(problem);
+    expect(refusal.output).toMatch(/\nNothing was deployed\.\n$/);
+    expect(refusal.status).toBe(1);
+    expect(runDeploy()).toEqual(refusal);
+    expect(git("server", "rev-parse", "HEAD")).toBe(head);
+
+    const [remedy] = /^ {2}git .*/m.exec(refusal.output)!;
+    expect(runOnServer("-c", remedy.replaceAll("BRANCH", "production")).status).toBe(0);
+    expect(runDeploy().output).toMatch(/started\n$/);
+    const subjects = git("server", "log", "--format=%s").replaceAll("\n", " ");
+    expect(subjects).toBe(log);
+  });
+
+  onLinux.each(CASES)("$name: restore.sh finishes, with a warning", ({ steps, problem }) => {
+    for (const step of steps) step();
+    const head = git("server", "rev-parse", "HEAD");
+    // The end of the manual's script, from the deployment on.
+    const [end] = /(?<=^infra\/)\.scaling-lab\/deploy "\$@"\n[^`]*/m.exec(
+      readFileSync("docs/server.md", "utf8"),
+    )!;
+    writeFileSync(at("restore.sh"), `set -eu\nbackup=${at()}\n${end}`);
+    writeFileSync(at("files.tar"), "");
+    install("docker", "true");
+    const { output } = runOnServer(at("restore.sh"), "--stack", "server");
+    expect(output).toMatch(problem);
+    expect(output).toMatch(/warning: to finish the restore[^]*started\nRestored the database/);
+    expect(git("server", "rev-parse", "HEAD")).toBe(head);
+  });
+
+  onLinux("commits that were never pushed deploy each time, without advice to reset", () => {
+    commitOnServer();
+    const deployment = runDeploy();
+    expect(deployment.output).toMatch(
+      /^warning: .* not on origin\/main.*\n {2}\w+, "local"\nDeploying \w+, "local"\nstarted\n$/,
+    );
+    expect(deployment.output).not.toContain("reset");
+    expect(runDeploy()).toEqual(deployment);
+    git("shop", "pull", "--quiet", at("server"));
+    expect(runDeploy().output).toMatch(/^Deploying/);
+  });
+
+  onLinux("a withdrawn commit deploys once it is pushed again", () => {
+    withdraw();
+    expect(runDeploy().status).toBe(1);
+    git("shop", "pull", "--quiet", at("server"));
+    expect(runDeploy().output).toMatch(/^Deploying \w+, "second"/);
+  });
+
+  onLinux("a force push of commits that the server has only fetched is no problem", () => {
+    push("third");
+    git("server", "fetch");
+    amend();
+    expect(runDeploy().output).toMatch(/^Deploying \w+, "amended"/);
+  });
+
+  onLinux("a named commit deploys from a renamed branch", () => {
+    rename();
+    expect(runDeploy(git("shop", "rev-parse", "HEAD")).output).toMatch(/^Deploying \w+, "third"/);
+  });
+
+  onLinux("an unreachable remote is not taken for a deleted branch", () => {
+    rmSync(at("shop"), { recursive: true });
+    const { status, output } = runDeploy();
+    expect(status).toBe(1);
+    expect(output).not.toMatch(/no longer exists|started/);
+  });
 });
 
 describe("after a rollback", () => {
