@@ -3,11 +3,13 @@
  * started with options such as `-f` would get the default files, which often have development settings and other volumes.
  */
 import { relative, resolve } from "node:path";
+import type { DeclaredLab } from "../../lib/checks/host";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { formatUnset } from "../../lib/settings/hints";
 import { formatList } from "../../lib/text/formatList";
+import { listContexts } from "../compose/buildContexts";
 import { countReplicas, type ComposeModel } from "../compose/model";
-import { listReadFiles } from "../compose/read";
+import { findComposeFile, listReadFiles, readCompose } from "../compose/read";
 import { compareContainer, compareModels, listChangedWithDollar } from "../migration/differences";
 import { formatInvocation } from "../migration/invocation";
 import {
@@ -20,33 +22,55 @@ import { explainChangedValues, explainRemedy } from "../migration/remedy";
 import { isWithin } from "./mountedFiles";
 import { checkOtherProjects } from "./otherProjects";
 
+export function readFirstDeployment({ config, topology }: DeclaredLab): FirstDeployment {
+  const { model: planned, service } = topology.app.compose!;
+  const file = findComposeFile(config.app)!;
+  // The planned model lacks a replaced proxy. For a copy, only that model has the volumes that would be mounted.
+  const model = config.appProject ? planned : readCompose(file, planned.name).model;
+  return { file, model, webServices: [service], settings: config };
+}
+
 /**
  * @returns warnings
  * @throws Error with the services that would change, and the remedy
  */
 export async function checkOriginals(deployment: FirstDeployment): Promise<string[]> {
   const { file, model, settings } = deployment;
-  const site = settings && { namePrefix: settings.namePrefix, project: model.name };
-  const { deployedProjects, originals } = await listOriginals(file.folder, site);
+  const { deployedProjects, originals, own } = await readOriginals(deployment);
   // A copy is meant to run beside the original project.
   const warnings = settings?.appProject
     ? []
     : checkOtherProjects(originals, deployment, deployedProjects.includes(model.name));
-  const own = readStartedModels(
-    originals.filter(({ invocation }) => invocation.project === model.name),
-    file.folder,
-  );
   await refuseChanges(own, deployment);
   warnings.push(...listUnreadWarnings(own, file.folder), ...listCountWarnings(own, deployment));
   return [...new Set(warnings)].map((warning) => `app: ${warning}`);
 }
 
-async function refuseChanges(all: Original[], deployment: FirstDeployment): Promise<void> {
-  const { file, model } = deployment;
+/** The keys for which {@link checkOriginals} would refuse the deployment, by service. */
+export async function compareOriginals(
+  deployment: FirstDeployment,
+): Promise<Map<string, string[]>> {
+  const { own } = await readOriginals(deployment);
+  return (await findChanges(own, deployment)).changes;
+}
+
+/** `own` has the original containers of the deployed project. */
+async function readOriginals({ file, model, settings }: FirstDeployment) {
+  const site = settings && { namePrefix: settings.namePrefix, project: model.name };
+  const { deployedProjects, originals } = await listOriginals(file.folder, site);
+  const own = readStartedModels(
+    originals.filter(({ invocation }) => invocation.project === model.name),
+    file.folder,
+  );
+  return { deployedProjects, originals, own };
+}
+
+async function findChanges(all: Original[], deployment: FirstDeployment) {
+  const { model } = deployment;
   const originals = all.filter(
     (original) => original.service in model.services || isLeftOut(original, all, model),
   );
-  const changes = new Map<string, string>();
+  const changes = new Map<string, string[]>();
   const withDollar: string[] = [];
   for (const original of originals) {
     const { id, service } = original;
@@ -56,8 +80,14 @@ async function refuseChanges(all: Original[], deployment: FirstDeployment): Prom
       keys.push(...compareContainer(container, model, service));
       withDollar.push(...listChangedWithDollar(container, model.services[service]));
     }
-    if (keys.length > 0) changes.set(service, [...new Set(keys)].join(", "));
+    if (keys.length > 0) changes.set(service, [...new Set(keys)]);
   }
+  return { changes, originals, withDollar };
+}
+
+async function refuseChanges(all: Original[], deployment: FirstDeployment): Promise<void> {
+  const { file, model } = deployment;
+  const { changes, originals, withDollar } = await findChanges(all, deployment);
   if (changes.size === 0) return;
 
   // Older containers can have the options of an earlier command.
@@ -65,7 +95,7 @@ async function refuseChanges(all: Original[], deployment: FirstDeployment): Prom
   const files = listReadFiles(file).map((path) => relative(file.folder, path));
   const lines = [
     `app: the containers of the project ${model.name} differ from ${formatList(files)}:`,
-    ...[...changes].map(([service, keys]) => `  ${service}: ${keys}`).sort(),
+    ...[...changes].map(([service, keys]) => `  ${service}: ${keys.join(", ")}`).sort(),
     "The project was last started with:",
     `  ${formatInvocation(latest.invocation, file.folder)}`,
     ...explainWayOut(latest, [...changes.keys()], [...new Set(withDollar)], deployment),
@@ -118,7 +148,7 @@ function explainWayOut(
     ];
   }
   if (!changed.some((service) => compareOptions(latest, service, deployment).length > 0)) {
-    return explainChangedValues(folder, withDollar);
+    return explainChangedValues(folder, withDollar, listContexts({ compose: { model } }));
   }
   if (!latest.invocation.files.some((path) => isWithin(path, folder))) {
     return [

@@ -57,6 +57,24 @@ function listChangedVariables({ Config }: Container, { environment = {} }: Servi
   });
 }
 
+/**
+ * The variables that a service changes, and those that it no longer sets, as after the loss of a line in an env file.
+ *
+ * @param ofImage the entries `NAME=VALUE` of the container's image; undefined if that image is gone
+ */
+export function compareVariables(
+  container: Container,
+  service: Service,
+  ofImage: string[] | undefined,
+): string[] {
+  const changed = listChangedVariables(container, service).map(({ name }) => name);
+  const dropped = (container.Config.Env ?? [])
+    .filter((entry) => ofImage !== undefined && !ofImage.includes(entry))
+    .map((entry) => entry.split("=")[0])
+    .filter((name) => !(name in (service.environment ?? {})));
+  return [...changed, ...dropped].map(nameVariable);
+}
+
 /** docker-compose 1 has kept a `$` in an env file, whereas Docker Compose 2 substitutes a variable for it. */
 export const listChangedWithDollar = (container: Container, service: Service): string[] =>
   listChangedVariables(container, service)

@@ -2,6 +2,7 @@
 import { existsSync, lstatSync, readFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { stringify } from "yaml";
+import { findIgnoreFile, type BuildFiles } from "../../lib/engine/dockerignore";
 import { formatSet } from "../../lib/settings/hints";
 import { STATE } from "../../lib/settings/pulumiFiles";
 import { formatList } from "../../lib/text/formatList";
@@ -57,32 +58,56 @@ export function explainRemedy(original: Original, current: Current, app?: string
  * For containers that were started with the current options, but have other values than the files.
  *
  * @param withDollar the differing variables whose value in a container contains a `$`
+ * @param contexts the builds of the project
  */
-export function explainChangedValues(folder: string, withDollar: string[]): string[] {
+export function explainChangedValues(
+  folder: string,
+  withDollar: string[],
+  contexts: BuildFiles[],
+): string[] {
   const envPath = join(folder, ".env");
   const otherCases = `For other cases, read ${nameOtherCases()}`;
+  const development =
+    "If these containers are only for development, change no file, and read the section that is named below.";
+  const deploy = "deploy the files with Docker Compose first, which interrupts the site:";
+  const steps = indent([
+    ...listIgnoreSteps(folder, contexts),
+    "Run your usual Compose command with `up -d --build`.",
+  ]);
   if (withDollar.length > 0) {
     return [
+      development,
       `The containers have a \`$\` in ${formatList(withDollar)}, which Docker Compose 2 reads as the start of a variable.`,
       `To keep such a value, put it in single quotes in its env file, or in ${envPath} if it comes from the shell.`,
+      "If the compose file builds it from another variable, such as a password in a URL, quote the value of that variable.",
       "Recreate no container before that, because it would get another value.",
+      `Only if you have changed the value on purpose, put the new one in single quotes, and ${deploy}`,
+      ...steps,
       otherCases,
     ];
   }
   return [
-    `If you start it with variables in the shell, set these variables in ${envPath}.`,
-    "If the files are right and the containers are outdated, deploy the files with Docker Compose first, which interrupts the site:",
-    ...indent([...listIgnoreStep(folder), "Run your usual Compose command with `up -d --build`."]),
+    development,
+    `If you start the site with variables in the shell, set these variables in ${envPath}.`,
+    `If the files are right and the containers are outdated, ${deploy}`,
+    ...steps,
     otherCases,
   ];
 }
 
 /** A refused `init` has not written `.dockerignore` yet, so `COPY . .` would copy the Pulumi project into the image. */
-function listIgnoreStep(folder: string): string[] {
-  const project = relative(folder, "");
-  if (project.startsWith("..")) return [];
-  const lines = project ? `the line ${project}` : `the lines ${STATE} and node_modules`;
-  return [`Add ${lines} to ${join(folder, ".dockerignore")}.`];
+function listIgnoreSteps(folder: string, contexts: BuildFiles[]): string[] {
+  const hasOwnFolder = relative("", folder).startsWith("..");
+  const steps = contexts.flatMap((files) => {
+    const project = relative(files.folder, "");
+    if (project.startsWith("..")) return [];
+    const lines =
+      hasOwnFolder && project !== ""
+        ? `the line ${project}`
+        : `the lines ${join(project, STATE)} and ${join(project, "node_modules")}`;
+    return `Add ${lines} to ${resolve(findIgnoreFile(files))}.`;
+  });
+  return [...new Set(steps)];
 }
 
 function planRemedy(

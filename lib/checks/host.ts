@@ -121,6 +121,8 @@ export interface SitePlanner {
   listRequirements?: (topology: Topology) => { ports: HostPort[]; paths: string[] };
   /** Compares the plan with what runs. */
   inspect: (lab: DeclaredLab, host: Host) => Promise<EngineFindings>;
+  /** Replaces `inspect` if the engine has the site, but the state does not. Returns what a new deployment would change. */
+  compareWithLostSite?: (lab: DeclaredLab) => Promise<string[]>;
   /** Replaces `inspect` in `review`, which compares the plan with a state instead of an engine. */
   assume?: (lab: DeclaredLab, recorded: StackState) => EngineFindings;
   /** The address of a local engine in the site's URLs; by default 127.0.0.1. */

@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { isReviewDryRun } from "../engine/pretend";
 import { isMocked } from "../pulumi/internals/runtime";
 import { listCliWarnings } from "../pulumi/versions";
+import type { LabConfig } from "../settings/labConfig";
 import { listConfigWarnings } from "../settings/readConfig";
 import { refuseIfAny } from "../settings/refuseIfAny";
 import { nameArguments } from "../settings/siteArguments";
@@ -75,7 +76,15 @@ export async function preflight(
         ({ message }: Error) => [message],
       );
       const host = await inspectHost(site, recorded, planner.listRequirements?.(site.topology));
-      if (!recorded.labId) await refuseLostState(site.config, process.cwd());
+      if (!recorded.labId) {
+        await refuseLostState(site.config, process.cwd()).catch(async (refusal: Error) => {
+          // The user may remove the site next, and has to know before that whether it can be deployed again.
+          logWarnings(files?.warnings ?? [], site.config);
+          problems.push(...(await providerProblems));
+          problems.push(...((await planner.compareWithLostSite?.(site)) ?? []));
+          throw refusal;
+        });
+      }
       const [inspected, template, imageGenerations, cliWarnings] = await Promise.all([
         planner.inspect(site, host),
         checkTemplate(site, recorded, host),
@@ -107,11 +116,14 @@ export async function preflight(
     problems.push((error as Error).message);
   }
   refuseIfAny(problems);
-  const { site: name, siteType } = site.config;
-  for (const warning of warnings) {
-    void pulumi.log.warn(name ? `${name}: ${nameArguments(warning, siteType)}` : warning);
-  }
+  logWarnings(warnings, site.config);
   return findings;
+}
+
+function logWarnings(warnings: string[], { site, siteType }: LabConfig): void {
+  for (const warning of warnings) {
+    void pulumi.log.warn(site ? `${site}: ${nameArguments(warning, siteType)}` : warning);
+  }
 }
 
 /** Runs the common checks, and returns a message for each problem. */

@@ -1,7 +1,8 @@
 /** What the first deployment says about the containers that Docker Compose already runs. */
-import { dirname, basename, join } from "node:path";
+import { dirname, basename, join, relative } from "node:path";
 import { checkOriginals } from "../../../../hosting/checks/originals";
 import type { ComposeModel, Service } from "../../../../hosting/compose/model";
+import { explainChangedValues } from "../../../../hosting/migration/remedy";
 
 const folder = dirname(process.cwd());
 const file = { folder, path: join(folder, "compose.yaml") };
@@ -59,7 +60,6 @@ test.each([
 ])("a changed %s is refused, and the remedy deploys all of the files", async (key, web) => {
   const refusal = await check(web);
   expect(refusal).toContain(`  web: ${key}\n`);
-  expect(refusal).toContain(`Add the line ${basename(process.cwd())} to ${folder}/.dockerignore`);
   expect(refusal).toContain("`up -d --build`");
   expect(refusal).not.toMatch(/--no-deps|--force-recreate|single quotes/);
 });
@@ -67,7 +67,52 @@ test.each([
 test("a changed value with a dollar sign gets quotes as its remedy, and is not shown", async () => {
   const refusal = await check(withVariables({ KEY: "a8", MODE: "test" }));
   expect(refusal).toMatch(/`\$` in KEY,[^]*single quotes/);
-  expect(refusal).not.toMatch(/a8|k2x|up -d/);
+  expect(refusal).not.toMatch(/a8|k2x/);
+  expect(refusal).toContain("builds it from another variable");
+});
+
+test("a value with a dollar sign that was changed on purpose has a way out, after the quotes", async () => {
+  const refusal = await check(withVariables({ KEY: "new" }));
+  expect(refusal).toMatch(/Recreate no container.*\nOnly if .* on purpose.*\n.*`up -d --build`/);
+});
+
+test.each([{ MODE: "test" }, { KEY: "new" }])(
+  "development containers are named before any advice to write %j into a file",
+  async (variables) => {
+    const [before] = (await check(withVariables(variables))).split(".env");
+    expect(before).toContain("only for development, change no file");
+  },
+);
+
+describe("the advice names the ignore file that Docker reads", () => {
+  const project = process.cwd();
+  const own = basename(project);
+  const above = dirname(folder);
+  const listSteps = (refusal: string) => refusal.match(/Add the .*/g) ?? [];
+
+  test.each([
+    [
+      "the compose file's folder",
+      folder,
+      [`Add the line ${own} to ${join(folder, ".dockerignore")}.`],
+    ],
+    [
+      "its parent",
+      above,
+      [`Add the line ${relative(above, project)} to ${join(above, ".dockerignore")}.`],
+    ],
+    ["a folder without the project", join(project, "docs"), []],
+  ])("for a build in %s", async (_, context, expected) => {
+    const web = { ...withVariables({ MODE: "test" }), build: { context } };
+    expect(listSteps(await check(web))).toEqual(expected);
+  });
+
+  test("a project beside the compose file keeps that folder in the build", () => {
+    const contexts = [{ folder: "..", dockerfile: "../Dockerfile" }];
+    expect(listSteps(explainChangedValues(project, [], contexts).join("\n"))).toEqual([
+      `Add the lines ${own}/.pulumi-state and ${own}/node_modules to ${join(folder, ".dockerignore")}.`,
+    ]);
+  });
 });
 
 test("a site from other files is refused, with a way out for containers that are not the site", async () => {

@@ -71,6 +71,17 @@ test("a value with a dollar sign survives the switch once it has single quotes",
   expect(await site.readPage()).toBe("development a8$k2x^q 42");
 });
 
+test("a value with a dollar sign that was changed on purpose is deployed", async () => {
+  site.write({ ".env": "TITLE='old$key'" });
+  await startWithData();
+  site.write({ ".env": "TITLE='new$key'" });
+  expect(await site.fail(INIT)).toMatch(/on purpose[^]*`up -d --build`/);
+
+  await site.run(DEPLOY_WITH_COMPOSE);
+  await switchSite();
+  expect(await site.readPage()).toBe("development new$key 42");
+});
+
 test("without its development containers, a laptop deploys the default files and keeps its volumes", async () => {
   await site.run("mv compose.override.yaml compose.dev.yaml");
   await startWithData("docker compose -f compose.yaml -f compose.dev.yaml up -d");
