@@ -9,6 +9,7 @@ import { isUserResource } from "../lib/state/userResources";
 import { listContainerEffects } from "./containers";
 import { mergeEffects, type Effects } from "./effects";
 import { formatSummary, formatUpdateWarning, highlight } from "./format";
+import { listDroppedNameEffects } from "./hostNames";
 import { observeSite, type SiteResources } from "./observe";
 import { readProgramSources, type ProgramSources } from "./program";
 import { listChangedSources, mergeSources, readSettingSources } from "./sources";
@@ -80,13 +81,14 @@ async function logSummary(
   { settings, program, folders }: Sources,
   resource: pulumi.Resource,
 ): Promise<void> {
-  const { config, recorded: state } = args.plan;
+  const { config, recorded: state, topology } = args.plan;
   const last = findRecordedSources(state);
   const lastProgram = last?.program ?? program;
   const editedCode = listDifferentKeys(lastProgram.code, program.code);
 
   const isProgramEdited = editedCode.length > 0;
   const parts = [listContainerEffects({ ...(await observeSite(args)), isProgramEdited })];
+  parts.push(listDroppedNameEffects(state.proxy, topology.balancer.proxy, config));
   for (const output of args.effects ?? []) {
     const more = await peek(output);
     if (more) parts.push(more);
