@@ -65,7 +65,8 @@ scenario("a site moves to another domain", (test) => {
     const preview = await site.type("npx pulumi preview");
     expect(preview).toContain(interruption);
     expect(preview).not.toContain("No interruption");
-    expect(await site.fail("npx scaling-lab review main")).toContain(interruption);
+    const review = await site.fail("npx scaling-lab review main");
+    expect(review.replaceAll("`", "")).toContain(interruption);
     expect(site.adapt(addName)).toContain(`domain ${NEW},${OLD}`);
   });
 
