@@ -98,7 +98,10 @@ scenario("a site moves to another domain", (test) => {
 
   test.step("the redirected name still gets a new certificate", async () => {
     const { certificate } = await visit(httpsPort, OLD);
-    await site.type(`docker exec shop-ha rm /var/lib/acme/${OLD}.pem`, "npx pulumi up --refresh");
+    await site.type(
+      `docker exec --user haproxy shop-ha rm /var/lib/acme/${OLD}.pem`,
+      "npx pulumi up --refresh",
+    );
     await eventually(async () => {
       expect((await visit(httpsPort, OLD)).certificate).not.toBe(certificate);
     });
