@@ -57,6 +57,9 @@ function listChangedVariables({ Config }: Container, { environment = {} }: Servi
   });
 }
 
+/** Compose adds these to each container if the Docker client's configuration has `proxies`. */
+const PROXY_VARIABLE = /^(all|ftp|https?|no)_proxy$/i;
+
 /**
  * The variables that a service changes, and those that it no longer sets, as after the loss of a line in an env file.
  *
@@ -71,7 +74,7 @@ export function compareVariables(
   const dropped = (container.Config.Env ?? [])
     .filter((entry) => ofImage !== undefined && !ofImage.includes(entry))
     .map((entry) => entry.split("=")[0])
-    .filter((name) => !(name in (service.environment ?? {})));
+    .filter((name) => !(name in (service.environment ?? {})) && !PROXY_VARIABLE.test(name));
   return [...changed, ...dropped].map(nameVariable);
 }
 

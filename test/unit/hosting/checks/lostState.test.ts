@@ -38,7 +38,7 @@ jest.mock("../../../../lib/engine/connect", () => {
   const inspect = (name: string) => ({
     Config:
       name === "db"
-        ? { Image: "postgres", Env: ["PATH=/bin", "PASSWORD=s3cret"] }
+        ? { Image: "postgres", Env: ["PATH=/bin", "PASSWORD=s3cret", "no_proxy=db"] }
         : { Labels: mockNodeLabels, Env: ["PATH=/bin", "KEY=s3cret", "MODE=live"] },
     HostConfig: {},
     Mounts: [],
