@@ -11,6 +11,7 @@ import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
 import { listChoices, type Change, type Choice } from "./rollback/choices";
+import { findRemovedImages, isAvailable, refuseIfRemoved } from "./rollback/removedImages";
 import { inspectLab, toShortId } from "./site/inventory";
 import { isLocked } from "./stack/lock";
 import type { Stack } from "./stack/stack";
@@ -44,12 +45,16 @@ async function formatChanges(changes: Change[]): Promise<string> {
   return lines;
 }
 
-/** Lets the user choose one of several versions. The default is the newest. */
-async function choose(versions: Choice[]): Promise<Choice> {
+/**
+ * Lets the user choose one of several versions. The default is the newest.
+ *
+ * @param removed ids of the images that the engine no longer has
+ */
+async function choose(versions: Choice[], removed: Set<string>): Promise<Choice> {
   const rows = versions.flatMap(({ changes }, i) =>
     changes.map(async ({ service = "", to }, j) => [
       j === 0 ? String(i + 1) : "",
-      `${service} ${await formatVersion(to)}`.trim(),
+      `${service} ${await formatVersion(to)}${removed.has(to) ? " (removed)" : ""}`.trim(),
     ]),
   );
   console.log(formatTable(["", "version"], await Promise.all(rows)).join("\n"));
@@ -122,8 +127,15 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
         `to choose a version, leave out --yes, or deploy the current files with: ${hint}`,
     );
   }
-  const hasChoice = choices.length > 1 && !isConfirmed && process.stdin.isTTY;
-  const { version, changes } = hasChoice ? await choose(choices) : choices[0];
+  const removed = await findRemovedImages(choices, state);
+  const isAnyAvailable = choices.some((choice) => isAvailable(choice, removed));
+  const hasChoice = choices.length > 1 && isAnyAvailable && !isConfirmed && process.stdin.isTTY;
+  const { version, changes } = hasChoice ? await choose(choices, removed) : choices[0];
+  refuseIfRemoved(version, removed, {
+    web: state.services?.web,
+    deployCommand: stack.readSetting("rollback") ? hint : `npx pulumi up --stack ${stack.name}`,
+    chooseCommand: isAnyAvailable ? `npx scaling-lab rollback --stack ${stack.name}` : undefined,
+  });
   const pin = JSON.stringify(version);
 
   // The update makes the same checks as a preview before it changes anything.

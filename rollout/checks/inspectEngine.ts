@@ -49,7 +49,8 @@ async function checkRollback({ config, topology }: DeclaredLab): Promise<string[
   const missing = images.filter((_, i) => !exists[i]);
   if (missing.length === 0) return [];
   return [
-    `rollback: the engine has no image ${missing.join(" and ")} any more; deploy the current version with: ` +
+    `rollback: the engine has no image ${missing.join(" and ")} any more; ` +
+      "fix the current files, for example with `git revert`, and deploy them with: " +
       commandToLeaveRollback(config.stack),
   ];
 }

@@ -35,7 +35,9 @@ export const release: ResourceType<ReleaseInputs, History> = {
   bookkeeping: { inputs: ["image"], action: "record the version for a rollback" },
 
   async apply(news, _context, last) {
-    const kept = await retainVersions(addVersion(currentVersionOf(news), listVersions(last)), news);
+    const versions = addVersion(currentVersionOf(news), listVersions(last));
+    const newest = versions.slice(0, TAG_SUFFIXES.length);
+    const kept = news.__imageName ? await retainVersions(newest, news.__imageName) : newest;
     const [, __previous, ...__older] = kept;
     if (!news.__imageName) return { __previous, __older };
 
@@ -87,26 +89,28 @@ async function removeTags(tags: string[]): Promise<void> {
 }
 
 /**
- * Tags the images of the newest versions, because `docker image prune` removes untagged images.
+ * Tags the images of the versions, because `docker image prune` removes untagged images.
  *
- * @returns the versions that are kept
+ * @returns the versions that are kept. One whose image the user has removed stays while an older one is complete, or a
+ *   rollback would skip it silently.
  */
-async function retainVersions(
-  versions: Version[],
-  { __imageName }: ReleaseInputs,
-): Promise<Version[]> {
-  if (!__imageName) return versions.slice(0, TAG_SUFFIXES.length);
-  const kept: Version[] = [];
-  for (const version of versions) {
-    if (kept.length === TAG_SUFFIXES.length) break;
-    const images = Object.entries(imagesOf(version));
-    // The user may have removed an image. The version's other images then get no tag, as the state would not record it.
-    const exists = await Promise.all(images.map(([, image]) => hasImage(connectDocker(), image)));
-    if (!exists.every(Boolean)) continue;
-    for (const [service, image] of images) {
-      await tagImage(image, tagOf(__imageName, kept.length, service));
-    }
-    kept.push(version);
+async function retainVersions(versions: Version[], imageName: string): Promise<Version[]> {
+  const lost = new Set<string>();
+  for (const image of versions.flatMap(listImages)) {
+    if (!(await hasImage(connectDocker(), image))) lost.add(image);
   }
+  const isComplete = (version: Version) => !listImages(version).some((image) => lost.has(image));
+  const kept = versions.slice(0, versions.findLastIndex(isComplete) + 1);
+
+  const unused: string[] = [];
+  for (const [age, version] of kept.entries()) {
+    for (const [service, image] of Object.entries(imagesOf(version))) {
+      const tag = tagOf(imageName, age, service);
+      if (lost.has(image)) unused.push(tag);
+      else await tagImage(image, tag);
+    }
+  }
+  // Such a tag can still be on the image of an older version, which has its new tag only now.
+  await removeTags(unused);
   return kept;
 }

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { RecordedResource } from "../../../lib/state/stackState";
-import { confirm } from "../../../tools/cli/command";
+import { confirm, promptUser } from "../../../tools/cli/command";
 import rollback from "../../../tools/rollback";
 import { inspectLab, type SiteInventory } from "../../../tools/site/inventory";
 import { runPulumi } from "../../../tools/stack/runPulumi";
@@ -22,14 +22,21 @@ jest.mock("../../../tools/setup/paths", () => ({
 jest.mock("../../../tools/cli/command", () => ({
   ...jest.requireActual<object>("../../../tools/cli/command"),
   confirm: jest.fn(),
+  promptUser: jest.fn(),
 }));
 jest.mock("../../../tools/stack/runPulumi", () => ({ runPulumi: jest.fn() }));
 jest.mock("../../../tools/site/inventory", () => ({
   ...jest.requireActual<object>("../../../tools/site/inventory"),
   inspectLab: jest.fn(),
 }));
+/** Ids of the images that the engine does not have. */
+let mockRemoved: string[];
 jest.mock("../../../lib/engine/connect", () => ({
-  connectDocker: () => ({ getImage: () => ({ inspect: async () => undefined }) }),
+  connectDocker: () => ({
+    getImage: (image: string) => ({
+      inspect: async () => (mockRemoved.includes(image) ? undefined : { Created: 0 }),
+    }),
+  }),
 }));
 /** The images that exist after the last update, and the versions that have served. */
 let mockResources: Partial<RecordedResource>[];
@@ -71,6 +78,7 @@ beforeEach(() => {
       __previous: { image: id(1) },
     }),
   ];
+  mockRemoved = [1, 2, 3].map(id);
   setRunning({ s1: 2 });
   writeFileSync(join(mockProject, "Pulumi.yaml"), "name: shop\n");
   writeFileSync(file, SETTINGS);
@@ -154,4 +162,71 @@ test("after a failed update of one service, that service is rolled back, and one
   setRunning({ s1: 2, "api.1": 5 });
   await rollback.run({ yes: true }, [], context);
   expect(stack.readSetting("rollback")).toEqual({ image: id(1), services });
+});
+
+describe("if the engine has lost an image", () => {
+  const { isTTY } = process.stdin;
+  const history = {
+    image: id(3),
+    __settings: { services: { api: { image: id(6) } }, workers: { worker: id(8) } },
+    __previous: { image: id(2), services: { api: { image: id(5) } }, workers: { worker: id(7) } },
+    __older: [{ image: id(1), services: { api: { image: id(4) } } }],
+  };
+  beforeEach(() => {
+    mockResources = [releaseResource({ ...history, __imageName: "shop:dev" })];
+    setRunning({ s1: 3, "api.1": 6 }, 8);
+    jest.mocked(promptUser).mockReset();
+    process.stdin.isTTY = true;
+  });
+  afterAll(() => {
+    process.stdin.isTTY = isTTY;
+  });
+
+  test.each([
+    ["the nodes", 2],
+    ["api", 5],
+  ])("of %s, --yes refuses at once, and takes no older version", async (service, version) => {
+    mockRemoved = [id(version)];
+    await expect(rollback.run({ yes: true }, [], context)).rejects.toThrow(
+      new RegExp(`${id(version).slice(7)} of ${service}.*git revert.*\\n.*another version`),
+    );
+    expect(runPulumi).not.toHaveBeenCalled();
+  });
+
+  test("the list marks that version, and the user can still choose an older one", async () => {
+    mockRemoved = [id(2)];
+    jest.mocked(promptUser).mockResolvedValueOnce("").mockResolvedValueOnce("2");
+    jest.mocked(confirm).mockResolvedValue(true);
+    await expect(rollback.run({ yes: false }, [], context)).rejects.toThrow("git revert");
+    expect(console.log).toHaveBeenCalledWith(expect.stringContaining("222222222222 (removed)"));
+    expect(await rollback.run({ yes: false }, [], context)).toBe(0);
+    expect(stack.readSetting("rollback")).toMatchObject({ image: id(1) });
+  });
+
+  test("of every version, nothing is offered", async () => {
+    mockRemoved = [id(1), id(2)];
+    await expect(rollback.run({ yes: false }, [], context)).rejects.toThrow(
+      /git revert.*npx pulumi up --stack dev$/,
+    );
+    expect(promptUser).not.toHaveBeenCalled();
+  });
+
+  test("on a site that is rolled back, the advice ends the rollback", async () => {
+    writeFileSync(file, `${SETTINGS}  shop:rollback: '{"image":"${id(3)}"}'\n`);
+    mockRemoved = [id(2)];
+    await expect(rollback.run({ yes: true }, [], context)).rejects.toThrow(
+      /git revert.*config rm rollback/,
+    );
+  });
+
+  test("of a worker, the nodes are still rolled back", async () => {
+    mockRemoved = [id(7)];
+    expect(await rollback.run({ yes: true }, [], context)).toBe(0);
+  });
+
+  test("on a Swarm, the registry may have it", async () => {
+    mockResources = [releaseResource(history)];
+    mockRemoved = [id(2)];
+    expect(await rollback.run({ yes: true }, [], context)).toBe(0);
+  });
 });

@@ -111,3 +111,19 @@ test("a version consists of the images that served together, and a service's tag
   await release.delete!(state, {} as Context);
   expect(Object.keys(names())).toEqual(["x"]);
 });
+
+test("a version without its image stays in the record while an older one does, so that no rollback skips it", async () => {
+  mockImages.clear();
+  let state = await deploy("v1");
+  state = await deploy("v2", state);
+  state = await deploy("v3", state);
+  mockImages.delete("v3");
+  state = await deploy("v4", state);
+  expect(listEarlierVersions(state).map(({ image }) => image)).toEqual(["v3", "v2", "v1"]);
+  expect(mockImages.get("v2")).toEqual(["shop:dev.previous2"]);
+
+  mockImages.delete("v1");
+  mockImages.delete("v2");
+  state = await deploy("v5", state);
+  expect(listEarlierVersions(state).map(({ image }) => image)).toEqual(["v4"]);
+});
