@@ -116,6 +116,12 @@ function buildServiceApp(
   const health = chooseHealth(config, DEFAULT_APP_HEALTH);
   const { port } = compose;
   const rollout = readRolloutHints(node);
+  const app = { compose, node, rollout, hasAgent: false, port, health, env: {}, secrets };
+  if (!rollback) return app;
+
   // After `npx scaling-lab rollback`, the earlier version overrides the port and the health check, and adds its image.
-  return { compose, node, rollout, hasAgent: false, port, health, env: {}, secrets, ...rollback };
+  const source =
+    "PORT" in config.appEnv ? "the compose file and the setting appEnv" : "the compose file";
+  const currentPort = { source, ...(port !== rollback.port && { otherPort: port }) };
+  return { ...app, ...rollback, currentPort };
 }

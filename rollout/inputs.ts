@@ -7,6 +7,7 @@ import type { ContainerNames } from "../lib/checks/host";
 import { prefixOf } from "../lib/engine/containerName";
 import type { Hooks } from "../lib/engine/lifecycle";
 import type { DeclaredNode } from "../lib/haproxy/protocol/declaration";
+import type { CurrentPort } from "../lib/plan/app";
 import { BALANCER_NAME } from "../lib/plan/topology";
 import type { HealthCheck } from "../lib/settings/version";
 import type { VisitorPath } from "./visitorPath";
@@ -22,6 +23,8 @@ export interface StepInputs {
   __containers: Record<string, pulumi.Input<string>>;
   __health: HealthCheck;
   __appPort: number;
+  /** Present in a rollback. */
+  __currentPort?: CurrentPort;
   __drainTimeout: number;
   __compareSeconds?: number;
   __stopAfter?: number;

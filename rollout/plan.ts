@@ -16,7 +16,7 @@ export interface RolloutPlan extends Pick<
   /** Such as `.api` for the names of a routed service's steps; empty for the web service. */
   suffix: string;
   /** How the balancer reaches the nodes and checks their health. */
-  app: Pick<App, "hasAgent" | "health" | "port">;
+  app: Pick<App, "currentPort" | "hasAgent" | "health" | "port">;
   lastCheck?: PassedCheck;
   pendingEdit?: PendingEdit;
   /** Clauses on what the update takes from the previous version before the rollout; absent if there is nothing. */

@@ -163,6 +163,8 @@ export interface EngineFindings {
   toRestore: ContainerNames;
   /** Whether the balancer has the haproxy.cfg of a failed update. After a revert, no input would differ. */
   hasUnfinishedPush?: boolean;
+  /** In a rollback, where the user can restore the port of the earlier version. */
+  portSource?: string;
   /** Nodes that are running, but no longer declared. */
   surplus: ContainerNames;
   /** Names of the declared nodes that serve, but are missing from a stale state. */

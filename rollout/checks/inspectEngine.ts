@@ -14,6 +14,7 @@ import { commandToLeaveRollback } from "../../lib/settings/labConfig";
 import { listNodesWithContainer, listRunningNodes } from "./nodes";
 import { planSpares } from "./planSpares";
 import { findRepairs, hasUnfinishedPush } from "./repairs";
+import { listRollbackPortWarnings } from "./rollbackPort";
 
 /**
  * Compares the declared lab with what the engine runs.
@@ -28,6 +29,8 @@ export async function inspectEngine(
   return {
     ...NO_FINDINGS,
     problems: [...checkPorts(lab, hostForPorts), ...(await checkRollback(lab))],
+    warnings: listRollbackPortWarnings(lab, host.recorded),
+    portSource: lab.topology.app.currentPort?.source,
     ...findRepairs(lab, host, await host.cluster),
     // The owner may have stopped these containers on purpose.
     ...(readUnattended() && { toRestore: {} }),

@@ -96,7 +96,7 @@ function buildStepInputs(
   containerIds: ContainerIds,
   { identity, plan }: RolloutArgs,
 ): StepInputs {
-  const { health, port } = plan.app;
+  const { currentPort, health, port } = plan.app;
   return {
     balancer: plan.balancer,
     __labId: identity.labId,
@@ -107,6 +107,7 @@ function buildStepInputs(
     __drainTimeout: plan.drainTimeout,
     __compareSeconds: plan.compareSeconds,
     __stopAfter: plan.stopAfter,
+    ...(currentPort && { __currentPort: currentPort }),
     ...(plan.isMigration && { __isMigration: true }),
     ...(plan.suffix && { __suffix: plan.suffix }),
   };

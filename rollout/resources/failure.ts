@@ -6,6 +6,7 @@ import { CodedError } from "../../lib/provider/failureCode";
 import { formatSet, formatUnset } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { formatList } from "../../lib/text/formatList";
+import { formatRestorePort } from "../restorePort";
 import { CrashLoop } from "./health/crashLimit";
 import { isFirstStage } from "./machine";
 import { explainReturnToCompose, listServing } from "./phases";
@@ -201,6 +202,8 @@ function listHints(rollout: StageState, failure: Failure): string[] {
       ),
     ];
   }
+  const portHints = listPortHints(rollout, failure);
+  if (portHints) return [untouched, ...portHints];
   if (stage === "stop-first" || phase === "drain" || isInterruption) return [untouched];
   if (phase === "canary" && !isFaultOfNodes(failure)) return [untouched];
   // A lock or a connection limit can break a program that would work if it ran alone.
@@ -208,5 +211,18 @@ function listHints(rollout: StageState, failure: Failure): string[] {
   return [
     `${untouched} If the new version only fails while the current one runs: ${command}`,
     "With that order, requests wait during each update, and a broken version takes the site down until it is rejected.",
+  ];
+}
+
+/** @returns undefined unless this is a rollback whose port can explain the failure */
+function listPortHints({ currentPort, successors }: StageState, failure: Failure) {
+  if (!currentPort || failure.phase !== "canary" || !isFaultOfNodes(failure)) return undefined;
+  const [{ port }] = successors;
+  const remedy = formatRestorePort(port, currentPort.source);
+  // The error has the remedy if the node was seen listening on another port. A crash or an image without `cat` hides that.
+  if (failure.error.message.includes(remedy)) return [];
+  if (currentPort.otherPort === undefined) return undefined;
+  return [
+    `The earlier version had port ${port}. If it now gets port ${currentPort.otherPort}, ${remedy}.`,
   ];
 }

@@ -79,6 +79,7 @@ export class Session {
     state.ids = {};
     state.pendingEdit = surge.pendingEdit;
     state.outages = surge.outages;
+    state.currentPort = step.__currentPort;
     if (surge.inPlace) {
       state.isAdopted = surge.isAdopted;
       // Pulumi records a changed check in the step's inputs even if the nodes then fail it.

@@ -1,6 +1,7 @@
 /** The data that the phases of a stage work on, and the interfaces through which they act. */
 import { NodeFailure } from "../../lib/haproxy/protocol/control";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
+import type { CurrentPort } from "../../lib/plan/app";
 import type { HealthCheck } from "../../lib/settings/version";
 import type { PendingEdit } from "../inputs";
 import type { PathResults } from "../visitorPath";
@@ -40,6 +41,8 @@ export interface StageState {
   pendingEdit?: PendingEdit;
   /** Set in a first stage; see `RolloutPlan`. */
   outages?: string[];
+  /** Set in a first stage of a rollback. */
+  currentPort?: CurrentPort;
   /** Whether the canary check has passed with a warning of errors. */
   hasErrors?: boolean;
   /** Whether Pulumi adopts the containers that `surge` starts in place. Otherwise, Pulumi creates them again. */

@@ -42,6 +42,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
   const {
     balancer,
     __appPort: appPort,
+    __currentPort: currentPort,
     __drainTimeout: drainTimeout,
     __suffix: suffix = "",
   } = step;
@@ -63,7 +64,7 @@ export function connectTraffic(step: StepProperties, context: Context): TrafficC
     const timeout = seconds === undefined ? context.timeoutSeconds : seconds + drainTimeout;
     return retryUntilDone(
       { ...context, signal },
-      { names: nameById(ids), appPort, isUrgent, mayReject, findNewCheck },
+      { names: nameById(ids), appPort, currentPort, isUrgent, mayReject, findNewCheck },
       async (deadlineMs, send) => {
         if (!(await startBalancer(balancer, context))) throw new Error(`${balancer} was removed`);
         const readyMs = deadlineMs - 1000 * request.drainTimeout;

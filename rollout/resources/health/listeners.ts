@@ -4,6 +4,7 @@ import { runInContainer } from "../../../lib/engine/exec";
 import { parseListeners, type Listener } from "../../../lib/engine/listeners";
 import { formatSet } from "../../../lib/settings/hints";
 import { suffixOf } from "../../../lib/settings/nodeName";
+import { formatRestorePort } from "../../restorePort";
 
 const LIST_SOCKETS = ["cat", "/proc/net/tcp", "/proc/net/tcp6"];
 
@@ -24,11 +25,16 @@ const isLocal = ({ address }: Listener) => address.startsWith("127.") || address
 export const isReachable = (listeners: Listener[], appPort: number) =>
   listeners.some((listener) => listener.port === appPort && !isLocal(listener));
 
-/** Explains where the application listens, if the balancer cannot reach it on `appPort`. */
+/**
+ * Explains where the application listens, if the balancer cannot reach it on `appPort`.
+ *
+ * @param portSource in a rollback, where the user can restore the port
+ */
 export function explainPort(
   listeners: Listener[],
   appPort: number,
   node?: string,
+  portSource?: string,
 ): string | undefined {
   const candidates = listeners.filter(
     ({ address, port }) => address !== DNS && !AGENT_PORTS.includes(port),
@@ -41,9 +47,11 @@ export function explainPort(
     candidates[0];
   const { port } = closest;
   const loopbackOnly = `listens on port ${port} only for its own container; make it listen on 0.0.0.0`;
-  const hint = `if this is its only port, run: ${formatSet(`appPort${suffixOf(node ?? "")}`, port)}`;
   if (port === appPort) return loopbackOnly;
+  const expected = portSource
+    ? `the earlier version had port ${appPort}; ${formatRestorePort(appPort, portSource)}`
+    : `appPort is ${appPort}; if this is its only port, run: ${formatSet(`appPort${suffixOf(node ?? "")}`, port)}`;
   return isLocal(closest)
-    ? `${loopbackOnly}, and appPort is ${appPort}; ${hint}`
-    : `listens on port ${port}, but appPort is ${appPort}; ${hint}`;
+    ? `${loopbackOnly}, and ${expected}`
+    : `listens on port ${port}, but ${expected}`;
 }

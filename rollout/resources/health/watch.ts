@@ -15,6 +15,7 @@ import {
   type Process,
 } from "../../../lib/engine/logs";
 import { NodeFailure } from "../../../lib/haproxy/protocol/control";
+import type { CurrentPort } from "../../../lib/plan/app";
 import { BALANCER_NAME } from "../../../lib/plan/topology";
 import { parseUrn } from "../../../lib/provider/protocol";
 import type { Context } from "../../../lib/provider/resourceType";
@@ -43,6 +44,8 @@ export interface WatchTargets {
   appPort: number;
   /** Ports by node name, for nodes that do not use `appPort`. */
   ports?: Record<string, number>;
+  /** Set in a rollback. */
+  currentPort?: CurrentPort;
   /** Names of the nodes that do not serve yet. By default, only the balancer reports them. */
   waitingFor?: string[];
   /**
@@ -122,7 +125,7 @@ export class StartupWatcher {
    * @param reason the results of the last health checks
    */
   async explainTimeout(reason: string): Promise<string[]> {
-    const { findNewCheck, names, waitingFor = [] } = this.targets;
+    const { currentPort, findNewCheck, names, waitingFor = [] } = this.targets;
     if (waitingFor.length === 0) return [];
     const id = Object.keys(names).find((candidate) => waitingFor.includes(names[candidate]));
     const [node] = waitingFor;
@@ -130,11 +133,14 @@ export class StartupWatcher {
       return formatLog(node, await readLastRun(connectDocker().getContainer(id), "haproxy"));
     }
     const seconds = Math.round((Date.now() - this.startedAt) / 1000);
-    const newCheck = findNewCheck?.(node);
+    // In a rollback to another port, that port is the likely cause, and the rollout's report has the remedy.
+    const hasOtherPort = currentPort?.otherPort !== undefined;
+    const newCheck = hasOtherPort ? undefined : findNewCheck?.(node);
     // Such an application has started. With stop-first, a longer wait would only be a longer outage.
-    const ifSlow = reason.includes("returned 500")
-      ? ""
-      : ` If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`;
+    const ifSlow =
+      hasOtherPort || reason.includes("returned 500")
+        ? ""
+        : ` If the application needs longer to start: ${formatSet("readyTimeout", "SECONDS")}`;
     return [
       ...(id && !this.targets.isOnSwarm
         ? formatLog(names[id], await readLastRun(connectDocker().getContainer(id)))
@@ -201,7 +207,7 @@ export class StartupWatcher {
     const { Id } = info;
     const name = this.targets.names[Id];
     const container = connectDocker().getContainer(Id);
-    const { appPort, ports, restarting } = this.targets;
+    const { appPort, currentPort, ports, restarting } = this.targets;
     const wasRestarting = restarting?.has(Id);
     // Only images built on the lab's base image have s6. With other images, the output is an error message.
     const command = ["sh", "-c", LIST_EXITS];
@@ -226,9 +232,11 @@ export class StartupWatcher {
     // The balancer does not listen on the application's port.
     if (name === BALANCER_NAME) return;
     const listeners = (await readListeners(container, signal).catch(ignoreEngineError)) ?? [];
-    const problem = explainPort(listeners, ports?.[name] ?? appPort, name);
-    const ifSlow = `If it is still starting: ${formatSet("readyTimeout", "SECONDS")}`;
-    this.portProblems.set(name, problem && `${name}'s application ${problem}\n${ifSlow}`);
+    const problem = explainPort(listeners, ports?.[name] ?? appPort, name, currentPort?.source);
+    const ifSlow = currentPort
+      ? ""
+      : `\nIf it is still starting: ${formatSet("readyTimeout", "SECONDS")}`;
+    this.portProblems.set(name, problem && `${name}'s application ${problem}${ifSlow}`);
   }
 
   /**

@@ -305,6 +305,25 @@ test.each([
   );
 });
 
+describe("the last hint of a failed rollback", () => {
+  const { port } = toNode("s1");
+  const remedy = `restore port ${port} in the compose file, and repeat the command`;
+
+  test.each([
+    ["start-first", 8080, "s1 keeps crashing", `If it now gets port 8080, ${remedy}.`],
+    ["stop-first", 8080, "s1 keeps crashing", `If it now gets port 8080, ${remedy}.`],
+    ["start-first", 8080, `s1 listens on port 8080; ${remedy}`, "No node was replaced."],
+    ["start-first", undefined, `s1 listens on port 8080; ${remedy}`, "No node was replaced."],
+    ["start-first", undefined, "s1 keeps crashing", "until it is rejected."],
+  ])("with %s and the current port %s, after: %s", async (order, otherPort, error, end) => {
+    const scenario = setUp(STARTS[order]);
+    scenario.rollout.currentPort = { source: "the compose file", otherPort };
+    inject(scenario, "canary", () => Promise.reject(new NodeFailure(error)));
+    const message = await messageOf(run(scenario));
+    expect(message.slice(-end.length)).toBe(end);
+  });
+});
+
 test("after a fault of the balancer, the message does not advise stop-first", async () => {
   const scenario = setUp(STARTS["start-first"]);
   inject(scenario, "canary", () => Promise.reject(new Error("HAProxy keeps restarting")));

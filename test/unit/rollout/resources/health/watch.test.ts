@@ -130,3 +130,16 @@ test.each([
   if (expected) expect(text).toMatch(expected);
   else expect(text).toBeUndefined();
 });
+
+test("in a rollback, which overrides appPort, the hint is to restore the port", () => {
+  expect(explainPort([at("0.0.0.0", 8080)], 8000, "s1", "the compose file")).toBe(
+    "listens on port 8080, but the earlier version had port 8000; restore port 8000 in the compose file, and repeat the command",
+  );
+});
+
+test("a rollback to another port does not advise a longer wait", async () => {
+  const currentPort = { source: "the compose file", otherPort: 8080 };
+  const awaited = { names: {}, appPort: 8000, waitingFor: ["s1"], currentPort };
+  const watch = new StartupWatcher(awaited, { log: () => undefined, urn: "" });
+  expect(await watch.explainTimeout("not serving")).toEqual(["The update has waited 0 s."]);
+});
