@@ -1,7 +1,10 @@
 /** Names and records the anonymous volumes of a node, so that the node's next container finds the data again. */
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
+import { ignoreRefusal } from "../../lib/engine/errors";
+import { hasFilesAt } from "../../lib/engine/imageFiles";
 import { keepsVolumes, PROJECT_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
+import { isGeneratedName } from "../../lib/engine/mounts";
 import { isPackagesFolder } from "../../lib/engine/packagesVolume";
 import {
   completeVolumes,
@@ -32,12 +35,14 @@ export async function nameVolumes(node: Node) {
   const project = labels[PROJECT_LABEL];
   const mounts = await completeVolumes(node.service, node.service.image!);
   const isAnonymous = ({ source, type }: Volume) => type === "volume" && !source;
-  const paths = mounts
-    .filter(isAnonymous)
-    .map(({ target }) => target)
-    .filter((path) => !isPackagesFolder(path));
+  const anonymous = mounts.filter(isAnonymous).map(({ target }) => target);
+  const paths = anonymous.filter((path) => !isPackagesFolder(path));
   // Without a compose file, a volume of the image belongs to one container.
   const names = project && paths.length > 0 ? await chooseNames(node, project, paths) : {};
+  for (const path of keepsVolumes(labels) ? anonymous.filter(isPackagesFolder) : []) {
+    const name = await choosePackagesVolume(node, project, path);
+    if (name) names[path] = name;
+  }
   const declared: Record<string, NamedPart> = {};
   for (const name of Object.values(names)) {
     declared[name] = toExternal({ name });
@@ -75,6 +80,27 @@ async function chooseNames(node: Node, project: string, paths: string[]): Promis
     return known[toMountPath(path)] ?? nameVolume(project, first, path);
   };
   return Object.fromEntries(paths.map((path) => [path, chooseName(path)]));
+}
+
+/**
+ * A container whose image has no packages installs them itself, which takes long without the volume of its predecessor.
+ *
+ * @returns undefined for a new volume, which Docker fills from the image
+ */
+async function choosePackagesVolume(node: Node, project: string, path: string) {
+  // In doubt, a new volume is slow, but an old one would hide the packages of the release.
+  const mayHavePackages = async (image: string) =>
+    (await hasFilesAt(image, toMountPath(path)).catch(ignoreRefusal)) ?? true;
+  if (await mayHavePackages(node.service.image!)) return undefined;
+
+  const ownVolume = nameVolume(project, node.name, path);
+  // With stop-first, the predecessor is parked. Its volume has a generated name if 0.6.0 has started it.
+  const predecessor = (await listNodes(project)).find(
+    (container) => nodeOf(container, project) === node.__service,
+  );
+  const mount = predecessor?.Mounts.find(({ Destination }) => Destination === toMountPath(path));
+  if (!mount?.Name || !(mount.Name === ownVolume || isGeneratedName(mount.Name))) return ownVolume;
+  return (await mayHavePackages(predecessor!.ImageID)) ? undefined : mount.Name;
 }
 
 /**
