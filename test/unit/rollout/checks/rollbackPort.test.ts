@@ -64,7 +64,9 @@ test.each<[string, Partial<LabConfig>, RegExp[]]>([
     [/from the setting appEnv, restore port 8000/],
   ],
 ])("the warnings for %s", (_case, change, expected) => {
-  expect(listWarnings(change)).toEqual(expected.map((text) => expect.stringMatching(text)));
+  expect(listWarnings(change)).toEqual(
+    expected.map((text): unknown => expect.stringMatching(text)),
+  );
 });
 
 test("the warning ends once this rollback has succeeded", () => {
