@@ -4,10 +4,9 @@
  * whose labels list the anonymous volumes.
  */
 import { isDeepStrictEqual } from "node:util";
-import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { RECORD_LABEL, VOLUMES_LABEL } from "../../lib/engine/labels";
-import { isGeneratedName } from "../../lib/engine/mounts";
+import { isAnonymousVolume, type VolumeSummary } from "../../lib/engine/mounts";
 import { COMPOSE_LABEL } from "./nodeModel";
 
 /** Names of volumes, by their paths in a container. */
@@ -26,29 +25,11 @@ export interface ProjectVolumes {
   records: VolumeRecords;
 }
 
-type VolumeSummary = Pick<Docker.VolumeInspectInfo, "Name"> & {
-  Labels: Record<string, string> | null;
-};
-
-/** Compose's label with the key of a volume in the compose file. */
-const KEY_LABEL = "com.docker.compose.volume";
-/** Docker's label on the volumes that it creates for a container. */
-const ANONYMOUS_LABEL = "com.docker.volume.anonymous";
-
 /** Name of a service's first node. The service's record has this name even while Docker Compose runs the service. */
 export const firstNodeOf = (service: string, web: string) =>
   service === web ? "s1" : `${service}.1`;
 
 export const nameRecord = (project: string, node: string) => `${project}_${node}.volume-record`;
-
-/** Whether Docker created a volume for a container, or this program created it for a node. */
-function isAnonymous({ Labels, Name }: VolumeSummary, project: string): boolean {
-  const labels = Labels ?? {};
-  if (COMPOSE_LABEL in labels) return labels[COMPOSE_LABEL] === project && !(KEY_LABEL in labels);
-  // Before version 23, Docker gives such a volume no label, only a random id.
-  const isUnlabelled = Object.keys(labels).length === 0;
-  return ANONYMOUS_LABEL in labels || (isUnlabelled && isGeneratedName(Name));
-}
 
 /** @param excluded names of volumes that the compose file declares; they are ignored whatever their labels are */
 export function classifyVolumes(
@@ -59,7 +40,7 @@ export function classifyVolumes(
   const volumes = allVolumes.filter(({ Name }) => !excluded.includes(Name));
   const labelled = volumes.filter(({ Labels }) => Labels?.[COMPOSE_LABEL] === project);
   const anonymous = new Set(
-    volumes.filter((volume) => isAnonymous(volume, project)).map((volume) => volume.Name),
+    volumes.filter((volume) => isAnonymousVolume(volume, project)).map((volume) => volume.Name),
   );
   const records: VolumeRecords = {};
   for (const { Labels } of labelled) {

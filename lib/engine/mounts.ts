@@ -10,6 +10,26 @@ const DESKTOP_TARGET = /^(desktop\.docker\.io\/(?:binds|mounts)\/\d+\/)Target$/;
 /** Whether a volume's name is one that Docker generates for an anonymous volume. */
 export const isGeneratedName = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 
+export type VolumeSummary = Pick<Docker.VolumeInspectInfo, "Name"> & {
+  Labels: Record<string, string> | null;
+};
+
+/** Compose's labels with the project of a volume, and with its key in the compose file. */
+const VOLUME_PROJECT_LABEL = "com.docker.compose.project";
+const VOLUME_KEY_LABEL = "com.docker.compose.volume";
+/** Docker's label on the volumes that it creates for a container. */
+const ANONYMOUS_LABEL = "com.docker.volume.anonymous";
+
+/** Whether Docker created a volume for a container, or this program created it for a node of the project. */
+export function isAnonymousVolume({ Labels, Name }: VolumeSummary, project: string): boolean {
+  const labels = Labels ?? {};
+  if (VOLUME_PROJECT_LABEL in labels)
+    return labels[VOLUME_PROJECT_LABEL] === project && !(VOLUME_KEY_LABEL in labels);
+  // Before version 23, Docker gives such a volume no label, only a random id.
+  const isUnlabelled = Object.keys(labels).length === 0;
+  return ANONYMOUS_LABEL in labels || (isUnlabelled && isGeneratedName(Name));
+}
+
 /** The volume names and host paths to which a container can write. Sockets are left out: they hold no data. */
 export const listWritableMounts = ({ Labels, Mounts }: Container): string[] =>
   Mounts.filter(({ RW }) => RW)

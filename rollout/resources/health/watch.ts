@@ -23,6 +23,7 @@ import { formatSet } from "../../../lib/settings/hints";
 import type { HealthCheck } from "../../../lib/settings/version";
 import { CrashLoop, shouldGiveUp, type Crashes } from "./crashLimit";
 import { explainCrash } from "./explainCrash";
+import { explainHidingVolumes } from "./hidingVolumes";
 import { explainPort, readListeners } from "./listeners";
 import { explainVisitorCheck } from "./visitorCheck";
 
@@ -259,7 +260,8 @@ export class StartupWatcher {
     const logHint = this.targets.mayReject ? "" : `; see: docker logs ${nameOf(info)}`;
     const reason = await explainCrash(container, name, exit);
     const details = this.targets.isOnSwarm ? "" : [logHint, ...lines].join("\n  ");
-    const text = `${subject} ${reason}${details}`;
+    const volumeHint = await explainHidingVolumes(container).catch(ignoreEngineError);
+    const text = `${subject} ${reason}${details}${volumeHint ? `\n${volumeHint}` : ""}`;
     this.crashes.set(name, { text, at: Date.now() });
   }
 }

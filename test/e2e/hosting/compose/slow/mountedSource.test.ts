@@ -10,10 +10,13 @@ import { readScript } from "../../../../support/servers/perl";
 import { underFewVisitors } from "../../../../support/traffic/fewVisitors";
 
 let lab: LabCheckout;
+const labs: LabCheckout[] = [];
 afterAll(async () => {
-  // `clean` leaves a container of Docker Compose with the other anonymous volume.
-  await removeByPrefix(lab.stack);
-  await lab.remove();
+  for (const created of labs) {
+    // `clean` leaves a container of Docker Compose with the other anonymous volume.
+    await removeByPrefix(created.stack);
+    await created.remove();
+  }
 });
 
 const write = (name: string, text: string) => writeFileSync(join(lab.folder, "app", name), text);
@@ -23,6 +26,17 @@ const SOURCE = [".:/app", "/app/node_modules"];
 const WEB = { build: ".", init: true, restart: "unless-stopped", volumes: [...SOURCE, "/files"] };
 const writeServices = (services: object) =>
   write("compose.yaml", JSON.stringify({ name: `${lab.stack}-app`, services }));
+
+async function setUp(checkout: LabCheckout, web: object): Promise<void> {
+  lab = checkout;
+  labs.push(lab);
+  mkdirSync(join(lab.folder, "app"));
+  writeServices({ web });
+  write("http.pl", readScript("http.pl"));
+  await lab.configure("app", join(lab.folder, "app/compose.yaml"));
+  await lab.configure("appPort", 8000);
+  await lab.configure("nodeCount", 1);
+}
 
 /** The application exits unless it has the package that it needs. Its page names that package. */
 function writeVersion(installed: string, needed = installed): void {
@@ -51,14 +65,8 @@ async function release(name: string): Promise<void> {
 
 scenario("a site with a volume at node_modules", (test) => {
   test.step("keeps its node in the upgrade from 0.5.0", async () => {
-    lab = await LabCheckout.create("e2e-packages");
-    mkdirSync(join(lab.folder, "app"));
-    writeServices({ web: WEB });
-    write("http.pl", readScript("http.pl"));
+    await setUp(await LabCheckout.create("e2e-packages"), WEB);
     writeVersion("first");
-    await lab.configure("app", join(lab.folder, "app/compose.yaml"));
-    await lab.configure("appPort", 8000);
-    await lab.configure("nodeCount", 1);
     await asReleased(lab, "41b39924").up();
     await lab.shell(`docker exec ${lab.container("s1").id} sh -c 'echo data >/files/kept'`);
     const { Id } = await identity(lab, "s1");
@@ -103,4 +111,55 @@ scenario("a site with a volume at node_modules", (test) => {
     expect(await lab.run("clean", "--yes")).toMatchObject({ code: 0 });
     await expectRemoved(volume);
   });
+});
+
+describe.each([
+  ["0.5.0", "41b39924", () => LabCheckout.create("e2e-installs-old")],
+  ["0.6.0", "723147b1", () => LabCheckout.create("e2e-installs6")],
+])("from %s", (_version, commit, create) => {
+  test("a container that installs its packages at its start keeps them", async () => {
+    // The page names the release that has installed the packages.
+    const install = "[ -e /app/node_modules/by ] || echo $$RELEASE >/app/node_modules/by";
+    const command = ["sh", "-c", `${install}; exec perl /app/http.pl $$(cat /app/node_modules/by)`];
+    const web = { image: "debian:trixie-slim", init: true, command, volumes: SOURCE };
+    await setUp(await create(), { ...web, environment: { RELEASE: "first" } });
+    await asReleased(lab, commit).up();
+    const { Id } = await identity(lab, "s1");
+    await lab.up();
+    expect((await identity(lab, "s1")).Id).toBe(Id);
+
+    for (const RELEASE of ["second", "third"]) {
+      writeServices({ web: { ...web, environment: { RELEASE } } });
+      expect((await underFewVisitors(portOf(lab, "httpPort"), () => lab.up())).lost).toEqual([]);
+      expect(await readPage()).toBe("first");
+    }
+  });
+});
+
+test("a crash names the volume at another package folder, and the manual's way out works", async () => {
+  const writePackage = (name: string, folder: string) => {
+    const install = `RUN mkdir -p ${folder} && touch ${folder}/${name}`;
+    const command = `CMD ls ${folder}/${name} && exec perl /app/http.pl ${name}`;
+    write("Dockerfile", `FROM debian:trixie-slim\n${install}\nCOPY http.pl /app/\n${command}`);
+  };
+  await setUp(await LabCheckout.create("e2e-venv"), {
+    ...WEB,
+    volumes: [".:/app", "/app/.venv", "/app/uploads"],
+  });
+  writePackage("first", "/app/.venv");
+  await lab.up();
+  await lab.shell(`docker exec ${lab.container("s1").id} sh -c 'echo data >/app/uploads/kept'`);
+  writePackage("second", "/app/.venv");
+  await expect(lab.up()).rejects.toThrow("A possible cause is the anonymous volume at /app/.venv:");
+
+  writeServices({ web: { ...WEB, volumes: ["/app/uploads"] } });
+  await lab.up();
+  expect(await readPage()).toBe("second");
+
+  writeServices({ web: { ...WEB, volumes: [".:/app", "/app/uploads"] } });
+  writePackage("third", "/opt/venv");
+  await lab.up();
+  expect(await readPage()).toBe("third");
+  const kept = await lab.shell(`docker exec ${lab.container("s1").id} cat /app/uploads/kept`);
+  expect(kept.output).toBe("data\n");
 });
