@@ -10,7 +10,7 @@ import { releasedImagesOf } from "../lib/state/versions";
 import { promptUser, command, confirm, STACK } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
 import { repair } from "./repair";
-import { listChoices, type Change, type Choice } from "./rollback/choices";
+import { listChoices, listEarlierPorts, type Change, type Choice } from "./rollback/choices";
 import { findRemovedImages, isAvailable, refuseIfRemoved } from "./rollback/removedImages";
 import { inspectLab, toShortId } from "./site/inventory";
 import { isLocked } from "./stack/lock";
@@ -142,6 +142,13 @@ async function rollBack(stack: Stack, isConfirmed: boolean): Promise<number> {
   if (!isConfirmed) await runWithPin(stack, pin, "preview", "--diff");
   console.log(`\nThis rolls back:${await formatChanges(changes)}\n`);
   if (stack.readSetting("app")) console.log(`${DATA_NOTE}\n`);
+  // The program warns too, but above a long preview, and with --yes a terminal shows that only at the end.
+  for (const { service, port } of listEarlierPorts(version, state)) {
+    console.log(
+      `warning: ${service} had another port in that version. If the compose file sets\n` +
+        `the port, as in \`command\`, it has to say ${port}, or the rollback fails.\n`,
+    );
+  }
   if (!isConfirmed && !(await confirm("Roll back?"))) {
     console.log(
       "Nothing was changed. To roll back without confirmation: npx scaling-lab rollback --yes",

@@ -94,3 +94,16 @@ function listChanges(
   }
   return changes;
 }
+
+/** The services whose port in this version is not that of the last release; none without a compose file. */
+export function listEarlierPorts(
+  version: Version,
+  { release, services }: HostingState,
+): { service: string; port: number }[] {
+  if (!release || !services) return [];
+  const byService = (web: Omit<Version, "image">) => ({ [services.web]: web, ...web.services });
+  const released = byService(release.__settings);
+  return Object.entries(byService(version))
+    .filter(([service, { port }]) => service in released && released[service].port !== port)
+    .map(([service, { port }]) => ({ service, port }));
+}

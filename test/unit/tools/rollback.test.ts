@@ -1,9 +1,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { HostingState } from "../../../hosting/state";
+import type { Version } from "../../../lib/settings/version";
 import type { RecordedResource } from "../../../lib/state/stackState";
 import { confirm, promptUser } from "../../../tools/cli/command";
 import rollback from "../../../tools/rollback";
+import { listEarlierPorts } from "../../../tools/rollback/choices";
 import { inspectLab, type SiteInventory } from "../../../tools/site/inventory";
 import { runPulumi } from "../../../tools/stack/runPulumi";
 import { Stack } from "../../../tools/stack/stack";
@@ -162,6 +165,17 @@ test("after a failed update of one service, that service is rolled back, and one
   setRunning({ s1: 2, "api.1": 5 });
   await rollback.run({ yes: true }, [], context);
   expect(stack.readSetting("rollback")).toEqual({ image: id(1), services });
+});
+
+test.each([
+  [{ port: 80, services: { api: { port: 90 } } }, []],
+  [{ port: 81 }, [{ service: "web", port: 81 }]],
+  [{ port: 80, services: { api: { port: 91 } } }, [{ service: "api", port: 91 }]],
+])("before the confirmation, the version %j names the ports %j", (version, expected) => {
+  const release = { __settings: { port: 80, services: { api: { port: 90 } } } };
+  const state = { release, services: { web: "web" } } as unknown as HostingState;
+  expect(listEarlierPorts(version as Version, state)).toEqual(expected);
+  expect(listEarlierPorts(version as Version, { ...state, services: undefined })).toEqual([]);
 });
 
 describe("if the engine has lost an image", () => {

@@ -44,15 +44,13 @@ scenario("a release has changed the port", (test) => {
     writePort(8080);
     await lab.up();
     const { output } = await lab.run("rollback");
-    console.log(output);
-    expect(output).toMatch(new RegExp(`${WARNING}[^]*Nothing was changed`));
+    expect(output).toMatch(new RegExp(`${WARNING}[^]*it has to say 8000.*\\s+Nothing was changed`));
   });
 
   test.step("with either order, the only hint after its failure is to restore the port", async () => {
     for (const order of ["stop-first", "start-first"]) {
       await lab.configure("updateOrder", order);
       const { code, output } = await lab.run("rollback", "--yes");
-      console.log(output);
       expect(code).toBe(1);
       expect(output).toContain(WARNING);
       expect(output).toContain("restore port 8000 in the compose file");
@@ -77,7 +75,6 @@ scenario("a release has changed the port", (test) => {
     await lab.up();
     await engine.getImage(Image).remove({ force: true });
     const { code, output } = await lab.run("rollback", "--yes");
-    console.log(output);
     expect(code).toBe(1);
     expect(output).toMatch(/no longer has the image \w+ of web, .*git revert/);
     writeVersion("first");
