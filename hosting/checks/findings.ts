@@ -8,7 +8,7 @@ declare module "../../lib/checks/host" {
     deployed?: DeployedProject;
     removals?: Removal[];
     /** Names of the containers that `docker compose up` has started beside the nodes after the switch. */
-    copies?: string[];
+    secondCopies?: string[];
     /** In a rollback, the image ids for the workers that do not run them yet. */
     restored?: Record<string, string>;
     /** In a rollback, a sentence for each service that it has to leave as it is. */

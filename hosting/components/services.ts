@@ -7,7 +7,7 @@ import type { Effects } from "../../summary/effects";
 import { listMountedFileWarnings } from "../checks/mountedFiles";
 import type { ComposeApp } from "../compose/app";
 import type { Restarts } from "../compose/changes";
-import { listCopyEffects, listRollbackEffects } from "../compose/effects";
+import { listRollbackEffects, listSecondCopyEffects } from "../compose/effects";
 import {
   imageOf,
   listExternalVolumes,
@@ -107,10 +107,10 @@ export class ComposeServices extends LabComponent {
     const shareable = listShareablePaths(backends);
     if (Object.keys(shareable).length > 0) inputs.__shareable = shareable;
     if (findings.removals?.length) inputs.__removals = findings.removals;
-    if (findings.copies?.length && !readUnattended()) {
-      inputs.copies = findings.copies;
+    if (findings.secondCopies?.length && !readUnattended()) {
+      inputs.secondCopies = findings.secondCopies;
       const hasCallers = backends.some(({ relay }) => relay !== undefined);
-      this.effects.push(pulumi.output(listCopyEffects(findings.copies, hasCallers)));
+      this.effects.push(pulumi.output(listSecondCopyEffects(findings.secondCopies, hasCallers)));
     }
     if (!this.keepsServices) {
       inputs.__change = pulumi.secret(this.change);

@@ -81,9 +81,9 @@ export const listRollbackEffects = (workers: string[], roles: Roles): Effects =>
 });
 
 /** @param hasCallers whether other containers call the nodes, and so may have resolved a copy's address */
-export const listCopyEffects = (copies: string[], hasCallers: boolean): Effects => ({
+export const listSecondCopyEffects = (secondCopies: string[], hasCallers: boolean): Effects => ({
   ...noEffects(),
-  actions: [`Stops ${formatList(copies)}, which Docker Compose runs beside the nodes.`],
+  actions: [`Stops ${formatList(secondCopies)}, which Docker Compose runs beside the nodes.`],
   interruptions: hasCallers ? ["calls from other containers can fail for a few seconds"] : [],
 });
 

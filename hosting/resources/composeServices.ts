@@ -19,7 +19,7 @@ import { listCalled } from "../release/requests";
 import { removeConflicting } from "./removeConflicting";
 import { beginServiceStep } from "./serviceSteps";
 import { listComposeServices, startServices } from "./startServices";
-import { stopCopies } from "./stopCopies";
+import { stopSecondCopies } from "./secondCopies";
 import { WorkerUpdate } from "./workerUpdate";
 
 interface Outputs {
@@ -61,7 +61,7 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   },
 
   diff: diffFile,
-  triggers: ["copies", "stopped", "crashed", "outdated", "__removals", "__isRetry"],
+  triggers: ["secondCopies", "stopped", "crashed", "outdated", "__removals", "__isRetry"],
   bookkeeping: { inputs: ["images"], action: "prepare the services for this version" },
 
   begin(news, { log, preview }, last) {
@@ -117,7 +117,7 @@ async function update(
   last: State | undefined,
   context: Context,
 ): Promise<Outputs> {
-  await stopCopies(news, context);
+  await stopSecondCopies(news, context);
   await removeConflicting(news, context);
   if (last === undefined) return startAll(news, last, context);
   const warnings = startsBeforeNodes(news) ? listVolumeWarnings(last.volumes, news.volumes) : [];

@@ -11,7 +11,7 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   /** Services that have to be restarted; absent if there are none. */
   stopped?: string[];
   /** Containers of `docker compose up` that run beside the nodes, and have to stop; absent if there are none. */
-  copies?: string[];
+  secondCopies?: string[];
   /** Workers that have crashed lately, so that even an update without changes checks them; absent if there are none. */
   crashed?: string[];
   /** Services whose containers do not have the declared image; absent if there are none. */

@@ -76,7 +76,7 @@ export interface SiteInventory {
   /** The other compose services, and the shared proxy. */
   services?: ServiceContainer[];
   /** Running containers of `docker compose up` whose services have nodes. */
-  copies?: ServiceContainer[];
+  secondCopies?: ServiceContainer[];
   /** Name of the web service in the compose file. */
   web?: string;
   /** Names of the services that should be running, but are not. */
@@ -138,7 +138,9 @@ export async function inspectLab(
     ...toSiteInventory({ id, stack }, network, containers),
     web: recorded?.web,
     services: others,
-    copies: started.filter((container) => hasNodes(container) && hasProcesses(container.state)),
+    secondCopies: started.filter(
+      (container) => hasNodes(container) && hasProcesses(container.state),
+    ),
     stopped,
     halfRelease: halfRelease && !isUpdating(stack) ? halfRelease : undefined,
     wasInterrupted: wasInterrupted(stack),

@@ -185,7 +185,7 @@ function listProblems(
     const text = `${name} has crashed with exit code ${crash.exitCode}, and Docker has restarted it: ${status}.`;
     report(text, `npx scaling-lab logs ${name} --stack ${stack}`);
   }
-  for (const { containerName, name } of lab.copies ?? []) {
+  for (const { containerName, name } of lab.secondCopies ?? []) {
     // During a switch, this container still serves. The update stops it only once the nodes have taken over.
     const text = `Docker Compose runs ${containerName} beside the nodes of ${name}, without the balancer's rules. The next update stops it.`;
     report(text, `npx pulumi up --stack ${stack}`);

@@ -5,11 +5,11 @@ import { reloadProxies } from "./reloadProxies";
 import type { ComposeServicesInputs } from "./servicesInputs";
 
 /** Stops the containers that `docker compose up` has started beside the nodes. */
-export async function stopCopies(
-  { __project: project, copies = [] }: ComposeServicesInputs,
+export async function stopSecondCopies(
+  { __project: project, secondCopies = [] }: ComposeServicesInputs,
   context: Context,
 ): Promise<void> {
-  for (const name of copies) {
+  for (const name of secondCopies) {
     const container = connectDocker().getContainer(name);
     if (!(await container.inspect().catch(ignoreNotFound))?.State.Running) continue;
     await keepStoppedAfterReboot(container);
