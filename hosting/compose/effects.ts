@@ -5,7 +5,7 @@ import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../summary/effects
 import type { Removal } from "../release/order";
 import { listAwaitedJobs, listFollowers, type Role, type Roles } from "../release/roles";
 import { isServiceChanged, type Replaceable } from "./changes";
-import { mapValues, omit, type ComposeModel, type Service } from "./model";
+import { countReplicas, mapValues, omit, type ComposeModel, type Service } from "./model";
 import { isScratch, listSharedMounts } from "./sharedData";
 import { isDataStore } from "./webService";
 
@@ -33,8 +33,8 @@ export function listServiceEffects(change: PartChange): Effects {
   const replaced: string[] = [];
   const started: string[] = [];
   for (const name of Object.keys(next.services)) {
-    if (onNodes.next.includes(name)) continue;
-    if (!last || !(name in last.services)) added.push(name);
+    if (onNodes.next.includes(name) || staysWithoutContainers(name, change)) continue;
+    if (!last || !hadContainers(name, change)) added.push(name);
     else if (onNodes.last.includes(name) || getsNewContainer(name, last, next)) replaced.push(name);
     else if (next.stopped?.includes(name)) started.push(name);
   }
@@ -72,6 +72,18 @@ export function listServiceEffects(change: PartChange): Effects {
   if (last) effects.risks.push(...listDataRisks(last, change));
   return effects;
 }
+
+/** The number of nodes does not come from the compose file. */
+const hadContainers = (name: string, { last, onNodes }: PartChange) =>
+  onNodes.last.includes(name) || hasReplicas(last?.services[name]);
+
+/** Such a service only builds an image, for example the base of the others. */
+const staysWithoutContainers = (name: string, change: PartChange) =>
+  !hadContainers(name, change) &&
+  !change.onNodes.next.includes(name) &&
+  !hasReplicas(change.next.services[name]);
+
+const hasReplicas = (service?: Service) => service !== undefined && countReplicas(service) !== 0;
 
 /** @param workers the ones that a rollback replaces */
 export const listRollbackEffects = (workers: string[], roles: Roles): Effects => ({
@@ -145,6 +157,7 @@ function listDataRisks(last: ProjectPart, change: PartChange): string[] {
   // If the project's folder has moved, its bind mounts have moved with it.
   const hasMoved = last.__folder !== next.__folder;
   for (const [name, before] of Object.entries(last.services)) {
+    if (staysWithoutContainers(name, change)) continue;
     const after = next.services[name] as Service | undefined;
     // The service has moved to the other part of the project.
     if (!after && !removed.some((removal) => removal.name === name)) continue;

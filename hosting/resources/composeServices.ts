@@ -5,7 +5,7 @@ import type { Changes, Context, ResourceType } from "../../lib/provider/resource
 import type { Effects } from "../../summary/effects";
 import { countRestarts, listVolumeWarnings } from "../compose/changes";
 import { listServiceEffects } from "../compose/effects";
-import { imageOf, mapValues, omit } from "../compose/model";
+import { countReplicas, imageOf, mapValues, omit } from "../compose/model";
 import { listChangedNetworks, listMembers } from "../compose/networks";
 import { readLocalImageId } from "../compose/outdated";
 import { checkImageVolumes, recordVolumes, returnToCompose, trimRecord } from "./composeVolumes";
@@ -229,7 +229,9 @@ function listNetworkWarnings(last: ComposeServicesInputs, news: ComposeServicesI
   const nodeServices = [news.__web, ...(news.__others ?? [])];
   const warnings: string[] = [];
   for (const network of listChangedNetworks(last, news)) {
-    const restarted = listMembers(news, [network]).filter((name) => !nodeServices.includes(name));
+    const restarted = listMembers(news, [network]).filter(
+      (name) => !nodeServices.includes(name) && countReplicas(news.services[name]) !== 0,
+    );
     const replaced = `network ${network} has new settings, so this update replaces it`;
     if (restarted.length > 0) warnings.push(`${replaced} and restarts ${restarted.join(", ")}`);
     else if (startsBeforeNodes(news)) warnings.push(replaced);

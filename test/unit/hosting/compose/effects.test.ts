@@ -157,6 +157,22 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
   expect(listServiceEffects({ ...UNCHANGED, ...change })).toEqual({ ...noEffects(), ...expected });
 });
 
+describe.each([{ scale: 0 }, { deploy: { replicas: 0 } }])("a service with %j", (none) => {
+  const idle: Service = { ...DB, ...none };
+  test.each<[string, Service | undefined, Service, Partial<Effects>]>([
+    ["is new", undefined, idle, {}],
+    ["gets another image", idle, { ...idle, image: "postgres:17" }, {}],
+    ["loses its volume", idle, { ...idle, volumes: [] }, {}],
+    ["gets a container", idle, DB, { actions: ["Adds the service db."] }],
+    ["had a container", DB, idle, DB_REPLACED],
+  ])("%s", (_what, before, db, expected) => {
+    const { web, migrate } = LAST.services;
+    const last = { ...LAST, services: { web, migrate, ...(before && { db: before }) } };
+    const effects = listServiceEffects({ ...UNCHANGED, last, ...withServices({ db }) });
+    expect(effects).toEqual({ ...noEffects(), ...expected });
+  });
+});
+
 test("a mounted image holds no data", () => {
   const volumes = [...DB.volumes!, { type: "image", source: "tools:1", target: "/tools" }];
   const { next: last } = withServices({ db: { ...DB, volumes } });
