@@ -2,8 +2,9 @@
 import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { listFolderContext } from "../../lib/checks/checkContext";
-import type { BuildFiles } from "../../lib/engine/dockerignore";
+import { readIgnored, type BuildFiles, type Ignored } from "../../lib/engine/dockerignore";
 import type { App } from "../../lib/plan/app";
+import type { SourceFolder } from "../../lib/state/fileSources";
 import type { ComposeApp } from "./app";
 
 /** The part of an application that says what is built. */
@@ -20,4 +21,22 @@ export function listContexts({ folder, compose }: Sources): BuildFiles[] {
       folder: relative("", context) || ".",
       dockerfile: relative("", resolve(context, dockerfile)),
     }));
+}
+
+/** BuildKit reads an additional context's own `.dockerignore`, even if the Dockerfile has an ignore file. */
+export const readOwnIgnored = (folder: string): Ignored =>
+  readIgnored({ folder, dockerfile: "/dev/null" });
+
+/** All folders in which an edit can change an image: the contexts, and the local `additional_contexts`. */
+export function listSourceFolders(app: Sources): SourceFolder[] {
+  const folders: SourceFolder[] = listContexts(app);
+  for (const { build } of Object.values(app.compose?.model.services ?? {})) {
+    if (!build) continue;
+    const dockerfile = relative("", resolve(build.context, build.dockerfile ?? "Dockerfile"));
+    for (const context of Object.values(build.additional_contexts ?? {}).filter(existsSync)) {
+      const folder = relative("", context) || ".";
+      folders.push({ folder, dockerfile, ignored: readOwnIgnored(folder) });
+    }
+  }
+  return folders;
 }

@@ -2,12 +2,14 @@ import { existsSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { pullAgain } from "../../lib/engine/baseImages";
-import { digestFiles } from "../../lib/engine/buildFiles";
+import { digestFiles, listEntries } from "../../lib/engine/buildFiles";
 import { connectDocker } from "../../lib/engine/connect";
+import { readIgnored, type BuildFiles } from "../../lib/engine/dockerignore";
 import { keepImageIfUnchanged } from "../../lib/engine/imageStore";
 import { diffParts } from "../../lib/provider/diff";
 import type { Context, ResourceType } from "../../lib/provider/resourceType";
 import { listBasesOf } from "../compose/bases";
+import { readOwnIgnored } from "../compose/buildContexts";
 import { toRelativeBuild } from "../compose/clones";
 import { mapValues, type ComposeModel, type Service } from "../compose/model";
 import { readLocalImageId } from "../compose/outdated";
@@ -37,11 +39,12 @@ export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string
     if (news.__isFrozen) return { ...news, files: olds?.files };
     const { context, dockerfile = "Dockerfile", dockerfile_inline, ...build } = news.build!;
     const file = dockerfile_inline === undefined ? resolve(context, dockerfile) : "/dev/null";
-    const extraContexts = Object.values(build.additional_contexts ?? {});
-    const files = [context, ...extraContexts].filter(existsSync).map((folder) =>
-      // The folder is relative because the digest of a symbolic link includes its path.
-      digestFiles({ folder: relative("", folder) || ".", dockerfile: file }),
-    );
+    // The folder is relative because the digest of a symbolic link includes its path.
+    const toFiles = (folder: string) => ({ folder: relative("", folder) || ".", dockerfile: file });
+    const files = existsSync(context) ? [digestFiles(toFiles(context))] : [];
+    for (const folder of Object.values(build.additional_contexts ?? {}).filter(existsSync)) {
+      files.push(digestExtraContext(toFiles(folder), olds?.files?.[files.length]));
+    }
     return { ...news, files };
   },
 
@@ -64,6 +67,21 @@ export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string
 
   // No `delete`: other stacks and containers can use the image.
 };
+
+/**
+ * Older states have a digest for which the Dockerfile's ignore file chose the files. That digest stays while it is
+ * current and covers every file of the context, so that an upgrade builds nothing.
+ */
+function digestExtraContext(files: BuildFiles, recorded?: string): string {
+  const ignored = readOwnIgnored(files.folder);
+  const digest = digestFiles(files, ignored);
+  if (recorded === undefined || recorded === digest) return digest;
+  const olderIgnored = readIgnored(files);
+  const isCovered = [...listEntries(files, "", ignored)].every(
+    ({ path }) => !olderIgnored.has(path),
+  );
+  return isCovered && digestFiles(files, olderIgnored) === recorded ? recorded : digest;
+}
 
 /** The inputs as every clone of the project has them. Those from the Docker provider have no folder. */
 function withRelativePaths({ __folder: folder = "", ...inputs }: ComposeImageInputs) {

@@ -1,5 +1,6 @@
 /** What some tests need beyond `npm run setup`. A test that cannot run fails, unless `MAY_SKIP` names what it lacks. */
 export const NEEDS = {
+  "additional-contexts": "a Docker engine that builds with additional_contexts",
   ipv6: "the IPv6 address ::1",
   "local-engine": "a Docker engine on this machine, not in a virtual machine",
   "official-provider": "Pulumi's official Docker provider, which `npm run setup` downloads",

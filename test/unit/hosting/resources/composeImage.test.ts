@@ -1,0 +1,74 @@
+/** Which edits rebuild an image. e2e/hosting/compose/slow/extraContexts.test.ts compares that with a real build. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, relative } from "node:path";
+import { listSourceFolders } from "../../../../hosting/compose/buildContexts";
+import { composeImage, type ComposeImageInputs } from "../../../../hosting/resources/composeImage";
+import { digestFiles } from "../../../../lib/engine/buildFiles";
+import { listChangedFiles, readFileSources } from "../../../../lib/state/fileSources";
+
+const ALLOW_LIST = { "app/Dockerfile.dockerignore": "*\n!app.py\n" };
+const DENY_LIST = { "app/Dockerfile.dockerignore": "*.log\n" };
+const OWN_LIST = { "library/.dockerignore": "notes.md\n" };
+
+let folder: string;
+let inputs: ComposeImageInputs;
+
+function write(files: Record<string, string>): void {
+  for (const [file, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, file)), { recursive: true });
+    writeFileSync(join(folder, file), text);
+  }
+}
+
+const check = async (olds?: ComposeImageInputs) => composeImage.check!(inputs, olds);
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "extra-context-"));
+  write({
+    "app/Dockerfile": "",
+    "app/app.py": "",
+    "library/shared.py": "",
+    "library/notes.md": "",
+  });
+  const additional_contexts = { library: join(folder, "library"), base: "docker-image://debian" };
+  const build = { context: join(folder, "app"), additional_contexts };
+  inputs = { build, imageName: "web", __service: "web", __project: "shop", __folder: folder };
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+test.each([
+  ["library/shared.py", {}, true],
+  ["library/shared.py", ALLOW_LIST, true],
+  ["library/build.log", DENY_LIST, true],
+  ["library/notes.md", OWN_LIST, false],
+  ["library/notes.md", { ...DENY_LIST, ...OWN_LIST }, false],
+  ["app/notes.md", ALLOW_LIST, false],
+])("an edit of %s with %j is built and named: %s", async (file, ignoreFiles, isBuilt) => {
+  write(ignoreFiles);
+  const model = { name: "shop", services: { web: { build: inputs.build } } };
+  const last = await check();
+  const sources = readFileSources(listSourceFolders({ compose: { model } }));
+  write({ [file]: "edited" });
+  expect((await check(last)).files!.join() !== last.files!.join()).toBe(isBuilt);
+  expect(listChangedFiles(sources, listSourceFolders({ compose: { model } }))).toEqual(
+    isBuilt ? [relative("", join(folder, file))] : [],
+  );
+});
+
+test.each([
+  [{}, false],
+  [OWN_LIST, false],
+  [{ ...DENY_LIST, ...OWN_LIST }, false],
+  [ALLOW_LIST, true],
+])("with %j, the digests of an older state cause a build: %s", async (ignoreFiles, isBuilt) => {
+  write(ignoreFiles);
+  const dockerfile = join(folder, "app/Dockerfile");
+  const files = ["app", "library"].map((name) =>
+    digestFiles({ folder: relative("", join(folder, name)), dockerfile }),
+  );
+  const upgraded = await check({ ...inputs, files });
+  expect(upgraded.files!.join() !== files.join()).toBe(isBuilt);
+  write({ "library/shared.py": "edited" });
+  expect((await check(upgraded)).files).not.toEqual(upgraded.files);
+});
