@@ -1,6 +1,7 @@
 /** What the checks of a hosted site find in addition. The lab's checks pass these fields on without reading them. */
 import type { Removal } from "../release/order";
 import type { DeployedProject } from "../release/record";
+import type { StaleContainer } from "./staleCopies";
 
 declare module "../../lib/checks/host" {
   interface EngineFindings {
@@ -23,6 +24,8 @@ declare module "../../lib/checks/host" {
     crashed?: string[];
     /** Names of the compose file's services for which the engine has a newer image. */
     outdated?: string[];
+    /** The containers with the old content of a secret or config; undefined in a review, which has no containers. */
+    staleContainers?: StaleContainer[];
     /** The records of anonymous volumes that are missing or outdated; see hosting/compose/volumeRecord.ts. */
     volumeRecords?: Record<string, Record<string, string>>;
   }

@@ -5,6 +5,7 @@ import { LabComponent, LabResource, type Args } from "../../lib/site/labResource
 import type { Findings, FoundBackend } from "../../lib/site/planSite";
 import type { Effects } from "../../summary/effects";
 import { listMountedFileWarnings } from "../checks/mountedFiles";
+import { listStaleCopyWarnings } from "../checks/staleCopies";
 import type { ComposeApp } from "../compose/app";
 import type { Restarts } from "../compose/changes";
 import { listRollbackEffects, listSecondCopyEffects } from "../compose/effects";
@@ -19,6 +20,7 @@ import {
 import { inspectReplicas } from "../compose/replicas";
 import { splitProject } from "../compose/split";
 import { listOutages } from "../release/order";
+import { planCopies } from "../release/copies";
 import type { ProjectChange } from "../release/project";
 import { withRoles } from "../release/record";
 import { listFollowers } from "../release/roles";
@@ -63,6 +65,8 @@ export class ComposeServices extends LabComponent {
   private readonly project: pulumi.Resource;
   private readonly dependents?: ComposeModel;
   private readonly change: ProjectChange;
+  /** The workers and jobs that get the new content of a secret or config. */
+  private readonly renewed: string[];
   private healthBefore?: pulumi.Output<Health | undefined>;
   /** Whether this is a rollback, which neither runs a job nor applies a change of the compose file to a service. */
   private readonly keepsServices: boolean;
@@ -85,7 +89,9 @@ export class ComposeServices extends LabComponent {
     const next = this.keepsServices
       ? omit(previous!, "images")
       : withRoles(declared, findings.deployed?.observed);
-    this.change = { previous, next };
+    const copies = planCopies({ previous, next }, compose, findings.staleContainers);
+    this.change = copies.change;
+    this.renewed = this.keepsServices ? [] : copies.renewed;
 
     const isFrozen = (service: string) =>
       rollbackImages.has(service) ? rollbackImages.get(service) !== undefined : this.keepsServices;
@@ -139,7 +145,7 @@ export class ComposeServices extends LabComponent {
    * @returns the last of these steps, and the image ids of the workers, if the project has any
    */
   finish(haproxyConfig: pulumi.CustomResource, relays: pulumi.Resource[]) {
-    const { balancer, compose, findings } = this.args;
+    const { balancer, findings } = this.args;
     let dependents: ServiceGroup | undefined;
     if (this.dependents) {
       const inputs = { ...this.buildInputs(this.dependents), __balancer: balancer };
@@ -151,16 +157,14 @@ export class ComposeServices extends LabComponent {
 
     const release = this.declareRelease(haproxyConfig, dependents);
     // An update checks at its end, when the containers that it has replaced have the new files.
-    const isPreview = pulumi.runtime.isDryRun();
-    pulumi.output(isPreview ? "" : release.id).apply(async () => {
-      for (const warning of await listMountedFileWarnings(compose, pulumi.getStack(), isPreview)) {
-        await pulumi.log.warn(warning, this);
-      }
-    });
+    pulumi.output(pulumi.runtime.isDryRun() ? "" : release.id).apply(() => this.warnAboutFiles());
 
+    const { variables } = this.change.next;
     this.registerOutputs({
       ended: pulumi.all([haproxyConfig.id, dependents?.id]).apply(() => this.listEnded()),
       __unrestored: release.workerImages.apply((images) => explainUnrestored(findings, images)),
+      // No resource records these, because a new value for a database alone updates none.
+      ...(variables && { __variables: pulumi.secret(release.id.apply(() => variables)) }),
     });
     this.healthBefore = release.__healthBefore;
     this.steps.push(release.workerImages);
@@ -187,6 +191,23 @@ export class ComposeServices extends LabComponent {
     };
     const opts = { parent: this, dependsOn: recorded };
     new LabResource<ComposeOutcomeInputs>("ComposeOutcome", "outcome", inputs, opts);
+  }
+
+  /** Warns about the containers that keep the old content of a file, a secret or a config. */
+  private async warnAboutFiles(): Promise<void> {
+    const { compose, findings } = this.args;
+    const stack = pulumi.getStack();
+    const isPreview = pulumi.runtime.isDryRun();
+    const replaced = [...this.renewed, ...this.change.next.nodeServices];
+    const kept = (readUnattended() ? [] : (findings.staleContainers ?? [])).filter(
+      ({ service }) => !replaced.includes(service),
+    );
+    const options = { stack, isPreview, isRollback: this.keepsServices };
+    const warnings = [
+      ...(await listMountedFileWarnings(compose, stack, isPreview)),
+      ...(await listStaleCopyWarnings(kept, compose, findings.deployed?.released, options)),
+    ];
+    for (const warning of warnings) await pulumi.log.warn(warning, this);
   }
 
   /** The state records the services that have completed, so that the next update does not run them again. */
@@ -287,6 +308,11 @@ export class ComposeServices extends LabComponent {
     const crashed = inGroup(findings.crashed);
     if (crashed.length > 0 && !unattended) inputs.crashed = crashed;
     if (outdated.length > 0) inputs.outdated = outdated;
+    // An unattended update is refused if it would recreate a worker, and so deploy the new content.
+    const stale = inGroup(this.renewed).filter(
+      (name) => unattended?.selected.includes(name) ?? true,
+    );
+    if (stale.length > 0) inputs.stale = stale;
     if (unattended) inputs.__selected = inGroup(unattended.selected);
     const withVolumes = inGroup(findings.withAnonymousVolumes);
     if (withVolumes.length > 0) inputs.__withAnonymousVolumes = withVolumes;

@@ -5,6 +5,7 @@ import { listReadOnlyFileWarnings, isolateCopy } from "./copy";
 import { isSet, type LabConfig } from "../../lib/settings/labConfig";
 import { refuse, refuseIfAny } from "../../lib/settings/refuseIfAny";
 import { formatSet } from "../../lib/settings/hints";
+import { listUsedFiles } from "./copiedFiles";
 import type { ComposeModel, Port, Service } from "./model";
 import { buildSharedNodeModel, hasCallers, type ComposeNodeModel } from "./nodeModel";
 import {
@@ -30,6 +31,8 @@ declare module "../../lib/plan/app" {
 export interface ComposeApp {
   folder: string;
   model: ComposeModel;
+  /** The values of the variables that provide the project's secrets and configs; absent if there are none. */
+  variables?: Record<string, string>;
   /** Name of the service that the nodes run: the web service or a routed service. */
   service: string;
   port: number;
@@ -96,7 +99,8 @@ export function buildComposeApp(
   const service = model.services[name];
   warnings.push(...listPreStartWarnings(name, service, config.nodeCount));
 
-  const { secretValues, missing } = readSecretVariables(file, model, service);
+  const variables = readSecretVariables(file, model);
+  const missing = listMissingFiles(model, service, variables);
   const problems = [
     ...[...checkServiceKeys(service, config), ...missing].map((text) => `${name}: ${text}`),
     ...checkWebServiceSharing(model, name),
@@ -137,6 +141,7 @@ export function buildComposeApp(
   const app = {
     folder: file.folder,
     model,
+    ...(Object.keys(variables).length > 0 && { variables }),
     service: name,
     port,
     relayPorts,
@@ -150,7 +155,7 @@ export function buildComposeApp(
   };
   return {
     app: { ...app, needsRelay: hasCallers(model, name) || relayPorts.length > 0 },
-    node: buildSharedNodeModel(model, name, { ...config, nodeMemory }, secretValues),
+    node: buildSharedNodeModel(model, name, { ...config, nodeMemory }, variables),
   };
 }
 
@@ -231,25 +236,26 @@ export function checkWebServiceSharing({ services }: ComposeModel, web: string):
   );
 }
 
-/** Reads the variables that provide a service's secrets and configs, so that a preview shows when they change. */
-function readSecretVariables(
-  file: ComposeFile,
+/** Reads the variables that provide the services' secrets and configs, so that a preview shows when they change. */
+function readSecretVariables(file: ComposeFile, model: ComposeModel): Record<string, string> {
+  const used = Object.values(model.services).flatMap((service) => listUsedFiles(model, service));
+  const names = new Set(used.flatMap(({ environment }) => environment ?? []));
+  return names.size > 0 ? readVariables(file, [...names]) : {};
+}
+
+/** Lists the secrets and configs of a service for which nodes have no content. */
+function listMissingFiles(
   model: ComposeModel,
-  { secrets = [], configs = [] }: Service,
-) {
-  const used = [
-    ...secrets.map(({ source }) => ({ ...model.secrets![source], source })),
-    ...configs.map(({ source }) => ({ ...model.configs![source], source })),
-  ];
-  const variables = used.map(({ environment }) => environment).filter((name) => name !== undefined);
-  const secretValues = variables.length > 0 ? readVariables(file, variables) : {};
+  service: Service,
+  variables: Record<string, string>,
+): string[] {
   const missing: string[] = [];
-  for (const { source, environment, external } of used) {
+  for (const { source, environment, external } of listUsedFiles(model, service)) {
     if (external) {
       missing.push(`${source}: it is external, and only a Swarm has such files`);
-    } else if (environment && !(environment in secretValues)) {
+    } else if (environment && !(environment in variables)) {
       missing.push(`${source}: variable ${environment} is not set`);
     }
   }
-  return { secretValues, missing };
+  return missing;
 }

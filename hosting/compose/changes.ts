@@ -41,6 +41,7 @@ export interface Replaceable extends Pick<ComposeModel, "services" | "networks">
   images: Record<string, string>;
   stopped?: string[];
   outdated?: string[];
+  stale?: string[];
   /** The result of {@link countRestarts}. */
   __restarts?: Restarts;
 }
@@ -67,7 +68,7 @@ export function listRestartCauses(
   last?: Replaceable,
 ) {
   if (last === undefined) return [];
-  const repaired = [...(news.stopped ?? []), ...(news.outdated ?? [])];
+  const repaired = [...(news.stopped ?? []), ...(news.outdated ?? []), ...(news.stale ?? [])];
   return listRestarting(service).filter(
     (name) => repaired.includes(name) || isServiceChanged(name, last, news),
   );

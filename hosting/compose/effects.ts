@@ -146,7 +146,7 @@ function getsNewContainer(name: string, last: ProjectPart, next: ProjectPart): b
       omit(service, "depends_on", "profiles", "pull_policy"),
     ),
   });
-  const isOutdated = next.outdated?.includes(name) ?? false;
+  const isOutdated = [...(next.outdated ?? []), ...(next.stale ?? [])].includes(name);
   return isOutdated || isServiceChanged(name, withComparedKeys(last), withComparedKeys(next));
 }
 

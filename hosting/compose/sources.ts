@@ -12,7 +12,7 @@ import { omit } from "./model";
  * @param deployedFolder where the compose file was in the last update. Older states have digests of absolute paths.
  */
 export function readComposeSources(
-  { folder, model }: Pick<ComposeApp, "folder" | "model">,
+  { folder, model, variables = {} }: Pick<ComposeApp, "folder" | "model" | "variables">,
   deployedFolder = folder,
 ): SettingSources {
   const sources: Required<SettingSources> = {
@@ -37,6 +37,14 @@ export function readComposeSources(
     if (section.startsWith("x-")) continue;
     for (const [name, value] of Object.entries(parts ?? {})) {
       sources.hidden[`${section}.${name}`] = digestValue(value);
+    }
+  }
+  for (const section of ["secrets", "configs"] as const) {
+    for (const [name, part] of Object.entries(model[section] ?? {})) {
+      if (!part.environment || !(part.environment in variables)) continue;
+      // Older states have a digest without the variable's value.
+      sources.older[`${section}.${name}`] = digestValue(part);
+      sources.hidden[`${section}.${name}`] = digestValue([part, variables[part.environment]]);
     }
   }
   return sources;

@@ -4,6 +4,8 @@ import type { Roles } from "./roles";
 
 export interface Project extends ComposeProject {
   roles: Roles;
+  /** See FileContents. */
+  variables?: Record<string, string>;
 }
 
 /** The project as the last successful update has left it. */

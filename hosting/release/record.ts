@@ -74,6 +74,11 @@ export const listUnrestored = ({ resources }: StackState): string[] =>
   listOutputs<{ __unrestored?: string[] } | undefined>(resources, "lab:index:Compose")[0]
     ?.__unrestored ?? [];
 
+/** The values of the variables for secrets and configs at the last successful update. Older states have none. */
+const readReleasedVariables = ({ resources }: StackState) =>
+  listOutputs<{ __variables?: Project["variables"] } | undefined>(resources, "lab:index:Compose")[0]
+    ?.__variables;
+
 /** Needs the state's secrets. @returns undefined if the state has no project with this name */
 export function readDeployedProject(state: StackState, name: string): DeployedProject | undefined {
   const parts = listOutputs<RecordedPart>(state.resources, "lab:index:ComposeServices").filter(
@@ -96,8 +101,9 @@ export function readDeployedProject(state: StackState, name: string): DeployedPr
     running: Object.keys(images),
     ended: readRecordedServices(state.resources)!.ended,
   };
+  const variables = readReleasedVariables(state);
   return {
-    released: { ...withRoles({ model, nodeServices }, observed), images },
+    released: { ...withRoles({ model, nodeServices }, observed), images, variables },
     observed,
     model: all,
     names: [...new Set([...Object.keys(all.services), ...(first.__all ?? []), ...due])],

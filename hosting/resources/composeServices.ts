@@ -61,7 +61,7 @@ export const composeServices: ResourceType<ComposeServicesInputs, Outputs> = {
   },
 
   diff: diffFile,
-  triggers: ["secondCopies", "stopped", "crashed", "outdated", "__removals", "__isRetry"],
+  triggers: ["stopped", "crashed", "outdated", "stale", "secondCopies", "__removals", "__isRetry"],
   bookkeeping: { inputs: ["images"], action: "prepare the services for this version" },
 
   begin(news, { log, preview }, last) {
@@ -124,7 +124,7 @@ async function update(
   for (const message of warnings) context.log("warning", message);
 
   if (news.__isRollback) return updateInRollback(news, last, context);
-  if (news.outdated || hasChanged(last, news)) return startAll(news, last, context);
+  if (news.outdated || news.stale || hasChanged(last, news)) return startAll(news, last, context);
   // Without a list of services, Compose would also rerun the jobs that have completed.
   await startServices(news, last, { names: news.stopped ?? [], options: ["--no-deps"] }, context);
   return { done: randomUUID(), otherImages: last.otherImages, webImage: last.webImage };

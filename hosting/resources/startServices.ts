@@ -28,6 +28,7 @@ import {
   returnToCompose,
 } from "./composeVolumes";
 import { addOldNames } from "./oldNames";
+import { labelRenewals } from "./renewCopies";
 import { listNodeServices, startsBeforeNodes, type ComposeServicesInputs } from "./servicesInputs";
 
 /** What `docker compose up` starts. */
@@ -156,10 +157,15 @@ async function buildModel(
 ): Promise<ComposeModel> {
   const { __project: project, networks, volumes, secrets, configs, others } = inputs;
   const nodeServices = listNodeServices(inputs);
-  const services = await limitLogs(
+  const limited = await limitLogs(
     omit(inputs.services, ...nodeServices),
     project,
     last?.services ?? {},
+  );
+  const services = labelRenewals(
+    { name: project, services: limited },
+    inputs.stale ?? [],
+    await listContainers(project),
   );
   for (const name of nodeServices) {
     const service = inputs.services[name];

@@ -39,7 +39,9 @@ export async function startWorkers(project: Project, names: string[], run: Worke
   };
   await removeUnfinishedReplacements(model.name);
   const options = ["--detach", "--no-build", "--no-deps"];
-  await runCompose({ ...run, project: model.name, model }, "up", ...options, ...names);
+  // `.env` can have other values by now than this version's nodes.
+  const { variables } = project;
+  await runCompose({ ...run, project: model.name, model, variables }, "up", ...options, ...names);
 }
 
 /** Compose names a replacement after the id of the old container. One that Ctrl-C has left would block that name. */

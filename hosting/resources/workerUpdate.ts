@@ -10,6 +10,7 @@ import { readUnattended } from "../../lib/pulumi/unattended";
 import { formatList } from "../../lib/text/formatList";
 import { hasSameSettings } from "../compose/changes";
 import { listReplicas } from "../compose/containers";
+import { listChangedCopies } from "../compose/copiedFiles";
 import { imageOf } from "../compose/model";
 import { readLocalImageId } from "../compose/outdated";
 import { selectReplicas } from "../compose/replicas";
@@ -131,7 +132,8 @@ export class WorkerUpdate {
       // A dependent gets its new settings only after the nodes.
       const isSame =
         name in dependents ||
-        hasSameSettings(previous.model.services[name], next.model.services[name]);
+        (hasSameSettings(previous.model.services[name], next.model.services[name]) &&
+          listChangedCopies(previous, next, name).length === 0);
       if (!isSame || !runsImage(this.replicasOf(name, now), image)) images[name] = image;
     }
     await restoreWorkers(previous, images, { folder });

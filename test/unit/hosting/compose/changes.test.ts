@@ -23,6 +23,7 @@ describe("a dependency with `restart: true` restarts the web service", () => {
     ["if the definition changes", { services: { ...last.services, php: {} } }, { php: 1 }],
     ["if a new image was built", { images: { php: "sha256:2" } }, { php: 1 }],
     ["if a new image was pulled", { outdated: ["php"] }, { php: 1 }],
+    ["if it gets new content of a secret", { stale: ["php"] }, { php: 1 }],
     ["if the service has stopped", { stopped: ["php"] }, { php: 1 }],
     [
       "if its network gets a new name",

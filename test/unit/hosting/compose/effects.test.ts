@@ -98,6 +98,16 @@ test.each<[string, Partial<PartChange>, Partial<Effects>]>([
       notes: ["Because of depends_on, the update replaces other after the nodes."],
     },
   ],
+  [
+    "new content of a worker's secret",
+    { ...releaseWorker("always"), next: { ...releaseWorker("always").last, stale: ["other"] } },
+    {
+      ...OTHER_REPLACED,
+      notes: [
+        "The update replaces other before the nodes, and undoes that if they reject the release.",
+      ],
+    },
+  ],
   ["a command", withServices({ db: { ...DB, command: ["x"] } }), DB_REPLACED],
   ["a pulled image", { next: { ...LAST, outdated: ["db"] } }, DB_UPGRADED],
   [
