@@ -31,7 +31,7 @@ DATABASES = {
         "ENGINE": "django.db.backends.postgresql",
         "HOST": "db",
         "NAME": "postgres",
-        "USER": "postgres",
+        "USER": os.environ.get("DB_USER", "postgres"),
         "PASSWORD": os.environ["DB_PASSWORD"],
     }
 }
