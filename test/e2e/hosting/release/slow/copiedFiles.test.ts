@@ -35,8 +35,20 @@ const services = {
   common: { build: ".", deploy: { replicas: 0 } },
 };
 
-const site = new SmallServices("e2e-copied-files");
-afterAll(() => site.removeSite());
+let site: SmallServices;
+beforeEach(async () => {
+  site = new SmallServices("e2e-copied-files");
+  // With .env in the images, each new key would be a new version too.
+  const files = {
+    ".dockerignore": "*\n!app\n",
+    "app/start.sh": "! grep -q rejected /run/secrets/key",
+  };
+  await site.prepare({ web: WEB }, files);
+  site.configure({ compareSeconds: 0 });
+  setSender("sender-1");
+  setKey("first-key");
+});
+afterEach(() => site.removeSite());
 
 function setSender(content: string): void {
   const parts = { secrets: { key: { environment: "KEY" } }, configs: { sender: { content } } };
@@ -60,10 +72,6 @@ scenario("a variable secret and an inline config change", (test) => {
   let warning: string;
 
   test.step("a new site has no diff, although a worker rewrites its config", async () => {
-    await site.prepare({ web: WEB }, { "app/start.sh": "! grep -q rejected /run/secrets/key" });
-    site.configure({ compareSeconds: 0 });
-    setSender("sender-1");
-    setKey("first-key");
     await site.type(UP, "docker exec shop-db-1 sh -c 'echo rows > /data/table'");
     databaseStart = await site.startTimeOf("db-1");
     expect(await site.type(EMPTY_PREVIEW)).not.toContain("old content");
@@ -106,7 +114,10 @@ scenario("a variable secret and an inline config change", (test) => {
 
   test.step("a new inline config reaches the workers, and restarts neither the node nor the database", async () => {
     const starts = await readStartTimes("s1", "db-1");
+    await site.commit();
     setSender("sender-2");
+    const review = await site.fail("npx scaling-lab review main");
+    expect(review).toContain("Replaces the services early and rewriter.");
     const output = await site.type("npx pulumi up --yes");
     expect(output).toContain("Changed: configs.sender.");
     expect(output).toMatch(/db-1: the old content of configs.sender is still in the container; re/);
@@ -122,5 +133,28 @@ scenario("a variable secret and an inline config change", (test) => {
     setKey("second-$$key");
     await site.type(ROLLBACK);
     await expectKey("second-$$key");
+  });
+});
+
+scenario("a site of version 0.6.0", (test) => {
+  const install = (version?: string) => site.type(`npm install --save-dev ${site.pack(version)}`);
+
+  test.step("the upgrade has no diff", async () => {
+    await install("723147b1");
+    await site.type(UP);
+    await install();
+    expect(await site.type(EMPTY_PREVIEW)).not.toMatch(/Changed|old content/);
+  });
+
+  test.step("the workers return to their key after a rejection, although the state lacks it", async () => {
+    setKey("rejected-key");
+    await site.fail(UP);
+    await expectKey("first-key");
+  });
+
+  test.step("the next key reaches them", async () => {
+    setKey("second-key");
+    await site.type(UP);
+    await expectKey("second-key");
   });
 });
