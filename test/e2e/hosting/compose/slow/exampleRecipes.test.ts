@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { scenario } from "../../../../support/jest/scenario";
 import { eventually } from "../../../../support/lab/observe";
 import { commandsIn } from "../../../../support/manual/commandsIn";
-import { ExampleSite, TEMPLATE } from "../../../../support/projects/exampleSite";
+import { ExampleSite } from "../../../../support/projects/exampleSite";
 import { ROLLBACK, UP } from "../../../../support/projects/releasingTeam";
 
 const GUIDE = readFileSync("docs/your-app.md", "utf8");
@@ -107,10 +107,11 @@ scenario("Scheduled tasks", (test) => {
   });
 
   test.step("after a rollback, only exec runs the version that serves", async () => {
+    const printTemplate = "sh -c 'cat */templates/home.html'";
     await site.type(ROLLBACK);
-    await runTask(`cat ${TEMPLATE}`);
+    await runTask(printTemplate);
     expect(await readLog()).toContain("<h1>Released</h1>");
-    const inWorker = await inProject(`docker compose exec -T worker cat ${TEMPLATE}`);
+    const inWorker = await inProject(`docker compose exec -T worker ${printTemplate}`);
     expect(inWorker).toContain("<h1>Uploads</h1>");
   });
 });

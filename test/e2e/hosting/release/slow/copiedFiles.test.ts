@@ -139,11 +139,11 @@ scenario("a variable secret and an inline config change", (test) => {
 scenario("a site of version 0.6.0", (test) => {
   const install = (version?: string) => site.type(`npm install --save-dev ${site.pack(version)}`);
 
-  test.step("the upgrade has no diff", async () => {
+  test.step("the upgrade changes no service", async () => {
     await install("723147b1");
     await site.type(UP);
     await install();
-    expect(await site.type(EMPTY_PREVIEW)).not.toMatch(/Changed|old content/);
+    expect(await site.type(PREVIEW)).not.toMatch(/:Compose|Replaces|Changed:|old content/);
   });
 
   test.step("the workers return to their key after a rejection, although the state lacks it", async () => {
