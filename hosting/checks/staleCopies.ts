@@ -15,7 +15,7 @@ import {
   type CopiedFile,
   type FileContents,
 } from "../compose/copiedFiles";
-import type { ComposeModel } from "../compose/model";
+import { countReplicas, type ComposeModel } from "../compose/model";
 
 export interface StaleContainer {
   id: string;
@@ -119,9 +119,25 @@ export async function listStaleCopyWarnings(
   return stale.map((container) => formatStaleWarning(container, options));
 }
 
+/** The same for a review, in which each service has one container, with the content of the last release. */
+export function listAssumedCopyWarnings(
+  services: string[],
+  wanted: Wanted,
+  released: FileContents | undefined,
+  options: StaleWarningOptions,
+): string[] {
+  return services.flatMap((service) => {
+    const definition = wanted.model.services[service];
+    const files = listChangedCopies(released, wanted, service);
+    if (files.length === 0 || countReplicas(definition) === 0) return [];
+    const name = definition.container_name ?? `${wanted.model.name}-${service}-1`;
+    return formatStaleWarning({ name, files }, options);
+  });
+}
+
 /** `docker restart` keeps the copies, and `docker compose up` would drop the log limit and the isolation of a copy. */
 function formatStaleWarning(
-  { files, name }: StaleContainer,
+  { files, name }: Pick<StaleContainer, "files" | "name">,
   { isPreview, isRollback, stack }: StaleWarningOptions,
 ): string {
   const fact = `${name}: the old content of ${formatList(files.map((file) => file.name))} is still in the container`;

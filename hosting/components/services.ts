@@ -5,7 +5,11 @@ import { LabComponent, LabResource, type Args } from "../../lib/site/labResource
 import type { Findings, FoundBackend } from "../../lib/site/planSite";
 import type { Effects } from "../../summary/effects";
 import { listMountedFileWarnings } from "../checks/mountedFiles";
-import { listStaleCopyWarnings } from "../checks/staleCopies";
+import {
+  listAssumedCopyWarnings,
+  listStaleCopyWarnings,
+  type StaleWarningOptions,
+} from "../checks/staleCopies";
 import type { ComposeApp } from "../compose/app";
 import type { Restarts } from "../compose/changes";
 import { listRollbackEffects, listSecondCopyEffects } from "../compose/effects";
@@ -195,19 +199,25 @@ export class ComposeServices extends LabComponent {
 
   /** Warns about the containers that keep the old content of a file, a secret or a config. */
   private async warnAboutFiles(): Promise<void> {
-    const { compose, findings } = this.args;
     const stack = pulumi.getStack();
     const isPreview = pulumi.runtime.isDryRun();
-    const replaced = [...this.renewed, ...this.change.next.nodeServices];
-    const kept = (readUnattended() ? [] : (findings.staleContainers ?? [])).filter(
-      ({ service }) => !replaced.includes(service),
-    );
-    const options = { stack, isPreview, isRollback: this.keepsServices };
     const warnings = [
-      ...(await listMountedFileWarnings(compose, stack, isPreview)),
-      ...(await listStaleCopyWarnings(kept, compose, findings.deployed?.released, options)),
+      ...(await listMountedFileWarnings(this.args.compose, stack, isPreview)),
+      ...(await this.listCopyWarnings({ stack, isPreview, isRollback: this.keepsServices })),
     ];
     for (const warning of warnings) await pulumi.log.warn(warning, this);
+  }
+
+  private async listCopyWarnings(options: StaleWarningOptions): Promise<string[]> {
+    if (readUnattended()) return [];
+    const { compose, findings } = this.args;
+    const { deployed, staleContainers } = findings;
+    const replaced = [...this.renewed, ...this.change.next.nodeServices];
+    const kept = Object.keys(omit(compose.model.services, ...replaced));
+    if (!staleContainers)
+      return listAssumedCopyWarnings(kept, compose, deployed?.released, options);
+    const found = staleContainers.filter(({ service }) => kept.includes(service));
+    return listStaleCopyWarnings(found, compose, deployed?.released, options);
   }
 
   /** The state records the services that have completed, so that the next update does not run them again. */

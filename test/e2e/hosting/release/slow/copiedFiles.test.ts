@@ -118,6 +118,7 @@ scenario("a variable secret and an inline config change", (test) => {
     setSender("sender-2");
     const review = await site.fail("npx scaling-lab review main");
     expect(review).toContain("Replaces the services early and rewriter.");
+    expect(review).toContain("db-1: the old content of configs.sender");
     const output = await site.type("npx pulumi up --yes");
     expect(output).toContain("Changed: configs.sender.");
     expect(output).toMatch(/db-1: the old content of configs.sender is still in the container; re/);
