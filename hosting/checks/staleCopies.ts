@@ -25,6 +25,9 @@ export interface StaleContainer {
   files: (CopiedFile & { held?: string })[];
 }
 
+/** Compose takes a file's time from its own machine, which need not be the engine's. */
+const CLOCK_MARGIN_SECONDS = 2;
+
 type Wanted = FileContents & { model: Pick<ComposeModel, "name"> };
 
 /**
@@ -45,7 +48,7 @@ export async function findStaleContainers(
     const files: StaleContainer["files"] = [];
     for (const file of listCopiedFiles(wanted, service)) {
       // Compose writes no empty file, so whatever is at its path can come from the image.
-      const held = file.content === "" ? undefined : await readCopy(container.Id, file.target);
+      const held = file.content === "" ? undefined : await readCopy(container, file.target);
       const isStale = held === undefined ? changed.includes(file.target) : held !== file.content;
       if (isStale) files.push({ ...file, held });
     }
@@ -59,15 +62,16 @@ export async function findStaleContainers(
  *
  * @returns undefined if the file is gone, or if the container has written to it, as Redis Sentinel does to its config
  */
-async function readCopy(id: string, path: string): Promise<string | undefined> {
-  const container = connectDocker().getContainer(id);
+async function readCopy({ Created, Id }: Docker.ContainerInfo, path: string) {
+  const container = connectDocker().getContainer(Id);
   const response = await container.getArchive({ path }).catch(ignoreRefusal);
   if (!response) return undefined;
   const { headers } = response as IncomingMessage;
   const stat = Buffer.from(String(headers["x-docker-container-path-stat"]), "base64");
   const { mtime } = JSON.parse(String(stat)) as { mtime: string };
-  // Compose sends the file in a tar archive, whose times are whole seconds. A later write has a fraction.
-  if (mtime.includes(".")) {
+  // Compose sends the file in a tar archive, whose times are whole seconds. A later write has a fraction, and a
+  // file that `cp -p` has copied from the image is older than the container.
+  if (mtime.includes(".") || Date.parse(mtime) < 1000 * (Created - CLOCK_MARGIN_SECONDS)) {
     (response as IncomingMessage).destroy();
     return undefined;
   }

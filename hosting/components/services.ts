@@ -319,10 +319,13 @@ export class ComposeServices extends LabComponent {
     if (crashed.length > 0 && !unattended) inputs.crashed = crashed;
     if (outdated.length > 0) inputs.outdated = outdated;
     // An unattended update is refused if it would recreate a worker, and so deploy the new content.
-    const stale = inGroup(this.renewed).filter(
+    const renewed = inGroup(this.renewed).filter(
       (name) => unattended?.selected.includes(name) ?? true,
     );
+    const stale = renewed.filter((name) => this.change.next.roles[name].shouldRun);
     if (stale.length > 0) inputs.stale = stale;
+    const staleJobs = renewed.filter((name) => !stale.includes(name));
+    if (staleJobs.length > 0) inputs.__staleJobs = staleJobs;
     if (unattended) inputs.__selected = inGroup(unattended.selected);
     const withVolumes = inGroup(findings.withAnonymousVolumes);
     if (withVolumes.length > 0) inputs.__withAnonymousVolumes = withVolumes;

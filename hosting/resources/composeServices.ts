@@ -124,9 +124,10 @@ async function update(
   for (const message of warnings) context.log("warning", message);
 
   if (news.__isRollback) return updateInRollback(news, last, context);
-  if (news.outdated || news.stale || hasChanged(last, news)) return startAll(news, last, context);
+  if (startsAll(last, news)) return startAll(news, last, context);
   // Without a list of services, Compose would also rerun the jobs that have completed.
-  await startServices(news, last, { names: news.stopped ?? [], options: ["--no-deps"] }, context);
+  const names = [...new Set([...(news.stopped ?? []), ...(news.stale ?? [])])];
+  await startServices(news, last, { names, options: ["--no-deps"] }, context);
   return { done: randomUUID(), otherImages: last.otherImages, webImage: last.webImage };
 }
 
@@ -214,10 +215,15 @@ function diffFile(last: ComposeServicesInputs, news: ComposeServicesInputs): Cha
 const hasChanged = (last: ComposeServicesInputs, news: ComposeServicesInputs) =>
   Object.keys(diffFile(last, news)).length > 0;
 
+/** Whether an update starts the whole part, which also runs its jobs. */
+const startsAll = (last: ComposeServicesInputs, news: ComposeServicesInputs) =>
+  news.outdated !== undefined || hasChanged(last, news);
+
 function predictEffects(next: ComposeServicesInputs, last?: ComposeServicesInputs): Effects {
+  const jobs = last && startsAll(last, next) ? next.__staleJobs : undefined;
   return listServiceEffects({
     last,
-    next,
+    next: { ...next, stale: [...(next.stale ?? []), ...(jobs ?? [])] },
     onNodes: { last: last ? listNodeServices(last) : [], next: listNodeServices(next) },
     removed: next.__removals ?? [],
     roles: next.__roles ?? {},

@@ -16,8 +16,10 @@ export interface ComposeServicesInputs extends Omit<ComposeModel, "name">, Volum
   crashed?: string[];
   /** Services whose containers do not have the declared image; absent if there are none. */
   outdated?: string[];
-  /** Workers and jobs whose containers have the old content of a secret or config; absent if there are none. */
+  /** Workers whose containers have the old content of a secret or config; absent if there are none. */
   stale?: string[];
+  /** The same for jobs. That is no reason to run one, so they are replaced only by an update that runs them anyway. */
+  __staleJobs?: string[];
   /** In an unattended update, the only services that Compose may start or recreate; see lib/pulumi/unattended.ts. */
   __selected?: string[];
   /** Other parts of the file that the services use, such as `models`; absent if there are none. */

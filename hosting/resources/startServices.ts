@@ -164,7 +164,7 @@ async function buildModel(
   );
   const services = labelRenewals(
     { name: project, services: limited },
-    inputs.stale ?? [],
+    [...(inputs.stale ?? []), ...(inputs.__staleJobs ?? [])],
     await listContainers(project),
   );
   for (const name of nodeServices) {

@@ -23,6 +23,12 @@ const services = {
     configs: ["sender"],
     command: `sh -c 'sleep 0.1; printf + >>/sender; exec ${IDLE}'`,
   },
+  // This one replaces its config by a file whose time is in whole seconds, like that of Compose's copy.
+  copier: {
+    ...APP,
+    configs: ["sender"],
+    command: `sh -c 'sleep 0.1; cp -p /etc/debian_version /sender; exec ${IDLE}'`,
+  },
   db: {
     ...FILES,
     image: "debian:trixie-slim",
@@ -68,12 +74,10 @@ async function expectKey(key: string): Promise<void> {
 const readStartTimes = (...names: string[]) => Promise.all(names.map(site.startTimeOf));
 
 scenario("a variable secret and an inline config change", (test) => {
-  let databaseStart: string;
   let warning: string;
 
-  test.step("a new site has no diff, although a worker rewrites its config", async () => {
+  test.step("a new site has no diff, although workers rewrite their config", async () => {
     await site.type(UP, "docker exec shop-db-1 sh -c 'echo rows > /data/table'");
-    databaseStart = await site.startTimeOf("db-1");
     expect(await site.type(EMPTY_PREVIEW)).not.toContain("old content");
   });
 
@@ -88,17 +92,16 @@ scenario("a variable secret and an inline config change", (test) => {
     await expectKey("first-key");
   });
 
-  test.step("a new key reaches the node, the workers and the job, and appears nowhere else", async () => {
-    const rewriterStart = await site.startTimeOf("rewriter-1");
+  test.step("a new key reaches the node and the workers, runs no job, and appears nowhere else", async () => {
+    const starts = await readStartTimes("db-1", "rewriter-1", "migrate-1");
     setKey("second-$$key");
     const preview = await site.type(PREVIEW);
-    expect(preview).toMatch(/Replaces the services early and migrate\. Replaces the service late/);
+    expect(preview).toMatch(/Replaces the service early\. Replaces the service late/);
     expect(preview).toContain("Changed: secrets.key.");
     expect(preview).toMatch(/db-1: the old content of secrets.key .* unless this update/);
     warning = await site.type(UP);
     await expectKey("second-$$key");
-    expect(await site.type("docker logs shop-migrate-1")).toBe("second-$$key");
-    expect(await readStartTimes("db-1", "rewriter-1")).toEqual([databaseStart, rewriterStart]);
+    expect(await readStartTimes("db-1", "rewriter-1", "migrate-1")).toEqual(starts);
     const others = await site.type("npx pulumi stack export", "docker inspect shop-early-1");
     expect(preview + warning + others).not.toMatch(/(first|second)-\$*key/);
     expect(await site.type(EMPTY_PREVIEW)).toContain("db-1: the old content of secrets.key");
@@ -117,7 +120,7 @@ scenario("a variable secret and an inline config change", (test) => {
     await site.commit();
     setSender("sender-2");
     const review = await site.fail("npx scaling-lab review main");
-    expect(review).toContain("Replaces the services early and rewriter.");
+    expect(review).toMatch(/Replaces the services copier, early(, migrate)? and rewriter\./);
     expect(review).toContain("db-1: the old content of configs.sender");
     const output = await site.type("npx pulumi up --yes");
     expect(output).toContain("Changed: configs.sender.");
@@ -125,6 +128,8 @@ scenario("a variable secret and an inline config change", (test) => {
     const senders = await read("/sender", "early-1", "late-1", "rewriter-1");
     expect(senders).toEqual(["sender-2", "sender-2", "sender-2+"]);
     expect(await readStartTimes("s1", "db-1")).toEqual(starts);
+    // A changed compose file runs the job, which then has the new key.
+    expect(await site.type("docker logs shop-migrate-1")).toBe("second-$$key");
   });
 
   test.step("a rollback gives the workers the same key as the nodes", async () => {
