@@ -72,7 +72,7 @@ export async function startServices(
     await removeServiceNodes(project, name);
   }
   await restoreVolumes(inputs, started);
-  await tagWorkerImages(inputs);
+  await tagOwnImages(inputs, last);
 
   try {
     const changed = last ? listChangedNetworks(last, inputs) : [];
@@ -140,11 +140,15 @@ function withPlaceholders(model: ComposeModel, names: string[]): ComposeModel {
   return { ...model, services };
 }
 
-/** Compose finds an image by its name, which `docker compose build` may have given to other code than that of the nodes. */
-async function tagWorkerImages(inputs: ComposeServicesInputs): Promise<void> {
+/**
+ * Compose finds an image by its name. `docker compose build` may have given that of a worker to other code than the
+ * nodes have, and a rejected change of `appService` leaves the name of that service on the rejected image.
+ */
+async function tagOwnImages(inputs: ComposeServicesInputs, last?: ComposeServicesInputs) {
   const { __project: project, __roles: roles = {}, images, services } = inputs;
+  const formerWeb = last?.__web === inputs.__web ? undefined : last?.__web;
   for (const [name, id] of Object.entries(images)) {
-    if (!roles[name]?.leader) continue;
+    if (!roles[name]?.leader && name !== formerWeb) continue;
     const image = imageOf({ name: project }, name, services[name]);
     if ((await readLocalImageId(image)) !== id) await tagImage(id, image);
   }

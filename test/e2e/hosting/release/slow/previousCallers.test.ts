@@ -25,6 +25,8 @@ const FIRST = {
   crashes: false,
   port: 8000,
   apiPort: 8000,
+  /** The service `files` crashes with any other page. */
+  filesPage: "files",
   alias: "backend",
   proxyAliases: [] as string[],
   network: "default",
@@ -56,10 +58,16 @@ function write(change: Partial<Files>): Files {
   const services = {
     web: { ...serve(version, port, [alias]), environment: { CRASH: crashes ? "1" : "" } },
     api: serve("api", apiPort, []),
+    // Docker Compose runs this one.
+    files: {
+      ...serve(files.filesPage, 8000, []),
+      environment: { CRASH: files.filesPage === "files" ? "" : "1" },
+      restart: "unless-stopped",
+    },
     [proxy]: {
       ...(proxyImage ? { image: proxyImage } : { build: { context: ".", dockerfile: "proxy" } }),
       ports: [`127.0.0.1:${proxyPort()}:80`],
-      depends_on: ["web", "api"],
+      depends_on: ["web", "api", "files"],
       networks: { [network]: { aliases: files.proxyAliases } },
       restart: "unless-stopped",
     },
@@ -74,7 +82,7 @@ function write(change: Partial<Files>): Files {
   writeFileSync(
     join(folder, "site.conf"),
     `server { listen 80; location / { proxy_pass http://${alias}:${port}; }
-      location /api { proxy_pass http://api:${apiPort}; } }`,
+      location /api { proxy_pass http://api:${apiPort}; } location /files { proxy_pass http://files:8000; } }`,
   );
   return files;
 }
@@ -130,7 +138,10 @@ async function underVisitors(label: string, work: () => Promise<string>, path = 
   const times = await findRollout(began);
   const isInRollout = (at: number) => at > Math.min(...times) && at < Math.max(...times);
   expect(exchanges.filter(({ at, lost }) => lost && isInRollout(began + at))).toEqual([]);
-  expect(await get(proxyPort(), "/api")).toEqual({ status: 200, body: "api" });
+  expect(output).not.toContain("could not reload");
+  for (const name of ["api", "files"]) {
+    expect(await get(proxyPort(), `/${name}`)).toEqual({ status: 200, body: name });
+  }
   return output;
 }
 
@@ -248,6 +259,30 @@ scenario("a rejected release with a removed route says what is down", (test) => 
     await setRoute();
     await release("route restored", {});
     expect(await getRoute()).toEqual({ status: 200, body: "api" });
+  });
+});
+
+scenario("a container that the site only now takes over is no second copy", (test) => {
+  const expectSwitchOf = async (service: string) =>
+    expect(await readSummary()).toContain(`Stops ${PROJECT}-${service}-1 once the nodes are`);
+
+  test.step("a proxy that the balancer replaces", async () => {
+    write({});
+    await lab.configure("replacedProxy", released.proxy);
+    await expectSwitchOf(released.proxy);
+    await lab.succeed("config", "rm", "replacedProxy", "--stack", STACK);
+  });
+
+  test.step("another web service is rejected", async () => {
+    await lab.configure("appService", "files");
+    write({ filesPage: "rejected" });
+    await expectSwitchOf("files");
+    await underVisitors("another web service, rejected", failUp);
+  });
+
+  test.step("reverting that gives the service its own image again", async () => {
+    await lab.configure("appService", "web");
+    await release("web service reverted", {});
   });
 });
 
