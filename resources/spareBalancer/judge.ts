@@ -35,7 +35,7 @@ export class NodeJudge {
     now: number,
   ): "passed" | "failed" | "waiting" {
     const { nodes, settings } = this.declaration;
-    this.servers = new Map(spare.map((server) => [server.name, server]));
+    this.servers = new Map(spare.map((server) => [server.name, this.withLastStatus(server)]));
     for (const { name } of spare.filter(isServing)) this.passed.add(name);
     const awaited = running
       .filter((server) => isInRotation(server) || this.mayBeBlocked(server))
@@ -67,6 +67,13 @@ export class NodeJudge {
     });
     const verbs = names.length > 1 ? "serve now, but fail" : "serves now, but fails";
     return [`${formatList(names)} ${verbs} the health check there:`, ...results].join("\n");
+  }
+
+  /** While the next check is under way, HAProxy reports the last result without its HTTP status. */
+  private withLastStatus(server: ServerStatus): ServerStatus {
+    const last = this.servers.get(server.name);
+    const isMissing = server.checkStatus === "0" && last?.check === server.check;
+    return isMissing ? { ...server, checkStatus: last.checkStatus } : server;
   }
 
   /**

@@ -60,3 +60,11 @@ test("the cause names the path that the template requests", () => {
     "s2 serves now, but fails the health check there:\n  s2: GET /healthz returned 404 [L7STS]",
   );
 });
+
+test("the cause has the HTTP status even if the verdict comes during the next check", () => {
+  const nodes = new NodeJudge(declaration);
+  const [failed] = servers([DOWN]);
+  nodes.judge([failed], servers([UP]), 0);
+  nodes.judge([{ ...failed, checkStatus: "0" }], servers([UP]), 4000);
+  expect(nodes.explain()).toContain("returned 404");
+});
