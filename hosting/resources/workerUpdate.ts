@@ -20,6 +20,7 @@ import { explainHalfRelease } from "../release/halfRelease";
 import type { Project, ReleasedProject } from "../release/project";
 import { isSafeToRun, listByRole, listFollowers } from "../release/roles";
 import { findReleasedImage, isActive, listActiveNodes, runsImage } from "../release/workers";
+import { reloadProxies } from "./reloadProxies";
 import type { Snapshot } from "./serviceSteps";
 import { removeServices } from "./startServices";
 import { restoreWorkers, startWorkers } from "./workerContainers";
@@ -139,6 +140,9 @@ export class WorkerUpdate {
     await restoreWorkers(previous, images, { folder });
 
     const lines: string[] = [];
+    if (await this.haveMoved(Object.keys(images), now)) {
+      await reloadProxies(previous.model.name, true, { warn: (line) => lines.push(line) });
+    }
     const leaders = [...new Set(wanted.map((name) => this.leaderOf(name)))];
     const nodes = previous.nodeServices.length > 1 ? leaders : ["The nodes"];
     if (wanted.length > 0)
@@ -146,6 +150,24 @@ export class WorkerUpdate {
     if (added.length > 0)
       lines.push(`Removed ${formatList(added)}, which only the new version has.`);
     return lines;
+  }
+
+  /**
+   * Whether a restored worker that gets requests has another address than a proxy may have cached.
+   *
+   * @param rejected the containers before the restore
+   */
+  private async haveMoved(names: string[], rejected: Containers): Promise<boolean> {
+    const listAddresses = (containers: Containers) =>
+      names
+        .filter((name) => this.previous.roles[name].getsRequests)
+        .flatMap((name) => this.replicasOf(name, containers))
+        .flatMap(({ NetworkSettings }) => Object.values(NetworkSettings.Networks))
+        .map(({ IPAddress }) => IPAddress);
+    const restored = listAddresses(await listAll());
+    return [this.before.containers, rejected].some((earlier) =>
+      restored.some((address) => !listAddresses(earlier).includes(address)),
+    );
   }
 
   /** Whether a service runs again after a failure. One that only keeps restarting can be a failed migration. */

@@ -58,7 +58,7 @@ function write(change: Partial<Files>): Files {
   const services = {
     web: { ...serve(version, port, [alias]), environment: { CRASH: crashes ? "1" : "" } },
     api: serve("api", apiPort, []),
-    // Docker Compose runs this one.
+    // Docker Compose runs this one. It has the application's Dockerfile, so it is a worker.
     files: {
       ...serve(files.filesPage, 8000, []),
       environment: { CRASH: files.filesPage === "files" ? "" : "1" },
