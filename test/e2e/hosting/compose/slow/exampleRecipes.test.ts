@@ -1,4 +1,4 @@
-/** Runs recipes of docs/your-app.md on the example site, under load. */
+/** Runs recipes of docs/your-app.md, and two mistakes, on the example site under load. */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { scenario } from "../../../../support/jest/scenario";
@@ -113,5 +113,33 @@ scenario("Scheduled tasks", (test) => {
     expect(await readLog()).toContain("<h1>Released</h1>");
     const inWorker = await inProject(`docker compose exec -T worker ${printTemplate}`);
     expect(inWorker).toContain("<h1>Uploads</h1>");
+  });
+});
+
+scenario("mistakes in a running site", (test) => {
+  test.step("status reports a second copy, and its hint stops that copy although the order is stop-first", async () => {
+    // On a server with `domain`, the compose file's port is free.
+    await inProject("WEB_PORT=127.0.0.1: docker compose up -d --no-deps web");
+    const [, hint] = /beside the nodes[^]*?(npx pulumi up.*)/.exec(
+      await site.fail("npx scaling-lab status"),
+    )!;
+    await expectNoInterruption(async () => {
+      const output = await site.type(`${hint} --yes`);
+      expect(output).not.toContain("error");
+      return output;
+    });
+    expect(await site.type("npx scaling-lab status")).toContain("No problems.");
+  });
+
+  test.step("after a rejected release with a new port, the worker still reaches the old one", async () => {
+    site.edit("compose.yaml", ':8000"', ':8080"');
+    site.edit("Dockerfile", /8000/g, "8080");
+    site.edit("shop/wsgi.py", /$/, 'raise Exception("broken")\n');
+    await expectNoInterruption(() => site.fail(UP));
+    const call = `import http.client as h; c = h.HTTPConnection("web", 8000); c.request("GET", "/", headers={"host": "${site.domain}", "x-forwarded-proto": "https"}); print(c.getresponse().status)`;
+    expect(await site.run(`docker exec ${site.name}-worker-1 python3 -c '${call}'`)).toMatch(
+      /^[23]0/,
+    );
+    await expectUploadToWork("second.txt");
   });
 });
