@@ -207,8 +207,11 @@ scenario("the relay keeps the names and networks of the last release", (test) =>
   test.step("a new network is rejected", () => reject("new network, rejected", { network: "b" }));
   test.step("that network is reverted", () => release("network reverted", {}));
 
-  test.step("a new network is accepted, and the hint frees the old one", async () => {
+  test.step("a new network is accepted, and the hints free the old one", async () => {
     const output = await release("new network, good", { network: "b", version: "v3" });
+    const [, disconnect] = /to take them out now, .* run: (.*) && npx pulumi up/.exec(output)!;
+    expect(await lab.shell(disconnect)).toMatchObject({ code: 0 });
+    await lab.up();
     const [, target] = /run: npx pulumi up --replace '(\S+)'/.exec(output)!;
     await underVisitors("relays replaced", () =>
       lab.succeed("up", "--yes", "--skip-preview", "--replace", target, "--stack", STACK),
