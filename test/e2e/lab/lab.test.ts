@@ -128,8 +128,12 @@ scenario("the lab serves and logs after each of its processes was killed", (test
     await expectConfig(lab, 3);
   });
 
-  // The kills have made HAProxy log changes of its servers.
   test.step("docker logs shows every line once, with the name of its process and one timestamp", async () => {
+    // HAProxy logs a server's changes. A killed application can be back before two of its checks have failed.
+    await controlService(lab, "s1", "-d", "app");
+    await eventually(async () => expect((await runningServers(lab)).s1).toMatch(/^DOWN/));
+    await controlService(lab, "s1", "-u", "app");
+    await eventually(async () => expect((await runningServers(lab)).s1).toBe("UP L7OK"));
     // HAProxy logs a request that it refuses.
     await sendRaw(port("httpPort"), "nonsense\r\n\r\n");
     const logs = async (name: string) => {
