@@ -124,6 +124,27 @@ onLinux("installs changed packages, and exits with the code of start", async () 
   expect(printed.stdout).toMatch(/"second"\ninstalled\nfailed\n$/);
 });
 
+onLinux(
+  "prints the last lines also with Ubuntu's tail, which exits without a last read",
+  async () => {
+    install("npx", "echo failed >&2; exit 3");
+    install("tail", "exit 0");
+    const { printed, exited } = start("192.0.2.1", "deploy", []);
+    expect(await exited).toEqual([3, null]);
+    expect(printed.stdout).toMatch(/^Deploying \w+, "first"\n[^]*failed\n$/);
+  },
+);
+
+onLinux("continues after Ctrl-C, and says so", async () => {
+  const { child, printed, exited } = start("192.0.2.1", "deploy", []);
+  await until(() => printed.stdout.includes("started"));
+  process.kill(-child.pid!, "SIGINT");
+  expect(await exited).toEqual([130, null]);
+  expect(printed.stdout).toContain("The deployment continues.");
+  writeFileSync(at("end"), "");
+  await until(() => existsSync(at("ended")));
+});
+
 onLinux("finishes even if the connection drops", async () => {
   push("second");
   const { child } = start("192.0.2.1", "deploy", []);
