@@ -5,7 +5,7 @@ import { explainUnmovedState } from "../../lib/state/localStack";
 import { hasPassphrase, project, usesKeyService } from "../setup/paths";
 import type { Backend } from "./backend";
 import type { CommandLine } from "./commandLine";
-import { INSTALL_CLI_COMMAND, OFFLINE_CLI_FOLDER } from "./findCli";
+import { formatInstallCommand, OFFLINE_CLI_FOLDER } from "./findCli";
 import type { Cli } from "./runCli";
 
 export function refusePublicSecret(
@@ -38,7 +38,7 @@ export function refuseCloudWithFallback(
   if (!needsCloud || dirname(cli.path) !== OFFLINE_CLI_FOLDER) return;
   throw new Error(
     "the Pulumi CLI on this machine supports neither cloud backends nor cloud secrets providers. " +
-      `Install the official one:\n  ${INSTALL_CLI_COMMAND}`,
+      `Install the official one:\n  ${formatInstallCommand()}`,
   );
 }
 

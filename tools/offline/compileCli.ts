@@ -3,48 +3,38 @@ import {
   appendFileSync,
   cpSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { isStray } from "../../lib/engine/strayFiles";
-import { CLI_VERSION, OFFLINE_CLI_FOLDER } from "../launcher/findCli";
+import { CLI_VERSION } from "../launcher/findCli";
 import { run } from "../setup/programs";
 
 const PULUMI = "github.com/pulumi/pulumi";
 const MODULE = join(__dirname, "pulumi-cli");
 
-/** Builds in a temporary folder and renames the result, so that an interruption leaves no incomplete CLI. */
-export async function compileCli(): Promise<void> {
-  mkdirSync(dirname(OFFLINE_CLI_FOLDER), { recursive: true });
-  const cwd = mkdtempSync(`${OFFLINE_CLI_FOLDER}-`);
-  try {
-    for (const file of ["go.mod", "go.sum"]) cpSync(join(MODULE, file), join(cwd, file));
-    stubUnusedModules(cwd);
-    const stamp = `-X ${PULUMI}/sdk/v3/go/common/version.Version=${CLI_VERSION}`;
-    // Without debug symbols and inlining, the build takes half the time, and the commands are no slower.
-    const fastBuild = ["-gcflags=all=-dwarf=false -l", `-ldflags=-s -w ${stamp}`];
-    const flags = ["-v", "-trimpath", "-buildvcs=false", ...fastBuild];
-    const env = { ...process.env, CGO_ENABLED: "0" };
-    const build = (...packages: string[]) =>
-      run(["go", "build", ...flags, ...packages], { cwd, env });
-    // Compile most of Go's standard library while the modules download.
-    await Promise.all([run(["go", "mod", "download"], { cwd }), build("net/http/pprof")]);
-    // Without `-e`, Go would stop at the packages that are missing in the empty modules.
-    await run(["go", "mod", "vendor", "-e"], { cwd });
-    stubCloudPackages(join(cwd, "vendor"));
-    await build("-o", "bin/", `${PULUMI}/pkg/v3/cmd/pulumi`);
-    const host = "pulumi-language-nodejs";
-    cpSync(join(MODULE, host), join(cwd, "bin", host));
-    rmSync(OFFLINE_CLI_FOLDER, { recursive: true, force: true });
-    renameSync(join(cwd, "bin"), OFFLINE_CLI_FOLDER);
-  } finally {
-    rmSync(cwd, { recursive: true, force: true });
-  }
+/** Builds the programs into `bin` of this empty folder. */
+export async function compileCli(cwd: string): Promise<void> {
+  for (const file of ["go.mod", "go.sum"]) cpSync(join(MODULE, file), join(cwd, file));
+  stubUnusedModules(cwd);
+  const stamp = `-X ${PULUMI}/sdk/v3/go/common/version.Version=${CLI_VERSION}`;
+  // Without debug symbols and inlining, the build takes half the time, and the commands are no slower.
+  const fastBuild = ["-gcflags=all=-dwarf=false -l", `-ldflags=-s -w ${stamp}`];
+  const flags = ["-v", "-trimpath", "-buildvcs=false", ...fastBuild];
+  const env = { ...process.env, CGO_ENABLED: "0" };
+  const build = (...packages: string[]) =>
+    run(["go", "build", ...flags, ...packages], { cwd, env });
+  // Compile most of Go's standard library while the modules download.
+  await Promise.all([run(["go", "mod", "download"], { cwd }), build("net/http/pprof")]);
+  // Without `-e`, Go would stop at the packages that are missing in the empty modules.
+  await run(["go", "mod", "vendor", "-e"], { cwd });
+  stubCloudPackages(join(cwd, "vendor"));
+  await build("-o", "bin/", `${PULUMI}/pkg/v3/cmd/pulumi`);
+  const host = "pulumi-language-nodejs";
+  cpSync(join(MODULE, host), join(cwd, "bin", host));
 }
 
 /** Large modules that are needed only by packages that the offline CLI leaves out. */

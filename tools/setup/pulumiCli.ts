@@ -1,14 +1,24 @@
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { runCommand } from "../cli/command";
-import { CLI_VERSION, findCli, INSTALL_CLI_COMMAND, OFFLINE_CLI_FOLDER } from "../launcher/findCli";
+import {
+  CLI_VERSION,
+  findCli,
+  formatInstallCommand,
+  OFFICIAL_CLI_FOLDER,
+  OFFLINE_CLI_FOLDER,
+} from "../launcher/findCli";
 import { hasFailedRecently, tryDownload } from "./download";
+import { installCli } from "./installCli";
 import { progress } from "./progress";
 import { findOnPath, run } from "./programs";
 import { compileCli } from "../offline/compileCli";
 import { completeSetupStep, type SetupStep, type InstallMethod } from "./step";
 
-// With pipefail, a failed download fails the whole pipeline.
-const downloadCli = () => run(["bash", "-o", "pipefail", "-c", INSTALL_CLI_COMMAND]);
+const downloadCli = () =>
+  installCli(join(OFFICIAL_CLI_FOLDER, "bin"), (folder) =>
+    // With pipefail, a failed download fails the whole pipeline.
+    run(["bash", "-o", "pipefail", "-c", formatInstallCommand(folder)]),
+  );
 
 const usesFallback = () => dirname(findCli() ?? "") === OFFLINE_CLI_FOLDER;
 
@@ -34,7 +44,7 @@ export const pulumiCli: SetupStep = {
     };
     const compile: InstallMethod = {
       description: "compile it without cloud support, because the download failed",
-      run: compileCli,
+      run: () => installCli(OFFLINE_CLI_FOLDER, compileCli),
     };
     return findOnPath("go") ? [download, compile] : [download];
   },

@@ -29,7 +29,8 @@ function write(path: string, text: string): void {
   writeFileSync(join(checkout, path), text);
 }
 
-function writeProgram(path: string, script: string): void {
+function writeCli(path: string, script: string): void {
+  write(`${path}-language-nodejs`, "");
   write(path, `#!/bin/sh\n${script}\n`);
   chmodSync(join(checkout, path), 0o755);
 }
@@ -69,7 +70,7 @@ beforeEach(() => {
     "tools/offline/pulumi-cli/go.mod",
     "\tgithub.com/pulumi/pulumi/pkg/v3 v1.2.3 // indirect\n",
   );
-  writeProgram(OFFICIAL, 'printf "%s\\n" "$@"; env; exit 7');
+  writeCli(OFFICIAL, 'printf "%s\\n" "$@"; env; exit 7');
   // npm creates the same link.
   mkdirSync(join(checkout, "node_modules/.bin"), { recursive: true });
   symlinkSync("../../tools/pulumi/bin/pulumi", join(checkout, "node_modules/.bin/pulumi"));
@@ -105,7 +106,7 @@ describe("the value of `config set`", () => {
     });
   };
   // Shows the value, and then its arguments.
-  beforeEach(() => writeProgram(OFFICIAL, 'cat; printf "|%s" "$@"'));
+  beforeEach(() => writeCli(OFFICIAL, 'cat; printf "|%s" "$@"'));
 
   test.each<[string, Buffer]>([
     ["UTF-8", Buffer.from("pässword'\n")],
@@ -151,10 +152,7 @@ test("the launcher passes the arguments to the CLI, and returns its exit code", 
 });
 
 test("a signal for the launcher reaches the CLI", async () => {
-  writeProgram(
-    OFFICIAL,
-    "trap 'echo stopped; exit 3' TERM; echo ready; while :; do sleep 0.1; done",
-  );
+  writeCli(OFFICIAL, "trap 'echo stopped; exit 3' TERM; echo ready; while :; do sleep 0.1; done");
   const run = spawn(join(checkout, "tools/pulumi/bin/pulumi"), ["stack"], {
     env: { ...process.env, PULUMI_HOME: join(checkout, "home") },
   });
@@ -272,7 +270,7 @@ test("a stack that the launcher's CLI selects under its URL is also selected for
   write(file, "{}");
   // As Pulumi 3.256, which keeps the selections under other URLs.
   const others = '"file://./.pulumi-state": "dev", "s3://other": "cloud"';
-  writeProgram(
+  writeCli(
     OFFICIAL,
     `printf '{ "stacks": { "%s": "second", ${others} } }' "$PULUMI_BACKEND_URL" >${file}`,
   );
@@ -286,7 +284,7 @@ test("a stack that the launcher's CLI selects under its URL is also selected for
 describe("the offline CLI", () => {
   beforeEach(() => {
     rmSync(join(checkout, OFFICIAL));
-    writeProgram(SMALL, "echo small");
+    writeCli(SMALL, "echo small");
   });
 
   test.each<[string, NodeJS.ProcessEnv, ...string[]]>([

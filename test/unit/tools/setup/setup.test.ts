@@ -32,7 +32,7 @@ test("the official Pulumi CLI is downloaded, and if this fails, the error has th
     status: 1,
     stderr: expect.stringMatching(/download .*\n +no network\n.*compile it/) as string,
   });
-  const installer = 'mkdir -p "$5/bin"; touch "$5/bin/pulumi"';
+  const installer = 'mkdir -p "$5/bin"; cd "$5/bin"; touch pulumi pulumi-language-nodejs';
   expect(install(`echo '${installer}'`)).toMatchObject({ status: 0, stderr: "" });
   rmSync(folder, { recursive: true });
 });
