@@ -33,8 +33,6 @@ export interface ServiceTasks {
   isGlobal: boolean;
   /** Set if Swarm restores the previous settings, because new tasks failed. The next update of the service clears it. */
   rollback?: "running" | "ended";
-  /** Whether Swarm is still replacing tasks after a change of the service. */
-  isUpdating: boolean;
   /** Newest first, including some that have exited. Tasks on engines that are down are left out. */
   tasks: Task[];
 }
@@ -103,7 +101,6 @@ export async function readServices(names: string[]): Promise<ServiceTasks[]> {
       name: Spec.Name,
       isGlobal: Spec.Mode?.Global !== undefined,
       rollback: findRollback(update),
-      isUpdating: update.UpdateStatus?.State === "updating",
       tasks: tasks
         .filter((task) => task.ServiceID === ID && !isEngineDown(task, nodes))
         .map((task) => ({

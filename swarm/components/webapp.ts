@@ -65,7 +65,6 @@ export class SwarmWebApp extends LabComponent {
         runs,
         __readyTimeout: readyTimeout,
         __undo: pulumi.secret([...undone]),
-        __awaitsBalancers: repairedBalancer && i === 0,
       };
       const dependsOn = repairedBalancer ? [...previousGroup, repairedBalancer] : previousGroup;
       const options = { parent: this, dependsOn, timeoutSeconds };

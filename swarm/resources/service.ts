@@ -7,7 +7,7 @@ import { isReviewDryRun } from "../../lib/engine/pretend";
 import { compareInputs, LABELS } from "../../lib/provider/containers/inputs";
 import { diffParts } from "../../lib/provider/diff";
 import { type ResourceType } from "../../lib/provider/resourceType";
-import { findRollback, readServices, type LastUpdate } from "../tasks";
+import { findRollback, type LastUpdate } from "../tasks";
 import { removeService } from "./removal";
 
 /** What a service runs, in the terms of Docker's API. */
@@ -124,28 +124,14 @@ const digestTasks = ({ spec }: Partial<SwarmServiceInputs>) =>
 
 const digestOf = (run?: string) => run?.split("-")[0];
 
-/** Whether a service has lost the settings that the state records, with this `run`. */
+/**
+ * Whether a service has lost the settings that the state records, with this `run`. If 0.6.0 has undone a release, the
+ * service can lack a rollback status, and only its label tells.
+ */
 function isUndone(info: ServiceInfo, run?: string): boolean {
   const label = info.Spec.Labels?.[RUN_LABEL];
   return Boolean(findRollback(info) || (label && run && !run.endsWith(` ${label}`)));
 }
-
-/**
- * Whether a node's old task runs beside a new one. If the first new task crashes, Swarm pauses the update and keeps the
- * old task, even when a later one runs. The balancers track only a node's latest task, so they would drop the node if
- * Swarm simply returned to the old one. A return therefore has to replace both.
- */
-async function hasTwoTasks(id: string, { UpdateStatus }: ServiceInfo): Promise<boolean> {
-  if (UpdateStatus?.State !== "paused") return false;
-  const [{ tasks }] = await readServices([id]);
-  return tasks.filter(({ isWanted, state }) => isWanted && state === "running").length > 1;
-}
-
-/** Swarm replaces every task whose `ForceUpdate` differs from that of the service. */
-const withCounter = (spec: ServiceSpec, ForceUpdate?: number) => ({
-  ...spec,
-  TaskTemplate: { ...spec.TaskTemplate, ForceUpdate },
-});
 
 /** The current run without the id; undefined if these inputs replace the tasks. */
 function findKeptRun(inputs: SwarmServiceInputs, info?: ServiceInfo, last?: SwarmServiceInputs) {
@@ -158,11 +144,11 @@ function findKeptRun(inputs: SwarmServiceInputs, info?: ServiceInfo, last?: Swar
 const update = (id: string, inputs: SwarmServiceInputs, last?: SwarmServiceInputs) =>
   changeService(id, async (service, info) => {
     const version = info.Version.Index;
-    const kept = findKeptRun(inputs, info, last);
-    const run = kept ?? `${digestTasks(inputs)}-${version}`;
-    const replacesBoth = !kept && (await hasTwoTasks(id, info));
-    const counter = replacesBoth ? version : info.Spec.TaskTemplate.ForceUpdate;
-    const _body = withCounter(toServiceSpec(inputs, run), counter);
+    const run = findKeptRun(inputs, info, last) ?? `${digestTasks(inputs)}-${version}`;
+    const body = toServiceSpec(inputs, run);
+    // Swarm replaces every task whose counter differs from that of the service.
+    const { ForceUpdate } = info.Spec.TaskTemplate;
+    const _body = { ...body, TaskTemplate: { ...body.TaskTemplate, ForceUpdate } };
     await service.update({ authconfig: inputs.login, _query: { version }, _body });
     return { id, run: `${id} ${run}` };
   });
@@ -175,20 +161,11 @@ const update = (id: string, inputs: SwarmServiceInputs, last?: SwarmServiceInput
  */
 export function rollBackService(released: string): Promise<boolean | undefined> {
   const [id, run] = released.split(" ");
-  return changeService(id, async (service, info) => {
-    const { PreviousSpec, Spec } = info;
-    const version = info.Version.Index;
+  return changeService(id, async (service, { PreviousSpec, Spec, Version }) => {
     const current = digestOf(Spec.Labels?.[RUN_LABEL]);
     const previous = digestOf(PreviousSpec?.Labels?.[RUN_LABEL]);
     if (!PreviousSpec || current === digestOf(run) || current === previous) return false;
-    if (await hasTwoTasks(id, info)) {
-      // Without the label, which older versions did not set, the next update would not notice this undo.
-      const Labels = { [RUN_LABEL]: "unknown", ...PreviousSpec.Labels };
-      const _body = withCounter({ ...PreviousSpec, Labels }, version);
-      await service.update({ _query: { version, registryAuthFrom: "previous-spec" }, _body });
-    } else {
-      await service.update({ _query: { version, rollback: "previous" }, _body: Spec });
-    }
+    await service.update({ _query: { version: Version.Index, rollback: "previous" }, _body: Spec });
     return true;
   }).catch(ignoreNotFound);
 }

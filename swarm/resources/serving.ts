@@ -1,6 +1,5 @@
 import type { ContainerNames } from "../../lib/checks/host";
 import { ignoreEngineError } from "../../lib/engine/errors";
-import { poll } from "../../lib/engine/poll";
 import { callConfigurator } from "../../lib/haproxy/client";
 import type { ProxySettings } from "../../lib/haproxy/proxySettings";
 import { renderHaproxyConfig } from "../../lib/haproxy/render";
@@ -37,8 +36,6 @@ export interface ServingInputs {
    * earlier groups may be the only ones that serve.
    */
   __undo?: Record<string, string>[];
-  /** For the first group of an update that repairs the balancers, and so replaces them before the other groups. */
-  __awaitsBalancers?: boolean;
   /** The rendered haproxy.cfg with the declared nodes. */
   text?: string;
   /** Template and settings of the file. The balancers write it from these and from gossip. */
@@ -65,7 +62,6 @@ export const swarmServing: ResourceType<ServingInputs> = {
         error.message = [error.message, ...(await undoRelease(news, context))].join("\n");
         throw error;
       });
-      if (news.__awaitsBalancers) await awaitBalancerUpdate(news.balancer, context);
       return;
     }
     await awaitNodes(Object.keys(runs), news, context, last && last.balancerRun !== balancerRun);
@@ -142,21 +138,6 @@ async function awaitNodes(
   await retryUntilDone(context, awaited, checkServing, limits).catch(async (error: Error) => {
     const log = context.signal.aborted ? [] : await explainFailure(snapshot, waiting);
     throw new Error([error.message, ...log].join("\n"), { cause: error });
-  });
-}
-
-/**
- * Waits until Swarm has replaced the balancers. One that starts while DNS lists a node's old and new task can track the
- * old one, and then loses the node. A timeout is no error here, because the last step reports the balancers' failures.
- */
-async function awaitBalancerUpdate(name: string, { log, signal }: Context): Promise<void> {
-  const read = async () => (await readServices([name])).at(0);
-  const count = (await read())?.tasks.filter(({ isWanted }) => isWanted).length ?? 0;
-  log("info", "waiting for the new balancers", true);
-  await poll(read, (balancers) => !balancers?.isUpdating, {
-    everyMs: SLOW_POLL_INTERVAL_MS,
-    withinMs: count * REPLACED_WITHIN_S * 1000,
-    signal,
   });
 }
 

@@ -17,22 +17,35 @@ export function parseTaskName(name: string): string | undefined {
   return /^(.*)([a-z0-9-]+)\.\d+\.\w+\.\1heig$/.exec(name)?.[2];
 }
 
+/** A container that DNS lists. It has a `member` if it belongs to a node and has passed its first health check. */
+interface Task {
+  member?: Member;
+}
+
 /**
- * Tracks the nodes in Docker's DNS. A node is alive once it has passed its first health check, and has left once DNS no
- * longer lists it. A Swarm removes a task from DNS two seconds before it sends the stop signal.
+ * Tracks the nodes in Docker's DNS. A node is alive while DNS lists one of its checked tasks. It has several tasks during
+ * a release, and when its former machine returns. A Swarm removes a task from DNS two seconds before it sends the stop
+ * signal.
  */
 export class DnsNodes {
-  private readonly nodes = new Map<string, Member>();
-  private addresses = new Set<string>();
+  /** By address. */
+  private readonly tasks = new Map<string, Task>();
+  /** The task of each node that has left last. A node that is merely unknown would get requests until its checks fail. */
+  private readonly left = new Map<string, Member>();
 
-  /** @param onChange called when a node has arrived or left */
+  /** @param onChange called when a checked task has arrived or left */
   constructor(
     private readonly declaration: Pick<Declaration, "settings" | "handMade">,
     private readonly onChange: () => void,
   ) {}
 
+  /** One member for each node. Any of its tasks will do, because HAProxy resolves the node's name itself. */
   get members(): Member[] {
-    return [...this.nodes.values()];
+    const nodes = new Map(this.left);
+    for (const { member } of this.tasks.values()) {
+      if (member) nodes.set(member.name, member);
+    }
+    return [...nodes.values()];
   }
 
   /** Polls the DNS. Never returns. */
@@ -44,45 +57,51 @@ export class DnsNodes {
       );
       // If the lookup fails, the nodes stay as they are.
       if (records === undefined) continue;
-      const before = this.addresses;
-      this.addresses = new Set(records.map(({ address }) => address));
-      for (const address of this.addresses) {
-        if (!before.has(address)) void this.add(address);
+      const addresses = new Set(records.map(({ address }) => address));
+      for (const address of addresses) {
+        if (!this.tasks.has(address)) void this.add(address);
       }
-      for (const node of this.nodes.values()) {
-        if (node.status === "left" || this.addresses.has(node.address)) continue;
-        this.update({ ...node, status: "left" });
+      for (const address of this.tasks.keys()) {
+        if (!addresses.has(address)) this.remove(address);
       }
     }
   }
 
   private async add(address: string): Promise<void> {
+    const task: Task = {};
+    this.tasks.set(address, task);
+    // During a slow request, the task can leave, and another one can get its address.
+    const isListed = () => this.tasks.get(address) === task;
     const { settings, handMade } = this.declaration;
     const { port } = handMade;
     const entry = await lookupService(address, port).catch(ignoreFailedLookup);
     if (entry === undefined) {
       // The next poll then treats the address as new and retries.
-      this.addresses.delete(address);
+      if (isListed()) this.tasks.delete(address);
       return;
     }
     const name = parseTaskName(entry.hostname);
     if (name === undefined) return;
     while (await checkHealth({ name, address, port }, settings.health)) {
-      if (!this.addresses.has(address)) return;
       await delay(POLL_EVERY_MS);
+      if (!isListed()) return;
     }
-    this.update({
+    task.member = {
       name,
       address,
       status: "alive",
       role: "backend",
       origin: "pulumi",
       hasAgent: false,
-    });
+    };
+    this.onChange();
   }
 
-  private update(node: Member): void {
-    this.nodes.set(node.name, node);
+  private remove(address: string): void {
+    const { member } = this.tasks.get(address)!;
+    this.tasks.delete(address);
+    if (member === undefined) return;
+    this.left.set(member.name, { ...member, status: "left" });
     this.onChange();
   }
 }

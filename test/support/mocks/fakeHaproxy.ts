@@ -17,6 +17,8 @@ export const NOT_STARTED = "this does not start";
 export interface FakeServer extends ProxyNode {
   status: string;
   check: string;
+  /** HTTP status of the last check; 503 if absent. */
+  checkStatus?: string;
   /** Open requests; 0 if absent. */
   sessions?: number;
   successes?: number;
@@ -165,12 +167,13 @@ export class FakeHaproxy {
         port,
         status,
         check,
+        checkStatus = "503",
         sessions = 0,
         successes = 0,
         cookie = "",
         unchangedFor = 0,
       }) =>
-        `nodes,${name},${status},${address}:${port},${sessions},${check},503,,${cookie},${successes},${unchangedFor}`,
+        `nodes,${name},${status},${address}:${port},${sessions},${check},${checkStatus},,${cookie},${successes},${unchangedFor}`,
     );
     const header =
       "# pxname,svname,status,addr,scur,check_status,check_code,last_chk,cookie,hrsp_2xx,lastchg";

@@ -40,7 +40,6 @@ const service = (name: string, ...tasks: Task[]): ServiceTasks => ({
   id: `${name}-id`,
   name: `x-${name}`,
   isGlobal: name === "ha",
-  isUpdating: false,
   tasks,
 });
 

@@ -1,4 +1,4 @@
-/** The upgrade from 0.5.0 replaces the balancer and no node: in a lab, on the example site and on a Swarm. */
+/** The upgrade from 0.5.0 or 0.6.0 replaces the balancer and no node: in a lab, on the example site and on a Swarm. */
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { scenario } from "../../../support/jest/scenario";
@@ -8,6 +8,7 @@ import { get, portOf } from "../../../support/lab/observe";
 import { SwarmLab } from "../../../support/lab/swarmLab";
 import { ExampleSite } from "../../../support/projects/exampleSite";
 import { UP } from "../../../support/projects/releasingTeam";
+import { SwarmApp } from "../../../support/projects/swarmApp";
 import {
   asReleased,
   expectNoLossUnlessBalancerReplaced,
@@ -20,7 +21,10 @@ import {
   listLostApartFromOutage,
 } from "../../../support/traffic/load";
 
-const RELEASE = "41b39924";
+const RELEASES = [
+  { version: "0.5.0", commit: "41b39924" },
+  { version: "0.6.0", commit: "723147b1" },
+];
 const ANNOUNCEMENT = /Replaces the balancer.*\n\s*Interruption: /;
 
 async function listReplaced(site: string, before: Record<string, string>): Promise<string[]> {
@@ -28,23 +32,26 @@ async function listReplaced(site: string, before: Record<string, string>): Promi
   return Object.keys(before).filter((name) => before[name] !== after[name]);
 }
 
-test("a lab keeps its nodes, and the commands work with its older balancer", async () => {
-  const lab = await LabCheckout.create("e2e-upgraded-lab");
-  try {
-    await asReleased(lab, RELEASE).up();
-    for (const [command, status] of Object.entries({ close: 503, open: 200, status: 200 })) {
-      expect(await lab.run(command)).toMatchObject({ code: 0 });
-      expect(await get(portOf(lab, "httpPort"))).toMatchObject({ status });
+test.each(RELEASES)(
+  "a lab of $version keeps its nodes, and the commands work with its older balancer",
+  async ({ commit }) => {
+    const lab = await LabCheckout.create("e2e-upgraded-lab");
+    try {
+      await asReleased(lab, commit).up();
+      for (const [command, status] of Object.entries({ close: 503, open: 200, status: 200 })) {
+        expect(await lab.run(command)).toMatchObject({ code: 0 });
+        expect(await get(portOf(lab, "httpPort"))).toMatchObject({ status });
+      }
+      const before = await readIds(lab.stack);
+      expect(await lab.succeed("preview")).toMatch(ANNOUNCEMENT);
+      await expectNoLossUnlessBalancerReplaced(lab, () => lab.up(), LIGHT_LOAD);
+      expect(await listReplaced(lab.stack, before)).toEqual(["ha"]);
+      await lab.succeed("preview", "--expect-no-changes");
+    } finally {
+      await lab.remove();
     }
-    const before = await readIds(lab.stack);
-    expect(await lab.succeed("preview")).toMatch(ANNOUNCEMENT);
-    await expectNoLossUnlessBalancerReplaced(lab, () => lab.up(), LIGHT_LOAD);
-    expect(await listReplaced(lab.stack, before)).toEqual(["ha"]);
-    await lab.succeed("preview", "--expect-no-changes");
-  } finally {
-    await lab.remove();
-  }
-});
+  },
+);
 
 describe("the example site", () => {
   let site: ExampleSite;
@@ -54,12 +61,12 @@ describe("the example site", () => {
   });
   afterEach(() => site.removeSite());
 
-  test("keeps its node and its data", async () => {
+  test.each(RELEASES)("of $version keeps its node and its data", async ({ commit }) => {
     const installed = join(site.folder, "infra/node_modules/dynamic-scaling-lab");
     const current = join(site.home, "current");
     renameSync(installed, current);
     mkdirSync(installed);
-    extractRelease(RELEASE, installed);
+    extractRelease(commit, installed);
     // A package has neither of these files.
     for (const file of ["package-lock.json", "tsconfig.json"]) rmSync(join(installed, file));
     await site.type("npx scaling-lab start");
@@ -73,6 +80,7 @@ describe("the example site", () => {
     const before = await readIds(site.name);
     expect(await site.type("npx pulumi preview")).toMatch(ANNOUNCEMENT);
     const { load } = await site.underLoad(() => site.type(UP));
+    console.log(`${expect.getState().currentTestName}\n${formatLoadResult(load)}`);
     expect(listLostApartFromOutage(load, load.began)).toEqual([]);
     const replaced = await listReplaced(site.name, before);
     expect(replaced.filter((name) => name !== "ha-relay")).toEqual(["ha"]);
@@ -98,23 +106,35 @@ describe("the example site", () => {
   });
 });
 
-test("a Swarm keeps its nodes, and replaces one balancer at a time", async () => {
-  const swarm = await SwarmLab.create("e2e-upgraded-swarm", {}, (lab) =>
-    asReleased(lab, RELEASE).up(),
-  );
-  try {
-    const tasks = await swarm.readTasks();
-    expect(await swarm.lab.succeed("preview")).toMatch(ANNOUNCEMENT);
-    const update = async () => {
-      await swarm.lab.up();
-    };
-    const results = await swarm.load(update, swarm.machines, LIGHT_LOAD);
-    console.log(results.map(formatLoadResult).join("\n"));
-    const outages = results.map(findOutageWindow).sort((a, b) => a.from - b.from);
-    outages.slice(1).forEach(({ from }, i) => expect(from).toBeGreaterThan(outages[i].until));
-    expect(await swarm.readTasks()).toEqual(tasks);
-    await swarm.lab.succeed("preview", "--expect-no-changes");
-  } finally {
-    await swarm.remove();
-  }
-}, 1_800_000);
+const app = new SwarmApp();
+beforeAll(() => app.writeVersion("1"));
+afterAll(() => app.remove());
+
+test.each([
+  { ...RELEASES[0], nodes: "with Serf", config: {} },
+  { ...RELEASES[1], nodes: "without Serf", config: app.config },
+])(
+  "a Swarm of $version keeps its nodes $nodes, and replaces one balancer at a time",
+  async ({ commit, config }) => {
+    const swarm = await SwarmLab.create("e2e-upgraded-swarm", config, (lab) =>
+      asReleased(lab, commit).up(),
+    );
+    try {
+      const tasks = await swarm.readTasks();
+      expect(await swarm.lab.succeed("preview")).toMatch(ANNOUNCEMENT);
+      const update = async () => {
+        await swarm.lab.up();
+      };
+      const results = await swarm.load(update, swarm.machines, LIGHT_LOAD);
+      console.log(results.map(formatLoadResult).join("\n"));
+      const outages = results.map(findOutageWindow).sort((a, b) => a.from - b.from);
+      outages.slice(1).forEach(({ from }, i) => expect(from).toBeGreaterThan(outages[i].until));
+      expect(await swarm.readTasks()).toEqual(tasks);
+      await swarm.awaitAgreement();
+      await swarm.lab.succeed("preview", "--expect-no-changes");
+    } finally {
+      await swarm.remove();
+    }
+  },
+  1_800_000,
+);

@@ -11,8 +11,8 @@ import {
   expectRefusal,
   setWrongPort,
 } from "../../../support/lab/spareBalancer";
-import { asReleased } from "../../../support/releases/release";
-import { LIGHT_LOAD, underLoad } from "../../../support/traffic/load";
+import { asReleased, expectNoLossUnlessBalancerReplaced } from "../../../support/releases/release";
+import { LIGHT_LOAD } from "../../../support/traffic/load";
 
 const STACK = "e2e-spare-upgrade";
 
@@ -20,7 +20,6 @@ let lab: LabCheckout;
 let released: LabCheckout;
 afterAll(() => lab.remove());
 
-/** Nodes stay in an upgrade. Whether the balancer does depends on its image. */
 const readNodeIds = async () => {
   const { s1, s2 } = await readIds(STACK);
   return { s1, s2 };
@@ -45,13 +44,12 @@ scenario("a lab of 0.6.0 with an edited index.ts", (test) => {
 
   test.step("the upgrade is checked on a spare balancer, and keeps the nodes", async () => {
     const nodes = await readNodeIds();
-    const { containers, summary } = await previewEdit(lab);
+    const { summary } = await previewEdit(lab);
     expect(summary).toContain(ANNOUNCED);
     const upgrade = async () => {
       expect(await lab.up()).not.toContain("fails on a spare balancer");
     };
-    const { lost } = await underLoad(lab, upgrade, LIGHT_LOAD);
-    if (containers.length === 0) expect(lost).toEqual([]);
+    await expectNoLossUnlessBalancerReplaced(lab, upgrade, LIGHT_LOAD);
     expect(await readNodeIds()).toEqual(nodes);
     expect(await configOnDisk(lab)).toMatch(/connect default linger[^]*# From index.ts/);
     expect(await previewEdit(lab)).toMatchObject({ summary: [] });

@@ -400,3 +400,19 @@ test("a redirected health check is reported once for its service", async () => {
   jest.mocked(sendCheck).mockResolvedValue({ check: "L7STS", checkStatus: "301", location });
   expect(await listRedirects()).toEqual([{ node: "s2", location }]);
 });
+
+test.each([
+  { where: "one engine", last: ["200", "200"], now: "301", reported: [] },
+  { where: "a Swarm", last: ["200", "200"], now: "301", reported: ["s2"] },
+  { where: "a Swarm", last: ["301", "200"], now: "301", reported: ["s1"] },
+  { where: "a Swarm", last: ["200", "200"], now: "200", reported: [] },
+])(
+  "on $where, with HAProxy's statuses $last, $now with a location is reported for $reported",
+  async ({ where, last, now, reported }) => {
+    await writePushed({ ...declaration, settings: { ...settings, byName: where === "a Swarm" } });
+    for (const [i, server] of [...haproxy.servers!.values()].entries())
+      server.checkStatus = last[i];
+    jest.mocked(sendCheck).mockResolvedValue({ check: "L7STS", checkStatus: now, location: "/a" });
+    expect((await listRedirects()).map(({ node }) => node)).toEqual(reported);
+  },
+);

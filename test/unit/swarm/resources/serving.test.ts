@@ -6,18 +6,11 @@ import type { WatchTargets } from "../../../../rollout/resources/health/watch";
 import type { ServerStatus } from "../../../../lib/haproxy/serverStatus";
 
 const mockPoll = jest.fn();
-const mockIsDone = jest.fn();
 jest.mock("../../../../lib/engine/poll", () => ({
-  async poll(
-    look: () => Promise<unknown>,
-    isDone: (result: unknown) => boolean,
-    options: { withinMs: number },
-  ) {
+  async poll(look: () => Promise<unknown>, _isDone: unknown, options: { withinMs: number }) {
     mockPoll(options.withinMs);
     await look();
-    const result = await look();
-    mockIsDone(isDone(result));
-    return result;
+    return look();
   },
 }));
 const mockList = jest.fn();
@@ -127,19 +120,6 @@ test.each([
   const last = { ...step, runs: { s1: "1 old" } };
   await expect(swarmServing.apply!(step, context, last)).rejects.toThrow(error);
 });
-
-test.each([true, false])(
-  "in a repair, the first group waits for the balancers without undoing a release (updating: %s)",
-  async (isUpdating) => {
-    const task = { isCurrent: true, isWanted: true };
-    mockBalancers = [{ name: "x-ha", isUpdating, tasks: [task, task, {}] }];
-    const step = { ...group, __awaitsBalancers: true, __undo: [{ s1: "1 old" }] };
-    await swarmServing.apply!(step, context, { ...group, runs: { s1: "1 old" } });
-    expect(mockPoll.mock.calls).toEqual([[10_000], [120_000]]);
-    expect(mockIsDone).toHaveBeenLastCalledWith(!isUpdating);
-    expect(mockRollBack).not.toHaveBeenCalled();
-  },
-);
 
 describe("a group that does not serve", () => {
   const __undo: Record<string, string>[] = [{ s2: "2 old" }, { s1: "1 old" }];
