@@ -37,6 +37,8 @@ export interface StackState {
   site?: string;
   /** The version of the application that served after the last successful update. */
   release?: RecordedRelease;
+  /** Whether that update had the setting `rollback`. */
+  wasRollback?: boolean;
   /** Tagged names of the images that the last update built, with the base image last. */
   images: string[];
   /** The build arguments of these images, by name. Available only inside the Pulumi program. */
@@ -81,7 +83,11 @@ export interface RecordedResource {
     backends?: Record<string, string>;
     runs?: Record<string, string>;
     __declaration?: Pick<Declaration, "settings" | "template">;
-    __sources?: { files?: FileSources; program?: { isTemplateEdited?: true } };
+    __sources?: {
+      files?: FileSources;
+      program?: { isTemplateEdited?: true };
+      settings?: { hidden: { rollback?: string } };
+    };
     imageName?: string;
     repoDigest?: string;
     __proxy?: Pick<Declaration, "settings" | "template">;
@@ -155,6 +161,7 @@ export function parseStackState(
     fileSources: summary?.__sources?.files,
     site,
     release: release as RecordedRelease | undefined,
+    wasRollback: summary?.__sources?.settings?.hidden.rollback !== undefined,
     images: resources.flatMap(({ outputs }) => outputs?.imageName ?? []).toReversed(),
     buildArgs: new Map(
       resources.flatMap(({ outputs }) =>

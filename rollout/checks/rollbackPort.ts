@@ -3,7 +3,6 @@ import { backendsOf } from "../../lib/plan/topology";
 import { imagesOf, listChanged } from "../../lib/settings/version";
 import type { StackState } from "../../lib/state/stackState";
 import { releasedImagesOf } from "../../lib/state/versions";
-import { findRecordedSources } from "../../summary/state";
 
 /** Warns of each service whose earlier version had another port. It is no refusal, because the image can set the port. */
 export function listRollbackPortWarnings(
@@ -11,10 +10,9 @@ export function listRollbackPortWarnings(
   recorded: StackState,
 ): string[] {
   if (!config.rollback) return [];
-  const wasRollback = findRecordedSources(recorded)?.settings.hidden.rollback !== undefined;
   const changed = listChanged(releasedImagesOf(recorded.release), imagesOf(config.rollback));
   // The nodes have passed their check in this rollback already.
-  if (wasRollback && changed.length === 0) return [];
+  if (recorded.wasRollback && changed.length === 0) return [];
 
   return backendsOf(topology).flatMap(({ app, service }) => {
     const { otherPort, source } = app.currentPort ?? {};

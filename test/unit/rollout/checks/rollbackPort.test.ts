@@ -2,13 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DEFAULTS, type LabConfig } from "../../../../lib/settings/labConfig";
-import type { StackState } from "../../../../lib/state/stackState";
+import { parseStackState } from "../../../../lib/state/stackState";
 import { listRollbackPortWarnings } from "../../../../rollout/checks/rollbackPort";
-import { findRecordedSources } from "../../../../summary/state";
 import { LAB } from "../../../support/data/labConfig";
 import { planFromFiles } from "../../../support/data/planFromFiles";
 
-jest.mock("../../../../summary/state", () => ({ findRecordedSources: jest.fn() }));
 jest.mock("../../../../hosting/compose/read", () => ({
   findComposeFile: (app: string) => (app === "compose.yaml" ? { folder: "/shop" } : undefined),
   readCompose: () => ({
@@ -33,9 +31,13 @@ const versionWith = (port: number) => ({ image: "old", hasAgent: false, port, he
 const COMPOSE = { app: "compose.yaml", appService: "web", routes: { api: "/api" } };
 const DOCKERFILE = { app: folder, appPort: 8080 };
 
-function listWarnings(change: Partial<LabConfig>, released = "new"): string[] {
+function listWarnings(change: Partial<LabConfig>, released = "new", hidden = {}): string[] {
   const config = { ...LAB, appEnv: {}, appPort: DEFAULTS.appPort, ...change };
-  const recorded = { release: { image: released, __settings: {} } } as StackState;
+  const resources = [
+    { urn: "release", type: "lab:index:Release", outputs: { image: released, __settings: {} } },
+    { urn: "summary", type: "lab:index:Summary", outputs: { __sources: { settings: { hidden } } } },
+  ];
+  const recorded = parseStackState(resources, "dev");
   return listRollbackPortWarnings({ config, topology: planFromFiles(config) }, recorded);
 }
 
@@ -74,8 +76,7 @@ test("the warning ends once this rollback has succeeded", () => {
   // Half a release is undone with the released version.
   expect(listWarnings(change, "old")).toHaveLength(1);
 
-  const settings = { shown: {}, hidden: { rollback: "digest" } };
-  jest.mocked(findRecordedSources).mockReturnValue({ settings } as never);
-  expect(listWarnings(change, "old")).toEqual([]);
-  expect(listWarnings(change, "another earlier version")).toHaveLength(1);
+  const hidden = { rollback: "digest" };
+  expect(listWarnings(change, "old", hidden)).toEqual([]);
+  expect(listWarnings(change, "another earlier version", hidden)).toHaveLength(1);
 });
