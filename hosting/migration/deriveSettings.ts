@@ -171,7 +171,7 @@ function listCgiWarnings(model: ComposeModel, name: string): string[] {
         ? `the nodes fail their health check unless ${service} also speaks HTTP`
         : `${service} gets no rolling update, no checks and no rollback`;
     return `warning: ${proxy} calls ${service} over FastCGI or uwsgi, so ${effect}. To change that, read "PHP-FPM and uWSGI" in:
-  ${pathOfPage("your-app")}`;
+  ${pathOfPage("switching")}`;
   });
 }
 

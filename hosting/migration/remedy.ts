@@ -19,7 +19,7 @@ interface Remedy {
 const indent = (lines: string[]) => lines.map((line) => `  ${line}`);
 
 /** Names the section of the manual with the situations that the containers do not reveal. */
-const nameOtherCases = () => `"If the switch is refused" in ${pathOfPage("your-app")}`;
+const nameOtherCases = () => `"If the switch is refused" in ${pathOfPage("switching")}`;
 
 /** What is read now. The project's name is unknown if there is no readable compose file. */
 interface Current {

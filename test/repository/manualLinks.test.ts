@@ -11,6 +11,7 @@ const TOPICS: Record<string, string[]> = {
   review: ["A comment on each pull request"],
   security: ["A public site"],
   swarm: ["Several machines", "From one machine to several"],
+  switching: ["PHP-FPM and uWSGI", "If the switch is refused"],
   troubleshooting: ["Pulumi's state is lost"],
   upgrading: ["Move to a separate folder"],
   "your-app": [

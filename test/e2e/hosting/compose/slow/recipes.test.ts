@@ -285,7 +285,7 @@ test("HTTPS, and then shared ports: the site has a certificate, and a preview ha
 test("Back to Docker Compose: the rows and the files are there, and the worker works", async () => {
   await pebble?.stop();
   pebble = undefined;
-  await site.follow("your-app", "Back to Docker Compose");
+  await site.follow("switching", "Back to Docker Compose");
   await eventually(expectData);
   expect(await site.type("docker compose exec -T web sh -c 'cat /files/photos/*'")).toBe("a photo");
   await site.order();

@@ -5,9 +5,9 @@ import { IDLE, INIT, ProductionSite, START } from "../../../../support/projects/
 import { removeByPrefix } from "../../../../support/projects/realSite";
 
 const SECTION = "If the switch is refused";
-const section = readFileSync("docs/your-app.md", "utf8")
-  .split(`### ${SECTION}\n`)[1]
-  .split("\n### ")[0];
+const section = readFileSync("docs/switching.md", "utf8")
+  .split(`## ${SECTION}\n`)[1]
+  .split("\n## ")[0];
 const DEPLOY_WITH_COMPOSE = parseCommands(section, /^ *```shell\n([^]*?)^ *```/gm).join("\n");
 
 const site = new ProductionSite("e2e-remedies");

@@ -1,4 +1,4 @@
-/** Follows "PHP-FPM and uWSGI" of docs/your-app.md with nginx and PHP-FPM. */
+/** Follows "PHP-FPM and uWSGI" of docs/switching.md with nginx and PHP-FPM. */
 import { readFileSync } from "node:fs";
 import { underLoads } from "../../../../support/traffic/load";
 import { ManualReader } from "../../../../support/manual/manualReader";
@@ -36,7 +36,7 @@ describe("with the guide's lines", () => {
   let initOutput: string;
   beforeAll(async () => {
     const [, lines] = /^```dockerfile\n([^]*?)^```/m.exec(
-      readFileSync("docs/your-app.md", "utf8"),
+      readFileSync("docs/switching.md", "utf8"),
     )!;
     user.write({ Dockerfile: user.read("Dockerfile") + lines });
     user.edit("compose.yaml", / {2}nginx:[^]*?( {4}ports: .*\n)[^]*( {2}app:\n)/, "$2$1");
