@@ -281,7 +281,7 @@ describe("if the remote branch does not continue the server's commits", () => {
     const head = git("server", "rev-parse", "HEAD");
     // The end of the manual's script, from the deployment on.
     const [end] = /(?<=^infra\/)\.scaling-lab\/deploy "\$@"\n[^`]*/m.exec(
-      readFileSync("docs/server.md", "utf8"),
+      readFileSync("docs/backups.md", "utf8"),
     )!;
     writeFileSync(at("restore.sh"), `set -eu\nbackup=${at()}\n${end}`);
     writeFileSync(at("files.tar"), "");

@@ -1,11 +1,11 @@
-/** Runs "Back up and restore" of docs/server.md as it is written, over ssh, and compares rows and files. */
+/** Runs docs/backups.md as it is written, over ssh, and compares rows and files. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { commandsIn } from "../../../support/manual/commandsIn";
 import { FullStack } from "../../../support/projects/fullStack";
 
 const site = new FullStack("e2e-backup");
-const [backUp, clone, restore, restoreState] = commandsIn("docs/server.md", "Back up and restore");
+const [backUp, clone, restore, restoreState] = commandsIn("docs/backups.md");
 
 const listArchives = () =>
   readdirSync(site.home)
@@ -41,7 +41,7 @@ let saved: Awaited<ReturnType<typeof readData>>;
 beforeAll(async () => {
   await site.createProject(`DB_NAME="${DATABASE}"\nDB_USER=${USER}\n`);
   await site.prepareDeployment();
-  const scripts = readFileSync("docs/server.md", "utf8").matchAll(/^#!.*\n# (\S+)[^]*?(?=^```)/gm);
+  const scripts = readFileSync("docs/backups.md", "utf8").matchAll(/^#!.*\n# (\S+)[^]*?(?=^```)/gm);
   for (const [script, path] of scripts) site.write({ [path]: site.adapt(script) });
   await site.type(
     "npx scaling-lab passphrase",

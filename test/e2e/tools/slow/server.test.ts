@@ -148,10 +148,9 @@ scenario("the document's other commands deploy and roll back", (test) => {
 
   test.step("each command of the document has run", async () => {
     await runSection("Several people");
-    // backup.test.ts and recipes.test.ts run these.
-    for (const heading of ["Back up and restore", "Several sites on one server"]) {
-      for (const command of commandsIn(document, heading)) executed.add(command);
-    }
+    // recipes.test.ts runs these.
+    for (const command of commandsIn(document, "Several sites on one server"))
+      executed.add(command);
     expect(commandsIn(document).filter((command) => !executed.has(command))).toEqual([]);
   });
 });

@@ -70,7 +70,7 @@ class Migration(migrations.Migration):
     const owner = await query("select tableowner from pg_tables where tablename = 'later'");
     expect(owner).toBe("postgres\n");
     const [script] = /^#!.*\n# infra\/backup.sh[^]*?(?=^```)/m.exec(
-      readFileSync("docs/server.md", "utf8"),
+      readFileSync("docs/backups.md", "utf8"),
     )!;
     site.write({ "infra/backup.sh": site.adapt(script).replace(":/files", ":/uploads") });
     await site.type("sh backup.sh > ~/backup.tar.gz");
