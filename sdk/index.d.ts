@@ -83,7 +83,7 @@ declare const SETTINGS: {
 	appEnv: Setting<Record<string, string>>;
 	/** Secrets that the application reads as files in `/run/secrets`, such as `appSecrets.database`. */
 	appSecrets: Setting<Record<string, string>>;
-	/** Path of the health check, which must return a 2xx status. If empty, the check requests `/`, and any status below 500 counts as healthy. */
+	/** Path of the health check, which passes with a 2xx status or 429. If empty, the check requests `/`, and any status below 500 counts as healthy. */
 	healthPath: Setting<string>;
 	/** `Host` header of the health check. If empty, it is `localhost` or a name of the site (docs/rollouts.md). */
 	healthHost: Setting<string>;
@@ -133,9 +133,9 @@ declare const SETTINGS: {
 	readyTimeout: Setting<number>;
 	/** Maximum duration of the canary check (docs/updates.md), in seconds. 0 disables the check. */
 	compareSeconds: Setting<number>;
-	/** Seconds that a node gets to finish its open requests before an update removes or replaces it. Unless you set this key, a longer `stop_grace_period` in the compose file raises it. See Draining (docs/rollouts.md). */
+	/** Seconds that a node gets to finish its open requests before an update removes or replaces it. Unless you set this key, a longer `stop_grace_period` in the compose file raises it. See Draining (docs/rollouts.md). Stop-first (docs/updates.md) gives the last requests only 3 s, and a Swarm (docs/swarm.md) drains no node. */
 	drainTimeout: Setting<number>;
-	/** Seconds that an update waits for a node's WebSockets and event streams before it stops the node, at most `drainTimeout`. With 0, it waits only for ordinary requests, which always get the full `drainTimeout`. */
+	/** Seconds that an update waits for a node's WebSockets and event streams before it stops the node, at most `drainTimeout`. With 0, it waits only for ordinary requests. */
 	stopAfter: Setting<number>;
 	/** The earlier version that runs instead of `app`. Set by `npx scaling-lab rollback`. */
 	rollback: Setting<Version | undefined>;
@@ -145,7 +145,7 @@ declare const SETTINGS: {
 	nodeCapacity: Setting<number>;
 	/** Whether a cookie keeps a client on the same node. */
 	stickySessions: Setting<boolean>;
-	/** Comma-separated addresses or networks of your proxies. The balancer passes on `X-Forwarded-*`, `X-Real-IP` and `Forwarded` only from these clients. If empty, a site with `domain` trusts no client, and any other site trusts all. */
+	/** Comma-separated IPv4 addresses or networks of your proxies. The balancer passes on `X-Forwarded-*`, `X-Real-IP` and `Forwarded` only from these clients. If empty, a site with `domain` trusts no client, a site with `replacedProxy` trusts only its `subnet`, and any other site trusts all. See Forwarding headers (docs/requests.md). */
 	trustedProxies: Setting<string>;
 	/** Password that visitors must enter, with the user name `visitor`; 8 to 72 characters. See A test site (docs/your-app.md). */
 	sitePassword: Setting<string>;
@@ -195,7 +195,7 @@ export interface LoadBalancedSiteArgs extends SiteArgs {
 	replicas?: number;
 	/** Port on which the application listens. @default 3000 */
 	port?: number;
-	/** Path that returns 2xx when a node can serve. @default `/`, where every status below 500 is enough */
+	/** Path that returns 2xx when a node can serve. If unset, the check requests `/`, and any status below 500 passes. */
 	healthPath?: string;
 	/** Host names of a public site. The balancer gets their certificates. */
 	domains?: string[];

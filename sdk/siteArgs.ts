@@ -41,7 +41,7 @@ export interface LoadBalancedSiteArgs extends SiteArgs {
   replicas?: number;
   /** Port on which the application listens. @default 3000 */
   port?: number;
-  /** Path that returns 2xx when a node can serve. @default `/`, where every status below 500 is enough */
+  /** Path that returns 2xx when a node can serve. If unset, the check requests `/`, and any status below 500 passes. */
   healthPath?: string;
   /** Host names of a public site. The balancer gets their certificates. */
   domains?: string[];
