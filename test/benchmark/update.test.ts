@@ -1,4 +1,4 @@
-/** Measures the README's figures: a good and a crashing release, with Docker Compose and in both update orders. */
+/** Measures the README's figures: a good, a crashing and an unhealthy release, with Docker Compose and in both update orders. */
 import { setTimeout as delay } from "node:timers/promises";
 import { quantile } from "../../tools/live/load";
 import { LabCheckout } from "../support/lab/checkout";
@@ -27,6 +27,7 @@ beforeAll(async () => {
 });
 afterAll(() => site.remove());
 
+const pulumiUp = () => site.lab.succeed("up", "--yes", "--stack", site.lab.stack);
 const readPage = () => get(site.port).then(({ body }) => body, String);
 
 /** Returns once the command has, and a good version responds. */
@@ -67,19 +68,31 @@ async function measure(deploy: Deploy, fault?: Fault) {
   return rounds;
 }
 
-test("Docker Compose loses requests, and stays down after a crashing release", async () => {
+test("Docker Compose loses requests, and stays down after a crashing or unhealthy release", async () => {
   const composeUp = () => site.compose("up", "--detach", "--build");
   await release(composeUp);
   for (const { lost } of await measure(composeUp)) expect(lost).toBeGreaterThan(0);
   for (const { serves } of await measure(composeUp, "crashes")) expect(serves).toBe(false);
+  for (const { serves } of await measure(composeUp, "unhealthy")) expect(serves).toBe(false);
   await site.compose("down");
 });
 
 test.each(["start-first", "stop-first"])("%s loses no request", async (order) => {
   await site.lab.configure("updateOrder", order);
-  const pulumiUp = () => site.lab.succeed("up", "--yes", "--stack", site.lab.stack);
   const expectRejection = () => expect(pulumiUp()).rejects.toThrow("keeps crashing");
   await release(pulumiUp);
   const rounds = [...(await measure(pulumiUp)), ...(await measure(expectRejection, "crashes"))];
   for (const round of rounds) expect(round).toMatchObject({ lost: 0, serves: true });
+});
+
+test.each([
+  { order: "start-first", losesRequests: false },
+  { order: "stop-first", losesRequests: true },
+])("$order rejects an unhealthy release", async ({ order, losesRequests }) => {
+  await site.lab.configure("updateOrder", order);
+  const expectRejection = () => expect(pulumiUp()).rejects.toThrow("returned 500");
+  await release(pulumiUp);
+  for (const { lost, serves } of await measure(expectRejection, "unhealthy")) {
+    expect({ losesRequests: lost > 0, serves }).toEqual({ losesRequests, serves: true });
+  }
 });

@@ -14,7 +14,8 @@ import { underLoad, type LoadOptions, type Period } from "../traffic/load";
 import { eventually, get, portOf } from "./observe";
 
 /** What a version does wrong; see rolloutApp/app.mjs. */
-export type Fault = "crashes" | "missing" | "fails" | "hangs" | "resets" | "truncates" | "http2";
+export type Fault =
+  "crashes" | "unhealthy" | "missing" | "fails" | "hangs" | "resets" | "truncates" | "http2";
 
 /** Something that a test does as soon as the update has printed a line. */
 export interface Disturbance {

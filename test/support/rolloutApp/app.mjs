@@ -122,7 +122,8 @@ async function respond(request, response) {
   for await (const chunk of request) received += chunk.length;
   await delay(RESPONSE_MS);
   const page = FAULT === "missing" ? undefined : PAGES[pathname];
-  if (page) await page(response, Number(searchParams.get("seconds")), received);
+  if (FAULT === "unhealthy") response.writeHead(500).end();
+  else if (page) await page(response, Number(searchParams.get("seconds")), received);
   else response.writeHead(404).end();
 }
 
