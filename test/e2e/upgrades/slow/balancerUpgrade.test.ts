@@ -111,11 +111,16 @@ beforeAll(() => app.writeVersion("1"));
 afterAll(() => app.remove());
 
 test.each([
-  { ...RELEASES[0], nodes: "with Serf", config: {} },
-  { ...RELEASES[1], nodes: "without Serf", config: app.config },
+  { ...RELEASES[0], nodes: "with Serf", config: {}, load: LIGHT_LOAD },
+  {
+    ...RELEASES[1],
+    nodes: "without Serf",
+    config: app.config,
+    load: { ...LIGHT_LOAD, expectedStatuses: { GET: 200, POST: 200 } },
+  },
 ])(
   "a Swarm of $version keeps its nodes $nodes, and replaces one balancer at a time",
-  async ({ commit, config }) => {
+  async ({ commit, config, load }) => {
     const swarm = await SwarmLab.create("e2e-upgraded-swarm", config, (lab) =>
       asReleased(lab, commit).up(),
     );
@@ -125,7 +130,7 @@ test.each([
       const update = async () => {
         await swarm.lab.up();
       };
-      const results = await swarm.load(update, swarm.machines, LIGHT_LOAD);
+      const results = await swarm.load(update, swarm.machines, load);
       console.log(results.map(formatLoadResult).join("\n"));
       const outages = results.map(findOutageWindow).sort((a, b) => a.from - b.from);
       outages.slice(1).forEach(({ from }, i) => expect(from).toBeGreaterThan(outages[i].until));
