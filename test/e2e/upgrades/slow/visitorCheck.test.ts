@@ -8,7 +8,7 @@ import { identity, portOf, visit } from "../../../support/lab/observe";
 import { APP } from "../../../support/projects/smallServices";
 import { asReleased } from "../../../support/releases/release";
 
-const PROJECT = "e2e-visitor-check-shop";
+const PROJECT = "e2e-visitor-shop";
 
 let lab: LabCheckout;
 afterAll(() => lab.remove(PROJECT));
@@ -25,7 +25,7 @@ async function readCheck(): Promise<string> {
 
 scenario("a site of 0.3.0 gets the health check of a visitor", (test) => {
   test.step("0.3.0 deploys three versions, the last with a home page that fails over HTTPS", async () => {
-    lab = await LabCheckout.create("e2e-visitor-check");
+    lab = await LabCheckout.create("e2e-visitor");
     const folder = join(lab.folder, PROJECT);
     cpSync(join(__dirname, "../../../support/realApps/smallServices"), folder, { recursive: true });
     const web = { ...APP, expose: [8000], volumes: ["data:/data"] };

@@ -11,16 +11,15 @@ test.each(["e2e", "long"])(
     const texts = files.map((file) => readFileSync(`test/e2e/${file}`, "utf8"));
     // Some files need no ports, or let `init` choose them.
     const stackName =
-      /(?:(?:LabCheckout|SwarmLab)\.create\(|runSequence\(|buildSubnetCommand\(|findFreePort\w+\(|findFreeSubnet\(engine, |(?:NAME|STACK) = )"(e2e-.+?)"/g;
-    const stacks = new Set(
-      texts.flatMap((text) => [...text.matchAll(stackName)].map(([, name]) => name)),
-    );
+      /(?:(?:LabCheckout|SwarmLab)\.create\(|new \w+\(|runSequence\(|buildSubnetCommand\(|findFreePort\w+\(|findFreeSubnet\(engine, |(?:NAME|STACK) = )"(e2e-.+?)"/g;
+    // One file can repeat a name, but two files with the same name would remove each other's containers.
+    const stacks = texts.flatMap((text) => [
+      ...new Set([...text.matchAll(stackName)].map(([, name]) => name)),
+    ]);
     const hasTwin = (stack: string) =>
-      [...stacks].some(
-        (other) => other !== stack && searchOffsetOf(other) === searchOffsetOf(stack),
-      );
-    expect(stacks.size).toBeGreaterThan(20);
-    expect([...stacks].filter(hasTwin)).toEqual([]);
+      stacks.filter((other) => searchOffsetOf(other) === searchOffsetOf(stack)).length > 1;
+    expect(stacks.length).toBeGreaterThan(20);
+    expect(stacks.filter(hasTwin)).toEqual([]);
   },
 );
 

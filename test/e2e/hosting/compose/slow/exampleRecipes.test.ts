@@ -13,7 +13,7 @@ let site: ExampleSite;
 let databaseStart: string;
 
 beforeEach(async () => {
-  site = new ExampleSite("e2e-example-recipes");
+  site = new ExampleSite("e2e-cookbook");
   await site.prepare();
   await site.type("npx scaling-lab start");
   await site.setDomain();

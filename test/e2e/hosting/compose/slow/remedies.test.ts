@@ -10,7 +10,7 @@ const section = readFileSync("docs/switching.md", "utf8")
   .split("\n## ")[0];
 const DEPLOY_WITH_COMPOSE = parseCommands(section, /^ *```shell\n([^]*?)^ *```/gm).join("\n");
 
-const site = new ProductionSite("e2e-remedies");
+const site = new ProductionSite("e2e-remedy");
 beforeAll(async () => {
   await site.create();
   await site.install();

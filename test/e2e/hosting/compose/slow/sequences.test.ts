@@ -71,5 +71,5 @@ const SEQUENCES: Sequence[] = [
 // Each test's title is its sequence as JSON, which can be pasted into the list above.
 test.each(SEQUENCES.map((sequence) => [JSON.stringify(sequence), sequence] as const))(
   "%s",
-  (_name, sequence) => runSequence("e2e-ways", sequence),
+  (_name, sequence) => runSequence("e2e-sequences", sequence),
 );

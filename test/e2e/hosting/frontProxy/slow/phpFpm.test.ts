@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { underLoads } from "../../../../support/traffic/load";
 import { ManualReader } from "../../../../support/manual/manualReader";
 
-const user = new ManualReader("e2e-php");
+const user = new ManualReader("e2e-fpm");
 beforeAll(async () => {
   await user.create("phpFpm");
   await user.install();

@@ -43,7 +43,7 @@ const services = {
 
 let site: SmallServices;
 beforeEach(async () => {
-  site = new SmallServices("e2e-copied-files");
+  site = new SmallServices("e2e-copied");
   // With .env in the images, each new key would be a new version too.
   const files = {
     ".dockerignore": "*\n!app\n",

@@ -2,7 +2,7 @@
 import { scenario } from "../../../../support/jest/scenario";
 import { ReleasingTeam, ROLLBACK, UP } from "../../../../support/projects/releasingTeam";
 
-const site = new ReleasingTeam("e2e-losses");
+const site = new ReleasingTeam("e2e-loss");
 const BAD_RELEASES = [
   { name: "a broken web service", version: "v3", breakRelease: () => site.breakWebService() },
   { name: "a failed migration", version: "v4", breakRelease: () => site.breakMigration() },
