@@ -41,6 +41,8 @@ export function isolateContainer(args: Inputs, held: string[]): Inputs {
     envs: args.envs?.filter((variable) => !variable.startsWith("CENTRAL_LOGS=")),
     // Without the key, the gossip agent does not start.
     uploads: args.uploads?.filter(({ file }) => file !== KEY_FILE.path),
+    // A Docker health check that asks that agent can therefore never pass.
+    wait: args.wait && !args.healthcheck?.tests?.some((part) => /\bserf\b/.test(part)),
     ...isolateMounts(args),
     restart: "no",
     maxRetryCount: undefined,

@@ -96,6 +96,14 @@ test("lines that name the balancer, and a host port, deploy without a warning un
   expect(await expectRefusal(lab).finally(() => holder.close())).toContain("already in use");
 });
 
+test("`wait` deploys with a Docker health check that asks Serf, but is refused with one that fails", async () => {
+  const healthcheck = '{ tests: ["CMD", "serf", "members"], interval: "1s", retries: 60 }';
+  addBalancerArguments(lab, `healthcheck: ${healthcheck}, wait: true, waitTimeout: 30`);
+  expect(await lab.up()).not.toContain("warning");
+  lab.edit(BALANCER_FILE, '"serf", "members"', '"false"');
+  expect(await expectRefusal(lab)).toContain("waitTimeout");
+});
+
 test("a rule can rely on what a transform gives the balancer", async () => {
   const added =
     'hosts: [{ host: "legacy.internal", ip: "127.0.0.1" }], envs: [...props.envs, "PORT=81"]';

@@ -58,6 +58,16 @@ test("a spare balancer has no key, no name or address of the site, and nothing o
   });
 });
 
+test.each([
+  ["serf members | grep -q alive", false],
+  ["curl --fail localhost", true],
+])("with the Docker health check `%s`, `wait` becomes %s", (command, wait) => {
+  const healthcheck = { tests: ["CMD-SHELL", command] };
+  expect(isolateContainer({ name: "ha", image: "new", healthcheck, wait: true }, [])).toMatchObject(
+    { wait },
+  );
+});
+
 test("its declaration orders no certificate, sends no email, and names its own address", () => {
   const topology = planTopology({ ...LAB, domain: "shop.example.com" });
   const declaration = buildDeclaration(topology, serversOf(topology));
