@@ -1,9 +1,10 @@
 /** The build contexts of an application, from its Dockerfile or its compose file. */
 import { existsSync } from "node:fs";
-import { relative, resolve } from "node:path";
-import { listFolderContext } from "../../lib/checks/checkContext";
+import { join, relative, resolve } from "node:path";
+import { INIT_FILES, listFolderContext } from "../../lib/checks/checkContext";
 import { readIgnored, type BuildFiles, type Ignored } from "../../lib/engine/dockerignore";
 import type { App } from "../../lib/plan/app";
+import { STATE } from "../../lib/settings/pulumiFiles";
 import type { SourceFolder } from "../../lib/state/fileSources";
 import type { ComposeApp } from "./app";
 
@@ -23,9 +24,25 @@ export function listContexts({ folder, compose }: Sources): BuildFiles[] {
     }));
 }
 
-/** BuildKit reads an additional context's own `.dockerignore`, even if the Dockerfile has an ignore file. */
-export const readOwnIgnored = (folder: string): Ignored =>
-  readIgnored({ folder, dockerfile: "/dev/null" });
+/** Whether a file of a context is git's or the project's, so that it changes with each commit or command. */
+function isToolFile(folder: string, path: string): boolean {
+  const [name] = relative(".", join(folder, path)).split("/");
+  const isOfProject = [STATE, "node_modules", ...INIT_FILES].includes(name);
+  return isOfProject || /^Pulumi\..+\.yaml$/.test(name) || path.split("/")[0] === ".git";
+}
+
+/**
+ * The files of an additional context whose edits cause no build. BuildKit reads the context's own `.dockerignore`, even
+ * if the Dockerfile has an ignore file. That file still counts for tool files, or no preview would ever be empty.
+ */
+export function readExtraIgnored(files: BuildFiles): Ignored {
+  const own = readIgnored({ folder: files.folder, dockerfile: "/dev/null" });
+  const ofDockerfile = readIgnored(files);
+  return {
+    ...own,
+    has: (path) => own.has(path) || (ofDockerfile.has(path) && isToolFile(files.folder, path)),
+  };
+}
 
 /** All folders in which an edit can change an image: the contexts, and the local `additional_contexts`. */
 export function listSourceFolders(app: Sources): SourceFolder[] {
@@ -34,8 +51,8 @@ export function listSourceFolders(app: Sources): SourceFolder[] {
     if (!build) continue;
     const dockerfile = relative("", resolve(build.context, build.dockerfile ?? "Dockerfile"));
     for (const context of Object.values(build.additional_contexts ?? {}).filter(existsSync)) {
-      const folder = relative("", context) || ".";
-      folders.push({ folder, dockerfile, ignored: readOwnIgnored(folder) });
+      const files = { folder: relative("", context) || ".", dockerfile };
+      folders.push({ ...files, ignored: readExtraIgnored(files) });
     }
   }
   return folders;

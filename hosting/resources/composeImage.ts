@@ -9,7 +9,7 @@ import { keepImageIfUnchanged } from "../../lib/engine/imageStore";
 import { diffParts } from "../../lib/provider/diff";
 import type { Context, ResourceType } from "../../lib/provider/resourceType";
 import { listBasesOf } from "../compose/bases";
-import { readOwnIgnored } from "../compose/buildContexts";
+import { readExtraIgnored } from "../compose/buildContexts";
 import { toRelativeBuild } from "../compose/clones";
 import { mapValues, type ComposeModel, type Service } from "../compose/model";
 import { readLocalImageId } from "../compose/outdated";
@@ -73,7 +73,7 @@ export const composeImage: ResourceType<ComposeImageInputs, { repoDigest: string
  * current and covers every file of the context, so that an upgrade builds nothing.
  */
 function digestExtraContext(files: BuildFiles, recorded?: string): string {
-  const ignored = readOwnIgnored(files.folder);
+  const ignored = readExtraIgnored(files);
   const digest = digestFiles(files, ignored);
   if (recorded === undefined || recorded === digest) return digest;
   const olderIgnored = readIgnored(files);

@@ -1,7 +1,7 @@
 /** Which edits rebuild an image. e2e/hosting/compose/slow/extraContexts.test.ts compares that with a real build. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, relative } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { listSourceFolders } from "../../../../hosting/compose/buildContexts";
 import { composeImage, type ComposeImageInputs } from "../../../../hosting/resources/composeImage";
 import { digestFiles } from "../../../../lib/engine/buildFiles";
@@ -9,8 +9,10 @@ import { listChangedFiles, readFileSources } from "../../../../lib/state/fileSou
 
 const ALLOW_LIST = { "app/Dockerfile.dockerignore": "*\n!app.py\n" };
 const DENY_LIST = { "app/Dockerfile.dockerignore": "*.log\n" };
+const TOOL_LIST = { "app/Dockerfile.dockerignore": "infra\n.git\n" };
 const OWN_LIST = { "library/.dockerignore": "notes.md\n" };
 
+const workingFolder = process.cwd();
 let folder: string;
 let inputs: ComposeImageInputs;
 
@@ -24,18 +26,24 @@ function write(files: Record<string, string>): void {
 const check = async (olds?: ComposeImageInputs) => composeImage.check!(inputs, olds);
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "extra-context-"));
+  folder = realpathSync(mkdtempSync(join(tmpdir(), "extra-context-")));
   write({
     "app/Dockerfile": "",
     "app/app.py": "",
     "library/shared.py": "",
     "library/notes.md": "",
+    "library/infra/Pulumi.yaml": "",
   });
+  // The project is inside the additional context.
+  process.chdir(join(folder, "library/infra"));
   const additional_contexts = { library: join(folder, "library"), base: "docker-image://debian" };
   const build = { context: join(folder, "app"), additional_contexts };
   inputs = { build, imageName: "web", __service: "web", __project: "shop", __folder: folder };
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => {
+  process.chdir(workingFolder);
+  rmSync(folder, { recursive: true });
+});
 
 test.each([
   ["library/shared.py", {}, true],
@@ -44,6 +52,13 @@ test.each([
   ["library/notes.md", OWN_LIST, false],
   ["library/notes.md", { ...DENY_LIST, ...OWN_LIST }, false],
   ["app/notes.md", ALLOW_LIST, false],
+  ["library/infra/Pulumi.dev.yaml", TOOL_LIST, false],
+  ["library/infra/.pulumi-state/stack.json", ALLOW_LIST, false],
+  ["library/infra/node_modules/package/index.js", TOOL_LIST, false],
+  ["library/.git/HEAD", TOOL_LIST, false],
+  ["library/.git/HEAD", DENY_LIST, true],
+  ["library/infra/shared.py", TOOL_LIST, true],
+  ["library/node_modules/package/index.js", ALLOW_LIST, true],
 ])("an edit of %s with %j is built and named: %s", async (file, ignoreFiles, isBuilt) => {
   write(ignoreFiles);
   const model = { name: "shop", services: { web: { build: inputs.build } } };
@@ -51,9 +66,8 @@ test.each([
   const sources = readFileSources(listSourceFolders({ compose: { model } }));
   write({ [file]: "edited" });
   expect((await check(last)).files!.join() !== last.files!.join()).toBe(isBuilt);
-  expect(listChangedFiles(sources, listSourceFolders({ compose: { model } }))).toEqual(
-    isBuilt ? [relative("", join(folder, file))] : [],
-  );
+  const named = listChangedFiles(sources, listSourceFolders({ compose: { model } }));
+  expect(named.map((path) => resolve(path))).toEqual(isBuilt ? [join(folder, file)] : []);
 });
 
 test.each([
