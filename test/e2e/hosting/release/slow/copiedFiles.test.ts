@@ -149,7 +149,12 @@ scenario("a site of version 0.6.0", (test) => {
     await install("723147b1");
     await site.type(UP);
     await install();
-    expect(await site.type(PREVIEW)).not.toMatch(/:Compose|Replaces|Changed:|old content/);
+    const preview = await site.type(PREVIEW);
+    expect(preview.match(/(Replaces|Changed:) .*/g)).toEqual([
+      "Replaces the balancer and ha-relay.",
+      "Changed: scaling-lab's image ha.",
+    ]);
+    expect(preview).not.toMatch(/:Compose(?!Relay)|old content/);
   });
 
   test.step("the workers return to their key after a rejection, although the state lacks it", async () => {
