@@ -60,6 +60,8 @@ if (requireFromMachine("additional-contexts", parseInt(String(engineVersion)) >=
     await site.type("npx pulumi preview --expect-no-changes");
 
     site.configure({ nodeCount: 2 });
-    expect(await site.type("npx pulumi preview")).not.toContain("Changed:");
+    expect(await site.type("npx pulumi preview")).toMatch(
+      /Adds s2\..*\n *Changed: nodeCount 1 → 2\.\n/,
+    );
   });
 }
