@@ -3,11 +3,11 @@ import type Docker from "dockerode";
 import { isPortError } from "../../lib/checks/tryPorts";
 import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
-import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 import { isBalancerFolder, listAddedWritableMounts } from "../../lib/plan/balancerMounts";
 import type { Inputs } from "../../lib/provider/containers/properties";
 import type { Context } from "../../lib/provider/resourceType";
 import { formatList } from "../../lib/text/formatList";
+import { readPushed } from "./pushed";
 import { runSpare, type Candidate, type SpareFailure } from "./run";
 
 /** A spare balancer that has failed. */
@@ -88,20 +88,13 @@ async function findCopiedFile(paths: string[], { Id }: Docker.ContainerInspectIn
   return changes?.find(({ Kind, Path }) => Kind === ADDED && paths.includes(Path))?.Path;
 }
 
-/** What images/ha/src/pushed.ts stores. All versions keep the file at this path. */
-const PUSHED_FILE = "/var/lib/configurator/declaration.json";
-type Pushed = Declaration & Pick<Candidate, "tlsCertificate"> & { unchecked?: string[] };
-
 async function copyRunning(check: FailedCheck): Promise<Candidate> {
   const { candidate, isImageDeleted, running, runningArgs } = check;
   const image = isImageDeleted ? candidate.args.image : running.Image;
   const args = { ...runningArgs, image, ports: [] };
-  const container = connectDocker().getContainer(running.Id);
-  const { exitCode, stdout } = await runInContainer(container, ["cat", PUSHED_FILE], {
-    user: "haproxy",
-  });
-  if (exitCode !== 0) return { ...candidate, args };
-  const { tlsCertificate, unchecked = [], ...pushed } = JSON.parse(stdout) as Pushed;
+  const stored = await readPushed(running);
+  if (!stored) return { ...candidate, args };
+  const { tlsCertificate, unchecked = [], ...pushed } = stored;
   // The rollout has replaced the nodes with a version for the new health check, and has turned the old one off.
   const { health, others } = (unchecked.length > 0 ? candidate.declaration : pushed).settings;
   const settings = { ...pushed.settings, health, others };

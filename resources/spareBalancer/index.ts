@@ -16,9 +16,11 @@ import { isUnknown, type Context, type ResourceType } from "../../lib/provider/r
 import { ALL_IPV4 } from "../../lib/settings/publishAddress";
 import { compareNames } from "../../lib/text/compareNames";
 import { formatList } from "../../lib/text/formatList";
+import { explainVisitorCheck, findChangedCheck } from "../../rollout/resources/health/visitorCheck";
 import { findDoubt } from "./doubts";
 import { inheritArgs } from "./inherit";
 import { SPARE_SUFFIX } from "./isolate";
+import { readPushed } from "./pushed";
 import { isHaproxyRunning, runSpare } from "./run";
 
 /** What haproxy.cfg needs. */
@@ -107,6 +109,11 @@ async function checkChange(
   ];
   if (failure.stage === "nodes") {
     lines.push("Compare the lines `server` and `http-check` in: npx pulumi preview --diff");
+  }
+  if (failure.node) {
+    const passed = (await readPushed(running))?.settings;
+    const newCheck = findChangedCheck(failure.node, declaration.settings, passed);
+    if (newCheck) lines.push(...explainVisitorCheck(failure.node, newCheck, failure.cause));
   }
   const replaced = listReplaced(last?.__config.nodes ?? {}, nodes).sort(compareNames);
   if (replaced.length > 0) lines.push(`${formatList(replaced)} already got the new version.`);

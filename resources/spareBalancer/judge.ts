@@ -55,9 +55,13 @@ export class NodeJudge {
     return [...this.failingSince].some(hasFailed) ? "failed" : "waiting";
   }
 
+  listFailing(): string[] {
+    return [...this.failingSince.keys()].sort(compareNames);
+  }
+
   /** Names the nodes that have not passed, with their last health checks. */
   explain(): string {
-    const names = [...this.failingSince.keys()].sort(compareNames);
+    const names = this.listFailing();
     const results = names.slice(0, MOST_SHOWN).map((name) => {
       const server = this.servers.get(name);
       // HAProxy has no text for this result, which is common if the application does not speak TLS.

@@ -25,6 +25,8 @@ export interface SpareFailure {
   stage: "container" | "haproxy" | "nodes";
   /** One or more lines. */
   cause: string;
+  /** The first node that has failed its health check. */
+  node?: string;
 }
 
 const POLL_MS = 200;
@@ -130,5 +132,6 @@ async function watchSpare(
     return result === "waiting" ? undefined : result;
   });
   if (verdict === "passed") return undefined;
-  return servers ? { stage: "nodes", cause: nodes.explain() } : failToStart();
+  if (!servers) return failToStart();
+  return { stage: "nodes", cause: nodes.explain(), node: nodes.listFailing()[0] };
 }

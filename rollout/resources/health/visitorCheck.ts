@@ -1,3 +1,5 @@
+import type { ProxySettings } from "../../../lib/haproxy/proxySettings";
+import { healthOf } from "../../../lib/haproxy/render";
 import { isDefaultCheck } from "../../../lib/plan/healthCheck";
 import { formatSet } from "../../../lib/settings/hints";
 import { suffixOf } from "../../../lib/settings/nodeName";
@@ -7,6 +9,12 @@ import type { HealthCheck } from "../../../lib/settings/version";
 export function selectIfNew(health: HealthCheck, passed?: HealthCheck): HealthCheck | undefined {
   const keys = ["host", "path", "protocol"] as const;
   return keys.every((key) => health[key] === passed?.[key]) ? undefined : health;
+}
+
+/** The node's check, unless the settings that the site has passed make the same request. */
+export function findChangedCheck(node: string, settings: ProxySettings, passed?: ProxySettings) {
+  // The oldest states have no `others`.
+  return selectIfNew(healthOf(settings, node), passed?.others && healthOf(passed, node));
 }
 
 /**

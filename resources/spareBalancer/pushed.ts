@@ -1,0 +1,18 @@
+/** Reads the declaration that the running balancer uses. */
+import type Docker from "dockerode";
+import { connectDocker } from "../../lib/engine/connect";
+import { runInContainer } from "../../lib/engine/exec";
+import type { Declaration } from "../../lib/haproxy/protocol/declaration";
+
+/** What images/ha/src/pushed.ts stores. All versions keep the file at this path. */
+const PUSHED_FILE = "/var/lib/configurator/declaration.json";
+type Pushed = Declaration & { tlsCertificate?: string; unchecked?: string[] };
+
+/** @returns undefined if nothing was pushed to this container */
+export async function readPushed({ Id }: Docker.ContainerInspectInfo): Promise<Pushed | undefined> {
+  const container = connectDocker().getContainer(Id);
+  const { exitCode, stdout } = await runInContainer(container, ["cat", PUSHED_FILE], {
+    user: "haproxy",
+  });
+  return exitCode === 0 ? (JSON.parse(stdout) as Pushed) : undefined;
+}
