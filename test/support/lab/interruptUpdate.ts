@@ -14,7 +14,8 @@ export async function interruptUpdate(
   update.stdout!.on("data", (text: Buffer) => {
     output += text.toString();
     // Pulumi holds its lock for a few milliseconds after it stops handling signals, so a finished update gets none.
-    const isFinished = output.includes("Duration:");
+    // Its summary can arrive in several parts.
+    const isFinished = /^(Diagnostics|Outputs|Resources):/m.test(output);
     if (isSent || isFinished || output.split("\n").length <= lines) return;
     isSent = true;
     process.kill(-update.pid!, signal);
