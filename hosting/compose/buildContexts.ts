@@ -1,10 +1,9 @@
 /** The build contexts of an application, from its Dockerfile or its compose file. */
 import { existsSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { INIT_FILES, listFolderContext } from "../../lib/checks/checkContext";
+import { listFolderContext, PROJECT_FILES } from "../../lib/checks/checkContext";
 import { readIgnored, type BuildFiles, type Ignored } from "../../lib/engine/dockerignore";
 import type { App } from "../../lib/plan/app";
-import { STATE } from "../../lib/settings/pulumiFiles";
 import type { SourceFolder } from "../../lib/state/fileSources";
 import type { ComposeApp } from "./app";
 
@@ -27,8 +26,8 @@ export function listContexts({ folder, compose }: Sources): BuildFiles[] {
 /** Whether a file of a context is git's or the project's, so that it changes with each commit or command. */
 function isToolFile(folder: string, path: string): boolean {
   const [name] = relative(".", join(folder, path)).split("/");
-  const isOfProject = [STATE, "node_modules", ...INIT_FILES].includes(name);
-  return isOfProject || /^Pulumi\..+\.yaml$/.test(name) || path.split("/")[0] === ".git";
+  const isOfProject = PROJECT_FILES.includes(name) || /^Pulumi\..+\.yaml$/.test(name);
+  return isOfProject || path.split("/")[0] === ".git";
 }
 
 /**

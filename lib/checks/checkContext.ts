@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, posix, relative, sep } from "node:path";
 import { findIgnoreFile, readIgnored, type BuildFiles } from "../engine/dockerignore";
 import { isDesktopFile } from "../engine/strayFiles";
+import { STATE } from "../settings/pulumiFiles";
 
 /** The build context of an application that has only a Dockerfile. */
 export const listFolderContext = (folder?: string): BuildFiles[] =>
@@ -78,6 +79,9 @@ function listGitWarnings(contexts: BuildFiles[]): string[] {
 
 /** What `init` writes beside the settings. */
 export const INIT_FILES = ["Pulumi.yaml", "scaling-lab.cjs", ".scaling-lab"];
+
+/** What belongs to the project and not to the application, as patterns of an ignore file. */
+export const PROJECT_FILES = [STATE, "Pulumi.*.yaml", ...INIT_FILES, "node_modules"];
 
 /** Warns if an edit of these files would be a new version of the application. Older versions of `init` left them in. */
 function listInitFileWarnings(contexts: BuildFiles[], app?: string): string[] {

@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
-import { INIT_FILES } from "../../lib/checks/checkContext";
+import { PROJECT_FILES } from "../../lib/checks/checkContext";
 import { findIgnoreFile } from "../../lib/engine/dockerignore";
 import { STRAY_FILES } from "../../lib/engine/strayFiles";
 import { listContexts, type Sources } from "../../hosting/compose/buildContexts";
@@ -11,8 +11,6 @@ import { STATE } from "../setup/paths";
 
 /** Lines that keep the state and its secrets out of git. */
 const GIT_IGNORED = [`${STATE}/`, "node_modules/"];
-
-const PROJECT_FILES = [STATE, "Pulumi.*.yaml", ...INIT_FILES, "node_modules"];
 
 /** Lines that keep the state out of images, along with everything else that changes with each command or commit. */
 export const DOCKER_IGNORED = [...PROJECT_FILES, ".git"];
