@@ -15,7 +15,7 @@ import { cache } from "../../tools/setup/paths";
 import { awaitEngine, buildEngineImage, ENGINE } from "./engine";
 
 export const MAX_MACHINES = 7;
-const PROJECT = "machines";
+export const PROJECT = "machines";
 const NETWORK = "machines-net";
 /** The registry's container name, volume name and host name. */
 export const REGISTRY_NAME = "machine-registry";

@@ -3,11 +3,13 @@ import { execFile } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { promisify } from "node:util";
 import type Docker from "dockerode";
+import { COMPOSE_LABEL } from "../../../hosting/compose/nodeModel";
+import { connectDocker } from "../../../lib/engine/connect";
 import { programFolder } from "../../../tools/setup/paths";
 import {
   connectMachine,
-  listMachines,
   PASSWORD_FILE,
+  PROJECT,
   REGISTRY,
   REGISTRY_USER,
   startMachines,
@@ -37,12 +39,18 @@ export async function removeMachines(machines: SwarmMachine[] = []): Promise<voi
   await runMachines(machines, "down");
 }
 
-/** @throws if machines exist, because the test would remove machines of the user */
+/**
+ * Looks for the machines' volumes, because they keep the Swarm and its services even if the containers are removed.
+ *
+ * @throws if machines exist, because the test would remove machines of the user
+ */
 export async function expectNoMachines(): Promise<void> {
-  const names = (await listMachines()).map(({ name }) => name);
+  const filters = { label: [`${COMPOSE_LABEL}=${PROJECT}`] };
+  const { Volumes } = await connectDocker().listVolumes({ filters });
+  const names = Volumes.map(({ Name }) => Name).sort();
   if (names.length > 0) {
     throw new Error(
-      `there are machines already: ${names.join(", ")}; npx scaling-lab machines down`,
+      `there are machines or their volumes already: ${names.join(", ")}; npx scaling-lab machines down`,
     );
   }
   ownsMachines = true;
