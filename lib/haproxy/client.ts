@@ -6,8 +6,9 @@ import { runInContainer } from "../engine/exec";
 
 const COMMAND = ["configurator", "call"];
 const USER = "haproxy";
-/** Prints the `drainTimeout` of the balancer's last update. All versions keep the file at this path. */
-const PRINT_DRAIN_TIMEOUT = "require('/var/lib/configurator/declaration.json').drainTimeout";
+/** Where images/ha/src/pushed.ts stores the balancer's last update. All versions keep the file at this path. */
+export const PUSHED_FILE = "/var/lib/configurator/declaration.json";
+const PRINT_DRAIN_TIMEOUT = `require('${PUSHED_FILE}').drainTimeout`;
 
 /** The result of a request to the configurator. */
 export type ControlOutcome =

@@ -2,10 +2,9 @@
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
 import { runInContainer } from "../../lib/engine/exec";
+import { PUSHED_FILE } from "../../lib/haproxy/client";
 import type { Declaration } from "../../lib/haproxy/protocol/declaration";
 
-/** What images/ha/src/pushed.ts stores. All versions keep the file at this path. */
-const PUSHED_FILE = "/var/lib/configurator/declaration.json";
 type Pushed = Declaration & { tlsCertificate?: string; unchecked?: string[] };
 
 /** @returns undefined if nothing was pushed to this container */
