@@ -27,7 +27,7 @@ export function listContexts({ folder, compose }: Sources): BuildFiles[] {
 function isToolFile(folder: string, path: string): boolean {
   const [name] = relative(".", join(folder, path)).split("/");
   const isOfProject = PROJECT_FILES.includes(name) || /^Pulumi\..+\.yaml$/.test(name);
-  return isOfProject || path.split("/")[0] === ".git";
+  return isOfProject || path.split("/").includes(".git");
 }
 
 /**
@@ -38,8 +38,8 @@ export function readExtraIgnored(files: BuildFiles): Ignored {
   const own = readIgnored({ folder: files.folder, dockerfile: "/dev/null" });
   const ofDockerfile = readIgnored(files);
   return {
-    ...own,
     has: (path) => own.has(path) || (ofDockerfile.has(path) && isToolFile(files.folder, path)),
+    hasExceptions: (folder) => (own.has(folder) ? own : ofDockerfile).hasExceptions(folder),
   };
 }
 

@@ -10,6 +10,7 @@ import { listChangedFiles, readFileSources } from "../../../../lib/state/fileSou
 const ALLOW_LIST = { "app/Dockerfile.dockerignore": "*\n!app.py\n" };
 const DENY_LIST = { "app/Dockerfile.dockerignore": "*.log\n" };
 const TOOL_LIST = { "app/Dockerfile.dockerignore": "infra\n.git\n" };
+const VERSION_LIST = { "app/Dockerfile.dockerignore": ".git\n!.git/refs\n" };
 const OWN_LIST = { "library/.dockerignore": "notes.md\n" };
 
 const workingFolder = process.cwd();
@@ -56,7 +57,11 @@ test.each([
   ["library/infra/.pulumi-state/stack.json", ALLOW_LIST, false],
   ["library/infra/node_modules/package/index.js", TOOL_LIST, false],
   ["library/.git/HEAD", TOOL_LIST, false],
+  ["library/infra/.git/HEAD", TOOL_LIST, false],
   ["library/.git/HEAD", DENY_LIST, true],
+  ["library/.git/HEAD", VERSION_LIST, false],
+  ["library/.git/refs/heads/main", VERSION_LIST, true],
+  ["library/.git/refs/heads/main", { ...VERSION_LIST, "library/.dockerignore": ".git\n" }, false],
   ["library/infra/shared.py", TOOL_LIST, true],
   ["library/node_modules/package/index.js", ALLOW_LIST, true],
 ])("an edit of %s with %j is built and named: %s", async (file, ignoreFiles, isBuilt) => {
