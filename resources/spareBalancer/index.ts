@@ -1,5 +1,6 @@
 /** `lab:index:SpareBalancer`; see components/spareBalancer.ts. */
 import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import type Docker from "dockerode";
 import { collides } from "../../lib/checks/host";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
@@ -79,9 +80,8 @@ async function checkChange(
   const isImageDeleted = !(await hasImage(connectDocker(), running.Image));
   const imageEnvs = await readImageEnvs(isImageDeleted ? declared.image : running.Image);
   const balancer = { info: running, imageEnvs };
-  // A state that predates this resource does not say which arguments the running balancer had.
-  const { hostname, name, uploads } = declared;
-  const lastArgs = last?.__container ?? { hostname, image: running.Config.Image, name, uploads };
+  const { name } = declared;
+  const lastArgs = last?.__container ?? guessLastArgs(declared, running);
 
   const args = {
     ...inheritArgs(declared, lastArgs, balancer),
@@ -118,6 +118,17 @@ async function checkChange(
   const replaced = listReplaced(last?.__config.nodes ?? {}, nodes).sort(compareNames);
   if (replaced.length > 0) lines.push(`${formatList(replaced)} already got the new version.`);
   throw new Error(lines.join("\n"));
+}
+
+/** A state that predates this resource does not say which arguments the running balancer had. */
+function guessLastArgs(declared: Inputs, { Config, State }: Docker.ContainerInspectInfo): Inputs {
+  const { healthcheck, hostname, name, uploads, wait, waitTimeout } = declared;
+  const args = { hostname, image: Config.Image, name, uploads };
+  const isSameCheck =
+    !healthcheck || isDeepStrictEqual(healthcheck.tests, Config.Healthcheck?.Test);
+  // A copy then shows whether a spare balancer can pass that Docker health check at all.
+  const passesCheck = isSameCheck && State.Health?.Status === "healthy";
+  return passesCheck ? { ...args, healthcheck, wait, waitTimeout } : args;
 }
 
 async function readImageEnvs(image: string): Promise<string[]> {

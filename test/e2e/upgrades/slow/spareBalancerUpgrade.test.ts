@@ -8,6 +8,7 @@ import { configOnDisk } from "../../../support/lab/observe";
 import {
   addBalancerArguments,
   ANNOUNCED,
+  BALANCER_FILE,
   expectRefusal,
   setWrongPort,
 } from "../../../support/lab/spareBalancer";
@@ -18,7 +19,7 @@ const STACK = "e2e-spare-upgrade";
 
 let lab: LabCheckout;
 let released: LabCheckout;
-afterAll(() => lab.remove());
+afterEach(() => lab.remove());
 
 const readNodeIds = async () => {
   const { s1, s2 } = await readIds(STACK);
@@ -63,4 +64,22 @@ scenario("a lab of 0.6.0 with an edited index.ts", (test) => {
     await lab.up();
     expect(await readNodeIds()).toEqual(nodes);
   });
+});
+
+test("with `wait`, a Docker health check that asks Serf through a script upgrades, but a broken one is refused", async () => {
+  lab = await LabCheckout.create(STACK);
+  released = asReleased(lab, "723147b1");
+  for (const { folder } of [lab, released]) {
+    writeFileSync(join(folder, "images/ha/rootfs/etc/healthy.sh"), "serf members\n");
+  }
+  const check = '{ tests: ["CMD", "sh", "/etc/healthy.sh"], interval: "1s", retries: 60 }';
+  const args = `healthcheck: ${check}, wait: true, waitTimeout: 20`;
+  released.edit(BALANCER_FILE, /buildMemberArgs\(container, .*\)/, `{ ...$&, ${args} }`);
+  await released.up();
+
+  addBalancerArguments(lab, args);
+  const undo = lab.edit(BALANCER_FILE, "/etc/healthy.sh", "/etc/missing.sh");
+  expect(await expectRefusal(lab)).toContain("waitTimeout");
+  undo();
+  expect(await lab.up()).toContain("because a copy of the running balancer fails too.");
 });
