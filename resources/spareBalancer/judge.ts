@@ -66,6 +66,9 @@ export class NodeJudge {
       const server = this.servers.get(name);
       // HAProxy has no text for this result, which is common if the application does not speak TLS.
       if (server?.check === "L6TOUT") return `  ${name}: the SSL handshake timed out [L6TOUT]`;
+      if (server?.check === "L6RSP" && !server.checkDetail) {
+        return `  ${name}: SSL handshake failure [L6RSP]`;
+      }
       const result = server && formatCheckResult(server, this.findPath(name));
       return `  ${name}: ${result ?? "it is not in the backend"}`;
     });
@@ -73,11 +76,12 @@ export class NodeJudge {
     return [`${formatList(names)} ${verbs} the health check there:`, ...results].join("\n");
   }
 
-  /** While the next check is under way, HAProxy reports the last result without its HTTP status. */
+  /** While the next check is under way, HAProxy reports the last result without its HTTP status and message. */
   private withLastStatus(server: ServerStatus): ServerStatus {
     const last = this.servers.get(server.name);
-    const isMissing = server.checkStatus === "0" && last?.check === server.check;
-    return isMissing ? { ...server, checkStatus: last.checkStatus } : server;
+    if (last?.check !== server.check) return server;
+    const checkStatus = server.checkStatus === "0" ? last.checkStatus : server.checkStatus;
+    return { ...server, checkStatus, checkDetail: server.checkDetail || last.checkDetail };
   }
 
   /**

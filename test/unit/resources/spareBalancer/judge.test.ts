@@ -68,3 +68,14 @@ test("the cause has the HTTP status even if the verdict comes during the next ch
   nodes.judge([{ ...failed, checkStatus: "0" }], servers([UP]), 4000);
   expect(nodes.explain()).toContain("returned 404");
 });
+
+test.each([
+  ["L4CON", "Connection refused", "refused the connection"],
+  ["L6RSP", "", "s1: SSL handshake failure"],
+])("the cause of %s has a message even during the next check", (check, checkDetail, cause) => {
+  const nodes = new NodeJudge(declaration);
+  const [failed] = servers([`DOWN ${check}`]);
+  nodes.judge([{ ...failed, checkDetail }], servers([UP]), 0);
+  nodes.judge([{ ...failed, checkDetail: "" }], servers([UP]), 4000);
+  expect(nodes.explain()).toContain(cause);
+});
