@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   appendFileSync,
@@ -11,10 +11,12 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  unlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { promisify } from "node:util";
 import { buildSync } from "esbuild";
 import { BUNDLING } from "../../../images/buildContexts";
 import { listCheckoutFiles } from "../../support/data/checkoutFiles";
@@ -117,11 +119,50 @@ test("files of desktops and editors change no build context", () => {
   expect(digestContexts(clone)).toEqual(before);
 });
 
+test("programs that start at the same time all read complete build contexts", async () => {
+  const before = prepare("crowded", "022");
+  const clone = join(folder, "crowded");
+  // Like Pulumi, each program reads the contexts while the others may still be writing them.
+  const script = `${PREPARE};
+    const { digestFiles } = require("./lib/engine/buildFiles");
+    for (const folder of ["base", "ha", "webapp"].map((image) => "images/dist/" + image))
+      console.log(digestFiles({ folder, dockerfile: folder + "/Dockerfile" }));`;
+  const args = ["--require", "./typescript.cjs", "--eval", script];
+  const read = async () =>
+    (await promisify(execFile)(process.execPath, args, { cwd: clone })).stdout;
+  const complete = await read();
+  for (let round = 0; round < 6; round++) {
+    if (round % 2 === 0) rmSync(join(clone, "images/dist"), { recursive: true });
+    else appendFileSync(join(clone, "lib/unused.ts"), "\n");
+    const digests = await Promise.all([read(), read(), read(), read()]);
+    expect(new Set(digests)).toEqual(new Set([complete]));
+    expect(digestContexts(clone)).toEqual(before);
+  }
+});
+
+test("a build context follows when a file is added, becomes a folder, and is removed", () => {
+  const before = prepare("changing", "022");
+  const clone = join(folder, "changing");
+  const source = join(clone, "images/webapp/public");
+  const listAdded = () => {
+    prepareAgain(clone);
+    return Object.keys(digestContexts(clone)).filter((path) => !(path in before));
+  };
+  writeFileSync(source, "");
+  expect(listAdded()).toEqual(["webapp/public"]);
+  rmSync(source);
+  mkdirSync(source);
+  writeFileSync(join(source, "index.html"), "");
+  expect(listAdded()).toEqual(["webapp/public", "webapp/public/index.html"]);
+  rmSync(source, { recursive: true });
+  expect(listAdded()).toEqual([]);
+});
+
 test("after `npm start`, the programs can import subfolders, JavaScript and JSON, and their types are checked", () => {
   prepare("edited", "022");
   const clone = join(folder, "edited");
   // Of the packages with types, `npm start` installs only that of Node.js.
-  rmSync(join(clone, "node_modules"));
+  unlinkSync(join(clone, "node_modules"));
   mkdirSync(join(clone, "node_modules/@types"), { recursive: true });
   for (const name of readdirSync(join(original, "node_modules"))) {
     const path = join("node_modules", name === "@types" ? "@types/node" : name);
@@ -180,8 +221,8 @@ test("`import.meta` is refused in the lab's TypeScript files only, and an unused
   expect(() => prepareAgain(clone)).toThrow(/because\n +images\/webapp\/src\/own\.ts\(1,.*TS2322/);
 });
 
-test("a symbolic link in an image keeps its target, and changes nothing there", () => {
-  prepare("linked", "022");
+test("a symbolic link in an image keeps its target, can be removed, and changes nothing there", () => {
+  const before = prepare("linked", "022");
   const clone = join(folder, "linked");
   const outside = mkdtempSync(join(folder, "target-"));
   const backup = join(outside, "notes.txt~");
@@ -200,6 +241,10 @@ test("a symbolic link in an image keeps its target, and changes nothing there", 
   for (const [name, target] of Object.entries(targets)) {
     expect(readlinkSync(join(clone, "images/dist/webapp/rootfs/etc", name))).toBe(target);
   }
+  for (const name of Object.keys(targets))
+    unlinkSync(join(clone, "images/webapp/rootfs/etc", name));
+  prepareAgain(clone);
+  expect(digestContexts(clone)).toEqual(before);
   for (const file of [backup, secret]) expect(statSync(file).mode & 0o777).toBe(0o600);
 });
 
