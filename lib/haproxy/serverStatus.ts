@@ -101,6 +101,8 @@ export function formatCheckResult(server: ServerStatus, path: string): string {
     SOCKERR: `${endpoint} closed the connection before it responded to ${get}`,
     L4CON: isRefused ? `${endpoint} refused the connection` : `no connection to ${endpoint}`,
     L4TOUT: `no connection to ${endpoint} in time`,
+    L6RSP: checkDetail || "SSL handshake failure",
+    L6TOUT: "the SSL handshake timed out",
     L7OK: returned ?? `${get} succeeded`,
     L7RSP: `${get} got no valid HTTP response`,
     L7STS: returned ?? `${get} returned an unexpected status`,

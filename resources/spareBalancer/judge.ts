@@ -64,11 +64,6 @@ export class NodeJudge {
     const names = this.listFailing();
     const results = names.slice(0, MOST_SHOWN).map((name) => {
       const server = this.servers.get(name);
-      // HAProxy has no text for this result, which is common if the application does not speak TLS.
-      if (server?.check === "L6TOUT") return `  ${name}: the SSL handshake timed out [L6TOUT]`;
-      if (server?.check === "L6RSP" && !server.checkDetail) {
-        return `  ${name}: SSL handshake failure [L6RSP]`;
-      }
       const result = server && formatCheckResult(server, this.findPath(name));
       return `  ${name}: ${result ?? "it is not in the backend"}`;
     });

@@ -13,6 +13,9 @@ test.each([
   ["L4TOUT", "", "", "no connection to 10.0.0.11:3000 in time [L4TOUT]"],
   ["L4CON", "", "Connection refused", "10.0.0.11:3000 refused the connection [L4CON]"],
   ["L4CON", "", "No route to host", "no connection to 10.0.0.11:3000 [L4CON]"],
+  ["L6RSP", "", "", "SSL handshake failure [L6RSP]"],
+  ["L6RSP", "", "Connection closed early", "Connection closed early [L6RSP]"],
+  ["L6TOUT", "", "", "the SSL handshake timed out [L6TOUT]"],
   [
     "SOCKERR",
     "",
