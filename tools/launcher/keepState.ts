@@ -7,11 +7,15 @@ import { readlinkSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { userInfo } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { removeDesktopFiles } from "../../lib/engine/strayFiles";
+import { withLock } from "../../lib/engine/withLock";
 import { listLocks } from "../../lib/pulumi/internals/files";
 import { readProjectFile } from "../../lib/settings/pulumiFiles";
 import { findStatesFolder } from "../../lib/state/localStack";
 import { isPackage, project, STATE } from "../setup/paths";
 import { quoteForShell } from "../../lib/text/quoteForShell";
+
+/** Two commands that move the same files at once could delete the passphrase. */
+const LOCK = ".moving.lock";
 
 /**
  * Moves the contents of `.pulumi-state` out of the project, unless an update is running. A clone keeps them in place.
@@ -26,6 +30,28 @@ export function keepState(folder = project): string {
   // Pulumi mistakes files such as .DS_Store for locks and stacks, and fails to read them.
   removeDesktopFiles(state);
   if (!isPackage) return inside;
+  if (isMoved(inside)) return findOutside(state);
+  return withLock(join(inside, LOCK), () => moveOut(folder));
+}
+
+function isMoved(inside: string): boolean {
+  const names = readdirSync(inside);
+  if (!names.includes(".pulumi") || !names.every((name) => isLink(join(inside, name))))
+    return false;
+  const outside = findOutside(join(inside, ".pulumi"));
+  return names.includes("passphrase") || !existsSync(join(outside, "passphrase"));
+}
+
+function findOutside(state: string): string {
+  const outside = dirname(readlinkSync(state));
+  if (!existsSync(state)) throw new Error(explainMissingState(outside));
+  return outside;
+}
+
+/** @returns the folder with the state and the passphrase */
+function moveOut(folder: string): string {
+  const inside = join(folder, STATE);
+  const state = join(inside, ".pulumi");
   if (!isLink(state)) {
     const moving = `${state}.moving`;
     // Resume a move that was interrupted.
@@ -38,10 +64,10 @@ export function keepState(folder = project): string {
     cpSync(moving, join(outside, ".pulumi"), { recursive: true });
     symlinkSync(join(outside, ".pulumi"), state);
   }
-  const outside = dirname(readlinkSync(state));
-  if (!existsSync(state)) throw new Error(explainMissingState(outside));
-  for (const name of readdirSync(inside).filter((name) => !isLink(join(inside, name)))) {
+  const outside = findOutside(state);
+  for (const name of readdirSync(inside)) {
     const path = join(inside, name);
+    if (name === LOCK || isLink(path)) continue;
     // This also moves files that the user has put there, such as a colleague's passphrase.
     if (name !== ".pulumi.moving") cpSync(path, join(outside, name), { recursive: true });
     if (name !== "passphrase") rmSync(path, { recursive: true });

@@ -1,7 +1,9 @@
+import { execFile } from "node:child_process";
 import fs, { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { lstatSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { listLocks } from "../../../../lib/pulumi/internals/files";
 import { keepState } from "../../../../tools/launcher/keepState";
 import { leaveFiles, listDesktopFiles } from "../../../support/data/strayFiles";
@@ -86,11 +88,36 @@ test("an existing state moves, and nothing is lost if the move is killed at any 
       expect((error as Error).message).toBe("killed");
     }
     jest.restoreAllMocks();
+    // The next command comes late enough not to wait for a lock that was left.
+    const later = Date.now() + 60_000;
+    jest.spyOn(Date, "now").mockReturnValue(later);
     keepState(shop);
     expectKept();
     rmSync(shop, { recursive: true });
     if (isDone) expect(last).toBeGreaterThan(8);
   }
+});
+
+test("commands that start at the same time lose neither the state nor the passphrase", async () => {
+  const shops = Array.from({ length: 60 }, (_, i) => join(shop, `../shop${i}`));
+  for (shop of shops) {
+    write(inside(STACK), "state");
+    write(inside("passphrase"), "secret");
+  }
+  // The processes wait for each other before each project, so that they move it at the same moment.
+  const script = `const { mkdirSync, readdirSync } = require("node:fs");
+    const asPackage = { ...require("./tools/setup/paths"), isPackage: true };
+    require.cache[require.resolve("./tools/setup/paths")].exports = asPackage;
+    const { keepState } = require("./tools/launcher/keepState");
+    for (const shop of process.argv.slice(1)) {
+      mkdirSync(shop + "/arrived/" + process.pid, { recursive: true });
+      while (readdirSync(shop + "/arrived").length < 2);
+      keepState(shop);
+    }`;
+  const args = ["--require", "./typescript.cjs", "--eval", script, ...shops];
+  const options = { cwd: join(__dirname, "../../../.."), env: process.env, timeout: 60_000 };
+  await Promise.all([1, 2].map(() => promisify(execFile)(process.execPath, args, options)));
+  for (shop of shops) expectKept();
 });
 
 test("the state stays where it is while an update runs", () => {
