@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync } from "node:fs";
+import fs, { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, utimesSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { withLock } from "../../../../lib/engine/withLock";
@@ -21,6 +21,22 @@ test("the work waits for the lock of another process, until that lock is 10 s ol
   leaveLock(lockedAt);
   expect(withLock(lock, Date.now)).toBeGreaterThanOrEqual(lockedAt + 10_000);
   expect(readdirSync(folder)).toEqual([]);
+});
+
+test("of two processes that have found the same stale lock, the second one waits", () => {
+  leaveLock(Date.now() - 60_000);
+  const stale = statSync(lock);
+  withLock(lock, () => {
+    const stat = jest.spyOn(fs, "statSync").mockReturnValueOnce(stale);
+    stat.mockImplementationOnce(() => {
+      throw new Error("still waiting");
+    });
+    try {
+      expect(() => withLock(lock, () => "entered")).toThrow("still waiting");
+    } finally {
+      stat.mockRestore();
+    }
+  });
 });
 
 test("a lock from the future does not hold up the work", () => {
