@@ -1,5 +1,6 @@
 /** Reads the user's application: a folder with a Dockerfile, a compose file or an image. */
 import { buildComposeApp, openComposeFile } from "./compose/app";
+import { imageProjectOf } from "./compose/volumeRecord";
 import { countReplicas, listServiceDependencies } from "./compose/model";
 import { buildSharedNodeModel } from "./compose/nodeModel";
 import { withoutReplacedProxies } from "./frontProxy/detect";
@@ -90,12 +91,11 @@ export const buildImageApp = (config: LabConfig, paths: string[]): AppService =>
 function addNodeModel(config: LabConfig, app: App, paths: string[] = []): App {
   // Nodes that are built on the lab's base image run without Compose, as in the lab.
   if (app.hasAgent) return app;
-  // Project names cannot contain dots. No prefix has three underscores in a row, so two sites never share a project.
-  const name = `${config.namePrefix.replaceAll(".", "___")}lab-webapp`;
+  const name = imageProjectOf(config.namePrefix);
   const mounts = paths.map((target, i) => ({ type: "volume", source: `data${i}`, target }));
   const web = {
     logging: LOGGING,
-    // Each node has its own copy of the image's volumes, so the old and the new version may run at the same time.
+    // Only the engine knows whether the image has a `VOLUME`, so checks/nodeVolumes.ts makes that exception.
     ...(mounts.length === 0 && { deploy: { update_config: { order: "start-first" } } }),
     ...(mounts.length > 0 && { volumes: mounts }),
   };

@@ -1,7 +1,10 @@
 /** What Pulumi's state records about a site's compose file and its shared proxy. */
 import type { Host } from "../lib/checks/host";
+import { prefixOf } from "../lib/engine/containerName";
 import type { Declaration } from "../lib/haproxy/protocol/declaration";
+import { NETWORK_NAME } from "../lib/plan/topology";
 import { suffixOf } from "../lib/settings/nodeName";
+import { findRecordedNetwork } from "../lib/site/renamedNetwork";
 import type { StackState, RecordedResource } from "../lib/state/stackState";
 import type { ImagesByService } from "../lib/settings/version";
 import { EMPTY_VALUE } from "../summary/sources";
@@ -22,6 +25,8 @@ export interface HostingState extends StackState {
   sharedProxies: string[];
   /** Images of the last update, even if it failed. */
   deployed: ImagesByService;
+  /** The setting `namePrefix` of the deployed site; undefined if there is none. */
+  namePrefix?: string;
   /** Name of the Compose project, if the application comes from a compose file. */
   composeProject?: string;
   /** The services of the Compose project. */
@@ -53,8 +58,10 @@ export function readHostingState(recorded: StackState): HostingState {
     "lab:index:HaproxyConfig",
   );
   const services = readRecordedServices(resources);
+  const network = findRecordedNetwork(recorded);
   return {
     ...recorded,
+    namePrefix: network && prefixOf(network.name, NETWORK_NAME),
     addresses: new Map(
       resources.flatMap(({ urn, outputs }) => {
         const address = outputs?.service?.networks?.[LAB_NETWORK]?.ipv4_address;

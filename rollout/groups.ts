@@ -12,6 +12,15 @@ export interface Group<T = ContainerPlan> {
   nodes: T[];
 }
 
+/**
+ * The number of groups on one engine, for `splitIntoGroups`. With several groups, both versions run at once, which
+ * stop-first is meant to prevent.
+ *
+ * @param order the update order that the user has chosen
+ */
+export const chooseGroupCount = (rollingSteps: number, order?: string): number =>
+  rollingSteps || (order === "stop-first" ? 1 : 0);
+
 export function planGroups<T>(nodes: T[], groupCount: number): Group<T>[] {
   const groups = splitIntoGroups(nodes, groupCount);
   return groups.map((members, i) => {

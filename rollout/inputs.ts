@@ -65,8 +65,22 @@ export interface PendingEdit {
   canBeRefused: boolean;
 }
 
-/** `lab:index:RollingStep`: one group. */
-export interface RollingStepInputs extends StepInputs {
+/** What a step needs for its part of a migration. */
+export interface MigrationInputs {
+  /** Names of the containers that run the service for the user's `docker compose up`; absent if there are none. */
+  former?: string[];
+  /** The balancer's image, which runs the health checks of a migration. */
+  __probeImage?: pulumi.Input<string>;
+  /** The hooks of the service in the compose file, for the containers in `former`. */
+  __hooks?: pulumi.Input<Hooks>;
+  /** The proxies in front of the service, which a migration and `start` try. */
+  __path?: VisitorPath;
+}
+
+/** `lab:index:RollingStep`: one group. The first one also stops original containers that must not run beside a node. */
+export interface RollingStepInputs extends StepInputs, MigrationInputs {
+  /** All nodes of the service; set together with `former`. */
+  __nodes?: DeclaredNode[];
   /** Digest of everything that makes a new container necessary, by node name. */
   versions: pulumi.Input<Record<string, string>>;
   /** Names of the group's nodes that had a container before this update, in any state. */
@@ -82,17 +96,9 @@ export interface RollingStepInputs extends StepInputs {
 export type GroupProperties = pulumi.Unwrap<RollingStepInputs>;
 
 /** `lab:index:SpareNodes`: the last stage, and a migration. */
-export interface SpareNodesInputs extends StepInputs {
+export interface SpareNodesInputs extends StepInputs, MigrationInputs {
   /** Names of the spare nodes that an interrupted update has left behind. */
   left: string[];
-  /** Names of the containers that run the service for the user's `docker compose up`; absent if there are none. */
-  former?: string[];
-  /** The balancer's image, which runs the health checks of a migration. */
-  __probeImage?: pulumi.Input<string>;
-  /** The hooks of the service in the compose file, for the containers in `former`. */
-  __hooks?: pulumi.Input<Hooks>;
-  /** The proxies in front of the service, which a migration and `start` try. */
-  __path?: VisitorPath;
   /** Results of the other steps. */
   __steps: pulumi.Input<string>[];
 }

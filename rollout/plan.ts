@@ -6,12 +6,13 @@ import { planHealthCheck } from "../lib/plan/healthCheck";
 import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
 import type { StackState } from "../lib/state/stackState";
 import { findPendingEdit } from "./checks/pendingEdit";
+import { groupCountOf } from "./checks/planSpares";
 import type { PassedCheck, PendingEdit } from "./inputs";
 import { readySeconds } from "./readySeconds";
 
 export interface RolloutPlan extends Pick<
   BackendFindings,
-  "nodesWithContainer" | "originalContainers" | "spares"
+  "nodesWithContainer" | "originalContainers" | "spares" | "stopsOriginalsFirst"
 > {
   /** Such as `.api` for the names of a routed service's steps; empty for the web service. */
   suffix: string;
@@ -29,8 +30,9 @@ export interface RolloutPlan extends Pick<
   unrecorded: string[];
   /** Whether any service of the site still runs in the original containers of `docker compose up`. */
   isMigration: boolean;
+  /** For `splitIntoGroups`. */
+  groupCount: number;
   /** The settings with these names; see docs/reference.md. */
-  rollingSteps: number;
   compareSeconds: number;
   drainTimeout: number;
   stopAfter: number;
@@ -51,12 +53,13 @@ export function planRollout(
     pendingEdit: findPendingEdit(topology, recorded),
     balancer: topology.balancer.containerName,
     originalContainers,
+    stopsOriginalsFirst: backend.stopsOriginalsFirst,
     nodesWithContainer,
     spares,
     surplus,
     unrecorded: findings.unrecorded,
     isMigration: backends.some((other) => other.originalContainers.length > 0),
-    rollingSteps: config.rollingSteps,
+    groupCount: groupCountOf(backend),
     // A rollback is urgent, so it skips the canary check.
     compareSeconds: config.rollback ? 0 : config.compareSeconds,
     drainTimeout: topology.drainTimeout,

@@ -97,7 +97,7 @@ declare const SETTINGS: {
 	nodeCount: Setting<number>;
 	/** Memory limit per node, in MiB. With a compose file, the file's limit applies unless you set this key. */
 	nodeMemory: Setting<number>;
-	/** Host port of s1; s2 gets the next port, and so on. 0 publishes no node ports. With `domain`, these ports are reachable only from this machine. */
+	/** Host port of s1; s2 gets the next port, and so on. 0 publishes no node ports, and is the default with `app`. With `domain`, these ports are reachable only from this machine. */
 	nodePorts: Setting<number>;
 	/** Host address on which the site is published. `127.0.0.1` allows only this machine. `0.0.0.0` allows all IPv4 clients, and is the default with `domain`. Also accepts an IPv6 address (docs/your-app.md), or one address of each family: `0.0.0.0,::`. */
 	publishAddress: Setting<string>;
@@ -125,9 +125,9 @@ declare const SETTINGS: {
 	tlsCertificate: Setting<string>;
 	/** Whether HTTP requests are redirected to HTTPS. Requires `tlsCertificate`. With `domain`, requests are always redirected once a certificate exists. */
 	httpsRedirect: Setting<boolean>;
-	/** `start-first` or `stop-first`. With `stop-first`, each group of nodes stops before its new version starts. If two versions must never run at the same time, also set `rollingSteps` to 1. See Stop first (docs/updates.md). */
+	/** `start-first` or `stop-first`. With `stop-first`, all nodes stop before the new version starts. On a Swarm, or if `rollingSteps` is above 1, they stop one group at a time, so both versions run for a while. See Stop first (docs/updates.md). */
 	updateOrder: Setting<string>;
-	/** Number of groups in which an update replaces the nodes. An update needs memory for one extra group. 0 means one group for up to 4 nodes, and 4 groups for more or on a Swarm. */
+	/** Number of groups in which an update replaces the nodes. An update needs memory for one extra group. 0 means one group for up to 4 nodes, and 4 groups for more. With stop-first, it means one group, and on a Swarm always 4. */
 	rollingSteps: Setting<number>;
 	/** Seconds that an update waits for all nodes to become healthy. Unless you set this key, an update waits at least as long as the compose file's `healthcheck` allows. */
 	readyTimeout: Setting<number>;
@@ -161,7 +161,7 @@ declare const SETTINGS: {
 	statsPort: Setting<number>;
 	/** Password of the user `admin` on the statistics page, 8 to 72 characters. */
 	statsPassword: Setting<string>;
-	/** Host port for HAProxy's admin CLI. 0 leaves it unpublished. */
+	/** Host port for HAProxy's admin CLI. 0 leaves it unpublished, and is the default with `app`. */
 	adminPort: Setting<number>;
 };
 declare const NOT_FOR_COMPONENTS: readonly [

@@ -10,6 +10,7 @@ import main from "../index";
 import { isInline, isMocked, isKnown } from "../lib/pulumi/internals/runtime";
 import { awaitOutputs } from "../lib/pulumi/outputs";
 import { checkKeys } from "../lib/settings/configKeys";
+import { findExposedState } from "../lib/settings/exposedState";
 import {
   DEFAULTS,
   KEYS,
@@ -36,6 +37,8 @@ export type { LabArgs, LoadBalancedSiteArgs, SiteArgs, SiteSettings } from "./si
 /** The arguments of a site, translated for the program. */
 interface SiteDefinition {
   settings: Partial<LabConfig>;
+  /** The settings that count as the user's choice, although they come from a dedicated argument. */
+  chosen?: Key[];
   external?: ExternalInputs;
 }
 
@@ -55,6 +58,8 @@ abstract class SiteComponent extends pulumi.ComponentResource {
     define: (parent: pulumi.Resource) => SiteDefinition,
     opts?: pulumi.ComponentResourceOptions,
   ) {
+    // Registering the component would already store its secret arguments.
+    refuseExposedState(name);
     super(`lab:index:${type}`, name, hideSecrets(args), opts);
     registerSite(this, name);
     const declared = declareIn(this, type, name, args, define(this));
@@ -69,6 +74,17 @@ abstract class SiteComponent extends pulumi.ComponentResource {
     this.httpsUrl = serving.apply(({ httpsUrl }) => httpsUrl);
     this.networkName = site.apply(({ network }) => network.id.apply(() => network.plannedName));
   }
+}
+
+function refuseExposedState(name: string): void {
+  // An inline program shares neither its environment nor its folder with the CLI.
+  if (isInline()) return;
+  const [problem] = findExposedState(
+    pulumi.getStack(),
+    pulumi.runtime.getRootDirectory(),
+    process.env,
+  );
+  if (problem) throw new pulumi.RunError(`the site ${name} was not changed: ${problem}`);
 }
 
 /** Marks the secret arguments, because the state and previews show the arguments of a component. */
@@ -90,7 +106,7 @@ async function declareIn(
   siteType: SiteType,
   name: string,
   args: SiteArgs,
-  { external, settings }: SiteDefinition,
+  { chosen = [], external, settings }: SiteDefinition,
 ): Promise<DeclaredSite> {
   const { httpPort = DEFAULTS.httpPort, subnet = chooseSubnet(name) } = args;
   try {
@@ -107,7 +123,7 @@ async function declareIn(
       statsPort: 0,
       ...fromArguments,
       ...fromSettings,
-      set: new Set(Object.keys(fromSettings)),
+      set: new Set([...chosen, ...Object.keys(fromSettings)]),
       site: name,
       siteType,
       stack: pulumi.getStack(),
@@ -250,7 +266,7 @@ function defineApplication(args: LoadBalancedSiteArgs, parent: pulumi.Resource):
     secrets: pulumi.secret(secrets) as ExternalInputs["secrets"],
     volumes,
   };
-  return { external, settings };
+  return { chosen: args.replicas === undefined ? [] : ["nodeCount"], external, settings };
 }
 
 /** Resolves the name of an image to its id, and pulls the image if necessary. */

@@ -39,6 +39,8 @@ export interface ServiceChange {
   onSwarm?: SwarmOrder;
   /** The containers of `docker compose up` from which the nodes take over. */
   originalContainers: string[];
+  /** See `BackendFindings`. */
+  stopsOriginalsFirst?: string;
 }
 
 export interface SiteChange {
@@ -134,12 +136,18 @@ function addRepairs({ actions }: Effects, containers: ContainerChange[]): void {
   }
 }
 
-function addMigration(effects: Effects, { originalContainers, service }: ServiceChange): void {
+function addMigration(effects: Effects, change: ServiceChange): void {
+  const { originalContainers, service, stopsOriginalsFirst: reason } = change;
   if (originalContainers.length === 0) return;
-  effects.actions.push(`Stops ${formatList(originalContainers)} once the nodes are healthy.`);
-  effects.interruptions.push(
-    service ? `calls to ${service} fail ${BRIEFLY}` : `the site is down ${BRIEFLY}`,
-  );
+  const names = formatList(originalContainers);
+  const outage = service ? `calls to ${service} fail` : "the site is down";
+  if (reason) {
+    effects.actions.push(`Stops ${names} once all images are built, and then starts the nodes.`);
+    effects.interruptions.push(`${outage} until the nodes serve, ${reason}`);
+  } else {
+    effects.actions.push(`Stops ${names} once the nodes are healthy.`);
+    effects.interruptions.push(`${outage} ${BRIEFLY}`);
+  }
 }
 
 function addRollout(effects: Effects, service: ServiceChange, isProgramEdited = false): void {

@@ -35,10 +35,6 @@ export function formatSummary(
 
 const formatRisk = (text: string) => `Data at risk: ${text}.`;
 
-/** The warning of an update, which has no summary. */
-export const formatUpdateWarning = ({ risks, notes }: Effects) =>
-  [...risks.map(formatRisk), ...notes].map(withoutControls).join("\n");
-
 function formatHeadline({ actions, interruptions }: Effects, hasOthers: boolean): string {
   const sentences = [...actions];
   if (actions.length === 0) {

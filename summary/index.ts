@@ -3,19 +3,21 @@ import { listImageSources } from "../images/buildContexts";
 import { isUnknown, peek } from "../lib/pulumi/outputs";
 import { nameArguments } from "../lib/settings/siteArguments";
 import { LabComponent } from "../lib/site/labResource";
+import type { UserResourceGuard } from "../lib/site/userResourceGuard";
 import { listDifferentKeys } from "../lib/state/digests";
 import { listChangedFiles, readFileSources, type SourceFolder } from "../lib/state/fileSources";
+import { listNames } from "../lib/site/droppedResources";
 import { isUserResource } from "../lib/state/userResources";
 import { listContainerEffects } from "./containers";
 import { mergeEffects, type Effects } from "./effects";
-import { formatSummary, formatUpdateWarning, highlight } from "./format";
+import { formatSummary, highlight } from "./format";
 import { listDroppedNameEffects } from "./hostNames";
 import { observeSite, type SiteResources } from "./observe";
 import { readProgramSources, type ProgramSources } from "./program";
 import { listChangedSources, mergeSources, readSettingSources } from "./sources";
 import type { SettingSources } from "./sources";
 import { findRecordedSources } from "./state";
-import { listDeclaredUrns, listDroppedEffects, listNames } from "./userResources";
+import { listDeclaredUrns } from "./userResources";
 
 export interface SummaryArgs extends SiteResources {
   /** The build contexts of your application. */
@@ -25,7 +27,7 @@ export interface SummaryArgs extends SiteResources {
   /** Effects of other resources than the containers. */
   effects?: pulumi.Output<Effects | undefined>[];
   /** Set by the functions that run instead of `declareLab`. */
-  skipsLab?: true;
+  guard?: UserResourceGuard;
 }
 
 /** Everything that can be the cause of an update. */
@@ -53,27 +55,14 @@ export class Summary extends LabComponent {
     }
     // The files are read just after the builds, but count as deployed only once the site serves.
     const files = pulumi.all(args.images.built).apply(() => readFileSources(folders));
-    const { skipsLab } = args;
     const sources = args.haproxyConfig.text.apply(async () => {
-      await warnAboutDropped(args, this);
+      // Later updates are not guarded, so an update that the guard may still fail must not count.
+      const skipsLab = (await args.guard?.hasPassed()) || undefined;
       return { settings, program, files, skipsLab };
     });
     // A short secret could be guessed from its digest.
     this.registerOutputs({ __sources: pulumi.secret(sources) });
   }
-}
-
-/** Whether this update is the first that skips `declareLab`, to which the user may have added resources. */
-function mayDropResources({ skipsLab, plan: { config, recorded } }: SummaryArgs): boolean {
-  if (!skipsLab || config.site) return false;
-  return !findRecordedSources(recorded)?.skipsLab && recorded.userResources.length > 0;
-}
-
-/** `start` and `up --skip-preview` show no summary, so the update itself has to name the resources that it deletes. */
-async function warnAboutDropped(args: SummaryArgs, resource: pulumi.Resource): Promise<void> {
-  if (!mayDropResources(args)) return;
-  const dropped = listDroppedEffects(args.plan.recorded.userResources, await listDeclaredUrns());
-  if (dropped.risks.length > 0) await pulumi.log.warn(formatUpdateWarning(dropped), resource);
 }
 
 async function logSummary(
@@ -93,11 +82,6 @@ async function logSummary(
     const more = await peek(output);
     if (more) parts.push(more);
   }
-  // Your Pulumi program adds nothing to `declareLab`, and its other resources must not hold up the summary.
-  const declared = config.site ? [] : await listDeclaredUrns();
-  if (mayDropResources(args)) {
-    parts.push(listDroppedEffects(state.userResources, declared));
-  }
   const effects = mergeEffects(parts);
 
   const causes = last ? listChangedSources(last.settings, settings, config.siteType) : [];
@@ -109,6 +93,7 @@ async function logSummary(
   // An edit that does nothing to the site can be about other resources, so it is no reason for a summary.
   if (effects.actions.length > 0) causes.push(...editedCode);
 
+  const declared = config.site ? [] : listDeclaredUrns();
   const others = listNames([...state.userResources, ...declared.filter(isUserResource)]);
   const summary = formatSummary(effects, [...new Set(causes)], others);
   // A refused update has no effects.

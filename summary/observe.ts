@@ -7,6 +7,7 @@ import { matchSiteServers } from "../lib/haproxy/siteServers";
 import { containersOf } from "../lib/plan/topology";
 import { isUnknown, peek } from "../lib/pulumi/outputs";
 import type { FoundBackend, PlannedSite } from "../lib/site/planSite";
+import { groupCountOf } from "../rollout/checks/planSpares";
 import { splitIntoGroups } from "../rollout/groups";
 import { BRIEFLY, namesWith, type Fate, type ServiceChange, type SiteChange } from "./containers";
 import { isRecordedAsStopped, listRecordedContainers, readRecordedConfig } from "./state";
@@ -37,7 +38,7 @@ type UpdateOrder = Pick<ServiceChange, "groupCount" | "onSwarm" | "spares">;
 /** Waits for the preview of all resources, and returns what it does to them as plain data. */
 export async function observeSite(args: SiteResources): Promise<SiteChange> {
   const { plan, images } = args;
-  const { config, findings, recorded: state, topology } = plan;
+  const { findings, recorded: state, topology } = plan;
   const recorded = listRecordedContainers(state);
   const declared = containersOf(topology).map(({ name }) => name);
   const text = (await peek(args.haproxyConfig.text)) ?? "";
@@ -57,7 +58,7 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
   const observeService = async (backend: FoundBackend) => {
     const { nodes, originalContainers, relay, service, spares } = backend;
     const updateOrder = args.updateOrder ?? {
-      groupCount: splitIntoGroups(nodes, config.rollingSteps).length,
+      groupCount: splitIntoGroups(nodes, groupCountOf(backend)).length,
       spares: { ...spares, names: spares.nodes.map(({ name }) => name) },
     };
     const names = nodes.map(({ name }) => name);
@@ -70,6 +71,7 @@ export async function observeSite(args: SiteResources): Promise<SiteChange> {
       reloadsToAddNodes: needsReload(lastText, lastText, isNode, names),
       ...updateOrder,
       originalContainers,
+      stopsOriginalsFirst: backend.stopsOriginalsFirst,
     };
   };
 

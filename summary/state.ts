@@ -11,8 +11,6 @@ interface RecordedSources {
   files: FileSources;
   /** Older states have none. */
   program?: ProgramSources;
-  /** See SummaryArgs. */
-  skipsLab?: true;
 }
 
 const CONTAINER_TYPE = /:(Container|Service|ComposeNode|ComposeRelay|SwarmService)$/;

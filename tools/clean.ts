@@ -1,6 +1,7 @@
 import { rmSync } from "node:fs";
 import type Docker from "dockerode";
 import { listContainers } from "../hosting/compose/containers";
+import { imageProjectOf } from "../hosting/compose/volumeRecord";
 import { imageOf, listExternalVolumes } from "../hosting/compose/model";
 import { readLocalImageId } from "../hosting/compose/outdated";
 import { readCompose } from "../hosting/compose/read";
@@ -48,7 +49,9 @@ export async function clean(
 ): Promise<void> {
   await repair(stack);
   const state = await stack.readState();
-  const { composeProject: project, ids, images, labId, services } = state;
+  const { composeProject, ids, images, labId, namePrefix, services } = state;
+  const runsImage = namePrefix !== undefined && stack.readSetting("app") !== "";
+  const project = composeProject ?? (runsImage ? imageProjectOf(namePrefix) : "");
   const removesData = flags.includes("--volumes");
   const findData = async () =>
     removesData && project ? listProjectVolumes(project, state.externalVolumes) : [];
@@ -76,9 +79,9 @@ export async function clean(
   });
   // Destroying a site that an older version deployed records its anonymous volumes, so the list can have grown.
   const data = [...new Set([...knownData, ...(await findData())])];
-  const remaining = data.length > 0 ? await listContainers(project!) : [];
+  const remaining = data.length > 0 ? await listContainers(project) : [];
   if (remaining.length > 0 && remaining.every(({ State }) => State !== "running"))
-    await runCompose({ project: project!, folder: "/" }, "down");
+    await runCompose({ project, folder: "/" }, "down");
   if (labId) rmSync(rejectedLogOf(labId), { force: true });
   // The pinned version is among the images that are removed next.
   if (stack.readSetting("rollback")) writeStackConfig(stack.name, "rollback", undefined);
@@ -114,13 +117,16 @@ export async function clean(
  */
 async function warnAboutKeptData(stack: Stack): Promise<void> {
   const file = findComposeFileOf(stack.name);
-  if (!file) return;
-  const { model } = readCompose(file, stack.readSetting("appProject"));
-  const names = await listProjectVolumes(model.name, listExternalVolumes(model));
+  const model = file && readCompose(file, stack.readSetting("appProject")).model;
+  const project = model?.name ?? imageProjectOf(stack.readSetting("namePrefix"));
+  const names = await listProjectVolumes(project, model && listExternalVolumes(model));
   if (names.length === 0) return;
+  const removal = `docker volume rm ${names.join(" ")}`;
   console.log(
-    `Kept the data of the project ${model.name}, because stack ${stack.name} does not run it. To take the project down, whoever runs it, and remove the data permanently, run:\n` +
-      `  docker compose --project-name ${model.name} down && docker volume rm ${names.join(" ")}`,
+    model
+      ? `Kept the data of the project ${project}, because stack ${stack.name} does not run it. To take the project down, whoever runs it, and remove the data permanently, run:\n` +
+          `  docker compose --project-name ${project} down && ${removal}`
+      : `Kept the data of an application, because stack ${stack.name} does not run it. To remove the data permanently, run:\n  ${removal}`,
   );
 }
 
@@ -224,7 +230,7 @@ export default command({
   options: {
     yes: { about: "skips the confirmation" },
     certificates: { about: "also removes the certificates for `domain` and their private keys" },
-    volumes: { about: "also permanently removes the data of the compose services" },
+    volumes: { about: "also permanently removes the data of your application" },
     stack: STACK,
   },
   async run({ certificates, volumes, yes }, _operands, { chooser }) {

@@ -135,16 +135,13 @@ async function findFreeSettings(name: string, site: DerivedSettings): Promise<De
     .replace(/[^a-z0-9]+/g, "-")
     .replace(/^-/, "")
     .slice(0, 20);
-  const { httpPort, statsPort, adminPort, nodePorts } = DEFAULTS;
+  const { httpPort, statsPort } = DEFAULTS;
   // The default port belongs to the front proxy.
   const isBehindProxy = site.publishAddress !== undefined && site.httpPort === undefined;
   const areFree = await isFree([
     // The port from the compose file is not checked, because the original containers may still listen on it.
     ...(site.httpPort === undefined ? [httpPort] : []),
     statsPort,
-    adminPort,
-    nodePorts,
-    nodePorts + 1,
   ]);
   const ports = areFree && !isBehindProxy ? undefined : await findFreePorts(name);
   const isPublic = !isLoopback(String(site.publishAddress ?? ""));
@@ -154,9 +151,9 @@ async function findFreeSettings(name: string, site: DerivedSettings): Promise<De
   );
   return {
     namePrefix: `${prefix.replace(/-$/, "")}-`,
-    ...ports,
+    ...(ports && { httpPort: ports.httpPort, statsPort: ports.statsPort }),
     // A site on a server is visited from other computers, unless the compose file binds it to loopback.
-    ...(server && isPublic && { publishAddress: "0.0.0.0", nodePorts: 0 }),
+    ...(server && isPublic && { publishAddress: "0.0.0.0" }),
     ...(subnet !== DEFAULTS.subnet && { subnet }),
   };
 }

@@ -2,10 +2,14 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { listLocks } from "../lib/pulumi/internals/files";
+import { hasStacks, listLocks } from "../lib/pulumi/internals/files";
+import { removeOldStates } from "../lib/pulumi/internals/removeOldStates";
+import { matchesPassphrase } from "../lib/pulumi/internals/salt";
 import { readProjectFile, readStackFile, type ProjectFile } from "../lib/settings/pulumiFiles";
+import { parseSalt } from "../lib/state/stackExport";
 import { command } from "./cli/command";
 import { EVERY_KIND } from "./cli/scope";
+import { openBackend } from "./launcher/backend";
 import { keepState } from "./launcher/keepState";
 import { hasLogin, hasUserSetup } from "./launcher/userSetup";
 import { replaceUserFile } from "./stack/replaceUserFile";
@@ -13,7 +17,17 @@ import { FIRST_STACK, usesKeyService, hasPassphrase, project } from "./setup/pat
 import { settingsOf, STATE } from "./setup/paths";
 import { listStacks } from "./stack/chooser";
 import { createStack } from "./stack/createStack";
-import { Stack } from "./stack/stack";
+import { runPulumi } from "./stack/runPulumi";
+
+/** A stack in one backend. */
+interface StoredStack {
+  name: string;
+  /** The variables that select the backend, unless it is the project's. */
+  variables?: NodeJS.ProcessEnv;
+}
+
+const REMOTE_HISTORY_NOTE =
+  "The backend keeps earlier states as they are. If it has had a deployed site, change the passwords among that site's variables.";
 
 async function createPassphrase(): Promise<void> {
   if (hasPassphrase()) {
@@ -34,10 +48,11 @@ async function createPassphrase(): Promise<void> {
   // In a new clone, the file of this stack matches only the empty passphrase.
   if ((await listStacks()).length === 0) await createStack(FIRST_STACK);
   const listed = await listStacks();
-  const stacks = listed
+  const stacks = [
     // Pulumi Cloud encrypts secrets itself.
-    .filter(({ name, url }) => url === undefined && !usesKeyService(name))
-    .map(({ name }) => new Stack(name));
+    ...listed.filter(({ url }) => url === undefined),
+    ...(await listUnmovedStacks(projectFile)),
+  ].filter(({ name }) => !usesKeyService(name));
   if (stacks.length < listed.length && stacks.length === 0) {
     console.log("The secrets of all stacks have other keys, so no passphrase is necessary.");
     return;
@@ -61,11 +76,23 @@ async function createPassphrase(): Promise<void> {
   }
   mkdirSync(backups, { recursive: true });
   for (const stack of stacks) await encrypt(stack, readFileSync(newFile, "utf8"), backups);
+  // Once the file has its name, the command does nothing, so a run that is interrupted here must not have renamed it.
+  for (const { name } of stacks) removeOldStates(folder, projectFile.name, name);
   renameSync(newFile, join(folder, "passphrase"));
   rmSync(backups, { recursive: true });
   keepState();
   const file = join(project, STATE, "passphrase");
   console.log(`The passphrase is in ${file}. Store its content in a safe place.`);
+  if (!openBackend(projectFile).isLocal) console.log(REMOTE_HISTORY_NOTE);
+}
+
+/** The stacks that are still in the local state after a change of the backend. They could not be moved with another passphrase. */
+async function listUnmovedStacks(projectFile: ProjectFile): Promise<StoredStack[]> {
+  const { isLocal, url } = openBackend(projectFile);
+  // A salt in the stack file would make the secrets of a stack in Pulumi Cloud unreadable.
+  if (isLocal || url.startsWith("http") || !hasStacks(join(project, STATE))) return [];
+  const variables = { PULUMI_BACKEND_URL: `file://./${STATE}?metadata=skip` };
+  return (await listStacks(variables)).map(({ name }) => ({ name, variables }));
 }
 
 /** Whether the project can have stacks outside its folder. */
@@ -73,14 +100,21 @@ const hasOtherBackend = ({ backend }: ProjectFile) =>
   hasLogin() || Boolean(process.env.PULUMI_BACKEND_URL || backend?.url);
 
 /** Encrypts a stack with the passphrase, unless an interrupted run has done this. */
-async function encrypt(stack: Stack, passphrase: string, backups: string): Promise<void> {
-  const file = settingsOf(stack.name);
-  const backup = settingsOf(stack.name, backups);
-  // Pulumi writes a new salt to the stack file and to the state.
-  const salt = readStackFile(stack.name, project).encryptionsalt;
-  if (existsSync(backup) && salt !== readStackFile(stack.name, backups).encryptionsalt) {
-    // Pulumi changes the file first and the state second. If it stopped in between, the backup still matches the state.
-    if ((await stack.run(["stack", "export"])).includes(salt!)) return;
+async function encrypt(
+  { name, variables }: StoredStack,
+  passphrase: string,
+  backups: string,
+): Promise<void> {
+  const run = (args: string[], input?: string) =>
+    runPulumi([...args, "--stack", name], { variables, input });
+  const file = settingsOf(name);
+  const backup = settingsOf(name, backups);
+  const wasBegun = existsSync(backup);
+  const salt = wasBegun ? parseSalt(await run(["stack", "export"])) : undefined;
+  if (salt !== undefined && matchesPassphrase(salt, passphrase)) return;
+  const readSalt = (folder: string) => readStackFile(name, folder).encryptionsalt;
+  if (wasBegun && readSalt(project) !== readSalt(backups)) {
+    // Pulumi changes the stack file first and the state second, and needs the old passphrase to open both.
     replaceUserFile(file, readFileSync(backup));
   } else {
     writeFileSync(`${backup}.new`, existsSync(file) ? readFileSync(file) : "");
@@ -88,14 +122,15 @@ async function encrypt(stack: Stack, passphrase: string, backups: string): Promi
   }
   // Pulumi reads the new passphrase from stdin, and the old one from the environment.
   const change = ["stack", "change-secrets-provider", "passphrase", "--non-interactive"];
-  await stack.run(change, { input: `${passphrase}\n` });
+  await run(change, `${passphrase}\n`);
 }
 
 export default command({
   about: "Encrypts the secrets of all stacks with a random passphrase.",
   details:
     "Creates the passphrase in .pulumi-state/passphrase, where `npx pulumi` reads it. Git ignores the file, so keep a " +
-    "copy: without it, nobody can read the secrets.",
+    "copy: without it, nobody can read the secrets. Deletes the earlier states of these stacks from .pulumi-state, " +
+    "because the empty passphrase opens them.",
   supports: EVERY_KIND,
   touches: ["settings", "state", "files"],
   options: {},

@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { listUnrestored } from "../hosting/release/record";
 import type { HostingState } from "../hosting/state";
+import { DURING_ROLLBACK } from "../lib/settings/exposedState";
 import { commandToLeaveRollback } from "../lib/settings/labConfig";
 import { listChanged } from "../lib/settings/version";
 import { formatUnset } from "../lib/settings/hints";
@@ -70,7 +71,10 @@ async function runWithPin(stack: Stack, pin: string, ...args: string[]): Promise
   const file = join(folder, "settings.yaml");
   try {
     writeFileSync(file, changeSettings(stack.name, "rollback", pin));
-    await stack.run([...args, "--config-file", file], { inTerminal: true });
+    await stack.run([...args, "--config-file", file], {
+      inTerminal: true,
+      variables: DURING_ROLLBACK,
+    });
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -10,6 +10,8 @@ declare module "../../lib/checks/host" {
     removals?: Removal[];
     /** Names of the containers that `docker compose up` has started beside the nodes after the switch. */
     secondCopies?: string[];
+    /** Names of the original containers that the next release removes. */
+    supersededOriginals?: string[];
     /** In a rollback, the image ids for the workers that do not run them yet. */
     restored?: Record<string, string>;
     /** In a rollback, a sentence for each service that it has to leave as it is. */
@@ -33,7 +35,9 @@ declare module "../../lib/checks/host" {
   interface BackendFindings {
     /** See `volumes` of ComposeNodeModel. */
     volumes?: Record<string, string>;
-    /** Paths at which the nodes of a compose file may share a `VOLUME` of their image; undefined for other nodes. */
+    /** The same by node name, if the nodes do not share these volumes; see hosting/compose/webNodeVolumes.ts. */
+    separateVolumes?: Record<string, Record<string, string>>;
+    /** Paths at which the nodes may have a `VOLUME` of their image; undefined for a single node. */
     shareable?: string[] | "all";
   }
 }

@@ -6,6 +6,7 @@ import { backendsOf, containersOf, type Topology } from "../../lib/plan/topology
 import { readUnattended } from "../../lib/pulumi/unattended";
 import { listChanged, type Version } from "../../lib/settings/version";
 import { assumeHealthy } from "../../rollout/checks/assumeHealthy";
+import { findOrder, findStopFirstReason } from "../../rollout/checks/planSpares";
 import { listReplicas } from "../compose/containers";
 import { findCrashSince } from "../compose/crashes";
 import { omit } from "../compose/model";
@@ -54,17 +55,19 @@ export async function planServices(
 
 /** The findings of `review`, which has no engine to inspect. */
 export function assumeHosted(lab: DeclaredLab, recorded: StackState): EngineFindings {
-  const findings = assumeHealthy(lab, recorded);
   const { compose } = lab.topology.app;
+  // Without a compose file, the order in the nodes' model is this program's default.
+  const findings = assumeHealthy(lab, recorded, compose ? findOrder : () => lab.config.updateOrder);
   const deployed = compose && readDeployedProject(recorded, compose.model.name);
   if (!deployed) return findings;
   const { model, nodeServices } = deployed.released;
   // Docker Compose runs a service until it gets a route.
-  const backends = backendsOf(lab.topology).map(({ app }, i) => {
-    const { service } = app.compose!;
+  const backends = backendsOf(lab.topology).map((backend, i) => {
+    const { service } = backend.app.compose!;
     if (!(service in model.services) || nodeServices.includes(service)) return findings.backends[i];
     const original = model.services[service].container_name ?? `${model.name}-${service}-1`;
-    return { ...findings.backends[i], originalContainers: [original] };
+    const stopsOriginalsFirst = findStopFirstReason(backend, { containers: [] });
+    return { ...findings.backends[i], originalContainers: [original], stopsOriginalsFirst };
   });
   const removals = lab.config.rollback ? [] : findRemovals(lab.topology, deployed);
   return { ...findings, backends, deployed, removals };

@@ -3,6 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { SiteIdentity } from "../../components/identity";
 import type { LabNetwork } from "../../components/network";
 import type { ContainerPlan } from "../../lib/engine/containerPlan";
+import { isScratch } from "../../lib/engine/scratchVolumes";
 import { planHealthCheck } from "../../lib/plan/healthCheck";
 import type { Topology } from "../../lib/plan/topology";
 import { LabResource, type LabResourceOptions } from "../../lib/site/labResource";
@@ -15,7 +16,7 @@ import { listImageVolumes } from "../compose/anonymousVolumes";
 import type { Restarts } from "../compose/changes";
 import { mapValues, omit } from "../compose/model";
 import { buildSingleNodeModel, findHooks, type ComposeNodeModel } from "../compose/nodeModel";
-import { isScratch, listSharedMounts } from "../compose/sharedData";
+import { listSharedMounts } from "../compose/sharedData";
 import { planVisitorPath } from "../migration/planVisitorPath";
 import type { ComposeNodeInputs } from "../resources/composeNode";
 import { buildComposeNodeInputs, type ExternalInputs } from "./nodeInputs";
@@ -45,13 +46,12 @@ export function declareComposeNodes(
   parent: pulumi.Resource,
 ): DeclaredNodes {
   const { backend, image, after, balancerImage, network, identity } = args;
-  const { app, config, nodes, volumes } = backend;
-  const model: ComposeNodeModel = { ...app.node!, __volumes: volumes };
+  const { app, config, nodes } = backend;
   const restarts = selectRestarts(args);
   const startsAlone = firstNodeStartsAlone(backend, image);
 
   function create(node: ContainerPlan, step: DeclaredStep, first?: pulumi.Resource) {
-    const inputs = buildComposeNodeInputs(node, model, args);
+    const inputs = buildComposeNodeInputs(node, modelOf(node, backend), args);
     inputs.restarts = restarts;
     const dependsOn = [network, step.drained(node), ...after];
     const options: LabResourceOptions = {
@@ -79,7 +79,7 @@ export function declareComposeNodes(
     return new LabResource<ComposeNodeInputs>("ComposeNode", node.name, inputs, options);
   }
 
-  const template = buildTemplate(model, args);
+  const template = buildTemplate(args);
   const rollout = new Rollout(
     { nodes, template, plan: args.rollout, identity, dependsOn: beforeRollout },
     parent,
@@ -97,7 +97,12 @@ export function declareComposeNodes(
   return { containerIds, ...rollout.finish(containerIds) };
 }
 
-function buildTemplate(model: ComposeNodeModel, args: ComposeNodesArgs): NodeTemplate {
+function modelOf({ name }: ContainerPlan, backend: FoundBackend): ComposeNodeModel {
+  const { app, separateVolumes, volumes } = backend;
+  return { ...app.node!, __volumes: separateVolumes ? separateVolumes[name] : volumes };
+}
+
+function buildTemplate(args: ComposeNodesArgs): NodeTemplate {
   const { backend, image, topology, balancerImage, external } = args;
   const { app } = backend;
   const template: NodeTemplate = {
@@ -107,12 +112,14 @@ function buildTemplate(model: ComposeNodeModel, args: ComposeNodesArgs): NodeTem
       buildSingleNodeModel(app.node!, node, topology.network.name),
       app.port,
     ],
-    buildInputs: (node, isSpare) =>
-      buildComposeNodeInputs(node, isSpare ? withoutAddresses(model) : model, args),
+    buildInputs(node, isSpare) {
+      const model = modelOf(node, backend);
+      return buildComposeNodeInputs(node, isSpare ? withoutAddresses(model) : model, args);
+    },
     adoptsSuccessor: true,
     probeImage: balancerImage,
   };
-  const hooks = findHooks(model.service);
+  const hooks = findHooks(app.node!.service);
   if (hooks) template.hooks = pulumi.secret(hooks);
   if (app.compose) {
     const nodeServices = [topology.app.compose!.service, ...Object.keys(topology.config.routes)];

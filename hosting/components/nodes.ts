@@ -1,6 +1,7 @@
 import type * as pulumi from "@pulumi/pulumi";
+import type { LabContainerArgs } from "../../components/container";
 import { WebApp } from "../../components/webapp";
-import type { Findings } from "../../lib/site/planSite";
+import type { Findings, FoundBackend } from "../../lib/site/planSite";
 import type { DeclaredNodes } from "../../rollout/components/rollout";
 import { ComposeWebApp, type ComposeWebAppArgs } from "./composeWebApp";
 
@@ -45,7 +46,7 @@ export function declareNodes(
     // The lab's application, and any application on its base image, runs as in the lab.
     const declared = app.node
       ? new ComposeWebApp(name, { ...shared, backend, image, rollout, after, beforeBalancer }, opts)
-      : new WebApp(name, { ...shared, nodes, app, image, rollout }, opts);
+      : new WebApp(name, { ...shared, ...mountVolumes(backend), nodes, app, image, rollout }, opts);
     Object.assign(all.containerIds, declared.containerIds);
     all.steps.push(...declared.steps);
     all.rolloutDone.push(...declared.rolloutDone);
@@ -54,4 +55,12 @@ export function declareNodes(
     }
   }
   return all;
+}
+
+/** `buildContainerArgs` mounts these in each node. */
+function mountVolumes({ volumes = {} }: FoundBackend): Pick<LabContainerArgs, "volumes"> {
+  const mounts = Object.entries(volumes).map(([target, source]) => ({ source, target }));
+  return mounts.length > 0
+    ? { volumes: mounts.sort((a, b) => a.target.localeCompare(b.target)) }
+    : {};
 }

@@ -59,7 +59,7 @@ export class ComposeServices extends LabComponent {
   readonly changes: pulumi.Output<string | undefined>;
   /** Ids of the images that Docker Compose built. */
   readonly built: pulumi.Output<string>[];
-  /** What a preview does to the services. Complete after {@link finish}. */
+  /** What a preview does to the services. Complete after {@link verify}. */
   readonly effects: pulumi.Output<Effects | undefined>[] = [];
 
   private readonly builtByName: Record<string, ComposeImage>;
@@ -182,8 +182,12 @@ export class ComposeServices extends LabComponent {
     return outages.length > 0 ? outages : undefined;
   }
 
-  /** Declares the check of the services, which comes after the record of the release. */
-  verify(recorded: pulumi.Resource): void {
+  /**
+   * Declares the check of the services, which comes after the record of the release.
+   *
+   * @param firstNode the id of its container
+   */
+  verify(recorded: pulumi.Resource, firstNode: pulumi.Output<string>): void {
     const { model, nodeServices, roles } = this.change.next;
     const inputs: Args<ComposeOutcomeInputs> = {
       __project: model.name,
@@ -192,9 +196,13 @@ export class ComposeServices extends LabComponent {
       __steps: this.steps,
       __onlyWarns: this.args.isRollback || isScalingOnly(),
       __hasHistory: this.args.findings.deployed?.hasHistory ?? false,
+      __node: firstNode,
     };
-    const opts = { parent: this, dependsOn: recorded };
-    new LabResource<ComposeOutcomeInputs>("ComposeOutcome", "outcome", inputs, opts);
+    const { supersededOriginals = [] } = this.args.findings;
+    if (supersededOriginals.length > 0 && !inputs.__onlyWarns)
+      inputs.__originals = supersededOriginals;
+    const opts = { parent: this, dependsOn: recorded, outputs: ["__effects"] };
+    this.effects.push(new ComposeOutcome("ComposeOutcome", "outcome", inputs, opts).__effects);
   }
 
   /** Warns about the containers that keep the old content of a file, a secret or a config. */
@@ -375,6 +383,10 @@ class ServiceGroup extends LabResource<ComposeServicesInputs> {
   declare readonly __effects: pulumi.Output<Effects | undefined>;
   /** Undefined in older states. */
   declare readonly done: pulumi.Output<string | undefined>;
+}
+
+class ComposeOutcome extends LabResource<ComposeOutcomeInputs> {
+  declare readonly __effects: pulumi.Output<Effects | undefined>;
 }
 
 class ComposeRelease extends LabResource<ComposeReleaseInputs> {

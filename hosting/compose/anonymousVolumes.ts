@@ -8,11 +8,11 @@ import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { BASE_IMAGE, hasImage } from "../../lib/engine/image";
 import { PROJECT_LABEL } from "../../lib/engine/labels";
+import { isScratch } from "../../lib/engine/scratchVolumes";
 import { listContainers, listReplicas, nodeOf, serviceOf } from "./containers";
 import type { ComposeModel, Service, Volume } from "./model";
 import { toExternal } from "./nodeModel";
 import { runCompose } from "./run";
-import { isScratch } from "./sharedData";
 import { readVolumes, type ProjectVolumes, type VolumeNames } from "./volumeRecord";
 
 /** Compose's label with a container's replica number. */

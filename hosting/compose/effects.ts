@@ -1,4 +1,5 @@
 /** What an update does to the services that Docker Compose runs, and to the data of all services. Pure functions. */
+import { isScratch } from "../../lib/engine/scratchVolumes";
 import { formatList } from "../../lib/text/formatList";
 import { isUnknown } from "../../lib/provider/resourceType";
 import { DEPENDS_ON_IMAGE, noEffects, type Effects } from "../../summary/effects";
@@ -6,7 +7,7 @@ import type { Removal } from "../release/order";
 import { listAwaitedJobs, listFollowers, type Role, type Roles } from "../release/roles";
 import { isServiceChanged, type Replaceable } from "./changes";
 import { countReplicas, mapValues, omit, type ComposeModel, type Service } from "./model";
-import { isScratch, listSharedMounts } from "./sharedData";
+import { listSharedMounts } from "./sharedData";
 import { isDataStore } from "./webService";
 
 /** One of the two parts of a project; see split.ts. */
@@ -97,6 +98,12 @@ export const listSecondCopyEffects = (secondCopies: string[], hasCallers: boolea
   ...noEffects(),
   actions: [`Stops ${formatList(secondCopies)}, which Docker Compose runs beside the nodes.`],
   interruptions: hasCallers ? ["calls from other containers can fail for a few seconds"] : [],
+});
+
+/** @param originals the ones that a release removes */
+export const listOriginalEffects = (originals: string[]): Effects => ({
+  ...noEffects(),
+  actions: [`Removes ${formatList(originals)} after the release, and keeps all volumes.`],
 });
 
 function listInterruptions(replaced: string[], roles: Roles): string[] {

@@ -1,3 +1,4 @@
+import { isScratch } from "../../lib/engine/scratchVolumes";
 import type { ComposeModel, Service, Volume } from "./model";
 
 /**
@@ -10,10 +11,6 @@ const SETTINGS_FOLDER =
 /** Whether a mount holds configuration that the user edits. Only bind mounts do; volumes are filled by programs. */
 export const isConfigMount = ({ type, target }: Volume): boolean =>
   type === "bind" && SETTINGS_FOLDER.test(target);
-
-/** Whether a path holds disposable data, such as a cache. */
-export const isScratch = (path: string): boolean =>
-  /^\/(run|var\/(log|run))(\/|$)|(^|\/)(\.?cache|te?mp|node_modules)(\/|$)/.test(path);
 
 /** Sockets hold no data. */
 export const isWritable = ({ read_only, source, target, type }: Volume): boolean =>

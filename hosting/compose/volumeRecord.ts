@@ -15,6 +15,10 @@ export type VolumeNames = Record<string, string>;
 /** The records of a project, keyed by the first node of each service; see {@link firstNodeOf}. */
 export type VolumeRecords = Record<string, VolumeNames>;
 
+/** Names of all volumes in these records. */
+export const listRecorded = (records: VolumeRecords): string[] =>
+  Object.values(records).flatMap((names) => Object.values(names));
+
 /** The volumes of a project that exist on the engine. */
 export interface ProjectVolumes {
   /** Names of the volumes with the project's label, including the records. */
@@ -29,6 +33,15 @@ export interface ProjectVolumes {
 export const firstNodeOf = (service: string, web: string) =>
   service === web ? "s1" : `${service}.1`;
 
+const IMAGE_PROJECT = "lab-webapp";
+
+/**
+ * An application without a compose file counts as a project with one service. Project names cannot contain dots. No
+ * prefix has three underscores in a row, so two sites never share a project.
+ */
+export const imageProjectOf = (namePrefix: string) =>
+  namePrefix.replaceAll(".", "___") + IMAGE_PROJECT;
+
 export const nameRecord = (project: string, node: string) => `${project}_${node}.volume-record`;
 
 /** @param excluded names of volumes that the compose file declares; they are ignored whatever their labels are */
@@ -39,9 +52,12 @@ export function classifyVolumes(
 ): ProjectVolumes {
   const volumes = allVolumes.filter(({ Name }) => !excluded.includes(Name));
   const labelled = volumes.filter(({ Labels }) => Labels?.[COMPOSE_LABEL] === project);
-  const anonymous = new Set(
-    volumes.filter((volume) => isAnonymousVolume(volume, project)).map((volume) => volume.Name),
-  );
+  const isAnonymous = (volume: VolumeSummary) => {
+    const owner = volume.Labels?.[COMPOSE_LABEL];
+    // An application that gets a compose file brings its volumes along.
+    return isAnonymousVolume(volume, owner?.endsWith(IMAGE_PROJECT) ? owner : project);
+  };
+  const anonymous = new Set(volumes.filter(isAnonymous).map(({ Name }) => Name));
   const records: VolumeRecords = {};
   for (const { Labels } of labelled) {
     const node = Labels![RECORD_LABEL];
@@ -77,4 +93,8 @@ export async function writeRecord(
     [VOLUMES_LABEL]: JSON.stringify(volumes),
   };
   await docker.createVolume({ Name: name, Labels: labels });
+}
+
+export async function writeRecords(project: string, records: VolumeRecords): Promise<void> {
+  for (const [node, volumes] of Object.entries(records)) await writeRecord(project, node, volumes);
 }

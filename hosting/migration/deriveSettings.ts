@@ -15,7 +15,6 @@ import {
   isTls,
   listOtherPorts,
 } from "../compose/webService";
-import { isLoopback } from "../../lib/engine/address";
 import { ALL_ADDRESSES } from "../../lib/settings/publishAddress";
 import { pathOfPage } from "../../lib/text/pathOfPage";
 import { assignRoles } from "../release/roles";
@@ -187,8 +186,6 @@ function keepComposeSettings(
   if (port) {
     settings.httpPort = Number(port.published);
     settings.publishAddress = addresses.publishAddress;
-    // Visitors must not be able to bypass the balancer.
-    if (!isLoopback(addresses.publishAddress)) settings.nodePorts = 0;
   }
   if (otherPorts.length > 0) settings.keepPorts = true;
 

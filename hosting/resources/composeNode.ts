@@ -7,7 +7,7 @@ import {
   toLabelMap,
   type Label,
 } from "../../lib/engine/labels";
-import { formatHookFailure, runHook } from "../../lib/engine/lifecycle";
+import { DEFAULT_GRACE_SECONDS, formatHookFailure, runHook } from "../../lib/engine/lifecycle";
 import { stopAndRemoveContainer, stopAndRemoveMatching } from "../../lib/engine/remove";
 import { diffParts } from "../../lib/provider/diff";
 import {
@@ -197,16 +197,13 @@ async function buildBatchModel(project: string, nodes: ComposeNodeInputs[]): Pro
   return { name: project, ...merged } as ComposeModel;
 }
 
-/** Docker's documented default. Without an explicit value, Docker Desktop gives a container only 1 s. */
-const DEFAULT_GRACE_PERIOD = "10s";
-
 async function buildCompleteModel(node: ComposeNodeInputs): Promise<Omit<ComposeModel, "name">> {
   const { labels, service, volumes, networks, secrets, configs, models } = node;
   const siteLabels = toLabelMap(labels);
   const [mounts, addLogLimit] = await Promise.all([nameVolumes(node), createLogLimiter()]);
   const hooks = findHooks(service);
   const definition = {
-    stop_grace_period: DEFAULT_GRACE_PERIOD,
+    stop_grace_period: `${DEFAULT_GRACE_SECONDS}s`,
     // Debian's Compose 2.26 ignores these hooks, so lifecycle.ts runs them itself, whatever the version of Compose.
     ...addLogLimit(omit(service, "post_start", "pre_stop")),
     extra_hosts: listExtraHosts(service),

@@ -4,6 +4,8 @@ import { diffParts } from "../../lib/provider/diff";
 import type { ResourceType } from "../../lib/provider/resourceType";
 import { formatList } from "../../lib/text/formatList";
 import { takeDeferredOutcome } from "../../resources/outcome";
+import type { Effects } from "../../summary/effects";
+import { listOriginalEffects } from "../compose/effects";
 import { inspectReplicas, type Replica } from "../compose/replicas";
 import { listFollowers, type Roles } from "../release/roles";
 import {
@@ -13,6 +15,7 @@ import {
   type Health,
   type Severity,
 } from "../release/verdict";
+import { removeOriginals } from "./removeOriginals";
 import { findReplicasBefore } from "./serviceSteps";
 import { findFault, watchForFault, type Fault } from "./watchService";
 
@@ -29,6 +32,10 @@ export interface ComposeOutcomeInputs {
   __onlyWarns: boolean;
   /** Whether `rollback` had a version to return to before this update. */
   __hasHistory: boolean;
+  /** Names of the original containers that a successful release removes; absent if there are none. */
+  __originals?: string[];
+  /** Id of the first node's container. A release that changes only a setting changes this, but none of `__steps`. */
+  __node?: string;
 }
 
 interface Outputs {
@@ -38,6 +45,8 @@ interface Outputs {
   __checkedAt: number;
   /** At that success. Older states do not have this field. */
   __health?: Health;
+  /** Only in a preview: what the update would do, for the summary. */
+  __effects?: Effects;
 }
 
 /** A worker that is younger than this has hardly had the time to crash. */
@@ -45,8 +54,12 @@ const JUST_STARTED_MS = 5000;
 
 /** Checks the services once the release is recorded, so that `rollback` can undo it. Reverts nothing itself. */
 export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
-  diff: (last, news) => diffParts(["__steps"], last, news),
+  diff: (last, news) =>
+    diffParts(news.__originals ? ["__steps", "__node"] : ["__steps"], last, news),
   bookkeeping: { inputs: [], action: "check that the services keep running" },
+
+  begin: ({ __originals: originals }, { preview }) =>
+    preview && originals ? { __effects: listOriginalEffects(originals) } : {},
 
   async apply(news, context, last) {
     const { __project: project, __roles: roles } = news;
@@ -76,6 +89,7 @@ export const composeOutcome: ResourceType<ComposeOutcomeInputs, Outputs> = {
     if (errors.length > 0)
       throw new Error([...errors, ...listHints(news, faults, before)].join("\n"));
 
+    await removeOriginals(news.__originals ?? [], context);
     const workers = listFollowers(roles);
     // In a new project, every service is added. A switch from Docker Compose can replace one, which interrupts it.
     const isNewProject = !last && before.length === 0;

@@ -4,7 +4,7 @@ import { formatKept } from "../../resources/keptVolumes";
 import { listProjectVolumes, listAnonymousVolumes } from "../compose/anonymousVolumes";
 import { listContainers, serviceOf } from "../compose/containers";
 import { runCompose } from "../compose/run";
-import { readVolumes, writeRecord, type VolumeRecords } from "../compose/volumeRecord";
+import { readVolumes, writeRecords, type VolumeRecords } from "../compose/volumeRecord";
 import { reconnectMembers } from "./composeNetworks";
 
 /** The inputs, which are also the state; see hosting/components/services.ts. */
@@ -29,11 +29,7 @@ export const composeProject: ResourceType<ComposeProjectInputs> = {
   }),
   triggers: ["volumeRecords"],
 
-  async apply({ name, volumeRecords = {} }) {
-    for (const [node, volumes] of Object.entries(volumeRecords)) {
-      await writeRecord(name, node, volumes);
-    }
-  },
+  apply: ({ name, volumeRecords = {} }) => writeRecords(name, volumeRecords),
 
   /** Removes containers and networks, but no data. */
   async delete({ name, __web: web, externalVolumes }, { log, signal }) {

@@ -1,18 +1,15 @@
 /** The handling of anonymous volumes for the resource `ComposeServices`. */
-import { isUnknown } from "../../lib/provider/resourceType";
 import { formatSet } from "../../lib/settings/hints";
 import {
   findOriginal,
   listDeclaredVolumes,
-  listImageVolumes,
   listAnonymousVolumes,
   returnVolumes,
-  toMountPath,
 } from "../compose/anonymousVolumes";
 import { listContainers } from "../compose/containers";
 import { imageOf, type ComposeModel } from "../compose/model";
-import { isScratch } from "../compose/sharedData";
 import { firstNodeOf, readVolumes, writeRecord } from "../compose/volumeRecord";
+import { explainRefusedVolumes, listRefusedVolumes } from "./imageVolumes";
 
 /** The inputs of `ComposeServices` that matter here. */
 export interface VolumeInputs extends Pick<ComposeModel, "services" | "volumes"> {
@@ -32,16 +29,14 @@ export async function checkImageVolumes(inputs: VolumeInputs): Promise<void> {
     const allowed = shareable[name];
     if (!allowed) continue;
     const image = images[name] ?? imageOf({ name: project }, name, service);
-    if (isUnknown(image)) continue;
-    const paths = (await listImageVolumes(service, image)).map(toMountPath);
-    const refused = paths.filter((path) => !isScratch(path) && !allowed.includes(path));
+    const refused = await listRefusedVolumes(service, image, allowed);
     if (refused.length === 0) continue;
     const isWeb = name === web;
     const key = isWeb ? "nodeCount" : `app: ${name}: deploy.replicas`;
     const hint = isWeb ? `run: ${formatSet("nodeCount", 1)}` : "set it to 1 in the compose file";
     throw new Error(
-      `${key}: expected 1, because the image of ${name} has VOLUME ${refused.join(", ")}, and several nodes could damage ` +
-        `the data there; for one node, ${hint}; if several containers may write there at the same time, add this to the ` +
+      `${key}: ${explainRefusedVolumes(`the image of ${name}`, refused)}; for one node, ${hint}; ` +
+        "if several containers may write there at the same time, add this to the " +
         `volumes of ${name} in the compose file: ${refused.map((path) => `- ${path}`).join(" ")}`,
     );
   }

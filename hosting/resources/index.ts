@@ -6,6 +6,7 @@ import { composeProject } from "./composeProject";
 import { composeRelay } from "./composeRelay";
 import { composeRelease } from "./composeRelease";
 import { composeServices } from "./composeServices";
+import { imageVolumes } from "./imageVolumes";
 import { sharedProxyResource } from "./sharedProxy";
 import { siteImage } from "./siteImage";
 
@@ -20,5 +21,6 @@ export const HOSTING_RESOURCES = {
   "lab:index:Entrance": sharedProxyResource,
   // Only older states have this resource.
   "lab:index:FormerSite": {},
+  "lab:index:ImageVolumes": imageVolumes,
   "lab:index:SiteImage": siteImage,
 };

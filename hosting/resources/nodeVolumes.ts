@@ -1,23 +1,35 @@
 /** Names and records the anonymous volumes of a node, so that the node's next container finds the data again. */
 import type Docker from "dockerode";
 import { connectDocker } from "../../lib/engine/connect";
+import { prefixOf } from "../../lib/engine/containerName";
 import { ignoreRefusal } from "../../lib/engine/errors";
 import { hasFilesAt } from "../../lib/engine/imageFiles";
-import { keepsVolumes, PROJECT_LABEL, toLabelMap, type Label } from "../../lib/engine/labels";
+import {
+  keepsVolumes,
+  LAB_LABEL,
+  PROJECT_LABEL,
+  toLabelMap,
+  type Label,
+} from "../../lib/engine/labels";
 import { isGeneratedName } from "../../lib/engine/mounts";
-import { isPackagesFolder } from "../../lib/engine/packagesVolume";
+import { isPackagesFolder, isScratch } from "../../lib/engine/scratchVolumes";
 import {
   completeVolumes,
-  listNodes,
   listAnonymousVolumes,
   nameVolume,
   toMountPath,
 } from "../compose/anonymousVolumes";
 import { nodeOf } from "../compose/containers";
+import { findNodeVolumes, parseWebNode } from "../compose/webNodeVolumes";
 import type { NamedPart, Volume } from "../compose/model";
 import { COMPOSE_LABEL, toExternal, type ComposeNodeModel } from "../compose/nodeModel";
-import { isScratch } from "../compose/sharedData";
-import { readVolumes, writeRecord, type VolumeNames } from "../compose/volumeRecord";
+import {
+  imageProjectOf,
+  readVolumes,
+  writeRecord,
+  writeRecords,
+  type VolumeNames,
+} from "../compose/volumeRecord";
 
 /** `name` is the container's name, and `__service` is the node's name in the site. */
 type Node = ComposeNodeModel & { labels: Label[]; __service: string };
@@ -32,13 +44,17 @@ const toFirstNodeName = (name: string) => name.replace(/\d+$/, "1");
  */
 export async function nameVolumes(node: Node) {
   const labels = toLabelMap(node.labels);
-  const project = labels[PROJECT_LABEL];
+  const project = labels[PROJECT_LABEL] ?? imageProjectOf(prefixOf(node.name, node.__service));
   const mounts = await completeVolumes(node.service, node.service.image!);
   const isAnonymous = ({ source, type }: Volume) => type === "volume" && !source;
-  const anonymous = mounts.filter(isAnonymous).map(({ target }) => target);
+  // Without a compose file, a cache comes and goes with its container, so that it never hides that of a new image.
+  const outlivesNode = (path: string) => PROJECT_LABEL in labels || !isScratch(path);
+  const anonymous = mounts
+    .filter(isAnonymous)
+    .map(({ target }) => target)
+    .filter(outlivesNode);
   const paths = anonymous.filter((path) => !isPackagesFolder(path));
-  // Without a compose file, a volume of the image belongs to one container.
-  const names = project && paths.length > 0 ? await chooseNames(node, project, paths) : {};
+  const names = paths.length > 0 ? await chooseNames(node, project, paths) : {};
   for (const path of keepsVolumes(labels) ? anonymous.filter(isPackagesFolder) : []) {
     const name = await choosePackagesVolume(node, project, path);
     if (name) names[path] = name;
@@ -62,11 +78,17 @@ export async function nameVolumes(node: Node) {
   return { volumes, declared };
 }
 
+const listSiteContainers = ({ labels }: Node) =>
+  connectDocker().listContainers({
+    all: true,
+    filters: { label: [`${LAB_LABEL}=${toLabelMap(labels)[LAB_LABEL]}`] },
+  });
+
 async function chooseNames(node: Node, project: string, paths: string[]): Promise<VolumeNames> {
   const { __volumes: known = {}, labels, name } = node;
   if (!keepsVolumes(toLabelMap(labels))) {
     // A spare node shares only the volumes that the nodes mount now, because the update order was chosen for those.
-    const mounts = (await listNodes(project)).flatMap(({ Mounts }) => Mounts);
+    const mounts = (await listSiteContainers(node)).flatMap(({ Mounts }) => Mounts);
     const entries = paths.map((path) => [path, known[toMountPath(path)]] as const);
     const isMounted = (volume?: string) => volume && mounts.some(({ Name }) => Name === volume);
     return Object.fromEntries(entries.filter(([, volume]) => isMounted(volume)));
@@ -95,7 +117,7 @@ async function choosePackagesVolume(node: Node, project: string, path: string) {
 
   const ownVolume = nameVolume(project, node.name, path);
   // With stop-first, the predecessor is parked. Its volume has a generated name if 0.6.0 has started it.
-  const predecessor = (await listNodes(project)).find(
+  const predecessor = (await listSiteContainers(node)).find(
     (container) => nodeOf(container, project) === node.__service,
   );
   const mount = predecessor?.Mounts.find(({ Destination }) => Destination === toMountPath(path));
@@ -113,6 +135,11 @@ const ownsRecord = (name: string, labels: Record<string, string>) =>
 
 /** Completes the records before the containers of a site are removed, because older nodes have no record. */
 export async function recordNodes(containers: Docker.ContainerInfo[]): Promise<void> {
+  const withoutFile = containers.filter(({ Labels }) => !(PROJECT_LABEL in Labels));
+  for (const project of new Set(withoutFile.flatMap((node) => parseWebNode(node)?.project ?? []))) {
+    const found = findNodeVolumes(project, withoutFile, await readVolumes(project));
+    await writeRecords(project, found);
+  }
   for (const container of containers) {
     const project = container.Labels[PROJECT_LABEL];
     const name = project && nodeOf(container, project);

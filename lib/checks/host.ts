@@ -137,6 +137,10 @@ export interface BackendFindings {
   nodesWithContainer: ReadonlySet<string>;
   /** The service's original containers: from `docker compose up`, or from before it was added to `routes`. */
   originalContainers: string[];
+  /** Why these stop before a node starts, as a clause with "because"; undefined if they serve until the nodes do. */
+  stopsOriginalsFirst?: string;
+  /** The number of groups in an update, if the settings alone do not decide it. */
+  groupCount?: number;
   /** The spare nodes of an update. A Swarm has none. */
   spares: SparePlan;
 }

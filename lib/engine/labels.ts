@@ -34,9 +34,9 @@ export const SERVICE_NAME_LABEL = "com.docker.swarm.service.name";
 /** Name suffix of a container that an update has parked until its replacement serves. */
 export const PREVIOUS = "-previous";
 
-/** Whether a container's volumes survive its removal, because they hold the data of a compose file. */
+/** Whether a container's volumes survive its removal. Spare nodes and manually added nodes have no successor. */
 export const keepsVolumes = (labels: Record<string, string>): boolean =>
-  PROJECT_LABEL in labels && !(SPARE_LABEL in labels);
+  labels[ROLE_LABEL] === "backend" && !(MANUAL_NODE_LABEL in labels);
 
 /** A label in the format of Pulumi's Docker provider. */
 export interface Label<T = string> {

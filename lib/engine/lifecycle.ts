@@ -30,6 +30,9 @@ export interface LifecycleOptions {
   warn?: (message: string) => void;
 }
 
+/** Docker's documented default. Without an explicit value, Docker Desktop gives a container only 1 s. */
+export const DEFAULT_GRACE_SECONDS = 10;
+
 /** Timeout for the hooks of one start or stop, unless the container's grace period is longer. */
 const HOOKS_TIMEOUT_S = 60;
 

@@ -7,7 +7,7 @@ import { findSettingOf } from "./siteArguments";
 import { quoteForShell } from "../text/quoteForShell";
 
 /** In a clone, Pulumi.yaml has the defaults of all keys. */
-const isClone = () => process.cwd() === resolve(__dirname, "../..");
+export const isClone = () => process.cwd() === resolve(__dirname, "../..");
 
 /**
  * The keys that the user has set. In a clone, Pulumi also passes the defaults in Pulumi.yaml to the program, and only

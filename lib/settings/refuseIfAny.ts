@@ -10,8 +10,13 @@ export function refuseIfAny(problems: string[]): void {
 
 /** @throws pulumi.RunError with a line for each problem; Pulumi shows it without a stack trace */
 export function refuse(...problems: string[]): never {
+  stopProgram(NOTHING_CHANGED, problems);
+}
+
+/** Like {@link refuse}, for a program that has already declared resources. */
+export function stopProgram(headline: string, problems: string[]): never {
   const lines = problems.join("\n").replaceAll("\n", "\n  ");
-  const error = new pulumi.RunError(`${NOTHING_CHANGED}, because\n  ${lines}`);
+  const error = new pulumi.RunError(`${headline}, because\n  ${lines}`);
   // Pulumi formats the stack trace even though it does not show it. In Node.js 20, `util.inspect` then runs for 15 s
   // and runs out of memory, because of a frame in `node_modules/@pulumi/resource.ts`.
   error.stack = undefined;

@@ -14,11 +14,12 @@ import { isSiteNetwork, type StackState } from "../state/stackState";
 export function findRecordedNetwork({ resources }: StackState): RecordedNetwork | undefined {
   const network = resources.find(isSiteNetwork);
   if (!network) return undefined;
-  const { ipamConfigs, name } = network.outputs as {
+  const { driver, ipamConfigs, name } = network.outputs as {
+    driver?: string;
     ipamConfigs?: { subnet?: string }[];
     name: string;
   };
-  return { urn: network.urn, name, subnet: ipamConfigs?.[0]?.subnet };
+  return { urn: network.urn, name, subnet: ipamConfigs?.[0]?.subnet, driver };
 }
 
 export function explainRename({ urn }: RecordedNetwork): string {

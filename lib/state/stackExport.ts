@@ -27,3 +27,11 @@ export function parseStackExport(text: string): StackExport {
   };
   return { resources: deployment?.resources ?? [], pending: deployment?.pending_operations ?? [] };
 }
+
+/** The salt of an exported state; undefined unless a passphrase encrypts it. */
+export function parseSalt(text: string): string | undefined {
+  const { deployment } = JSON.parse(text) as {
+    deployment?: { secrets_providers?: { state?: { salt?: string } } };
+  };
+  return deployment?.secrets_providers?.state?.salt;
+}

@@ -49,6 +49,8 @@ export interface StackState {
   userImages: UserImage[];
   /** URNs of the resources in the whole stack that belong to no site. */
   userResources: string[];
+  /** Whether another function than `declareLab` declared the site when it last served. Older states do not say. */
+  skipsLab?: true;
   /** The provider that wrote the Docker resources of the whole stack. */
   dockerProvider?: DockerProvider;
   /** Whether the state already records the format of this version. */
@@ -87,6 +89,7 @@ export interface RecordedResource {
       files?: FileSources;
       program?: { isTemplateEdited?: true };
       settings?: { hidden: { rollback?: string } };
+      skipsLab?: true;
     };
     imageName?: string;
     repoDigest?: string;
@@ -172,6 +175,7 @@ export function parseStackState(
     userImages:
       site === undefined ? [] : listBuilt(stackResources).filter(({ urn }) => !isInSite(urn)),
     userResources: stackResources.filter(isAddedByUser).map(({ urn }) => urn),
+    skipsLab: summary?.__sources?.skipsLab,
     mounts: new Map(
       resources.flatMap(({ outputs: { name, mounts } = {} }) =>
         name && mounts ? [[name, mounts]] : [],

@@ -4,14 +4,22 @@ import type { StackState } from "../../lib/state/stackState";
 import { listNodesWithContainer, listRunningNodes } from "./nodes";
 import { findOrder, planSpares } from "./planSpares";
 
-/** The findings of `review`, which has no engine to inspect: every recorded container runs and serves. */
-export function assumeHealthy({ topology }: DeclaredLab, recorded: StackState): EngineFindings {
+/**
+ * The findings of `review`, which has no engine to inspect: every recorded container runs and serves.
+ *
+ * @param findChosenOrder the update order that the user has chosen for a service, if any
+ */
+export function assumeHealthy(
+  { topology }: DeclaredLab,
+  recorded: StackState,
+  findChosenOrder = findOrder,
+): EngineFindings {
   const containers = [...recorded.labels.keys()].map((name) => {
     return { name, own: true, state: "running", ports: [] };
   });
   const backends = backendsOf(topology).map((backend) => {
     const spares = planSpares(topology, backend, { containers });
-    if (!spares.inPlace && dependsOnImageVolume(backend)) {
+    if (!spares.inPlace && dependsOnImageVolume(backend) && !findChosenOrder(backend)) {
       spares.warning ??=
         "if the image declares a VOLUME, the node stops before its new version starts";
     }
@@ -27,4 +35,4 @@ export function assumeHealthy({ topology }: DeclaredLab, recorded: StackState): 
 
 /** Only a node's container shows the volumes of its image. */
 const dependsOnImageVolume = (backend: Backend) =>
-  backend.nodes.length === 1 && backend.app.rollout !== undefined && !findOrder(backend);
+  backend.nodes.length === 1 && backend.app.rollout !== undefined;

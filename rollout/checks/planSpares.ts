@@ -2,24 +2,32 @@
  * Spare nodes run the new version while an update replaces the regular nodes. There are as many as the largest group
  * has nodes, so an update takes no capacity away, and a version that does not serve replaces no node.
  */
-import type { Host, SparePlan } from "../../lib/checks/host";
+import type { BackendFindings, Host, SparePlan } from "../../lib/checks/host";
 import { maxNodesForNeighbours, explainNeighbours } from "../../lib/checks/neighbours";
 import { containersOf, type Backend, type Topology } from "../../lib/plan/topology";
 import { planAddresses } from "../../lib/settings/addressPlan";
 import { formatSet } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
-import { splitIntoGroups } from "../groups";
+import { chooseGroupCount, splitIntoGroups } from "../groups";
 import { hasNodeThatCanServe } from "./nodes";
+
+type GroupedBackend = Backend & Pick<BackendFindings, "groupCount">;
+
+/** The number of groups of a service, for `splitIntoGroups`. */
+export const groupCountOf = (backend: GroupedBackend): number =>
+  backend.groupCount ?? chooseGroupCount(backend.config.rollingSteps, findOrder(backend));
 
 /**
  * Finds free names and addresses for the spare nodes of a service.
  *
  * @param site the topology of all services
+ * @param stopFirstReason why an update must not run an extra container of the application
  */
 export function planSpares(
   site: Topology,
-  backend: Backend,
+  backend: GroupedBackend,
   host: Pick<Host, "containers" | "neighbours">,
+  stopFirstReason = findStopFirstReason(backend, host),
 ): SparePlan {
   const { config, nodes: replaced, service } = backend;
   const { containers, neighbours = Infinity } = host;
@@ -30,8 +38,8 @@ export function planSpares(
   // Without running nodes, there are no clients that an update could interrupt.
   if (!hasNodeThatCanServe(backend, host)) return { nodes: [], leftovers };
 
-  const { nodeCount, namePrefix, rollingSteps, subnet } = config;
-  const wanted = splitIntoGroups(replaced, rollingSteps)[0].length;
+  const { nodeCount, namePrefix, subnet } = config;
+  const wanted = splitIntoGroups(replaced, groupCountOf(backend))[0].length;
   const taken = new Set([
     ...containers.flatMap(({ name, addresses = {} }) => [name, addresses[site.network.name]]),
     ...containersOf(site).map(({ address }) => address),
@@ -39,7 +47,6 @@ export function planSpares(
   const addresses = planAddresses(subnet)
     .listUnreserved(site.config.nodeCount)
     .filter((address) => !taken.has(address));
-  const stopFirstReason = findStopFirstReason(backend, host);
   const [limit] = [
     { max: stopFirstReason ? 0 : wanted, reason: stopFirstReason },
     {
@@ -68,16 +75,28 @@ export function planSpares(
 /** The update order that the user has chosen, if any. */
 export const findOrder = ({ app, config }: Backend) => config.updateOrder || app.rollout?.order;
 
-/** Why an update must not run an extra container of the application; undefined if it may. */
-function findStopFirstReason(backend: Backend, host: Pick<Host, "containers">): string | undefined {
-  const { rollout } = backend.app;
-  const [{ containerName, name }, ...others] = backend.nodes;
+/**
+ * Why an update must not run an extra container of the application; undefined if it may.
+ *
+ * @param current name of the container that runs the application now
+ */
+export function findStopFirstReason(
+  backend: Backend,
+  host: Pick<Host, "containers">,
+  current = backend.nodes[0].containerName,
+): string | undefined {
+  const { app, nodes } = backend;
   const order = findOrder(backend);
   if (order) return order === "stop-first" ? "because the update order is stop-first" : undefined;
   // An application with several nodes already shares its volumes between containers.
-  if (!rollout || others.length > 0) return undefined;
-  const current = host.containers.find((container) => container.name === containerName);
-  const written = rollout.writableMounts[0] ?? current?.writableSources?.[0];
-  const help = `if two containers may do this at once without damaging the data, run: ${formatSet(`updateOrder${suffixOf(name)}`, "start-first")}`;
-  return written && `because ${name} writes to ${written}; ${help}`;
+  if (!app.rollout || nodes.length > 1) return undefined;
+  const container = host.containers.find(({ name }) => name === current);
+  const written = app.rollout.writableMounts[0] ?? container?.writableSources?.[0];
+  return written && explainWriter(nodes[0].name, written);
+}
+
+/** The reason for stop-first if a service's only node writes to a volume or a host path. */
+export function explainWriter(node: string, written: string): string {
+  const command = formatSet(`updateOrder${suffixOf(node)}`, "start-first");
+  return `because ${node} writes to ${written}; if two containers may do this at once without damaging the data, run: ${command}`;
 }

@@ -51,7 +51,7 @@ export class Rollout {
     private readonly args: RolloutArgs,
     private readonly parent: pulumi.Resource,
   ) {
-    this.groups = planGroups(args.nodes, args.plan.rollingSteps);
+    this.groups = planGroups(args.nodes, args.plan.groupCount);
   }
 
   /** @param containerIds those of the earlier groups, for which this step waits */

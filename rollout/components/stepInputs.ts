@@ -7,7 +7,13 @@ import type { Hooks } from "../../lib/engine/lifecycle";
 import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import { asOriginal } from "../../lib/pulumi/asOriginal";
 import type { Group } from "../groups";
-import type { RollingStepInputs, SpareNodesInputs, SurgeInputs, StepInputs } from "../inputs";
+import type {
+  MigrationInputs,
+  RollingStepInputs,
+  SpareNodesInputs,
+  SurgeInputs,
+  StepInputs,
+} from "../inputs";
 import type { RolloutPlan } from "../plan";
 import type { VisitorPath } from "../visitorPath";
 
@@ -60,7 +66,21 @@ export function buildGroupInputs(
   if (isFirst) inputs.__spares = buildSurge(nodes, args);
   if (isFirst && Object.keys(surplus).length > 0) inputs.surplus = surplus;
   if (unrecorded.length > 0) inputs.unrecorded = unrecorded;
-  return inputs;
+  if (!isFirst || !args.plan.stopsOriginalsFirst) return inputs;
+  const all = args.nodes.map((node) => toDeclaredNode(node, args.plan));
+  // With the balancer's image among its inputs, the step waits for the last build before the site goes down.
+  return { ...inputs, ...buildMigrationInputs(args), __nodes: all };
+}
+
+function buildMigrationInputs({ plan, template }: RolloutArgs): MigrationInputs {
+  return {
+    ...(plan.originalContainers.length > 0 && {
+      former: plan.originalContainers,
+      __probeImage: template.probeImage,
+      __hooks: template.hooks,
+    }),
+    ...(template.visitorPath && { __path: template.visitorPath }),
+  };
 }
 
 /** @param results the output `done` of each step */
@@ -69,16 +89,11 @@ export function buildLastInputs(
   results: pulumi.Output<string>[],
   args: RolloutArgs,
 ): SpareNodesInputs {
-  const { nodes, plan, template } = args;
+  const { nodes, plan } = args;
   return {
     ...buildStepInputs(nodes, containerIds, args),
     left: plan.spares.leftovers,
-    ...(plan.originalContainers.length > 0 && {
-      former: plan.originalContainers,
-      __probeImage: template.probeImage,
-      __hooks: template.hooks,
-    }),
-    ...(template.visitorPath && { __path: template.visitorPath }),
+    ...buildMigrationInputs(args),
     __steps: results,
   };
 }

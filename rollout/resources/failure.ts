@@ -8,7 +8,7 @@ import { suffixOf } from "../../lib/settings/nodeName";
 import { formatList } from "../../lib/text/formatList";
 import { formatRestorePort } from "../restorePort";
 import { CrashLoop } from "./health/crashLimit";
-import { isFirstStage } from "./machine";
+import { isExclusiveMigration, isFirstStage, isMigration } from "./machine";
 import { explainReturnToCompose, listServing } from "./phases";
 import { CanaryFailure, namesOf, type Failure, type StageState, type RolloutTools } from "./stage";
 
@@ -19,8 +19,6 @@ export const CANNOT_START =
 const PREVIOUS_VERSION = "previous version";
 
 const TO_CONTINUE = "To continue: npx pulumi up";
-const COST_OF_STOPPING =
-  "The site is then down until the nodes serve. If they fail, the original containers do not return by themselves.";
 
 /** @param details lines on the recovery, which has ended */
 export async function reportFailure(
@@ -164,27 +162,9 @@ async function groupByVersion({ ids, sparesBefore, stage }: StageState, tools: R
 }
 
 function listHints(rollout: StageState, failure: Failure): string[] {
-  const { successors, originals = [], stage } = rollout;
+  const { successors, stage } = rollout;
   const { error, isInterruption, phase } = failure;
-  if (stage === "migration") {
-    const nodesKept = `The nodes stay for the next attempt; ${explainReturnToCompose(successors[0].name)}`;
-    const command = `docker stop ${originals.join(" ")} && npx pulumi up`;
-    if (phase === "confirm" && !isInterruption) {
-      const port = formatSet(`appPort${suffixOf(successors[0].name)}`, "PORT");
-      return [
-        nodesKept,
-        `If the proxy forwards to another port than ${successors[0].port}: ${port}`,
-        `To switch without this check: ${command}`,
-        COST_OF_STOPPING,
-      ];
-    }
-    if (phase !== "probe" || isInterruption) return [nodesKept];
-    return [
-      nodesKept,
-      `If they only fail while the original containers run, as with a locked file: ${command}`,
-      COST_OF_STOPPING,
-    ];
-  }
+  if (isMigration(stage)) return listMigrationHints(rollout, failure);
   if (!isFirstStage(stage)) {
     const replaced = namesOf(successors).join(", ");
     return [replaced ? `${replaced} already got the new version. ${TO_CONTINUE}` : TO_CONTINUE];
@@ -212,6 +192,33 @@ function listHints(rollout: StageState, failure: Failure): string[] {
     `${untouched} If the new version only fails while the current one runs: ${command}`,
     "With that order, requests wait during each update, and a broken version takes the site down until it is rejected.",
   ];
+}
+
+function listMigrationHints(
+  { originals = [], stage, successors }: StageState,
+  { isInterruption, phase }: Failure,
+): string[] {
+  const [{ name, port }] = successors;
+  const nodes = isExclusiveMigration(stage)
+    ? "The next attempt creates the nodes again"
+    : "The nodes stay for the next attempt";
+  const hints = [`${nodes}; ${explainReturnToCompose(name)}`];
+  if (isInterruption) return hints;
+  if (phase === "confirm") {
+    hints.push(
+      `If the proxy forwards to another port than ${port}: ${formatSet(`appPort${suffixOf(name)}`, "PORT")}`,
+      `To switch without this check: docker stop ${originals.join(" ")} && npx pulumi up`,
+      "The site is then down until the nodes serve. If they fail, the original containers do not return by themselves.",
+    );
+  }
+  if (phase === "probe" && stage === "migration") {
+    const command = formatSet(`updateOrder${suffixOf(name)}`, "stop-first", { deploys: true });
+    hints.push(
+      `If they only fail while the original containers run, as with a locked file: ${command}`,
+      "With that order, the site is down until the nodes serve, and requests wait during each later update.",
+    );
+  }
+  return hints;
 }
 
 /** @returns undefined unless this is a rollback whose port can explain the failure */

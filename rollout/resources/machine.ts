@@ -3,7 +3,8 @@
  *
  * The nodes of a service are replaced in groups, and each group is one stage. The first group also tries the new
  * version, either on spare nodes (`start-first`) or in place (`stop-first`). The last stage removes the spare nodes. If
- * Docker Compose still runs the site, `migration` then hands the ports over to the balancer.
+ * Docker Compose still runs the site, `migration` then hands the ports over to the balancer. If the service must not run
+ * twice, `stop originals` comes before its first node, and `stop-first migration` after its last one.
  *
  * One rule shapes the table `STAGES`: nothing that can serve is removed before something else is known to serve. So a failure
  * never leads straight to `withdraw` while the spare nodes may be the only ones in the balancer: `restore` comes first.
@@ -19,7 +20,9 @@
  * phases.ts does the work of each phase, run.ts follows the table, and steps.ts and guard.ts start the stages for
  * Pulumi. The balancer does its part in images/ha/src: canary.ts runs the canary check, and removals.ts the drain.
  */
-export type Stage = "start-first" | "stop-first" | "next group" | "last stage" | "migration";
+export type Stage = "start-first" | "stop-first" | "next group" | "last stage" | MigrationStage;
+
+type MigrationStage = "migration" | "stop originals" | "stop-first migration";
 
 /** Phases that advance the new version. */
 export type ForwardPhase =
@@ -56,12 +59,12 @@ export type RecoveryPhase =
   | "unpark"
   /** Like `revert`, unless a node serves through the balancer. */
   | "switch back"
-  /** Starts the original containers again, with their ports. */
+  /** Starts the original containers again, with their ports. If they were stopped first, the nodes leave before that. */
   | "revert";
 
 /** Phases that Pulumi runs between two calls to this provider. If Pulumi exits first, that is an interruption. */
 export type PulumiPhase =
-  /** Replaces the containers of the group. */
+  /** Replaces the containers of the group, or creates the nodes. */
   | "replace"
   /** Creates the balancer, and sends it haproxy.cfg. */
   | "publish";
@@ -128,6 +131,19 @@ const STAGES: Record<Stage, Partial<Record<Phase, Transition>>> = {
     revert: { success: "failed", failure: "failed" },
     "switch back": { success: "failed", failure: "failed" },
   },
+  "stop originals": {
+    visit: { success: "switch", failure: "failed" },
+    switch: { success: "replace", failure: "revert" },
+    replace: { success: "done", failure: "revert" },
+    revert: { success: "failed", failure: "failed" },
+  },
+  "stop-first migration": {
+    probe: { success: "publish", failure: "revert" },
+    publish: { success: "confirm", failure: "switch back" },
+    confirm: { success: "done", failure: "revert" },
+    revert: { success: "failed", failure: "failed" },
+    "switch back": { success: "failed", failure: "failed" },
+  },
 };
 
 /** The phases of a stage, beginning with its initial phase. */
@@ -142,6 +158,12 @@ export function nextPhase(stage: Stage, phase: Phase, outcome: PhaseOutcome): Ph
 
 /** Whether the stage tries the new version, before any node has it. */
 export const isFirstStage = (stage: Stage) => stage === "start-first" || stage === "stop-first";
+
+/** Whether the stage belongs to a migration in which the nodes and the original containers never run at the same time. */
+export const isExclusiveMigration = (stage: Stage) =>
+  stage === "stop originals" || stage === "stop-first migration";
+
+export const isMigration = (stage: Stage) => stage === "migration" || isExclusiveMigration(stage);
 
 export const isRecovery = (phase: Phase): phase is RecoveryPhase =>
   ["restore", "withdraw", "unpark", "switch back", "revert"].includes(phase);

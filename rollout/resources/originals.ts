@@ -1,51 +1,48 @@
-/** The original containers, which the user's `docker compose up` has started. They serve until the nodes can. */
-import { setTimeout as delay } from "node:timers/promises";
+/** The original containers, which the user's `docker compose up` has started. */
+import type { Unwrap } from "@pulumi/pulumi";
 import type Docker from "dockerode";
 import { connectDocker, ignoreNotFound } from "../../lib/engine/connect";
 import { nameOf } from "../../lib/engine/containerName";
-import { ignoreEngineError, ignoreInCleanup } from "../../lib/engine/errors";
 import {
+  DEFAULT_GRACE_SECONDS,
   runHooks,
   startAgain,
-  type Hooks,
   type LifecycleOptions,
 } from "../../lib/engine/lifecycle";
-import { poll } from "../../lib/engine/poll";
 import { reloadProxy } from "../../lib/engine/reloadProxy";
 import { BALANCER_NAME, RELAY_NAME } from "../../lib/plan/topology";
 import { toWarnOptions, type Context } from "../../lib/provider/resourceType";
-import { containerNameOf, type StepProperties } from "../inputs";
+import { containerNameOf, type MigrationInputs, type StepProperties } from "../inputs";
 import {
   awaitPath,
   explainUnconfirmed,
   findBroken,
   listProxyContainers,
   tryPath,
-  type VisitorPath,
 } from "../visitorPath";
 import { finishAll } from "./containers";
-import { isReachable, readListeners } from "./health/listeners";
 import { probeNodes } from "./health/probe";
 import type { Originals } from "./stage";
-
-/** Time for open requests once the application has closed its port. Kept short, because the site is down meanwhile. */
-const FINISH_MS = 1000;
 
 /** Names of the stopped containers whose restart policy was `always`. */
 const restartedAlways = new Set<string>();
 
 export function connectOriginals(
-  step: StepProperties & { __probeImage?: string; __hooks?: Hooks; __path?: VisitorPath },
+  step: StepProperties & Unwrap<MigrationInputs>,
   context: Context,
 ): Originals {
-  const { __appPort: appPort, __health: health, __probeImage: image = "", __suffix: suffix } = step;
+  const { __health: health, __probeImage: image = "", __suffix: suffix } = step;
   const { __path: path = { project: "", proxies: [] }, balancer } = step;
   const docker = connectDocker();
   const options = { hooks: step.__hooks, ...toWarnOptions(context) };
   const isRunning = async (name: string) =>
     (await docker.getContainer(name).inspect().catch(ignoreNotFound))?.State.Running ?? false;
   return {
-    probe: (nodes, ids) => probeNodes({ nodes, health }, { ids, image }, context),
+    probe(nodes, ids, isSiteDown) {
+      const readySeconds = context.timeoutSeconds - step.__drainTimeout;
+      const limits = isSiteDown && { mayReject: true, seconds: readySeconds };
+      return probeNodes({ nodes, health }, { ids, image, ...limits }, context);
+    },
 
     visit: () => tryPath(path, { image }),
 
@@ -59,7 +56,7 @@ export function connectOriginals(
     },
 
     async stop(names) {
-      await finishAll(names.map((name) => stop(name, appPort, options)));
+      await finishAll(names.map((name) => stop(name, options)));
     },
 
     async restore(names) {
@@ -102,24 +99,12 @@ export async function keepStoppedAfterReboot(container: Docker.Container): Promi
   return true;
 }
 
-/** Stops a container so that it stays stopped, even after a reboot. */
-async function stop(name: string, appPort: number, options: LifecycleOptions): Promise<void> {
+/** Stops a container with its whole grace period, and so that it stays stopped, even after a reboot. */
+async function stop(name: string, options: LifecycleOptions): Promise<void> {
   const container = connectDocker().getContainer(name);
   const { Config } = await container.inspect();
   if (await keepStoppedAfterReboot(container)) restartedAlways.add(name);
   await runHooks(container, "pre_stop", options);
-  const stopped = new AbortController();
-  const { signal } = stopped;
-  // Kill the container soon after it closes its port, unless the compose file sets a grace period.
-  if ((Config as { StopTimeout?: number }).StopTimeout === undefined) {
-    const hasClosed = async () => {
-      const listeners = await readListeners(container, signal).catch(ignoreEngineError);
-      return listeners !== undefined && !isReachable(listeners, appPort);
-    };
-    void poll(hasClosed, Boolean, { everyMs: 100, withinMs: 60_000, signal })
-      .then(() => delay(FINISH_MS, undefined, { signal }))
-      .then(() => container.kill())
-      .catch(ignoreInCleanup);
-  }
-  await container.stop().finally(() => stopped.abort());
+  const { StopTimeout = DEFAULT_GRACE_SECONDS } = Config as { StopTimeout?: number };
+  await container.stop({ t: StopTimeout });
 }

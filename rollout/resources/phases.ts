@@ -4,7 +4,12 @@ import { poll } from "../../lib/engine/poll";
 import { formatUnset } from "../../lib/settings/hints";
 import { suffixOf } from "../../lib/settings/nodeName";
 import { CrashLoop } from "./health/crashLimit";
-import { isFirstStage, type ForwardPhase, type RecoveryPhase } from "./machine";
+import {
+  isExclusiveMigration,
+  isFirstStage,
+  type ForwardPhase,
+  type RecoveryPhase,
+} from "./machine";
 import {
   namesOf,
   type Failure,
@@ -59,7 +64,8 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
     if (leaving.length > 0) logInfo(`removed ${leaving.join(", ")}, because all nodes serve`, true);
   },
 
-  probe: ({ successors, ids }, { originals }) => originals.probe(successors, ids),
+  probe: ({ successors, ids, stage }, { originals }) =>
+    originals.probe(successors, ids, isExclusiveMigration(stage)),
 
   async visit(state, { originals }) {
     state.visited = await originals.visit();
@@ -100,7 +106,7 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
 
   unpark: ({ leaving }, { containers }) => containers.unpark(leaving),
 
-  async "switch back"({ originals: names = [] }, tools) {
+  async "switch back"(state, tools, failure) {
     // Pulumi may have exited for a reason that has nothing to do with this service.
     const serving = await listServing(tools).catch(({ message }: Error) => {
       tools.logInfo(
@@ -108,11 +114,27 @@ export const PHASES: Record<ForwardPhase | RecoveryPhase, PhaseHandler> = {
       );
       return [];
     });
-    if (serving.length === 0) await tools.originals.restore(names);
+    if (serving.length === 0) await revert(state, tools, failure);
   },
 
-  revert: ({ originals: names = [] }, { originals }) => originals.restore(names),
+  revert,
 };
+
+async function revert(
+  { originals: names = [], stage, successors }: StageState,
+  { containers, originals }: RolloutTools,
+  failure?: Failure,
+) {
+  if (isExclusiveMigration(stage)) {
+    const nodes = namesOf(successors);
+    // An exiting Pulumi leaves a few seconds, which a program that ignores the signal would use up.
+    if (failure?.isInterruption)
+      await Promise.all(nodes.map((node) => containers.stopQuickly(node)));
+    // A node that was only stopped could start again with the engine.
+    await containers.remove(nodes);
+  }
+  await originals.restore(names);
+}
 
 function buildWatch(
   { before, ids, leaving, previousHealth, stage }: StageState,

@@ -1,6 +1,7 @@
 /** Follows the table of machine.ts. */
 import { isFaultOfNodes, reportFailure } from "./failure";
 import {
+  isExclusiveMigration,
   isFirstStage,
   isForPulumi,
   isRecovery,
@@ -97,7 +98,10 @@ async function saveLogsIfRejected(
   connect: Connect,
   failure: Failure,
 ): Promise<string[]> {
-  if (!isFirstStage(stage) || failure.isInterruption || !isFaultOfNodes(failure)) return [];
+  const isRejected = isExclusiveMigration(stage)
+    ? failure.phase === "probe"
+    : isFirstStage(stage) && isFaultOfNodes(failure);
+  if (!isRejected || failure.isInterruption) return [];
   try {
     const file = await connect(UNCANCELLABLE).containers.saveLogs(namesOf(successors));
     return file ? [`The full log of the new version: ${file}`] : [];

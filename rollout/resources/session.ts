@@ -1,4 +1,5 @@
 /** Decides which stage a call from Pulumi runs, and connects it to the engine and the balancer. */
+import type { DeclaredNode } from "../../lib/haproxy/protocol/declaration";
 import type { Context } from "../../lib/provider/resourceType";
 import type { HealthCheck } from "../../lib/settings/version";
 import { containerNameOf, type StepProperties } from "../inputs";
@@ -101,10 +102,25 @@ export class Session {
     await this.run(state);
   }
 
-  /** @param originals names of the containers of `docker compose up` */
-  async migrate(originals: string[]): Promise<void> {
-    const state = await this.prepare("migration");
+  /**
+   * Begins a migration before the first node exists.
+   *
+   * @param originals names of the containers of `docker compose up`
+   * @param nodes all nodes of the service
+   */
+  async stopOriginals(originals: string[], nodes: DeclaredNode[]): Promise<void> {
+    const state = await this.prepare("stop originals");
     state.originals = originals;
+    state.successors = nodes;
+    await this.run(state);
+  }
+
+  /** Completes a migration, and also begins it unless {@link stopOriginals} has. */
+  async migrate(originals: string[]): Promise<void> {
+    const begun = this.stages.findMigration(this.step);
+    const state = await this.prepare(begun ? "stop-first migration" : "migration");
+    state.originals = originals;
+    state.visited = begun?.visited;
     await this.run(state);
   }
 

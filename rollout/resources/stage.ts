@@ -127,8 +127,12 @@ export interface Containers {
 
 /** The containers of `docker compose up`. */
 export interface Originals {
-  /** Waits until the nodes pass a health check that needs no balancer. */
-  probe(nodes: DeclaredNode[], ids: ContainerIds): Promise<void>;
+  /**
+   * Waits until the nodes pass a health check that needs no balancer.
+   *
+   * @param isSiteDown whether to give up on a node that keeps crashing, and otherwise after `readyTimeout`
+   */
+  probe(nodes: DeclaredNode[], ids: ContainerIds, isSiteDown: boolean): Promise<void>;
   /** Requests the site through the proxies in front of it. */
   visit(): Promise<PathResults>;
   stop(names: string[]): Promise<void>;

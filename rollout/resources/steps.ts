@@ -40,10 +40,14 @@ export const defineRollingStep = (
     return changes;
   },
 
-  triggers: ["surplus", "unrecorded"],
+  triggers: ["former", "surplus", "unrecorded"],
   bookkeeping: { inputs: ["versions"], action: "drain a group of nodes for the new version" },
 
   async apply(news, context, last) {
+    if (news.former) {
+      const migration = await Session.open(stages, news, context);
+      await migration.stopOriginals(news.former, news.__nodes!);
+    }
     const isNew = hasNewVersion(last, news, stages);
     if (!isNew && !news.surplus) return { done: last ? randomUUID() : "" };
 

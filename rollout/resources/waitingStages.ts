@@ -5,13 +5,14 @@
  * | Phase     | The stage began in                | It continues in                                        |
  * | --------- | --------------------------------- | ------------------------------------------------------ |
  * | `replace` | a `RollingStep`, or guard.ts      | `run`, when the next stage of its service begins       |
+ * | `replace` | the first step of a migration     | `run`, when `SpareNodes` continues the migration       |
  * | `publish` | `SpareNodes`, during a migration  | `publish`, when `HaproxyConfig` has sent haproxy.cfg   |
  *
  * If Pulumi exits before that call, the phase counts as interrupted.
  */
 import type { Context } from "../../lib/provider/resourceType";
 import { serviceKeyOf, type StepProperties } from "../inputs";
-import type { PhaseOutcome } from "./machine";
+import { isMigration, type PhaseOutcome } from "./machine";
 import { runStage, type Connect, type Resume } from "./run";
 import type { StageState } from "./stage";
 
@@ -21,7 +22,10 @@ interface WaitingStage {
   cancelOnExit: () => void;
 }
 
-/** The stages of one update that wait for Pulumi, at most one for each service. */
+/** A migration can span other stages of its service, which must not end it. */
+const migrationKeyOf = (step: StepProperties) => `${serviceKeyOf(step)} migration`;
+
+/** The stages of one update that wait for Pulumi: for each service, at most one of a rollout and one of a migration. */
 export class WaitingStages {
   private readonly byService = new Map<string, WaitingStage>();
 
@@ -30,9 +34,13 @@ export class WaitingStages {
     return this.byService.get(serviceKeyOf(step))?.state;
   }
 
+  findMigration(step: StepProperties): StageState | undefined {
+    return this.byService.get(migrationKeyOf(step))?.state;
+  }
+
   /** Runs a stage until it ends or has to wait. Pulumi's call for it shows that the previous stage has succeeded. */
   async run(step: StepProperties, state: StageState, connect: Connect, context: Context) {
-    const key = serviceKeyOf(step);
+    const key = isMigration(state.stage) ? migrationKeyOf(step) : serviceKeyOf(step);
     await this.resume(key, "success");
     const resume = await runStage(state, connect, context.signal);
     if (!resume) return;

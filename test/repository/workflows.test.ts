@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { runInNewContext } from "node:vm";
 import { parse } from "yaml";
-import { listSteps, runsJob } from "../support/manual/workflow";
+import { readTriggers } from "../support/manual/workflow";
 
 let folder: string;
 beforeEach(() => {
@@ -37,33 +37,8 @@ function runStep({ run, env }: { run: string; env: Record<string, string> }) {
   return { isGreen: status === 0, log: stdout, summary: readFileSync(summary, "utf8") };
 }
 
-describe("the workflow in docs/server.md", () => {
-  const preview = listSteps("docs/server.md", "pull_request", () => "").at(-1)!;
-
-  test("has the warnings in its summary, which Pulumi writes to standard error", () => {
-    fake("ssh", "echo '+ server s3'; echo 'warning: an interruption' >&2");
-    const summary = "    + server s3\n    warning: an interruption\n";
-    expect(runStep(preview)).toEqual({ isGreen: true, log: summary, summary });
-  });
-
-  test.each([
-    ["the preview", 1],
-    ["ssh", 255],
-  ])("fails if %s fails, and has the reason in its summary", (_, code) => {
-    fake("ssh", `echo 'error: the reason' >&2; exit ${code}`);
-    expect(runStep(preview)).toMatchObject({ isGreen: false, summary: "    error: the reason\n" });
-  });
-});
-
-test.each([
-  ["a pull request of the repository", "me/shop", "me", true],
-  ["one from a fork, which gets no secrets", "you/shop", "you", false],
-  ["one of Dependabot, which gets none either", "me/shop", "dependabot[bot]", false],
-])("the documented workflow previews %s: %s %s", (_, full_name, login, runs) => {
-  const event = { pull_request: { head: { repo: { full_name } }, user: { login } } };
-  const github = { event, event_name: "pull_request", repository: "me/shop" };
-  expect(runsJob("docs/server.md", github)).toBe(runs);
-  expect(runsJob("docs/server.md", { event: {}, event_name: "push" })).toBe(true);
+test("no pull request starts the workflow that has the server's key", () => {
+  expect(readTriggers("docs/server.md")).toEqual({ push: { branches: ["main"] } });
 });
 
 describe("review.yml", () => {

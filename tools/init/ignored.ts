@@ -1,4 +1,5 @@
 /** The lines that the ignore files of a project need. */
+import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { decodeText } from "../../lib/text/decodeText";
@@ -53,7 +54,7 @@ export function completeIgnored(
  * The required lines, by ignore file. Docker reads its ignore file in the build context, which can be above the
  * project.
  *
- * @param hasOwnFolder whether the project's folder has no file of the application
+ * @param hasOwnFolder whether the project's folder has no file of the application, which is then in the folder above
  */
 export function listIgnored(app: Sources, hasOwnFolder = false): Map<string, string[]> {
   const ignored = new Map([[".gitignore", GIT_IGNORED]]);
@@ -79,5 +80,18 @@ export function listIgnored(app: Sources, hasOwnFolder = false): Map<string, str
   for (const folder of listWrittenFolders(app).filter(isDataFolder)) {
     add(findIgnoreFile(folder.files), [folder.path]);
   }
+  const appFolder = hasOwnFolder ? ".." : ".";
+  if (hasUndecidedEnvFile(appFolder)) add(join(appFolder, ".gitignore"), ["/.env"]);
   return ignored;
+}
+
+/** Whether a folder has a `.env` that git neither tracks nor has a rule for. Some projects commit it on purpose. */
+function hasUndecidedEnvFile(folder: string): boolean {
+  const succeeds = (...args: string[]) => spawnSync("git", args, { cwd: folder }).status === 0;
+  return (
+    existsSync(join(folder, ".env")) &&
+    !succeeds("ls-files", "--error-unmatch", ".env") &&
+    // With this option, the rule `!.env` counts too.
+    !succeeds("check-ignore", "--verbose", ".env")
+  );
 }

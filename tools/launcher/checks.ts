@@ -1,6 +1,7 @@
 /** Stops the commands that Pulumi would accept although they do harm, or refuse without saying what helps. */
 import { spawnSync } from "node:child_process";
 import { basename, dirname } from "node:path";
+import { findExposedState } from "../../lib/settings/exposedState";
 import { explainUnmovedState } from "../../lib/state/localStack";
 import { hasPassphrase, project, usesKeyService } from "../setup/paths";
 import type { Backend } from "./backend";
@@ -18,6 +19,16 @@ export function refusePublicSecret(
   throw new Error(
     "a secret needs a passphrase, because git tracks the file of the stack; create one with: npx scaling-lab passphrase",
   );
+}
+
+/** An import runs no program, which is what refuses an update of such a stack. */
+export function refuseExposingImport(
+  { action, command, isInProject, stack }: CommandLine,
+  { env }: Cli,
+): void {
+  if (command !== "stack" || action !== "import" || !isInProject) return;
+  const [problem] = findExposedState(stack, project, env);
+  if (problem) throw new Error(problem);
 }
 
 export function noteIgnoredLogin({ action, command }: CommandLine, { url }: Backend): void {

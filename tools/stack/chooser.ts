@@ -8,9 +8,10 @@ import { refuseUnrecordedSite } from "./lostState";
 import { runPulumi } from "./runPulumi";
 import { Stack } from "./stack";
 
-export async function listStacks(): Promise<StackSummary[]> {
+/** @param variables additional environment variables, which can select another backend */
+export async function listStacks(variables?: NodeJS.ProcessEnv): Promise<StackSummary[]> {
   // This is a command's first call of the launcher, which may install the CLI and report its progress.
-  const options = { detached: false, showsStderr: true };
+  const options = { detached: false, showsStderr: true, variables };
   return JSON.parse(await runPulumi(["stack", "ls", "--json"], options)) as StackSummary[];
 }
 

@@ -89,7 +89,7 @@ const isBookkeeping = (step: PreviewStep) =>
   step.type === "SpareBalancer" ||
   // If that check has failed, Pulumi has not yet dropped the image of a removed service from its state.
   (step.type === "ComposeImage" && step.op === "delete") ||
-  (step.type === "ComposeProject" && changesOnly(step, "volumeRecords"));
+  (["ComposeProject", "ImageVolumes"].includes(step.type) && changesOnly(step, "volumeRecords"));
 
 /**
  * Previews an update.

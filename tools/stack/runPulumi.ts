@@ -13,7 +13,7 @@ export interface PulumiOptions extends Omit<SpawnAsyncOptions, "env" | "onOutput
   variables?: NodeJS.ProcessEnv;
   /** Receives each event of a preview or an update. A failure then throws the errors of all resources. */
   onEvent?: (event: EngineEvent) => void;
-  /** Whether the CLI uses this terminal. The other options then have no effect. */
+  /** Whether the CLI uses this terminal. Of the other options, only `variables` then has an effect. */
   inTerminal?: boolean;
 }
 
@@ -27,16 +27,17 @@ export async function runPulumi(
   args: string[],
   { variables, onEvent, inTerminal, ...others }: PulumiOptions = {},
 ): Promise<string> {
+  const env = { ...process.env, ...variables };
   if (inTerminal) {
-    await runInTerminal(args);
+    await runInTerminal(args, env);
     return "";
   }
-  const options = { cwd: project, env: { ...process.env, ...variables }, ...others };
+  const options = { cwd: project, env, ...others };
   if (onEvent) return runWithEvents(args, onEvent, options);
   return spawnAsync([launcher, ...args], options);
 }
 
-async function runInTerminal(args: string[]): Promise<void> {
+async function runInTerminal(args: string[], env: NodeJS.ProcessEnv): Promise<void> {
   let isInterrupted = false;
   // The terminal sends Ctrl-C to the CLI too.
   const onInterrupt = () => {
@@ -44,7 +45,7 @@ async function runInTerminal(args: string[]): Promise<void> {
   };
   process.on("SIGINT", onInterrupt);
   try {
-    const child = spawn(launcher, args, { cwd: project, stdio: "inherit" });
+    const child = spawn(launcher, args, { cwd: project, env, stdio: "inherit" });
     const [code] = (await once(child, "close")) as [number | null];
     if (isInterrupted) throw new Interruption();
     if (code !== 0) {

@@ -75,7 +75,8 @@ export async function recordOutcome({ id, questions }: Exercise, site: RunningSi
 }
 
 function formatResult(predicted: string, happened: string): string {
-  if (happened === UNKNOWN) return "Several updates have run, so this is not compared.";
+  if (happened === UNKNOWN)
+    return "Several updates have run, or their history is deleted, so this is not compared.";
   return predicted === happened ? styleText("green", "Right.") : `It was: ${happened}.`;
 }
 

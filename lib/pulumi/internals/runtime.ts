@@ -23,16 +23,38 @@ export async function readStackResources<Resource>(): Promise<Record<string, Res
   return response.outputs;
 }
 
+/** A resource that the program has constructed. */
+export interface Declared {
+  resource: pulumi.Resource;
+  /** Unlike `resource.urn`, it is known before Pulumi has registered the resource. */
+  urn: string;
+  /** Its earlier URNs, from the option `aliases`. */
+  aliases: pulumi.Input<string>[];
+  /** Whether it is a component that a provider implements. */
+  isRemote: boolean;
+}
+
+interface ResourceInternals {
+  __childResources?: Set<pulumi.Resource>;
+  __aliases?: pulumi.Input<string>[];
+  __remote?: boolean;
+}
+
 /** The resources that the program has constructed so far. */
-export function listDeclaredResources(): pulumi.Resource[] {
-  const listBelow = (parent?: object): pulumi.Resource[] => {
-    const { __childResources = [] } = (parent ?? {}) as { __childResources?: Set<pulumi.Resource> };
-    return [...__childResources].flatMap((child) => [child, ...listBelow(child)]);
+export function listDeclared(): Declared[] {
+  const listBelow = (parent: object | undefined, prefix: string): Declared[] => {
+    const { __childResources = [] } = (parent ?? {}) as ResourceInternals;
+    return [...__childResources].flatMap((resource) => {
+      const { __aliases: aliases = [], __remote: isRemote = false } = resource as ResourceInternals;
+      const withType = prefix + pulumi.resourceType(resource);
+      const urn = `${withType}::${pulumi.resourceName(resource)}`;
+      return [{ resource, urn, aliases, isRemote }, ...listBelow(resource, `${withType}$`)];
+    });
   };
-  const resources = listBelow(pulumi.runtime.getStackResource());
-  if (resources.length === 0)
-    throw explainChangedInternal("Resource.__childResources", INSTALL_SDK);
-  return resources;
+  const prefix = `urn:pulumi:${pulumi.getStack()}::${pulumi.getProject()}::`;
+  const declared = listBelow(pulumi.runtime.getStackResource(), prefix);
+  if (declared.length === 0) throw explainChangedInternal("Resource.__childResources", INSTALL_SDK);
+  return declared;
 }
 
 /** False if a preview does not know the value. `apply` would then never call its function. */

@@ -5,17 +5,25 @@ import { removeContainer } from "../../../lib/engine/remove";
 import { PROBE_EXIT, type Probe } from "../../../lib/haproxy/protocol/probe";
 import type { Context } from "../../../lib/provider/resourceType";
 import { retryUntilDone, nameById } from "../balancer";
+import type { WatchTargets } from "./watch";
+
+interface ProbeOptions extends Pick<WatchTargets, "mayReject"> {
+  /** Container ids by node name. */
+  ids: Record<string, string>;
+  /** The balancer's image. */
+  image: string;
+  /** By default, the timeout of the resource. */
+  seconds?: number;
+}
 
 /**
  * Runs images/ha/src/probe.ts in the network of the first node.
  *
- * @param ids container ids by node name
- * @param image the balancer's image
  * @throws Error with the cause, if a node is still unhealthy at the timeout or cannot become healthy
  */
 export async function probeNodes(
   probe: Probe,
-  { ids, image }: { ids: Record<string, string>; image: string },
+  { ids, image, mayReject, seconds }: ProbeOptions,
   context: Context,
 ): Promise<void> {
   const [first] = probe.nodes;
@@ -43,6 +51,7 @@ export async function probeNodes(
     appPort: first.port,
     waitingFor: Object.keys(ids),
     findNewCheck: () => probe.health,
+    mayReject,
   };
-  await retryUntilDone(context, awaited, runProbe);
+  await retryUntilDone(context, awaited, runProbe, { seconds });
 }

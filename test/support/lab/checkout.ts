@@ -20,6 +20,7 @@ import { connectDocker } from "../../../lib/engine/connect";
 import { findFreePorts, findFreeSubnet } from "../../../lib/checks/freePorts";
 import { isOpenToLocalNetwork, type EngineKind } from "../../../lib/checks/localNetwork";
 import { listProjectVolumes } from "../../../hosting/compose/anonymousVolumes";
+import { imageProjectOf } from "../../../hosting/compose/volumeRecord";
 import { PUBLIC_SALT } from "../../../lib/settings/passphrase";
 import { writeStackConfig } from "../../../tools/stack/stackConfig";
 import { listCheckoutFiles } from "../data/checkoutFiles";
@@ -234,7 +235,8 @@ export class LabCheckout {
    * @param projects Compose projects that the lab has run; their volumes are removed too
    */
   async remove(...projects: string[]): Promise<void> {
-    const volumes = await Promise.all(projects.map((project) => listProjectVolumes(project)));
+    const all = [...projects, imageProjectOf(String(this.config.namePrefix))];
+    const volumes = await Promise.all(all.map((project) => listProjectVolumes(project)));
     try {
       // `removeObjects` covers neither a Swarm's services, secrets and configs nor the services of a compose file.
       if (this.host.dockerHost || projects.length > 0) {

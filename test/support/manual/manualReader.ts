@@ -102,7 +102,8 @@ export class ManualReader extends UserProject {
   /** Runs `init`, which cannot know the ports and the subnet that other tests are about to use. */
   async init(): Promise<string> {
     const output = await this.type("npx scaling-lab init --yes");
-    this.configure({ ...this.ports, subnet: await findFreeSubnet(engine, this.name) });
+    const { httpPort, statsPort } = this.ports;
+    this.configure({ httpPort, statsPort, subnet: await findFreeSubnet(engine, this.name) });
     return output;
   }
 

@@ -125,7 +125,8 @@ export class FakeSite {
         containers.get(name)!.isRunning = true;
       },
       stopQuickly: async (name) => {
-        containers.get(name)!.isRunning = false;
+        const container = containers.get(name);
+        if (container) container.isRunning = false;
       },
       remove: async (names) => names.forEach((name) => containers.delete(name)),
       removeDrained: async (names) => names.forEach((name) => containers.delete(name)),

@@ -1,7 +1,6 @@
 /** A site and its stack in memory, with the starting states and the changes that the model test combines. */
 import { PREVIOUS } from "../../../lib/engine/labels";
 import { DEFAULTS, type LabConfig } from "../../../lib/settings/labConfig";
-import { splitIntoGroups } from "../../../rollout/groups";
 import { ModelSite, type Behaviour } from "./site";
 import { refresh, Update, type State, type UpdateOptions } from "./stack";
 
@@ -54,7 +53,7 @@ export class Scenario {
       if (interruption.by === "kill") throw new Error("killed");
     };
     const isStopFirst = config.updateOrder === "stop-first";
-    const hasOneGroup = splitIntoGroups(this.nodeNames, config.rollingSteps).length === 1;
+    const hasOneGroup = config.rollingSteps <= 1;
     const isUniform = new Set(site.nodes.map((node) => node.image)).size === 1;
     const hasSpares = site.nodes.some(({ name }) => name.startsWith("spare"));
     site.beginUpdate({

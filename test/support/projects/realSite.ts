@@ -72,8 +72,7 @@ export class RealSite {
     await copyInstalledPackage(this.folder);
     await this.run("npx scaling-lab init --yes");
     const subnet = await findFreeSubnet(engine, this.project);
-    const { statsPort, adminPort, nodePorts } = this.ports;
-    const settings = { subnet, statsPort, adminPort, nodePorts };
+    const settings = { subnet, statsPort: this.ports.statsPort };
     const options = Object.entries(settings).map(([key, value]) => `--plaintext ${key}=${value}`);
     await this.run(`npx pulumi config set-all ${options.join(" ")}`);
     this.output = await this.run("npx scaling-lab start");

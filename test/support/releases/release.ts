@@ -40,6 +40,7 @@ export const RELEASES = [
   "12d61bff",
   "41b39924",
   "723147b1",
+  "e1695f1b",
 ];
 
 /** The oldest release that runs on this engine. The first one cannot build images with the containerd store. */

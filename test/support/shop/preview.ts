@@ -10,6 +10,8 @@ export interface Preview {
   started: string[];
   /** Whether the web service's image is built. The preview cannot know whether the build changes the image. */
   isBuilt?: true;
+  /** Container names of the originals that the release removes. */
+  superseded?: string[];
   /** The text of haproxy.cfg. */
   text?: string;
 }
@@ -22,6 +24,7 @@ interface Inputs {
   waiting?: Record<string, string>;
   text?: string;
   __web?: string;
+  __originals?: string[];
 }
 
 const CONTAINER = /^(docker:index\/container:Container|lab:index:Compose(Node|Relay))$/;
@@ -70,6 +73,7 @@ function recordStep(preview: Preview, { op, type, urn, old, new: next, detailedD
     preview.changed.push(...Object.keys(inputs?.surplus ?? {}));
   }
   if (type === "lab:index:ComposeImage" && op !== "same") preview.isBuilt = true;
+  if (op !== "same" && inputs?.__originals) preview.superseded = inputs.__originals;
   if (type === "lab:index:HaproxyConfig") {
     preview.text = inputs?.text;
     preview.started.push(...Object.keys(inputs?.waiting ?? {}));

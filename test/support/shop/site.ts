@@ -330,19 +330,8 @@ export class ShopSite {
       await run("docker", ["rm", "--force", container]);
       return true;
     }
-    const [, original] =
-      /as with a locked file: docker stop (\S+) &&/.exec(output) ??
-      /first run: docker stop (\S+)/.exec(output) ??
-      [];
-    if (original && this.shop.traits.locks) {
-      const isStopFirst =
-        readStackConfig(this.lab.stack, "updateOrder", this.lab.folder) === "stop-first";
-      deepStrictEqual(
-        output.includes("nothing was changed"),
-        isStopFirst,
-        "only stop-first refuses",
-      );
-      await run("docker", ["stop", original]);
+    if (this.shop.traits.locks && /as with a locked file: .* updateOrder stop-first/.test(output)) {
+      await this.lab.configure("updateOrder", "stop-first");
       return true;
     }
     if (!/has VOLUME \/data.* config set nodeCount 1/.test(output)) return false;
@@ -455,12 +444,15 @@ export class ShopSite {
     const allNames = Object.keys({ ...before, ...after });
     // Spare nodes left by an interrupted update do not appear in the preview.
     const isChanged = (name: string) => before[name] !== after[name] && !name.startsWith("spare");
+    const superseded = (preview.superseded ?? []).map((name) =>
+      name.replace(/^.*shop-(.*)-1$/, "$1"),
+    );
     // A service that is only started again keeps its container, if it has one.
     const mayStay = (name: string) =>
       preview.started.includes(name) ||
-      (preview.isBuilt && /^s\d/.test(name)) ||
+      (preview.isBuilt && (/^s\d/.test(name) || superseded.includes(name))) ||
       (!this.isDeployed && name in before);
-    const named = [...preview.changed, ...preview.started];
+    const named = [...preview.changed, ...preview.started, ...superseded];
     const isNamed = (name: string) => named.includes(name) && (isChanged(name) || !mayStay(name));
     const changed = allNames.filter(isChanged).join(", ");
     const previewed = allNames.filter(isNamed).join(", ");

@@ -194,8 +194,10 @@ test.each([
   ["x-", "and then stops"],
 ])("with the prefix %s, the first update ends its warning with: %s", (namePrefix, end) => {
   const topology = plan({ namePrefix, routes: { api: "/api" } });
-  const [api] = listMigrationWarnings(topology, topology.routed[0], ["shop-api-1"]);
-  const [web] = listMigrationWarnings(topology, topology, ["shop-web-1"]);
+  const [api] = listMigrationWarnings(topology, topology.routed[0], {
+    originalContainers: ["shop-api-1"],
+  });
+  const [web] = listMigrationWarnings(topology, topology, { originalContainers: ["shop-web-1"] });
   expect(web).toMatch(new RegExp(`^app: shop-web-1 .*${end}$`));
   expect(api.includes(end)).toBe(true);
 });

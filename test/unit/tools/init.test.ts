@@ -15,6 +15,7 @@ import {
 import { checkClone, takeOverClone } from "../../../tools/init/takeOverClone";
 import { buildProjectFiles, wrapForTerminal, listExposed } from "../../../tools/init/files";
 import { completeIgnored } from "../../../tools/init/ignored";
+import { commandsIn } from "../../support/manual/commandsIn";
 import { createContextFor } from "../../support/mocks/commandContext";
 
 jest.mock("node:readline/promises", () => ({ createInterface: jest.fn() }));
@@ -95,6 +96,60 @@ describe("in a folder below the application", () => {
     jest.restoreAllMocks();
     process.chdir(before);
     rmSync(root, { recursive: true });
+  });
+
+  describe("the application's .env", () => {
+    const git = (command: string) => execSync(`git -C .. ${command}`, { encoding: "utf8" });
+    const listAdded = () => git("add --all --dry-run");
+    beforeEach(() => {
+      writeFileSync("../.env", "PASSWORD=a\n");
+      git("init --quiet");
+    });
+
+    test("stays out of git, even if the repository is created later", async () => {
+      rmSync("../.git", { recursive: true });
+      await runInit();
+      git("init --quiet");
+      expect(listAdded()).toContain("Pulumi.yaml");
+      expect(listAdded()).not.toContain(".env");
+    });
+
+    test("stays out of git if the project is in the application's folder", async () => {
+      rmSync("../infra/node_modules", { recursive: true });
+      process.chdir("..");
+      await runInit();
+      process.chdir("infra");
+      expect(listAdded()).toContain("Pulumi.yaml");
+      expect(listAdded()).not.toContain(".env");
+    });
+
+    test("is left alone if git tracks it", async () => {
+      git("add .env");
+      await runInit();
+      expect(existsSync("../.gitignore")).toBe(false);
+    });
+
+    test.each([".env*\n", "!.env\n"])("is left alone if .gitignore has %j", async (rule) => {
+      writeFileSync("../.gitignore", rule);
+      await runInit();
+      expect(readFileSync("../.gitignore", "utf8")).toBe(rule);
+    });
+
+    test.each([
+      ["infra", ".", ""],
+      ["infra, and git ignores it", ".", ".env\n"],
+      ["the top folder", "..", ""],
+      ["the top folder, and git ignores it", "..", ".env\n"],
+    ])("is not committed by the manual's recipe in %s", async (_where, cwd, rule) => {
+      await runInit();
+      writeFileSync("../.gitignore", rule);
+      writeFileSync("../.env.prod", "PASSWORD=b\n");
+      const recipe = commandsIn(join(before, "docs/server.md"), "A new server");
+      execSync(recipe.find((line) => line.startsWith("git add"))!.split(" && ")[0], { cwd });
+      const staged = git("diff --cached --name-only").split("\n");
+      expect(staged).toEqual(expect.arrayContaining([".dockerignore", "infra/Pulumi.dev.yaml"]));
+      expect(staged.filter((file) => file.includes(".env"))).toEqual([]);
+    });
   });
 
   test("the site is named after the application, whose build context stays the same", async () => {
@@ -215,7 +270,7 @@ test.each<[string, Service, DerivedSettings]>([
   [
     "port, address and number",
     { ports: [{ target: 80, published: "80" }], scale: 3 },
-    { appService: "web", nodeCount: 3, httpPort: 80, publishAddress: "0.0.0.0,::", nodePorts: 0 },
+    { appService: "web", nodeCount: 3, httpPort: 80, publishAddress: "0.0.0.0,::" },
   ],
   [
     "a port that only this host can open",

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 const original = join(__dirname, "../../..");
 const STACKS = ["first", "second"];
@@ -84,7 +84,7 @@ function encrypt(variables: NodeJS.ProcessEnv = {}) {
   );
 }
 
-test("no secret is lost if a stack is locked, or if the command is killed and repeated", () => {
+test("no secret is lost if a stack is locked, or if the command is killed and repeated; only then are the old copies deleted", () => {
   const locks = join(
     checkout,
     ".pulumi-state/.pulumi/locks/organization/dynamic-scaling-lab/second",
@@ -95,10 +95,28 @@ test("no secret is lost if a stack is locked, or if the command is killed and re
   expect(STACKS.map(read)).toEqual(["state of first", "state of second"]);
   rmSync(join(locks, "0.json"));
 
+  const kept = ["history/other/first", "backups/dynamic-scaling-lab/first-old"].map(
+    (folder) => `${folder}/1.json`,
+  );
+  kept.push("stacks/dynamic-scaling-lab/first-old.json.bak");
+  const copies = STACKS.flatMap((stack) => [
+    `history/dynamic-scaling-lab/${stack}/1.json`,
+    `backups/dynamic-scaling-lab/${stack}/1.json`,
+    `stacks/dynamic-scaling-lab/${stack}.json.bak`,
+  ]);
+  const inState = (file: string) => join(checkout, ".pulumi-state/.pulumi", file);
+  const listExisting = () => [...kept, ...copies].filter((file) => existsSync(inState(file)));
+  for (const file of [...kept, ...copies]) {
+    mkdirSync(dirname(inState(file)), { recursive: true });
+    writeFileSync(inState(file), "{}");
+  }
+
   expect(encrypt({ KILL: "before" }).signal).toBe("SIGKILL");
   expect(read("second")).toBe("state of second");
   expect(encrypt({ KILL: "after" }).signal).toBe("SIGKILL");
+  expect(listExisting()).toEqual([...kept, ...copies]);
   expect(encrypt()).toMatchObject({ status: 0, stderr: "" });
+  expect(listExisting()).toEqual(kept);
   expect(existsSync(join(checkout, ".pulumi-state/passphrase.new"))).toBe(false);
   expect(STACKS.map(read)).toEqual(["state of first", "state of second"]);
   const set = ["config", "set", "--secret", "password", "a", "--stack", "dev"];

@@ -460,15 +460,109 @@ onLinux.each([
   ["shop/.scaling-lab/deploy", undefined],
   ["touch page", undefined],
   [" ", undefined],
-])("a key that allows only deploy: %s", async (SSH_ORIGINAL_COMMAND, started) => {
+])("a key that allows only deploy and preview: %s", async (SSH_ORIGINAL_COMMAND, started) => {
   writeFileSync(at("end"), "");
   git("shop", "branch", "topic");
-  const [output, error] = await run("192.0.2.1", "deploy", [], { SSH_ORIGINAL_COMMAND });
+  const env = { SSH_ORIGINAL_COMMAND };
+  const [output, error] = await run("192.0.2.1", "deploy", ["--allow-preview"], env);
   if (started === undefined) {
     expect([output, error]).toEqual(["", expect.stringMatching(/^This key allows only/)]);
   } else {
     expect(output).toMatch(new RegExp(`^started --no (scaling-lab|pulumi) ${started}$`, "m"));
   }
+});
+
+describe("a restricted key", () => {
+  const SERVER = "server/.scaling-lab";
+  /** Runs the command of the key's line in authorized_keys, as sshd does. */
+  async function request(SSH_ORIGINAL_COMMAND: string, ...lineOptions: string[]) {
+    const { printed, exited } = start("192.0.2.1", "deploy", lineOptions, { SSH_ORIGINAL_COMMAND });
+    const [status] = (await exited) as [number];
+    return { status, output: printed.stdout + printed.stderr };
+  }
+  const requestDeployment = (revision: string) => request(`${SERVER}/deploy ${revision}`);
+  const readTip = (revision = "HEAD") => git("shop", "rev-parse", revision);
+
+  beforeEach(() => {
+    install("npx", 'echo "started $*"');
+    git("shop", "branch", "--move", "main");
+    git("server", "fetch", "--quiet");
+    git("server", "branch", "--set-upstream-to", "origin/main");
+    git("shop", "switch", "--quiet", "--create", "topic");
+    push("unreviewed");
+    git("shop", "tag", "v2");
+    git("shop", "switch", "--quiet", "main");
+  });
+
+  onLinux("previews only if its line allows that", async () => {
+    for (const command of ["preview topic", "preview topic --allow-preview"]) {
+      const { output, status } = await request(`${SERVER}/${command}`);
+      expect(output).toMatch(/^This key may not preview[^]*deploy --allow-preview"/);
+      expect(output).not.toContain("started");
+      expect(status).toBe(1);
+    }
+    for (const command of ["deploy --preview topic", "deploy --allow-preview"]) {
+      expect((await request(`${SERVER}/${command}`)).output).toMatch(/^This key allows only/);
+    }
+    const { output } = await request(`${SERVER}/preview topic`, "--allow-preview");
+    expect(output).toContain("started --no pulumi preview");
+  });
+
+  onLinux("deploys a commit of another branch only after its merge", async () => {
+    for (const revision of [readTip("topic"), "origin/topic", "v2", "unknown"]) {
+      const { output, status } = await requestDeployment(revision);
+      expect(output).toContain(`only commits of origin/main, and ${revision} is not one`);
+      expect(output).not.toContain("started");
+      expect([status, deployed()]).toEqual([1, "first"]);
+    }
+    const withPreview = await request(`${SERVER}/deploy origin/topic`, "--allow-preview");
+    expect([withPreview.status, deployed()]).toEqual([1, "first"]);
+    git("shop", "merge", "--quiet", "topic");
+    push("later");
+    expect((await requestDeployment(readTip("topic"))).status).toBe(0);
+    expect(deployed()).toBe("unreviewed");
+  });
+
+  onLinux("does not deploy a branch that has moved since the last fetch", async () => {
+    git("server", "update-ref", "refs/remotes/origin/topic", "HEAD");
+    expect((await requestDeployment("origin/topic")).status).toBe(1);
+    expect(deployed()).toBe("first");
+  });
+
+  onLinux("repeats an old job, even if the branch no longer has its commit", async () => {
+    push("second");
+    const second = readTip();
+    push("third");
+    await requestDeployment(readTip());
+    expect((await requestDeployment(second)).status).toBe(0);
+    git("shop", "reset", "--quiet", "--hard", "HEAD~2");
+    expect((await requestDeployment(second)).status).toBe(0);
+    expect(deployed()).toBe("third");
+  });
+
+  onLinux.each([
+    ["follows no remote branch", () => git("server", "switch", "--quiet", "--detach"), "topic"],
+    ["that branch no longer exists", () => git("shop", "branch", "--move", "trunk"), "trunk"],
+  ])("names the remedy if the clone says: %s", async (problem, disturb, branch) => {
+    disturb();
+    git("shop", "switch", "--quiet", branch);
+    push("second");
+    const { output, status } = await requestDeployment(readTip());
+    expect(output).toContain(problem);
+    expect([status, deployed()]).toEqual([1, "first"]);
+    const [remedy] = /^ {2}git .*/m.exec(output)!;
+    execFileSync("sh", ["-c", remedy.replaceAll("BRANCH", branch)], {
+      cwd: at("server"),
+      stdio: "pipe",
+    });
+    expect((await requestDeployment(readTip())).status).toBe(0);
+  });
+
+  onLinux("does not limit other keys, which deploy any commit without an upstream", async () => {
+    git("server", "branch", "--unset-upstream");
+    expect((await deploy("192.0.2.1", readTip("topic")))[0]).toContain("started");
+    expect(deployed()).toBe("unreviewed");
+  });
 });
 
 onLinux(
@@ -561,35 +655,31 @@ onLinux("two previews at the same time show their own branches", async () => {
   expect(outputs).toEqual(branches.map((name) => [name, ""]));
 });
 
-onLinux("the documented workflow deploys a merge, and previews a pull request", async () => {
+onLinux("the documented workflow deploys a merge", async () => {
   writeFileSync(at("end"), "");
-  // The ssh stub runs the command locally, in the folder that contains the server's copy.
-  writeFileSync(at("bin/ssh"), `#!/bin/sh\nshift; cd "${at()}" && eval "$*"\n`);
-  chmodSync(at("bin/ssh"), 0o755);
-  writeFileSync(at("shop/page"), "new");
-  commit("second");
-  git("shop", "update-ref", "refs/pull/1/merge", "HEAD");
-  const runJob = (event: "pull_request" | "push") => {
-    const variables = {
-      HOME: at(),
-      PROJECT: "server",
-      GITHUB_REF: "refs/pull/1/merge",
-      GITHUB_SHA: git("shop", "rev-parse", "HEAD"),
-      GITHUB_STEP_SUMMARY: at("summary"),
-    };
-    for (const { run, env } of listSteps("docs/server.md", event, (name) => `the ${name}`)) {
-      const PATH = [at("bin"), process.env.PATH].join(delimiter);
-      const options = { cwd: at(), env: { ...process.env, ...env, ...variables, PATH } };
-      execFileSync("bash", ["-e", "-c", run], { ...options, stdio: "pipe" });
-    }
+  // The ssh stub does what sshd does for the manual's key, in the folder that contains the server's copy.
+  const [, forced] = /command="shop\/infra\/(.*?)"/.exec(readFileSync("docs/server.md", "utf8"))!;
+  install("ssh", `shift; cd "${at()}" && SSH_ORIGINAL_COMMAND="$*" server/${forced}`);
+  push("new");
+  const variables = {
+    HOME: at(),
+    PATH: [at("bin"), process.env.PATH].join(delimiter),
+    PROJECT: "server",
+    GITHUB_SHA: git("shop", "rev-parse", "HEAD"),
   };
-  runJob("pull_request");
-  expect(readFileSync(at("summary"), "utf8")).toBe(
-    "    started --no pulumi preview --diff --non-interactive --stack server\n",
-  );
-  expect(existsSync(at("server/page"))).toBe(false);
-  runJob("push");
+  const runStep = (script: string, env = {}) =>
+    execFileSync("bash", ["-e", "-c", script], {
+      cwd: at(),
+      env: { ...process.env, ...env, ...variables },
+      stdio: "pipe",
+    });
+  for (const { run, env } of listSteps("docs/server.md", (name) => `the ${name}`)) {
+    runStep(run, env);
+  }
   expect(readFileSync(at("server/page"), "utf8")).toBe("new");
   expect(readFileSync(at(".ssh/id_ed25519"), "utf8")).toBe("the DEPLOY_KEY\n");
   expect(readFileSync(at(".ssh/known_hosts"), "utf8")).toBe("the KNOWN_HOSTS\n");
+  expect(() => runStep("ssh me@server server/.scaling-lab/preview HEAD")).toThrow(
+    "may not preview",
+  );
 });

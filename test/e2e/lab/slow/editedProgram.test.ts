@@ -88,7 +88,7 @@ describe("with one node, which keeps each edit", () => {
     expect(Ports["9229/tcp"]).toMatchObject([{ HostPort: String(port) }]);
   });
 
-  test("a hosting setting warns about a container in declareLab, and keeps it at the marked place", async () => {
+  test("a preview refuses a hosting setting for a container in declareLab, and keeps it at the marked place", async () => {
     lab.edit("index.ts", MARKED_PLACE, `${declareContainer("db", "site.network")}\n$&`);
     const undo = lab.edit(
       "index.ts",
@@ -100,15 +100,12 @@ describe("with one node, which keeps each edit", () => {
     expect(await previewEdit(lab)).toMatchObject({ summary: [], containers: [] });
 
     await lab.configure("hstsDays", 1);
-    const dropped = await previewEdit(lab);
-    expect(dropped.containers).toEqual(["redis"]);
-    expect(dropped.warnings.join()).toMatch(/Data at risk: .* Pulumi deletes .*, probably redis\./);
+    await expect(previewEdit(lab)).rejects.toThrow("does not declare redis");
 
     undo();
     lab.edit("index.ts", MARKED_PLACE, `${declareContainer("redis", "site.network")}\n$&`);
     const moved = await deployEdit(lab);
     expect(moved.containers).toEqual([]);
-    expect(moved.review + moved.update).not.toContain("Data at risk");
 
     lab.edit("index.ts", '"infinity"', '"9000"');
     const replaced = await deployEdit(lab);
@@ -118,7 +115,6 @@ describe("with one node, which keeps each edit", () => {
       headline: "Your resources: 1 to replace.",
     });
     expect(replaced.review).toContain("To replace: db (Container).");
-    expect(replaced.review + replaced.update).not.toContain("Data at risk");
   });
 
   test("beside another network and a protected container, status is right and clean changes nothing", async () => {
@@ -147,24 +143,5 @@ describe("with one node, which keeps each edit", () => {
     expect(await readIds(STACK)).toEqual(ids);
     await lab.succeed(.../npx pulumi (destroy .*)/.exec(clean.output)![1].split(" "), "--yes");
     expect(await readIds(STACK)).toEqual({ kept: ids.kept });
-  });
-});
-
-describe("with start, which runs no preview", () => {
-  beforeAll(() => createLab(1));
-  afterAll(() => removeEditedLab(lab));
-
-  test("the update itself warns when a hosting setting deletes a container of declareLab", async () => {
-    lab.edit("index.ts", MARKED_PLACE, `${declareContainer("db", "site.network")}\n$&`);
-    lab.edit("index.ts", "  const balancer =", `${declareContainer("cache", "network")}\n$&`);
-    await lab.up();
-    const { cache, ...kept } = await readIds(STACK);
-    expect(cache).toBeDefined();
-
-    await lab.configure("hstsDays", 1);
-    const started = await lab.run("start");
-    expect(started).toMatchObject({ code: 0 });
-    expect(started.output).toMatch(/^warning: Data at risk: .*, probably cache\.\nTo keep /m);
-    expect(await readIds(STACK)).toEqual(kept);
   });
 });

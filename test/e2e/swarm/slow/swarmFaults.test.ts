@@ -312,6 +312,9 @@ async function findCollector(): Promise<SwarmMachine> {
   throw new Error("no machine has the log collector");
 }
 
+const ADDED_CONTAINER = `new docker.Container("cache", { name: "cache", image: "debian:trixie-slim",
+  command: ["sleep", "infinity"], init: true, networksAdvanced: [{ name: network.name }] });`;
+
 scenario("the lab leaves the Swarm, and returns with central logs", (test) => {
   test.step("one update moves the lab from a Swarm to one engine, and another moves it back and adds central logs", async () => {
     await swarm.startWith(3);
@@ -321,15 +324,28 @@ scenario("the lab leaves the Swarm, and returns with central logs", (test) => {
       await lab.configure("orchestrator", orchestrator);
     };
     await setOrchestrator("docker");
+    lab.edit("index.ts", /^/, 'import * as docker from "@pulumi/docker";\n');
+    const undo = lab.edit("index.ts", "  const balancer =", `${ADDED_CONTAINER}\n$&`);
     expect(await preview()).toMatch(/\+-.*heig.*replace/);
     await lab.up();
     expect(await manager.listServices()).toEqual([]);
     expect(await requestInside(machines[0])).toContain('"hello":"world"');
     await setOrchestrator("swarm");
+
+    // A Swarm needs another network, and Pulumi would first delete the containers in the old one.
+    const listIds = async () => (await manager.listContainers()).map(({ Id }) => Id).sort();
+    const ids = await listIds();
+    await expect(lab.up()).rejects.toThrow(/orchestrator: got "swarm".* does not declare cache/);
+    expect(await listIds()).toEqual(ids);
+    undo();
+    const moved = ADDED_CONTAINER.replace("network.name", "site.network.name");
+    lab.edit("index.ts", "  return site.outputs;", `${moved}\n$&`);
+
     lab.config.centralLogs = "true";
     await lab.configure("centralLogs", "true");
     await lab.up();
     await swarm.awaitAgreement();
+    expect((await manager.getContainer("cache").inspect()).State.Running).toBe(true);
   });
 
   test.step("the log collector has the lines of all engines, also the last lines of a killed engine", async () => {

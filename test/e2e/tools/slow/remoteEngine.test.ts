@@ -136,7 +136,8 @@ test("init publishes the site on all addresses of the server, on ports that are 
     };
     const read = (key: string) =>
       Object.entries(config).find(([name]) => name.endsWith(`:${key}`))?.[1];
-    expect(["publishAddress", "nodePorts"].map(read)).toEqual(["0.0.0.0", 0]);
+    expect(read("publishAddress")).toBe("0.0.0.0");
+    expect(["adminPort", "nodePorts"].map(read)).toEqual([undefined, undefined]);
     // The deployed site uses some of the default ports.
     expect(read("httpPort")).toBeGreaterThan(20_000);
   } finally {

@@ -1,6 +1,6 @@
 /** Deploys an ordinary project to a server: runs each command of docs/server.md as it is written, and the page's workflow. */
 import { execFile } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { scenario } from "../../../support/jest/scenario";
@@ -58,32 +58,24 @@ async function runSection(heading: string): Promise<string> {
 }
 
 /** Runs the workflow of the document, up to the first step that fails. */
-async function runJob(event: "pull_request" | "push", commit: string) {
+async function runJob(commit: string) {
   const HOME = mkdtempSync(join(folder, "runner-"));
-  const GITHUB_STEP_SUMMARY = join(HOME, "summary");
-  const runnerEnv = {
-    HOME,
-    GITHUB_SHA: commit,
-    GITHUB_REF: "refs/pull/1/merge",
-    GITHUB_STEP_SUMMARY,
-  };
   const readSecret = (name: string) => readFileSync(join(folder, "secrets", name), "utf8");
-  writeFileSync(GITHUB_STEP_SUMMARY, "");
   let log = "";
   let failure: unknown;
   try {
-    for (const { run, env } of listSteps(document, event, readSecret)) {
-      log += await runCommand(
-        run,
-        { ...env, PROJECT: site.adapt(env.PROJECT), ...runnerEnv },
-        HOME,
-      );
+    for (const { run, env } of listSteps(document, readSecret)) {
+      const variables = { ...env, PROJECT: site.adapt(env.PROJECT), HOME, GITHUB_SHA: commit };
+      log += await runCommand(run, variables, HOME);
     }
   } catch (error) {
     failure = error;
   }
-  return { failure, log, summary: readFileSync(GITHUB_STEP_SUMMARY, "utf8") };
+  return { failure, log };
 }
+
+const preview = (branch: string) =>
+  runCommand(`ssh me@server shop/infra/.scaling-lab/preview ${branch} --stack server`);
 
 /** Expects the site's page with its one order. @returns the version that serves */
 async function readVersion(): Promise<string> {
@@ -159,9 +151,9 @@ test("a workflow deploys each merge, and an older commit changes nothing", async
   const older = await commit("third");
   const newest = await commit("fourth");
   await runCommand("git push");
-  expect((await runJob("push", newest)).failure).toBeUndefined();
+  expect((await runJob(newest)).failure).toBeUndefined();
   expect(await read()).toMatch(/^fourth /);
-  const again = await runJob("push", older);
+  const again = await runJob(older);
   expect(again.failure).toBeUndefined();
   expect(again.log).toContain('"fourth"');
   expect(await read()).toMatch(/^fourth /);
@@ -172,38 +164,50 @@ test("a workflow deploys each merge, and an older commit changes nothing", async
   expect(await onServer("git status --short")).toBe("");
 });
 
-test("the workflow shows what a pull request would change, and changes nothing", async () => {
+test("the workflow's key runs no code of a pull request", async () => {
+  const version = await readVersion();
+  await runCommand("git switch --create unreviewed");
+  const head = await commit("unreviewed");
+  await runCommand("git push origin unreviewed; git switch main");
+  const { failure } = await runJob(head);
+  expect(failure).toHaveProperty("stdout", expect.stringContaining("only commits of origin/main"));
+  const runner = readdirSync(folder).find((name) => name.startsWith("runner-"))!;
+  const command = site.adapt("ssh me@server shop/infra/.scaling-lab/preview unreviewed");
+  await expect(runCommand(command, { HOME: join(folder, runner) })).rejects.toThrow(
+    "This key may not preview",
+  );
+  expect(await readVersion()).toBe(version);
+});
+
+test("a preview shows what a pull request would change, and changes nothing", async () => {
   const version = await readVersion();
   await runCommand(
     "git switch --create pull-request && npx pulumi config set nodeCount 3 --stack server",
   );
   // Another port needs a new balancer.
   await runCommand("npx pulumi config set adminPort 0 --stack server");
-  const head = await commit("fifth");
+  await commit("fifth");
   await runCommand("git push origin HEAD:refs/pull/1/merge; git switch main");
   const before = await runCommand(`docker ps --quiet --filter name=${NAME}-`);
-  const { failure, summary } = await runJob("pull_request", head);
-  expect(failure).toBeUndefined();
-  expect(summary).toMatch(/^ +\+ +server s3 /m);
-  expect(summary).toMatch(/^ +~ .*ComposeImage: \(update\)/m);
+  const summary = await preview("refs/pull/1/merge");
+  expect(summary).toMatch(/^ *\+ +server s3 /m);
+  expect(summary).toMatch(/^ *~ .*ComposeImage: \(update\)/m);
   expect(summary).toContain("Interruption: nobody can open the site");
   expect(await runCommand(`docker ps --quiet --filter name=${NAME}-`)).toBe(before);
   expect(await readVersion()).toBe(version);
   expect(await onServer("git status --short && git worktree list | wc -l")).toBe("1\n");
   // Without a change, previewing from a copy of the project must not show one.
   await runCommand("git push --force origin main:refs/pull/1/merge");
-  expect((await runJob("pull_request", head)).summary).toMatch(/Resources:\n +\d+ unchanged\n/);
+  expect(await preview("refs/pull/1/merge")).toMatch(/Resources:\n +\d+ unchanged\n/);
 });
 
-test("if the preview of a pull request fails, the job fails, and its summary has the reason", async () => {
+test("the preview of a broken branch fails with the reason", async () => {
   await runCommand(
     "git switch --create broken && npx pulumi config set nodeCount 0 --stack server",
   );
-  const head = await commit("broken");
+  await commit("broken");
   await runCommand("git push --force origin HEAD:refs/pull/1/merge; git switch main");
-  const { failure, summary } = await runJob("pull_request", head);
-  expect(failure).toBeDefined();
-  expect(summary).toContain("nodeCount: got 0");
+  await expect(preview("refs/pull/1/merge")).rejects.toThrow("nodeCount: got 0");
 });
 
 test("a deployment waits for a running Pulumi, and finishes even if its ssh connection closes", async () => {

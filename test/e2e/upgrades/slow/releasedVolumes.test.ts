@@ -34,7 +34,10 @@ afterEach(async () => {
 
 test("an upgrade keeps the nodes, and their data then survives `docker rm`", async () => {
   const { Id } = await identity(lab, "s1");
-  expect(await lab.up()).toContain("nodeCount: 2 nodes write to VOLUME /data");
+  await expect(lab.up()).rejects.toThrow(
+    "nodeCount: expected 1, because the image of web has VOLUME",
+  );
+  await lab.scale(2);
   expect(await identity(lab, "s1")).toMatchObject({ Id });
   for (const name of ["s1", "s2"]) await lab.container(name).remove({ force: true });
   await lab.up();

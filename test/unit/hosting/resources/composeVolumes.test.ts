@@ -2,12 +2,8 @@
 import { resolve } from "node:path";
 import type Docker from "dockerode";
 import { planVolumes } from "../../../../hosting/checks/anonymousVolumes";
-import { listShareable, listSharedVolumeWarnings } from "../../../../hosting/checks/imageVolumes";
-import {
-  checkProjectName,
-  listWritableLayerWarnings,
-  listImageVolumeWarnings,
-} from "../../../../hosting/checks/dataLoss";
+import { hasRecordedNodes, listShareable } from "../../../../hosting/checks/imageVolumes";
+import { checkProjectName } from "../../../../hosting/checks/projectName";
 import type { Service } from "../../../../hosting/compose/model";
 import { COMPOSE_LABEL } from "../../../../hosting/compose/nodeModel";
 import { listProjectVolumes } from "../../../../hosting/compose/anonymousVolumes";
@@ -26,14 +22,9 @@ type ListedVolume = Parameters<typeof classifyVolumes>[0][number];
 let mockContainers: Docker.ContainerInfo[] = [];
 let mockVolumes: ListedVolume[] = [];
 let mockImageVolumes = {};
-let mockChanges: string[] | null = null;
 
 jest.mock("../../../../lib/engine/connect", () => ({
   connectDocker: () => ({
-    // Instead of `null`, dockerode returns its bytes.
-    getContainer: () => ({
-      changes: async () => mockChanges?.map((Path) => ({ Path })) ?? Buffer.from("null"),
-    }),
     getImage: () => ({ inspect: async () => ({ Config: { Volumes: mockImageVolumes } }) }),
     listVolumes: async () => ({ Volumes: mockVolumes }),
     listContainers: async ({ filters }: { filters: { label: string[] } }) =>
@@ -206,22 +197,17 @@ describe("a VOLUME of the image", () => {
     volumes?: VolumeNames;
   }
 
-  test.each<[string, Site, string[] | "all" | undefined, number]>([
-    ["one node", { count: 1, isSet: true }, undefined, 0],
-    ["the default number of nodes", {}, [], 0],
-    ["the default after a migration", { volumes: DATA }, [], 0],
-    ["the default after one node", { deployed: ["s1"], volumes: DATA }, [], 0],
-    ["a number that the user has set", { isSet: true }, "all", 0],
-    ["replicas in the compose file", { replicas: 2 }, "all", 0],
-    [
-      "more nodes for a known volume",
-      { isSet: true, deployed: ["s1"], volumes: DATA },
-      ["/data"],
-      0,
-    ],
-    ["nodes that ran without a volume", { isSet: true, deployed: ["s1", "s2"] }, [], 0],
-    ["nodes of an earlier version", { deployed: ["s1", "s2"], volumes: DATA }, ["/data"], 1],
-  ])("what may be shared with %s", (_, site, expected, warnings) => {
+  test.each<[string, Site, string[] | "all" | undefined]>([
+    ["one node", { count: 1, isSet: true }, undefined],
+    ["the default number of nodes", {}, []],
+    ["the default after a migration", { volumes: DATA }, []],
+    ["the default after one node", { deployed: ["s1"], volumes: DATA }, []],
+    ["a number that the user has set", { isSet: true }, "all"],
+    ["replicas in the compose file", { replicas: 2 }, "all"],
+    ["more nodes for a known volume", { isSet: true, deployed: ["s1"], volumes: DATA }, ["/data"]],
+    ["nodes that ran without a volume", { isSet: true, deployed: ["s1", "s2"] }, []],
+    ["the default after several nodes", { deployed: ["s1", "s2"], volumes: DATA }, []],
+  ])("what may be shared with %s", (_, site, expected) => {
     const { count = 2, deployed = [], isSet, replicas, volumes = {} } = site;
     const model = { services: { web: { deploy: { replicas } } } };
     const backend = {
@@ -231,10 +217,9 @@ describe("a VOLUME of the image", () => {
       service: "",
     } as never;
     const addresses = new Map(deployed.map((name) => [name, ""]));
-    const host = { recorded: { addresses, services: { web: "web" } } };
-    const shareable = listShareable(backend, host as never, volumes);
+    const recorded = { addresses, services: { web: "web" } };
+    const shareable = listShareable(backend, hasRecordedNodes(backend, recorded as never), volumes);
     expect(shareable).toEqual(expected);
-    expect(listSharedVolumeWarnings(backend, shareable)).toHaveLength(warnings);
   });
 
   test.each<[string, string, Service, string[], boolean]>([
@@ -275,48 +260,4 @@ test.each<[string, { appProject?: string; folder?: string; volumes?: string[] },
   expect(refused).toHaveLength(problems);
   if (problems > 0)
     expect(refused[0]).toContain("write this line into the compose file: name: shop;");
-});
-
-test.each([
-  ["uploads", ["/app", "/app/uploads", "/app/uploads/2024/cat.png"], "/app/uploads"],
-  ["a small database", ["/app", "/app/db.sqlite3"], "/app/db.sqlite3"],
-  [
-    "compiled Python",
-    ["/usr/lib/python3/dist-packages/jupyter_server/files/__pycache__"],
-    undefined,
-  ],
-  ["nothing", null, undefined],
-  [
-    "what programs write when they start",
-    ["/run/nginx.pid", "/etc/nginx/conf.d/default.conf", "/var/cache/files/1", "/app/uploads"],
-    undefined,
-  ],
-])(
-  "before a migration, a warning names data in the container's writable layer: %s",
-  async (_, changes, path) => {
-    mockChanges = changes;
-    const [text] = await listWritableLayerWarnings("shop-web-1");
-    if (path) expect(text).toContain(`docker cp shop-web-1:${path} . `);
-    else expect(text).toBeUndefined();
-  },
-);
-
-test("without a compose file, a warning says that a new version loses the data in the image's volumes", () => {
-  const nodes = ["s1", "s2"].map((containerName) => ({ containerName }));
-  const listWarnings = (app: object, ...writableSources: string[]) => {
-    const containers = [
-      { name: "s1", writableSources },
-      { name: "s2" },
-      { name: "db", writableSources: ["files"] },
-    ];
-    return listImageVolumeWarnings({ topology: { app, nodes } } as never, { containers } as never);
-  };
-  const anonymous = "5f1c".repeat(16);
-  expect(listWarnings({}, "shop-data", anonymous)).toEqual([
-    expect.stringMatching(/^app: s1 can have data in a VOLUME /),
-  ]);
-  expect(listWarnings({})).toEqual([]);
-  // A `LoadBalancedSite` with `volumes`.
-  expect(listWarnings({}, "shop-data")).toEqual([]);
-  expect(listWarnings({ compose: {} }, anonymous)).toEqual([]);
 });

@@ -1,5 +1,10 @@
 import { nameVolumes } from "../../../../hosting/resources/nodeVolumes";
-import { PROJECT_LABEL, SPARE_LABEL } from "../../../../lib/engine/labels";
+import {
+  MANUAL_NODE_LABEL,
+  PROJECT_LABEL,
+  ROLE_LABEL,
+  SPARE_LABEL,
+} from "../../../../lib/engine/labels";
 
 const PATH = "/app/node_modules";
 const OWN = "shop_s1-app-node_modules";
@@ -26,9 +31,10 @@ const buildPredecessor = (image: string, volume: string, node = "s1") => ({
   Mounts: [{ Destination: PATH, Name: volume }],
 });
 
-async function chooseVolume(image: string, labelKeys = [PROJECT_LABEL]) {
+async function chooseVolume(image: string, labelKeys: string[] = []) {
   const service = { image, volumes: [{ type: "volume", target: PATH }] };
-  const labels = labelKeys.map((label) => ({ label, value: "shop" }));
+  const labels = [PROJECT_LABEL, ...labelKeys].map((label) => ({ label, value: "shop" }));
+  labels.push({ label: ROLE_LABEL, value: "backend" });
   const { volumes } = await nameVolumes({ name: "s1", __service: "s1", service, labels });
   return volumes[0].source;
 }
@@ -47,8 +53,7 @@ test.each<[string, string, object | undefined, string | undefined]>([
   expect(await chooseVolume(image)).toBe(expected);
 });
 
-test("a spare node, and a node without a compose file, get a new volume", async () => {
+test("a spare node gets a new volume", async () => {
   mockNodes = [buildPredecessor("empty", OWN)];
-  expect(await chooseVolume("empty", [PROJECT_LABEL, SPARE_LABEL])).toBeUndefined();
-  expect(await chooseVolume("empty", [])).toBeUndefined();
+  expect(await chooseVolume("empty", [MANUAL_NODE_LABEL, SPARE_LABEL])).toBeUndefined();
 });

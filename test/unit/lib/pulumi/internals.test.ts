@@ -9,9 +9,10 @@ import {
   isInline,
   isKnown,
   isMocked,
-  listDeclaredResources,
+  listDeclared,
   readStackResources,
 } from "../../../../lib/pulumi/internals/runtime";
+import { awaitOutputs } from "../../../../lib/pulumi/outputs";
 
 jest.mock("@pulumi/pulumi", () => {
   const sdk = jest.requireActual<typeof pulumi>("@pulumi/pulumi");
@@ -54,12 +55,18 @@ test("the stack knows the resources below it", async () => {
   await setMocks();
   await pulumi.runtime.runInPulumiStack(async () => ({}));
   const parent = new pulumi.ComponentResource("my:index:Parent", "parent");
-  const child = new pulumi.ComponentResource("my:index:Child", "child", {}, { parent });
-  expect(
-    listDeclaredResources().map((resource) => [parent, child].findIndex((own) => own === resource)),
-  ).toEqual([0, 1]);
+  const aliases = [{ name: "kid" }];
+  const child = new pulumi.ComponentResource("my:index:Child", "child", {}, { parent, aliases });
+  const remote = new pulumi.ComponentResource("my:index:Remote", "remote", {}, {}, true);
+  const declared = listDeclared();
+  const urns = await awaitOutputs([parent.urn, child.urn, remote.urn]);
+  // The mocks treat the stack as a parent, which Pulumi does not.
+  const expected = urns.map((urn) => urn.replace("pulumi:pulumi:Stack$", ""));
+  expect(declared.map(({ urn }) => urn)).toEqual(expected);
+  expect(declared.map(({ isRemote }) => isRemote)).toEqual([false, false, true]);
+  expect(await awaitOutputs(declared[1].aliases)).toEqual([expect.stringMatching(/Child::kid$/)]);
   Reflect.deleteProperty(pulumi.runtime.getStackResource()!, "__childResources");
-  expect(listDeclaredResources).toThrow(/__childResources.*npm install/);
+  expect(listDeclared).toThrow(/__childResources.*npm install/);
 });
 
 test("an output says whether it is known", async () => {

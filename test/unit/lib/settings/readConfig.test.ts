@@ -106,6 +106,19 @@ describe("a key counts as set", () => {
     expect(readConfig()).toMatchObject({ publishAddress: "0.0.0.0", httpPort: 80 });
   });
 
+  test.each([
+    [{}, 9999, 4000],
+    [{ hstsDays: 1 }, 9999, 4000],
+    [{ app: "." }, 0, 0],
+    [{ app: ".", adminPort: 9999 }, 9999, 0],
+    [{ app: ".", nodePorts: 4000 }, 0, 4000],
+    [{ app: ".", adminPort: 9000, nodePorts: 5000 }, 9000, 5000],
+    [{ app: ".", httpPort: 4000 }, 0, 0],
+  ])("so %j gives adminPort %d and nodePorts %d", (keys, adminPort, nodePorts) => {
+    setKeys(keys);
+    expect(readConfig()).toMatchObject({ adminPort, nodePorts, statsPort: 1936 });
+  });
+
   const VALUES: Record<(typeof PER_SERVICE_KEYS)[number], unknown> = {
     appPort: 9000,
     appEnv: { A: "b" },
@@ -223,6 +236,7 @@ test.each<[Partial<LabConfig>, RegExp | undefined]>([
     { adminAddress: "0.0.0.0", statsPassword: "12345678" },
     /^adminAddress: 0\.0\.0\.0 lets every node .* npx pulumi config rm adminAddress$/,
   ],
+  [{ adminAddress: "0.0.0.0", statsPassword: "12345678", adminPort: 0 }, undefined],
 ])("%j is allowed, with a warning if it is probably a mistake", (change, warning) => {
   const warnings = listConfigWarnings(validateLabConfig({ ...defaults, ...change }));
   expect(warnings).toEqual(warning ? [expect.stringMatching(warning)] : []);

@@ -2,7 +2,9 @@
 import { NodeFailure } from "../../../../lib/haproxy/protocol/control";
 import { CrashLoop } from "../../../../rollout/resources/health/crashLimit";
 import {
+  isExclusiveMigration,
   isForPulumi,
+  isMigration,
   isRecovery,
   listPhases,
   nextPhase,
@@ -68,12 +70,19 @@ const STARTS: Record<string, Start> = {
     leaving: ["spare1"],
   },
   migration: { stage: "migration", serving: {}, replaced: ["s1", "s2"], leaving: [] },
+  "stop originals": { stage: "stop originals", serving: {}, surge: ["s1"], leaving: [] },
+  "stop-first migration": {
+    stage: "stop-first migration",
+    serving: {},
+    replaced: ["s1"],
+    leaving: [],
+  },
 };
 
 function setUp({ isAdopted, leaving, replaced = [], serving, stage, surge }: Start) {
   const site = new FakeSite(surge);
   for (const [name, version] of Object.entries(serving)) site.add(name, version);
-  site.isOriginalRunning = stage === "migration";
+  site.isOriginalRunning = stage === "migration" || stage === "stop originals";
   const names = Object.keys(serving);
   const rollout: StageState = {
     stage,
@@ -84,7 +93,7 @@ function setUp({ isAdopted, leaving, replaced = [], serving, stage, surge }: Sta
     before: { declared: names.map(toNode), serving: names },
     previousHealth: { path: "/", status: "200" },
     isAdopted,
-    ...(stage === "migration" && { originals: ["shop-web-1"] }),
+    ...(isMigration(stage) && { originals: ["shop-web-1"] }),
   };
   return { site, rollout, interruption: new AbortController() };
 }
@@ -139,7 +148,7 @@ const run = ({ interruption, rollout, site }: Scenario) =>
 async function runToEnd(scenario: Scenario): Promise<void> {
   const { interruption, rollout, site } = scenario;
   const resume = await run(scenario);
-  if (rollout.stage !== "migration") return;
+  if (!listPhases(rollout.stage).includes("publish")) return;
   for (const { name } of rollout.successors) site.declared.add(name);
   await resume!("success", undefined, interruption.signal);
 }
@@ -240,6 +249,29 @@ describe.each(["start-first", "start-first with one node", "next group", "last s
       inject(scenario, phase, FAILURES["an error at its end"]);
       await messageOf(run(scenario));
       expect(moments).not.toContain(false);
+    });
+  },
+);
+
+describe.each(Object.values(STARTS).filter(({ stage }) => isExclusiveMigration(stage)))(
+  "$stage",
+  (start) => {
+    const phases = listPhases(start.stage).filter((phase) => !isRecovery(phase));
+    test.each(phases)("no node runs beside the original container if %s fails", async (phase) => {
+      const scenario = setUp(start);
+      const { site } = scenario;
+      const overlaps: boolean[] = [];
+      site.onChange = () => overlaps.push(site.isOriginalRunning && site.containers.size > 0);
+      if (isForPulumi(phase)) {
+        const resume = await run(scenario);
+        site.add("s1", "new", false);
+        await messageOf(resume!("interruption"));
+      } else {
+        inject(scenario, phase, FAILURES["an error at its end"]);
+        await messageOf(runToEnd(scenario));
+      }
+      expect(overlaps).not.toContain(true);
+      expect([site.isOriginalRunning, site.containers.size]).toEqual([true, 0]);
     });
   },
 );

@@ -19,6 +19,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { PUBLIC_SALT } from "../../../../lib/settings/passphrase";
 import { readStackFile } from "../../../../lib/settings/pulumiFiles";
 
 /** A checkout with the launcher, and a CLI that prints its arguments and its environment. */
@@ -42,6 +43,8 @@ const FILES = [
   "lib/engine/errors.ts",
   "lib/engine/strayFiles.ts",
   "lib/pulumi/internals",
+  "lib/settings/exposedState.ts",
+  "lib/settings/passphrase.ts",
   "lib/settings/pulumiFiles.ts",
   "lib/text/decodeText.ts",
   "tools/cli/command.ts",
@@ -205,6 +208,22 @@ test("a secret needs a passphrase, unless the stack has another key", () => {
   expect(refused({})).toBe(true);
   expect(refused({}, "--stack", "second")).toBe(false);
   expect(refused({ PULUMI_BACKEND_URL: "https://api.pulumi.com" })).toBe(false);
+});
+
+test.each<[boolean, string, string, NodeJS.ProcessEnv]>([
+  [true, "s3://bucket", "dev", {}],
+  [true, "s3://bucket", "organization/lab/dev", {}],
+  [false, "s3://bucket", "dev", { PULUMI_CONFIG_PASSPHRASE: "mine" }],
+  [false, "s3://bucket", "kms", {}],
+  [false, "https://api.pulumi.com", "dev", {}],
+  [false, "file:///mnt/team", "dev", {}],
+])("an import is refused (%s) into %s for stack %s with %j", (isRefused, url, stack, env) => {
+  write("Pulumi.yaml", `name: lab\nbackend: { url: "${url}" }\n`);
+  write("Pulumi.dev.yaml", `encryptionsalt: ${PUBLIC_SALT}\n`);
+  write("Pulumi.kms.yaml", "secretsprovider: awskms://alias/a\n");
+  const { lines, stderr } = launch({ PWD: checkout, ...env }, "stack", "import", "-s", stack);
+  expect(stderr.includes("passphrase: got the empty one for stack dev")).toBe(isRefused);
+  expect(lines.includes("import")).toBe(!isRefused);
 });
 
 test("the project's passphrase wins over the empty one of the README", () => {

@@ -64,12 +64,12 @@ afterAll(async () => {
 
 test("Start: the data stays, the database does not restart, and the worker works", async () => {
   expect(startOutput).toMatch(/v1 hello orders=1 open=0 worker=v1hello\n$/);
-  expect(startOutput).not.toContain("outside of its volumes");
   expect(await inNode("sh -c 'cat /files/photos/*'")).toBe("a photo");
   expect(await site.startTimeOf("db-1")).toBe(originalDatabaseStart);
   const { State: original } = await site.container("web-1").inspect();
   expect(original.Running).toBe(false);
-  expect(original.FinishedAt > (await site.startTimeOf("s1"))).toBe(true);
+  // Both write to the volume with the photos.
+  expect(original.FinishedAt < (await site.startTimeOf("s1"))).toBe(true);
   await expectData();
 });
 

@@ -42,7 +42,7 @@ const SEQUENCES: Sequence[] = [
   {
     // The node cannot start beside the original container.
     shop: { nodeCount: 1, data: "volume", locks: true },
-    steps: ["updateOrder stop-first", "docker compose up --detach", "up"],
+    steps: ["docker compose up --detach", "up"],
   },
   {
     // The previous node must not be restored with an empty folder in place of its data.
